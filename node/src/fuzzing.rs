@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use althing_crypto::Suite;
 use althing_execution::{SenderError, recover};
-use althing_replication::gossip;
+use althing_replication::{compact, gossip};
 use althing_types::{RecoveredTransaction, Transaction};
 
 use crate::group::fork::ForkMessage;
@@ -18,7 +18,7 @@ pub fn sync_message(data: &[u8]) {
 
 /// Compact consensus messages, and the requests and answers for their transactions.
 pub fn compact_message(data: &[u8]) {
-    let _ = crate::group::compact::Message::decode(data);
+    let _ = compact::Message::decode(data);
 }
 
 /// Transactions as peers send them.

@@ -33,7 +33,7 @@ pub use althing_types::recovery::RecoveredHeight;
 pub use candidate::{BlockDecoder, BlockSummary, Candidate};
 pub use domain::{Domains, open_envelope};
 pub use input::{BuiltBlock, Head, Input, Now, Outcome, PersistId, Slot, Start, Timer, WorkReason};
-pub use message::{BlockRole, Limits, MessageRefusal, Unverified, Verified};
+pub use message::{BlockRole, FUTURE_HEIGHTS, Limits, MessageRefusal, Unverified, Verified};
 pub use output::{Evidence, Output, Refusal, SignedTag, To};
 pub use protocol::{CertificateError, Consensus, Protocol};
 pub use record::Record;

@@ -14,6 +14,9 @@ use althing_types::{NodeId, SealerSet};
 
 use crate::{BlockDecoder, Domains};
 
+/// Messages up to this many heights ahead are buffered without penalty, because peers may commit a moment earlier.
+pub const FUTURE_HEIGHTS: u64 = 2;
+
 /// Limits that are checked before anything is allocated for a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {

@@ -10,6 +10,7 @@
 //! through a trait, and returns outputs for the host to carry out.
 
 mod abstention;
+pub mod compact;
 pub mod gossip;
 pub mod import;
 mod pool_report;
@@ -21,3 +22,5 @@ pub use pool_report::{PoolReport, PoolState, WAITING_REPORTED};
 
 /// The longest message that a link between peers carries (spec/ledger.md 6).
 pub const MESSAGE_LIMIT_BYTES: usize = 8 << 20;
+/// A queue to a peer that holds more than this is not drained in a moment.
+const CONGESTED_BYTES: usize = 256 * 1024;

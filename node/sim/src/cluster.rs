@@ -226,6 +226,7 @@ impl Cluster {
         if is_due(machines.pool_report.wake_ms()) {
             self.pool_changed(n);
         }
+        self.rebuild(n);
         if gossip {
             self.gossip_step(n, GossipEvent::Wake);
         }

@@ -100,6 +100,8 @@ counts! {
     /// Each copy on each line counts.
     gossiped: "transactions sent to a peer",
     passed_on: "frames that an observer asked to pass on",
+    compact_hits: "transactions of compact messages found",
+    compact_misses: "transactions of compact messages requested",
     hidden_observers: "observers behind one member",
     slow_lines: "slow lines",
     /// Messages that spent a second or more on a line.

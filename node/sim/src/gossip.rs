@@ -43,7 +43,7 @@ impl Cluster {
         }
     }
 
-    fn admit(&mut self, n: usize, peer: NodeId, Frame { wanted, batches }: Frame) {
+    pub(crate) fn admit(&mut self, n: usize, peer: NodeId, Frame { wanted, batches }: Frame) {
         let mut transactions = Vec::new();
         for batch in batches {
             let entered = batch.transactions.into_iter().filter(|raw| self.enter(n, raw, false));
@@ -61,6 +61,7 @@ impl Cluster {
         };
         self.gossip_step(n, admitted);
         self.pool_changed(n);
+        self.rebuild(n);
     }
 
     /// Takes transactions of a client.

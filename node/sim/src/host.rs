@@ -2,6 +2,7 @@
 
 use alloy_primitives::B256;
 use althing_consensus::Record;
+use althing_replication::compact::{Offers, Rebuilds};
 use althing_replication::gossip::{Carried, Gossip, GossipHost};
 use althing_replication::sync::{BlockSync, Local, SyncHost, SyncedBlock};
 use althing_replication::{Abstention, PoolReport};
@@ -20,6 +21,8 @@ use crate::transaction;
 pub(crate) struct Machines {
     pub(crate) sync: BlockSync,
     pub(crate) gossip: Gossip,
+    pub(crate) offers: Offers,
+    pub(crate) rebuilds: Rebuilds,
     pub(crate) abstention: Abstention,
     pub(crate) pool_report: PoolReport,
     /// The time of the next [`Event::Wake`].
@@ -31,6 +34,8 @@ impl Machines {
         Self {
             sync: BlockSync::new(own, fault_model, Abstention::is_open(log)),
             gossip: Gossip::new(own),
+            offers: Offers::default(),
+            rebuilds: Rebuilds::default(),
             abstention: Abstention::new(log, height),
             pool_report: PoolReport::default(),
             wake_ms: None,
@@ -71,6 +76,7 @@ impl Cluster {
         let wanted = [
             machines.sync.wake_ms(),
             machines.gossip.wake_ms(),
+            machines.rebuilds.wake_ms(),
             machines.pool_report.wake_ms(),
         ];
         if let Some(at_ms) = wanted.into_iter().flatten().min().map(|at_ms| at_ms.max(now_ms))

@@ -1,5 +1,5 @@
-//! A deterministic, seeded simulator. It runs the node's consensus core and its rules for sync, abstention, gossip and the pool's report, in a
-//! simulated environment.
+//! A deterministic, seeded simulator. It runs the node's consensus core and its rules for sync, abstention, gossip, compact messages and the pool's
+//! report, in a simulated environment.
 //!
 //! ```text
 //!  seed ─▶ plan ─▶ cluster: cores ◀─ inputs ── clock, network, disk, workload, adversity
@@ -16,6 +16,7 @@ pub mod block;
 pub mod byzantine;
 mod clock;
 mod cluster;
+mod compact;
 pub mod counts;
 pub mod disk;
 mod event;

@@ -27,6 +27,8 @@ pub(crate) struct Node {
     pub(crate) pool: Pool,
     /// Which setting of each timer is the current one.
     pub(crate) timers: BTreeMap<Timer, u64>,
+    /// The last setting of the round timer, and its deadline.
+    pub(crate) round_end: (u64, u64),
     /// The newest record on the disk.
     pub(crate) saved: Option<PersistId>,
     /// Messages waiting for a record.
@@ -61,6 +63,7 @@ impl Node {
             ledger: Ledger::new(hash),
             pool: Pool::default(),
             timers: BTreeMap::new(),
+            round_end: (0, 0),
             saved: None,
             withheld: Vec::new(),
             connected: BTreeSet::new(),

@@ -54,6 +54,7 @@ impl Cluster {
                 candidate,
                 certificate,
             } => self.commit(n, hash, &candidate, certificate),
+            Output::Fetch { hash: Some(hash), .. } if self.awaits(n, &hash) => {}
             Output::Fetch { .. } => self.sync_step(n, SyncEvent::Fetch),
             Output::Evidence(evidence) if honest => self.oracle.accused(n, &evidence),
             Output::Refused { sender, reason } if honest => self.oracle.refused(n, sender, reason),
@@ -87,6 +88,9 @@ impl Cluster {
         let Some(node) = self.nodes.get_mut(n) else { return };
         let setting = node.timers.get(&timer).map_or(0, |setting| setting + 1);
         node.timers.insert(timer, setting);
+        if timer == Timer::Round {
+            node.round_end = (setting, self.clock.now_ms() + after_ms);
+        }
         let event = Event::Timer {
             node: n,
             life: node.life,

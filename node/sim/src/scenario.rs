@@ -2,6 +2,7 @@
 //! nodeIDs, so node `h mod n` leads height `h`.
 
 use alloy_primitives::B256;
+use althing_replication::gossip::{ClientBatch, Frame, Wanted};
 
 use crate::byzantine::Liar;
 use crate::cluster::Cluster;
@@ -10,7 +11,7 @@ use crate::network::LinkQuality;
 use crate::plan::{NodeFault, Plan};
 use crate::random::Random;
 use crate::workload::REPLACE_MS;
-use crate::{Counts, OldRules, Options, Violation};
+use crate::{Counts, OldRules, Options, Violation, transaction};
 
 #[derive(Debug)]
 pub struct Scenario(Cluster);
@@ -62,6 +63,24 @@ impl Scenario {
     /// Submits transactions of these sizes together.
     pub fn submit(&mut self, node: usize, sizes: &[usize]) {
         self.0.submit(node, sizes);
+    }
+
+    /// Valid transactions of these sizes, for [`Self::gossip`].
+    pub fn invent(&mut self, sizes: &[usize]) -> Vec<u64> {
+        self.0.invent(sizes)
+    }
+
+    /// Lets a member give transactions to one peer alone, as no honest one does.
+    pub fn gossip(&mut self, from: usize, to: usize, transactions: &[u64]) {
+        let transactions = transactions.iter().copied().map(transaction::encode).collect();
+        let (wanted, batches) = (
+            Wanted::NONE,
+            vec![ClientBatch {
+                client: 2,
+                transactions,
+            }],
+        );
+        self.0.admit(to, self.0.id(from), Frame { wanted, batches });
     }
 
     /// Keeps replacing the first transactions of a node while they wait, for up to `ms`.

@@ -89,13 +89,16 @@ impl Cluster {
 
     pub(crate) fn send_all(&mut self, n: usize, outbox: Outbox) {
         for (recipient, bytes) in outbox {
-            self.send(n, recipient, &bytes);
+            match self.compact(n, recipient, &bytes) {
+                Some((compact, content)) => self.send_frame(n, recipient, &compact, content),
+                None => self.send_frame(n, recipient, &bytes, self.content_bytes(&bytes)),
+            }
         }
     }
 
     /// Sends a consensus message, which is exposed to more than a connection can do to it: it may be repeated, overtaken, or outlive a crash.
-    fn send(&mut self, n: usize, recipient: Recipient, bytes: &Bytes) {
-        let (me, size) = (self.nodes[n].identity, bytes.len() + self.content_bytes(bytes));
+    pub(crate) fn send_frame(&mut self, n: usize, recipient: Recipient, bytes: &Bytes, content: usize) {
+        let (me, size) = (self.nodes[n].identity, bytes.len() + content);
         for to in 0..self.nodes.len() {
             let identity = self.nodes[to].identity;
             if identity == me || !(recipient == Recipient::All || recipient == Recipient::One(identity)) {
@@ -177,7 +180,7 @@ impl Cluster {
     pub(crate) fn arrive(&mut self, from: usize, to: usize, packet: Packet) {
         match packet {
             _ if !self.nodes[to].up => {}
-            Packet::Consensus(bytes) => self.consensus_message(to, &bytes),
+            Packet::Consensus(bytes) => self.consensus_frame(from, to, &bytes),
             Packet::OnConnection { process, .. } if process != self.nodes[to].process => {}
             Packet::OnConnection { module, bytes, .. } => match module {
                 Module::Sync => self.sync_message(from, to, &bytes),
@@ -186,7 +189,7 @@ impl Cluster {
         }
     }
 
-    fn consensus_message(&mut self, to: usize, bytes: &Bytes) {
+    pub(crate) fn consensus_message(&mut self, to: usize, bytes: &Bytes) {
         let (reader, suite) = (self.reader(), self.suite.as_ref());
         let (recovery, payload) = open_envelope(bytes);
         let Ok(message) = self.plan.protocol.read_message(&payload, LIMITS) else {

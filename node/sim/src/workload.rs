@@ -53,11 +53,18 @@ impl Cluster {
 
     /// Submits transactions of these sizes together.
     pub(crate) fn submit(&mut self, n: usize, sizes: &[usize]) {
+        let transactions = self.invent(sizes);
+        self.oracle.counts.submitted += if self.is_healed { 0 } else { sizes.len() as u64 };
+        self.accept(n, &transactions);
+    }
+
+    /// Valid transactions of these sizes, which no node has yet.
+    pub(crate) fn invent(&mut self, sizes: &[usize]) -> Vec<u64> {
         let slots = self.next_slot..;
         let transactions: Vec<u64> = slots.zip(sizes).map(|(slot, it)| transaction::new(slot, *it)).collect();
         self.next_slot += sizes.len() as u64;
-        self.oracle.counts.submitted += if self.is_healed { 0 } else { sizes.len() as u64 };
-        self.hand_in(n, &transactions);
+        self.sign(&transactions);
+        transactions
     }
 
     /// Replaces at once all the transactions that a node reports to its core, and does so again after a pause.
@@ -71,18 +78,18 @@ impl Cluster {
             return;
         }
         self.oracle.counts.replacements += replacements.len() as u64;
-        self.hand_in(n, &replacements);
+        self.sign(&replacements);
+        self.accept(n, &replacements);
         if times > 1 {
             let times = times - 1;
             self.clock.after(REPLACE_MS, Event::Replace { node: n, times });
         }
     }
 
-    fn hand_in(&mut self, n: usize, transactions: &[u64]) {
+    fn sign(&mut self, transactions: &[u64]) {
         for transaction in transactions {
             self.submitted.insert(*transaction);
             self.oracle.submitted(*transaction);
         }
-        self.accept(n, transactions);
     }
 }

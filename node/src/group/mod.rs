@@ -12,7 +12,6 @@ mod assemble;
 mod audience;
 mod blocks;
 mod close;
-pub(crate) mod compact;
 mod conflicts;
 mod context;
 mod driver;

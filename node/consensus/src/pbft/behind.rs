@@ -3,9 +3,8 @@
 use althing_types::NodeId;
 use althing_types::codec::SEALERS_MAX;
 
-use super::future::FUTURE_HEIGHTS;
 use super::{Committed, Message, Pbft};
-use crate::{Output, Refusal, Timer, To};
+use crate::{FUTURE_HEIGHTS, Output, Refusal, Timer, To};
 
 /// The delay before fetching from peers that are ahead. Normally their COMMITs arrive within it.
 const BEHIND_MS: u64 = 200;

@@ -6,8 +6,6 @@ use althing_types::{NodeId, SealerSet};
 
 use super::Message;
 
-/// Messages up to this many heights ahead are buffered without penalty, because peers may commit a moment earlier.
-pub const FUTURE_HEIGHTS: u64 = 2;
 /// Per sender; the oldest message is evicted.
 pub const FUTURE_MESSAGES_MAX: usize = 12;
 /// Per sender: one block for each height.

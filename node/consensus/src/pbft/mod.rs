@@ -36,7 +36,7 @@ mod wire;
 
 pub use self::core::Pbft;
 pub use certificate::{VoteCertificate, verify_certificate};
-pub use future::{FUTURE_HEIGHTS, FUTURE_MESSAGES_MAX};
+pub use future::FUTURE_MESSAGES_MAX;
 pub use message::{Committed, Message, PreparedClaim, Proposal, RoundChange, RoundChangeMessage, SignedBy, Vote};
 pub use protocol::PbftProtocol;
 pub use reasons::{TIMEOUTS_MAX, WAITING_MAX};

@@ -6,6 +6,7 @@ use althing_types::{Bytes, DecodeError, NodeId};
 use super::clients::forwarded;
 use super::wire::{HASHES_MAX, Purpose, encode, encode_hashes, frames};
 use super::{Carried, Frame, GossipHost, Wanted, decode, decode_hashes};
+use crate::CONGESTED_BYTES;
 use crate::throttle::{Throttle, ThrottledQueue};
 
 /// The interval between announcements.
@@ -16,8 +17,6 @@ const OWN_AFTER_MS: u64 = 4_000;
 const OTHERS_AFTER_MS: u64 = 12_000;
 /// The limit for the answer to one request.
 const ANSWER_BYTES: usize = 1 << 20;
-/// A queue to a peer that holds more than this is not drained in a moment.
-const CONGESTED_BYTES: usize = 256 * 1024;
 /// The minimum interval between two announcements, or two requests, of one peer. A slow line delivers them in bursts, and each would
 /// fetch the same transactions again.
 const HASHES_PAUSE_MS: u64 = 1_000;

@@ -1,18 +1,13 @@
-//! Connects [`crate::group::compact`] to the pool, the network and the admission of messages.
+//! Connects [`althing_replication::compact`] to the pool, the network and the admission of messages.
 
-use std::ops::RangeInclusive;
-
-use althing_consensus::{BlockRole, MessageRefusal, Settings, Timer, To, open_envelope};
-use althing_types::{Bytes, DecodeError, NodeId};
+use althing_consensus::{MessageRefusal, Settings, Timer, To, open_envelope};
+use althing_replication::compact::{Answer, Compact, Enclosed, Message, Named, Request, SAVING_MIN, Source, Step};
+use althing_types::{Block, Bytes, DecodeError, NodeId};
 
 use super::Driver;
 use super::block_debts::Debtor;
 use crate::cpu::CpuTimer;
-use crate::group::compact::{Answer, Carried, Compact, Message, Request, SAVING_MIN, Source, Step};
 use crate::halt_reason::HaltReason;
-
-/// The consensus keeps no message that is further ahead, so a node that catches up requests nothing for one.
-const HEIGHTS_AHEAD: u64 = 2;
 
 impl Driver {
     /// The compact form of a message of this node, if it has a block that gains from one.
@@ -25,23 +20,17 @@ impl Driver {
         let parsed = context.protocol.read_message(&inner, self.limits()).ok()?;
         let (role, (hash, bytes)) = parsed.block_role().zip(parsed.block())?;
         let block = context.blocks.get(&hash, bytes).ok()?;
-        let shared = match role {
-            // Gossip has not spread what this pool lacks, such as the transaction of a recovery, which comes first.
-            BlockRole::Proposal => context.pool.with(|pool| {
-                let from_last = block.transactions.iter().rev();
-                from_last.take_while(|it| pool.contains(&it.hash())).count()
-            }),
-            // The next leader has probably seen this block proposed.
-            BlockRole::Handover => block.transactions.len(),
-        };
-        let carried = Carried {
+        let mut enclosed = Enclosed {
             role,
+            height: block.height(),
             hash,
             bytes,
-            block: &block,
-            shared,
+            named: named(&block),
         };
-        let compact = self.offers.compact(to, message, carried, context.suite.hash_fn());
+        context
+            .pool
+            .with(|pool| enclosed.keep_shared(|hash| pool.contains(hash)));
+        let compact = self.offers.compact(to, message, &enclosed, &context.suite.hash_fn());
         context.metrics.stage("compact", cpu.seconds());
         compact
     }
@@ -67,7 +56,7 @@ impl Driver {
             let what = "the block of a compact message";
             return Err(malformed(DecodeError::TooLong { what, found, accepted }));
         }
-        if !self.rebuilt_heights().contains(&compact.height) {
+        if !compact.is_of_use_at(self.context.consensus.load().height) {
             return Ok(());
         }
         let (peer, role, sealers) = (*peer, compact.role(), self.next_sealers());
@@ -79,19 +68,21 @@ impl Driver {
         };
         let (cpu, times) = (CpuTimer::start(), self.rebuild_times());
         let decoded = self.context.blocks.cached(&compact.block);
-        let decoded = decoded.as_ref().map_or(&[][..], |block| &block.transactions);
+        let decoded = decoded.as_deref().map(named).unwrap_or_default();
         self.context.pool.with(|pool| {
-            let pool = &*pool;
-            self.rebuilds
-                .begin(source, compact, decoded, times, &|id| pool.only_with_prefix(&id));
+            self.rebuilds.begin(source, compact, decoded, times, &|id| {
+                pool.only_with_prefix(&id).map(Named::from)
+            });
         });
         self.charge_rebuild(source, &cpu);
         Ok(())
     }
 
     fn take_request(&mut self, peer: &NodeId, request: Request) -> Result<(), MessageRefusal> {
-        let answer = self.offers.answer(*peer, request).ok_or(MessageRefusal::BlockBudget)?;
-        self.context.outlet.consensus_to(peer, answer);
+        let (view, outlet) = (self.context.consensus.load().view, &self.context.outlet);
+        if let Some(answer) = self.offers.answer(*peer, request, view, outlet.queued_bytes(peer))? {
+            outlet.consensus_to(peer, answer);
+        }
         Ok(())
     }
 
@@ -99,7 +90,7 @@ impl Driver {
         let (cpu, now_ms) = (CpuTimer::start(), self.context.clock.monotonic_ms());
         let awaited = self
             .rebuilds
-            .answered(peer, answer, now_ms, self.context.suite.hash_fn());
+            .answered(peer, answer, now_ms, &self.context.suite.hash_fn());
         if let Some(source) = awaited.map_err(malformed)? {
             self.charge_rebuild(source, &cpu);
         }
@@ -112,15 +103,15 @@ impl Driver {
         if self.rebuilds.is_empty() {
             return Ok(());
         }
-        self.rebuilds.retain(&self.rebuilt_heights());
+        self.rebuilds.retain(self.context.consensus.load().height);
         let now_ms = self.context.clock.monotonic_ms();
         self.context.pool.with(|pool| {
-            let pool = &*pool;
-            self.rebuilds.look(now_ms, &|id| pool.only_with_prefix(&id));
+            self.rebuilds
+                .look(now_ms, &|id| pool.only_with_prefix(&id).map(Named::from));
         });
         loop {
             let cpu = CpuTimer::start();
-            let Some((source, step)) = self.rebuilds.step(now_ms, self.context.suite.hash_fn()) else {
+            let Some((source, step)) = self.rebuilds.step(now_ms, &self.context.suite.hash_fn()) else {
                 return Ok(());
             };
             self.charge_rebuild(source, &cpu);
@@ -136,11 +127,6 @@ impl Driver {
                 Step::Failed(error) => self.refuse(&source.peer, &malformed(error)),
             }
         }
-    }
-
-    fn rebuilt_heights(&self) -> RangeInclusive<u64> {
-        let height = self.context.consensus.load().height;
-        height..=height + HEIGHTS_AHEAD
     }
 
     /// The time, and what is left of the round.
@@ -159,6 +145,10 @@ impl Driver {
         self.block_debts
             .add(Debtor { peer, role }, (seconds * 1e6) as u64, now_ms);
     }
+}
+
+fn named(block: &Block) -> Vec<Named> {
+    block.transactions.iter().map(|it| it.as_ref().into()).collect()
 }
 
 fn malformed(error: DecodeError) -> MessageRefusal {

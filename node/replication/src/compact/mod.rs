@@ -1,5 +1,5 @@
 //! Compact consensus messages: a block's transactions travel as short ids, and the receiver rebuilds the sender's exact bytes from its pool
-//! (spec/ledger.md 6, ADR 0058). The idea is that of Bitcoin's BIP 152. This module is pure, and knows no consensus protocol.
+//! (spec/ledger.md 6, ADR 0058). The idea is that of Bitcoin's BIP 152.
 //!
 //! ```text
 //! sender: Offers                              receiver: Rebuilds
@@ -11,13 +11,14 @@
 //! Invariant: a rebuilt message is the one that its sender meant, so a fault in it is the sender's. A digest of the full hashes exposes a
 //! short id that led to another transaction.
 
+mod host;
 mod offers;
 mod rebuilds;
 #[cfg(test)]
 mod tests;
 mod wire;
 
-pub(super) use offers::{Carried, Offers, SAVING_MIN};
-pub(super) use rebuilds::{Rebuilds, Source, Step};
-pub(crate) use wire::Message;
-pub(super) use wire::{Answer, Compact, Request};
+pub use host::{CompactHost, Named};
+pub use offers::{Enclosed, Offers, SAVING_MIN};
+pub use rebuilds::{Rebuilds, Source, Step};
+pub use wire::{Answer, Compact, Message, Request, ShortId};

@@ -1,12 +1,11 @@
 use std::sync::Arc;
 
 use althing_consensus::{BlockRole, To};
-use althing_crypto::HashFn;
-use althing_types::{B256, Block, Bytes, FiscoRequest, FiscoSignature, Header, Section, Transaction, U256};
+use althing_types::{
+    B256, Block, Bytes, FiscoRequest, FiscoSignature, HashFn, Header, NodeId, Section, Transaction, U256,
+};
 
-use super::wire::ShortId;
-use super::{Answer, Carried, Compact, Message, Offers, Rebuilds, Request, Source, Step};
-use crate::group::testing::node;
+use super::{Answer, Compact, Enclosed, Message, Named, Offers, Rebuilds, Request, ShortId, Source, Step};
 
 const HASH: HashFn = |bytes| alloy_primitives::keccak256(bytes);
 const ROUND_MS: u64 = 3_000;
@@ -28,6 +27,14 @@ fn transactions(numbers: std::ops::Range<u64>, bytes: usize) -> Transactions {
     numbers.map(one).collect()
 }
 
+fn named(transactions: &[Arc<Transaction>]) -> Vec<Named> {
+    transactions.iter().map(|it| it.as_ref().into()).collect()
+}
+
+fn node(byte: u8) -> NodeId {
+    NodeId::new([byte; 64])
+}
+
 fn sealer(number: u8) -> Source {
     Source {
         peer: node(number),
@@ -36,8 +43,12 @@ fn sealer(number: u8) -> Source {
     }
 }
 
-fn find<'p>(pool: &'p [Arc<Transaction>]) -> impl Fn(ShortId) -> Option<&'p Transaction> {
-    move |id| pool.iter().map(Arc::as_ref).find(|it| it.hash().starts_with(&id))
+fn find(pool: &[Arc<Transaction>]) -> impl Fn(ShortId) -> Option<Named> {
+    move |id| {
+        pool.iter()
+            .find(|it| it.hash().starts_with(&id))
+            .map(|it| it.as_ref().into())
+    }
 }
 
 /// Node 1 sends, and node 2 receives.
@@ -66,14 +77,16 @@ impl Pair {
         };
         let bytes = block.encode();
         self.message = [b"before", &bytes[..], b"after"].concat().into();
-        let carried = Carried {
+        let mut enclosed = Enclosed {
             role: BlockRole::Proposal,
+            height: HEIGHT,
             hash: block.hash(HASH),
             bytes: &bytes,
-            block: &block,
-            shared,
+            named: named(transactions),
         };
-        match Message::decode(&self.offers.compact(To::All, &self.message, carried, HASH)?) {
+        let pool = &transactions[transactions.len() - shared..];
+        enclosed.keep_shared(|hash| pool.iter().any(|it| it.hash() == *hash));
+        match Message::decode(&self.offers.compact(To::All, &self.message, &enclosed, &HASH)?) {
             Ok(Some(Message::Compact(compact))) => Some(compact),
             other => panic!("{other:?}"),
         }
@@ -82,13 +95,13 @@ impl Pair {
     fn send(&mut self, transactions: &[Arc<Transaction>], pool: &[Arc<Transaction>], now_ms: u64) -> Option<Step> {
         let compact = self.offer(transactions, transactions.len()).unwrap();
         self.rebuilds
-            .begin(sealer(1), compact, &[], (now_ms, ROUND_MS), &find(pool));
+            .begin(sealer(1), compact, Vec::new(), (now_ms, ROUND_MS), &find(pool));
         self.at(now_ms, pool)
     }
 
     fn at(&mut self, now_ms: u64, pool: &[Arc<Transaction>]) -> Option<Step> {
         self.rebuilds.look(now_ms, &find(pool));
-        self.rebuilds.step(now_ms, HASH).map(|(_, step)| step)
+        self.rebuilds.step(now_ms, &HASH).map(|(_, step)| step)
     }
 
     /// The answer to a step that must ask for so many transactions.
@@ -100,7 +113,7 @@ impl Pair {
         let Ok(Some(Message::Request(request))) = Message::decode(&request) else {
             panic!("no request");
         };
-        match Message::decode(&self.offers.answer(node(2), request).unwrap()) {
+        match Message::decode(&self.offers.answer(node(2), request, 0, 0).unwrap().unwrap()) {
             Ok(Some(Message::Answer(answer))) => answer,
             other => panic!("{other:?}"),
         }
@@ -108,7 +121,7 @@ impl Pair {
 
     fn take(&mut self, answer: &Answer, now_ms: u64) -> Option<Step> {
         assert_eq!(
-            self.rebuilds.answered(&node(1), answer, now_ms, HASH),
+            self.rebuilds.answered(&node(1), answer, now_ms, &HASH),
             Ok(Some(sealer(1)))
         );
         self.at(now_ms, &[])
@@ -135,7 +148,7 @@ fn small_blocks_and_unshared_transactions_travel_whole() {
     assert_eq!([pair.offer(&[], 0), pair.offer(&all[..5], 5)], [None, None]);
     let compact = pair.offer(&all, 99).unwrap();
     pair.rebuilds
-        .begin(sealer(1), compact, &[], (0, ROUND_MS), &find(&all[1..]));
+        .begin(sealer(1), compact, Vec::new(), (0, ROUND_MS), &find(&all[1..]));
     assert_eq!(pair.at(0, &[]), pair.rebuilt(99));
 }
 
@@ -143,7 +156,8 @@ fn small_blocks_and_unshared_transactions_travel_whole() {
 fn block_that_was_decoded_before_needs_no_pool() {
     let (mut pair, all) = (Pair::default(), transactions(0..100, 90));
     let compact = pair.offer(&all, 90).unwrap();
-    pair.rebuilds.begin(sealer(1), compact, &all, (0, ROUND_MS), &find(&[]));
+    pair.rebuilds
+        .begin(sealer(1), compact, named(&all), (0, ROUND_MS), &find(&[]));
     assert_eq!(pair.at(0, &[]), pair.rebuilt(90));
 }
 
@@ -157,7 +171,7 @@ fn only_missing_transactions_are_requested_after_a_wait() {
     let step = pair.at(due_ms, &pool);
     let answer = pair.answer(step, 2);
     assert_eq!((pair.at(9_000, &pool), pair.rebuilds.wake_ms()), (None, None));
-    assert_eq!(pair.rebuilds.answered(&node(3), &answer, 9_000, HASH), Ok(None));
+    assert_eq!(pair.rebuilds.answered(&node(3), &answer, 9_000, &HASH), Ok(None));
     assert_eq!(pair.take(&answer, 9_000), pair.rebuilt(98));
 }
 
@@ -204,11 +218,12 @@ fn wait_is_short_once_the_sender_has_answered_fast() {
 
     // Another sealer's slow answer changes nothing.
     let compact = pair.offer(&transactions(9..10, 3_000), 1).unwrap();
-    pair.rebuilds.begin(sealer(3), compact, &[], (1_010, 0), &find(&[]));
+    pair.rebuilds
+        .begin(sealer(3), compact, Vec::new(), (1_010, 0), &find(&[]));
     let step = pair.at(1_010, &[]);
     let answer = pair.answer(step, 1);
     assert_eq!(
-        pair.rebuilds.answered(&node(3), &answer, 1_900, HASH),
+        pair.rebuilds.answered(&node(3), &answer, 1_900, &HASH),
         Ok(Some(sealer(3)))
     );
     assert_eq!(pair.at(1_900, &[]), pair.rebuilt(0));
@@ -220,9 +235,10 @@ fn wait_is_short_once_the_sender_has_answered_fast() {
 #[test]
 fn whole_block_is_requested_when_a_short_id_collides() {
     let (mut pair, all, other) = (Pair::default(), transactions(0..100, 90), transactions(100..101, 90));
-    let collides = |id: ShortId| find(&all[1..])(id).or_else(|| Some(other[0].as_ref()));
+    let collides = |id: ShortId| find(&all[1..])(id).or_else(|| Some(other[0].as_ref().into()));
     let compact = pair.offer(&all, 100).unwrap();
-    pair.rebuilds.begin(sealer(1), compact, &[], (0, ROUND_MS), &collides);
+    pair.rebuilds
+        .begin(sealer(1), compact, Vec::new(), (0, ROUND_MS), &collides);
     let step = pair.at(0, &[]);
     let answer = pair.answer(step, 100);
     pair.rebuilds.look(0, &collides);
@@ -248,7 +264,7 @@ fn ids_do_not_expand_beyond_the_declared_bytes() {
     let mut compact = pair.offer(&vec![Arc::clone(&large[0]); 20], 20).unwrap();
     compact.bytes = 300_000;
     pair.rebuilds
-        .begin(sealer(1), compact, &[], (0, ROUND_MS), &find(&large));
+        .begin(sealer(1), compact, Vec::new(), (0, ROUND_MS), &find(&large));
     let step = pair.at(0, &large);
     let answer = pair.answer(step, 20);
     assert!(matches!(pair.take(&answer, 0), Some(Step::Failed(_))));
@@ -270,9 +286,23 @@ fn each_sending_buys_a_peer_two_answers() {
     let (mut pair, all) = (Pair::default(), transactions(0..100, 90));
     for _ in 0..2 {
         let request = Request::new(pair.offer(&all, 100).unwrap().digest, &[true; 200]);
-        let answered = [2, 2, 2, 3].map(|peer| pair.offers.answer(node(peer), request.clone()).is_some());
+        let answered = [2, 2, 2, 3].map(|peer| pair.offers.answer(node(peer), request.clone(), 0, 0).is_ok());
         assert_eq!(answered, [true, true, false, true]);
     }
+}
+
+#[test]
+fn large_answer_stays_behind_a_long_queue_in_view_0_only() {
+    let (mut pair, all) = (Pair::default(), transactions(0..2, 200_000));
+    let cases = [(2, 0, 1 << 20), (1, 0, 1 << 20), (2, 1, 1 << 20), (2, 0, 1_000)];
+    let answered = cases.map(|(count, view, queued_bytes)| {
+        let request = Request::new(pair.offer(&all, 2).unwrap().digest, &vec![true; count]);
+        pair.offers
+            .answer(node(2), request, view, queued_bytes)
+            .unwrap()
+            .is_some()
+    });
+    assert_eq!(answered, [false, true, true, true]);
 }
 
 #[test]
@@ -286,12 +316,12 @@ fn waiting_messages_are_bounded_and_end_with_their_height() {
         };
         for source in [sealer(1), sealer(3), observer] {
             pair.rebuilds
-                .begin(source, compact.clone(), &[], (0, ROUND_MS), &find(&[]));
+                .begin(source, compact.clone(), Vec::new(), (0, ROUND_MS), &find(&[]));
         }
     }
-    pair.rebuilds.retain(&(HEIGHT..=HEIGHT));
+    pair.rebuilds.retain(HEIGHT);
     assert_eq!(std::iter::from_fn(|| pair.at(WAIT_MAX_MS, &[])).count(), 9);
-    pair.rebuilds.retain(&(HEIGHT + 1..=HEIGHT + 1));
+    pair.rebuilds.retain(HEIGHT + 1);
     assert!(pair.rebuilds.is_empty());
 }
 

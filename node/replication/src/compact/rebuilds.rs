@@ -8,15 +8,13 @@
 //! arrival must never prolong it.
 
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
-use std::sync::Arc;
 
 use alloy_rlp::{Encodable, Header};
 use althing_consensus::BlockRole;
-use althing_crypto::HashFn;
 use althing_types::codec::SEALERS_MAX;
-use althing_types::{B256, Bytes, DecodeError, NodeId, Transaction};
+use althing_types::{B256, Bytes, DecodeError, NodeId};
 
+use super::host::{CompactHost, Named};
 use super::wire::{Answer, Compact, Message, Request, ShortId, WHAT, digest};
 
 /// The least wait: the signatures of a frame of gossip take about as long.
@@ -32,14 +30,14 @@ const WAITING_MAX: usize = 3;
 
 /// The sender of a compact message, and the budget that it was admitted under.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Source {
-    pub(crate) peer: NodeId,
-    pub(crate) role: BlockRole,
-    pub(crate) is_sealer: bool,
+pub struct Source {
+    pub peer: NodeId,
+    pub role: BlockRole,
+    pub is_sealer: bool,
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Step {
+pub enum Step {
     /// Send this request for `misses` transactions.
     Ask { request: Bytes, misses: usize },
     /// The original message; `hits` of its transactions were not requested.
@@ -50,7 +48,7 @@ pub(crate) enum Step {
 
 /// Oldest first.
 #[derive(Debug, Default)]
-pub(crate) struct Rebuilds {
+pub struct Rebuilds {
     waiting: Vec<Rebuild>,
     /// The bytes of each sealer's last answer, and the milliseconds that it took. A peer can make its own look slow, and no other's.
     last_answers: BTreeMap<NodeId, (u64, u64)>,
@@ -88,21 +86,20 @@ enum State {
 
 #[derive(Clone, Debug)]
 struct Part {
-    hash: B256,
-    raw: Bytes,
+    named: Named,
     is_answer: bool,
 }
 
 impl Rebuilds {
     /// Takes a compact message. `decoded` are the transactions of its block, if this node has seen that before. `round_ms` is the time
     /// that is left of the current round.
-    pub(crate) fn begin<'p>(
+    pub fn begin(
         &mut self,
         source: Source,
         compact: Compact,
-        decoded: &[Arc<Transaction>],
+        decoded: Vec<Named>,
         (now_ms, round_ms): (u64, u64),
-        find: &impl Fn(ShortId) -> Option<&'p Transaction>,
+        find: &impl Fn(ShortId) -> Option<Named>,
     ) {
         if let Some(known) = self.waiting.iter_mut().find(|it| it.names_same(&source.peer, &compact)) {
             // Messages are repeated after a reconnection, which may have lost the request or its answer.
@@ -113,8 +110,8 @@ impl Rebuilds {
             return;
         }
         let mut rebuild = Rebuild::new(source, compact);
-        for (position, transaction) in (0..rebuild.parts.len()).rev().zip(decoded.iter().rev()) {
-            rebuild.put(position, Some(transaction.as_ref().into()));
+        for (position, transaction) in (0..rebuild.parts.len()).rev().zip(decoded.into_iter().rev()) {
+            rebuild.put(position, Some(transaction.into()));
         }
         rebuild.find_all(find);
         let wait_ms = self.wait_ms(&source.peer, rebuild.compact.bytes.saturating_sub(rebuild.held) as u64);
@@ -137,7 +134,7 @@ impl Rebuilds {
     }
 
     /// Takes what has reached the pool since. It runs after every event, so it stops at the first gap unless a wait is over.
-    pub(crate) fn look<'p>(&mut self, now_ms: u64, find: &impl Fn(ShortId) -> Option<&'p Transaction>) {
+    pub fn look(&mut self, now_ms: u64, find: &impl Fn(ShortId) -> Option<Named>) {
         for rebuild in self.waiting.iter_mut().filter(|it| it.trusts_pool) {
             while rebuild.cursor < rebuild.parts.len() && rebuild.find(rebuild.cursor, find) {
                 rebuild.cursor += 1;
@@ -150,12 +147,12 @@ impl Rebuilds {
     }
 
     /// Takes an answer, and returns the source of its message; `None` if none awaits it, as when gossip was faster.
-    pub(crate) fn answered(
+    pub fn answered(
         &mut self,
         peer: &NodeId,
         answer: &Answer,
         now_ms: u64,
-        hash: HashFn,
+        host: &dyn CompactHost,
     ) -> Result<Option<Source>, DecodeError> {
         let Answer { request, transactions } = answer;
         let awaits =
@@ -164,15 +161,12 @@ impl Rebuilds {
             return Ok(None);
         };
         rebuild.awaited -= 1;
-        let mut rest = &transactions[..];
+        let (mut rest, mut bytes) = (&transactions[..], 0);
         for position in request.positions(rebuild.parts.len()) {
             let raw = Header::decode_bytes(&mut rest, false).map_err(|error| DecodeError::malformed(WHAT, error))?;
-            let part = Part {
-                hash: hash(raw),
-                raw: Bytes::copy_from_slice(raw),
-                is_answer: true,
-            };
-            rebuild.put(position, Some(part));
+            let named = host.named(raw);
+            bytes += named.bytes as u64;
+            rebuild.put(position, Some(Part { named, is_answer: true }));
         }
         if let State::Asked { at_ms } = rebuild.state
             && rebuild.source.is_sealer
@@ -181,39 +175,39 @@ impl Rebuilds {
             if self.last_answers.len() > SEALERS_MAX {
                 self.last_answers.clear();
             }
-            let (bytes, ms) = ((transactions.len() - rest.len()) as u64, now_ms.saturating_sub(at_ms));
+            let ms = now_ms.saturating_sub(at_ms);
             self.last_answers.insert(*peer, (bytes.max(1), ms.max(1)));
         }
         Ok(Some(rebuild.source))
     }
 
     /// The next thing to do. The caller repeats this until it is `None`, after every other call.
-    pub(crate) fn step(&mut self, now_ms: u64, hash: HashFn) -> Option<(Source, Step)> {
+    pub fn step(&mut self, now_ms: u64, host: &dyn CompactHost) -> Option<(Source, Step)> {
         let is_due = |it: &Rebuild| it.is_full() || it.state == State::ToAsk;
         let index = self.waiting.iter().position(is_due)?;
         let rebuild = &mut self.waiting[index];
-        let (source, step) = (rebuild.source, rebuild.step(now_ms, hash));
+        let (source, step) = (rebuild.source, rebuild.step(now_ms, host));
         if !matches!(step, Step::Ask { .. }) {
             self.waiting.remove(index);
         }
         Some((source, step))
     }
 
-    /// Drops the messages of other heights. The transactions of a decided block have left the pool, and must not be requested.
-    pub(crate) fn retain(&mut self, heights: &RangeInclusive<u64>) {
-        self.waiting.retain(|it| heights.contains(&it.compact.height));
+    /// Drops the messages that are of no use at this height.
+    pub fn retain(&mut self, height: u64) {
+        self.waiting.retain(|it| it.compact.is_of_use_at(height));
     }
 
-    pub(crate) const fn is_empty(&self) -> bool {
+    pub const fn is_empty(&self) -> bool {
         self.waiting.is_empty()
     }
 
-    pub(crate) fn awaits(&self, block: &B256) -> bool {
+    pub fn awaits(&self, block: &B256) -> bool {
         self.waiting.iter().any(|it| it.compact.block == *block)
     }
 
     /// When [`Self::look`] must be called next.
-    pub(crate) fn wake_ms(&self) -> Option<u64> {
+    pub fn wake_ms(&self) -> Option<u64> {
         let due = self.waiting.iter().filter_map(|it| match it.state {
             State::Waiting { due_ms } => Some(due_ms),
             State::ToAsk | State::Asked { .. } => None,
@@ -245,7 +239,7 @@ impl Rebuild {
     }
 
     fn put(&mut self, position: usize, part: Option<Part>) {
-        let weight = |part: &Option<Part>| part.as_ref().map_or((1, 0), |part| (0, part.raw.length()));
+        let weight = |part: &Option<Part>| part.as_ref().map_or((1, 0), |part| (0, part.named.bytes));
         let (new, old) = (weight(&part), weight(&self.parts[position]));
         self.missing = self.missing + new.0 - old.0;
         self.held = self.held + new.1 - old.1;
@@ -253,14 +247,14 @@ impl Rebuild {
     }
 
     /// Whether the part is there afterwards.
-    fn find<'p>(&mut self, position: usize, find: &impl Fn(ShortId) -> Option<&'p Transaction>) -> bool {
+    fn find(&mut self, position: usize, find: &impl Fn(ShortId) -> Option<Named>) -> bool {
         if self.parts[position].is_none() {
             self.put(position, find(self.compact.ids()[position]).map(Part::from));
         }
         self.parts[position].is_some()
     }
 
-    fn find_all<'p>(&mut self, find: &impl Fn(ShortId) -> Option<&'p Transaction>) {
+    fn find_all(&mut self, find: &impl Fn(ShortId) -> Option<Named>) {
         for position in self.cursor..self.parts.len() {
             self.find(position, find);
         }
@@ -271,10 +265,10 @@ impl Rebuild {
         self.missing == 0 || self.held > self.compact.bytes
     }
 
-    fn step(&mut self, now_ms: u64, hash: HashFn) -> Step {
+    fn step(&mut self, now_ms: u64, host: &dyn CompactHost) -> Step {
         if self.is_full() {
-            let hashes = self.parts.iter().flatten().map(|part| part.hash);
-            if self.held == self.compact.bytes && digest(hashes, hash) == self.compact.digest {
+            let hashes = self.parts.iter().flatten().map(|part| part.named.hash);
+            if self.held == self.compact.bytes && digest(hashes, host) == self.compact.digest {
                 let (message, hits) = (self.message(), self.parts.len().saturating_sub(self.requested));
                 return Step::Rebuilt { message, hits };
             }
@@ -307,21 +301,20 @@ impl Rebuild {
 
     fn message(&self) -> Bytes {
         let Compact { before, after, .. } = &self.compact;
-        let mut message = Vec::with_capacity(before.len() + self.held + after.len());
+        let raws = || self.parts.iter().flatten().map(|part| &part.named.raw);
+        let length: usize = raws().map(Encodable::length).sum();
+        let mut message = Vec::with_capacity(before.len() + length + after.len());
         message.extend_from_slice(before);
-        for part in self.parts.iter().flatten() {
-            part.raw.encode(&mut message);
-        }
+        raws().for_each(|raw| raw.encode(&mut message));
         message.extend_from_slice(after);
         message.into()
     }
 }
 
-impl From<&Transaction> for Part {
-    fn from(transaction: &Transaction) -> Self {
+impl From<Named> for Part {
+    fn from(named: Named) -> Self {
         Self {
-            hash: transaction.hash(),
-            raw: transaction.raw().clone(),
+            named,
             is_answer: false,
         }
     }

@@ -1,10 +1,11 @@
 //! The messages of compact blocks: one kind byte, then RLP. They share the consensus's module, whose own kinds are lower.
 
 use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable};
-use althing_consensus::BlockRole;
-use althing_crypto::HashFn;
+use althing_consensus::{BlockRole, FUTURE_HEIGHTS};
 use althing_types::codec::{BLOCK_TRANSACTIONS_MAX, bounded};
 use althing_types::{B256, Bytes, DecodeError};
+
+use super::host::CompactHost;
 
 const COMPACT: u8 = 0x11;
 const REQUEST: u8 = 0x12;
@@ -13,40 +14,40 @@ pub(super) const WHAT: &str = "a compact message";
 pub(super) const ID_BYTES: usize = 8;
 
 /// The first bytes of a transaction's hash.
-pub(super) type ShortId = [u8; ID_BYTES];
+pub type ShortId = [u8; ID_BYTES];
 
 /// A message without the last transactions of its block.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
-pub(crate) struct Compact {
+pub struct Compact {
     pub(super) is_handover: bool,
-    pub(crate) height: u64,
+    pub(super) height: u64,
     /// The block's hash.
-    pub(crate) block: B256,
+    pub block: B256,
     /// The [`digest`] of the transactions that were cut out.
     pub(super) digest: B256,
     /// The bytes that were cut out.
-    pub(crate) bytes: usize,
+    pub bytes: usize,
     pub(super) before: Bytes,
     pub(super) ids: Bytes,
     pub(super) after: Bytes,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
-pub(crate) struct Request {
+pub struct Request {
     pub(super) digest: B256,
     /// One bit for each id, the lowest bit of a byte first.
     pub(super) wanted: Bytes,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
-pub(crate) struct Answer {
+pub struct Answer {
     pub(super) request: Request,
     /// An RLP string for each wanted transaction. Not a list, which would be allocated before it is known to be wanted.
-    pub(super) transactions: Bytes,
+    pub transactions: Bytes,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Message {
+pub enum Message {
     Compact(Compact),
     Request(Request),
     Answer(Answer),
@@ -65,7 +66,7 @@ impl Message {
     }
 
     /// `None` for a message of the consensus itself.
-    pub(crate) fn decode(payload: &[u8]) -> Result<Option<Self>, DecodeError> {
+    pub fn decode(payload: &[u8]) -> Result<Option<Self>, DecodeError> {
         let message = match payload.split_first() {
             Some((&COMPACT, body)) => Self::Compact(exact(body)?),
             Some((&REQUEST, body)) => Self::Request(exact(body)?),
@@ -91,12 +92,18 @@ fn exact<T: Decodable>(body: &[u8]) -> Result<T, DecodeError> {
 }
 
 impl Compact {
-    pub(crate) const fn role(&self) -> BlockRole {
+    pub const fn role(&self) -> BlockRole {
         if self.is_handover {
             BlockRole::Handover
         } else {
             BlockRole::Proposal
         }
+    }
+
+    /// Whether a node that decides this height keeps it. The transactions of a decided block have left the pool and must not be
+    /// requested, nor those of a message that the consensus would drop.
+    pub fn is_of_use_at(&self, height: u64) -> bool {
+        (height..=height + FUTURE_HEIGHTS).contains(&self.height)
     }
 
     pub(super) fn ids(&self) -> &[ShortId] {
@@ -119,6 +126,6 @@ impl Request {
 }
 
 /// The hash of the transactions' hashes, which the receiver has at hand.
-pub(super) fn digest(hashes: impl Iterator<Item = B256>, hash: HashFn) -> B256 {
-    hash(hashes.map(|hash| hash.0).collect::<Vec<_>>().as_flattened())
+pub(super) fn digest(hashes: impl Iterator<Item = B256>, host: &dyn CompactHost) -> B256 {
+    host.hash(hashes.map(|hash| hash.0).collect::<Vec<_>>().as_flattened())
 }
