@@ -73,6 +73,7 @@ fn node_table(report: &MachineReport) -> Table {
                 MemberReport { halted: true, .. } => "halted",
                 MemberReport { abstains: true, .. } => "abstains",
                 MemberReport { stands_still: true, .. } => "stands still",
+                _ if node.state == ProcessState::Ready && member.is_outside() => "not serving",
                 _ => state_label(node.state),
             };
             table.row(shared(
@@ -122,5 +123,19 @@ pub(crate) const fn state_label(state: ProcessState) -> &'static str {
         ProcessState::Ready => "ready",
         ProcessState::Running => "not ready",
         ProcessState::Stopped => "stopped",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::tests::{node, report};
+
+    #[test]
+    fn node_outside_its_group_is_not_shown_as_ready() {
+        let report = report(vec![node("a", Some(7), &["a"]), node("new", Some(0), &["a"])]);
+        let table = node_table(&report).to_string();
+        let ready: Vec<_> = table.lines().skip(1).map(|row| row.contains("ready")).collect();
+        assert_eq!(ready, [true, false], "{table}");
     }
 }

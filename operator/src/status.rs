@@ -375,6 +375,12 @@ impl ObjectStatus {
         }
     }
 
+    /// The notes of an object that is ready; those of another are a part of its obstacle.
+    pub fn notes(&self) -> Option<&str> {
+        let ready = self.condition(ConditionType::Ready)?;
+        (ready.reason == Reason::PartlyApplied).then_some(ready.message.as_str())
+    }
+
     /// The condition of this type.
     pub fn condition(&self, kind: ConditionType) -> Option<&Condition> {
         self.conditions.iter().find(|condition| condition.kind == kind)

@@ -198,8 +198,8 @@ spec:
                     type: string
                   allow:
                     description: >-
-                      If not empty, only peers with these nodeIDs are accepted. `deny` takes
-                      precedence.
+                      If not empty, only peers with these nodeIDs and the sealers of this node's
+                      groups are accepted. `deny` takes precedence.
                     items:
                       maxLength: 128
                       minLength: 128
@@ -209,7 +209,9 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   deny:
-                    description: The nodeIDs of peers that are refused.
+                    description: >-
+                      The nodeIDs of peers that are refused. A sealer of one of this node's groups is
+                      let in all the same, until a vote has removed it.
                     items:
                       maxLength: 128
                       minLength: 128

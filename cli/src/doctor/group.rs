@@ -3,6 +3,7 @@
 use althing_types::HaltCause;
 
 use super::finding::Finding;
+use super::manifests::Admission;
 use super::snapshot::NodeSnapshot;
 use super::{genesis, log, undeclared};
 use crate::metrics::{FORK, HALTED, Sample, named};
@@ -20,11 +21,11 @@ const BLOCK_TIME: &str = "althing_block_timestamp_seconds";
 const BLOCK_AHEAD_SECONDS: f64 = 60.0;
 
 /// Finds problems that show only across several nodes.
-pub(super) fn examine(report: &MachineReport) -> Vec<Finding> {
+pub(super) fn examine(report: &MachineReport, admissions: &[Admission]) -> Vec<Finding> {
     let of_group = |group| {
         let stopped = without_quorum(report, group).or_else(|| standstill(report, group));
         let found = stopped.into_iter().chain(undeclared::examine(report, group));
-        found.chain(outside(report, group))
+        found.chain(outside(report, group, admissions))
     };
     // During a fork the other branch's nodes look like faulty ones, and the advice for those would do harm.
     let unforked = report.groups.iter().filter(|group| !report.has_forked(group));
@@ -32,11 +33,18 @@ pub(super) fn examine(report: &MachineReport) -> Vec<Finding> {
 }
 
 /// Nodes that the manifests give a group whose chain does not list them.
-fn outside<'a>(report: &'a MachineReport, group: &'a GroupReport) -> impl Iterator<Item = Finding> + 'a {
+fn outside<'a>(
+    report: &'a MachineReport,
+    group: &'a GroupReport,
+    admissions: &'a [Admission],
+) -> impl Iterator<Item = Finding> + 'a {
     let declared = report.members(&group.namespace, group.id).filter(|(_, it)| it.declared);
     declared.filter_map(|(node, member)| {
+        let is_own = |it: &Admission| it.namespace == group.namespace && it.group == group.name && it.node == node.name;
+        let vote_in = "have the committee vote it in: althing approvals lists the open votes";
         let (what, advice) = match member.role.as_str() {
-            "joining" => ("the node is joining the group", "have the committee vote it in: althing approvals lists the open votes"),
+            "joining" => ("the node is joining the group", vote_in),
+            "removed" if admissions.iter().any(is_own) => ("the node is joining the group again", vote_in),
             "removed" => (
                 "the node was removed from the group",
                 "if that was agreed, give it the role Free in spec.agreed.members and run althing up; else ask the other agencies",
@@ -353,7 +361,7 @@ mod tests {
         let findings = |forked| {
             let mut nodes = vec![node("a", Some(7), &["a", "b"]), node("new", Some(0), &["a", "b"])];
             nodes[0].groups[0].forked = forked;
-            let found = examine(&report(nodes)).into_iter();
+            let found = examine(&report(nodes), &[]).into_iter();
             found.map(|finding| finding.what).collect::<Vec<_>>()
         };
         assert_eq!(
@@ -365,7 +373,21 @@ mod tests {
 
     #[test]
     fn sealers_elsewhere_are_not_said_to_be_down() {
-        assert_eq!(examine(&group(4, 0)), []);
-        assert_eq!(examine(&group(0, 0)), []);
+        assert_eq!(examine(&group(4, 0), &[]), []);
+        assert_eq!(examine(&group(0, 0), &[]), []);
+    }
+
+    #[test]
+    fn removed_node_gets_the_advice_for_joining_when_invited() {
+        let report = report(vec![node("a", Some(7), &["a"]), node("b", Some(3), &["a", "b"])]);
+        for (group, words) in [("group-1", "vote it in"), ("group-2", "the role Free")] {
+            let admission = Admission {
+                namespace: "trade".into(),
+                group: group.into(),
+                node: "b".into(),
+            };
+            let found = examine(&report, &[admission]);
+            assert!(found[0].advice.contains(words), "{found:?}");
+        }
     }
 }

@@ -1,7 +1,8 @@
-//! Manifests that the last `althing up` refused. Their nodes may never have started, so no node can report them.
+//! The statuses of the last `althing up`: refused manifests, notes and open admissions. No node can report these.
 
 use althing_operator::edge::local::LocalView;
-use althing_operator::status::{ConditionType, Reason};
+use althing_operator::governance::Stage;
+use althing_operator::status::{ConditionType, ObjectStatus, Reason};
 
 use super::finding::Finding;
 
@@ -19,7 +20,62 @@ pub(super) fn examine(view: &LocalView) -> anyhow::Result<Vec<Finding>> {
                     advice,
                 ));
             }
+            findings.extend(status.notes().map(|notes| {
+                let advice = "change the manifest, then althing up";
+                Finding::warning(&status.object, "it does not run as its manifest intends", notes, advice)
+            }));
         }
     }
     Ok(findings)
+}
+
+/// A node whose admission to a group is declared or voted on.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Admission {
+    pub namespace: String,
+    pub group: String,
+    pub node: String,
+}
+
+pub(super) fn admissions(view: &LocalView) -> anyhow::Result<Vec<Admission>> {
+    let mut found = vec![];
+    for namespace in view.namespaces()? {
+        for status in view.statuses(&namespace)? {
+            found.extend(admitted(&status).map(|node| Admission {
+                namespace: namespace.to_string(),
+                group: status.object.name().to_owned(),
+                node: node.to_owned(),
+            }));
+        }
+    }
+    Ok(found)
+}
+
+fn admitted(group: &ObjectStatus) -> impl Iterator<Item = &str> {
+    // An outdated entry is the one that admitted the node before its removal.
+    let open = group.facts.changes.iter().filter(|it| it.stage != Stage::StaleManifest);
+    let admitting = open.filter(|it| it.from == "Free" && it.to != "Free");
+    admitting.map(|it| it.subject.as_str())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_an_open_change_from_free_is_an_admission() {
+        let changes = [
+            ("invited", "Free", "Observer", "Voting"),
+            ("removed", "Free", "Sealer", "StaleManifest"),
+            ("leaving", "Sealer", "Free", "Voting"),
+        ];
+        let changes = changes.map(|(subject, from, to, stage)| {
+            json!({"id": "", "subject": subject, "from": from, "to": to, "votes": 1, "needed": 2, "stage": stage})
+        });
+        let status = json!({"object": {"group": "group-1"}, "conditions": [], "facts": {"changes": changes}});
+        let status: ObjectStatus = serde_json::from_value(status).unwrap();
+        assert_eq!(admitted(&status).collect::<Vec<_>>(), ["invited"]);
+    }
 }

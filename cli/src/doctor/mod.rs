@@ -34,7 +34,7 @@ pub(crate) async fn run(global: &GlobalArgs) -> anyhow::Result<bool> {
     let directory = state::directory(global)?;
     let view = LocalView::new(&directory);
     let report = report::fetch(&view).await?;
-    let mut findings = group::examine(&report);
+    let mut findings = group::examine(&report, &manifests::admissions(&view)?);
     findings.extend(manifests::examine(&view)?);
     for node in &view.nodes()? {
         let of_it = |found: &&NodeReport| {

@@ -36,17 +36,38 @@ pub(super) struct Remaining {
     pub(super) leases: Vec<String>,
     /// The reasons why rollovers of a chain certificate are waiting.
     pub(super) rollovers: Vec<String>,
+    /// Settings of ready nodes that are not in force, or that conflict since a vote.
+    pub(super) notes: Vec<String>,
+}
+
+impl Remaining {
+    fn of(plans: &[NamespacePlan]) -> Self {
+        let notes = plans.iter().flat_map(|plan| {
+            let statuses = plan.statuses.iter();
+            statuses.filter_map(|status| Some(format!("{} {}: {}", plan.namespace, status.object, status.notes()?)))
+        });
+        Self {
+            stalled: objects(plans, ConditionType::Stalled, ConditionStatus::True),
+            waiting: objects(plans, ConditionType::Reconciling, ConditionStatus::True),
+            undecided: objects(plans, ConditionType::InSync, ConditionStatus::False),
+            leases: held_leases(plans),
+            rollovers: rollovers(plans),
+            notes: notes.collect(),
+        }
+    }
 }
 
 /// Applies until every namespace is at rest: no step is left, no vote is on its way, and, where `until_agreed` says so, no change
 /// takes its steps on a chain, no lease is held there any more, and no node has yet to follow a chain certificate.
+/// `remaining` is that of the last complete round, also after an error.
 pub(super) async fn converge(
     edge: &mut LocalEdge,
     manifests: &Manifests,
     until_agreed: bool,
     timeout: Duration,
     progress: &mut Progress,
-) -> anyhow::Result<Remaining> {
+    remaining: &mut Remaining,
+) -> anyhow::Result<()> {
     let view = LocalView::new(edge.layout().root());
     let mut starts = BTreeMap::new();
     let mut last_step = Instant::now();
@@ -79,6 +100,7 @@ pub(super) async fn converge(
             }
             plans.push(plan);
         }
+        *remaining = Remaining::of(&plans);
         let blocked = blocked(&plans);
         if let Some(step) = plans.iter().find_map(|plan| plan.steps.last()) {
             rounds_with_steps += 1;
@@ -96,13 +118,7 @@ pub(super) async fn converge(
         };
         let waits: Vec<String> = blocked.into_iter().chain(unsent).chain(in_progress).collect();
         if waits.is_empty() {
-            return Ok(Remaining {
-                stalled: objects(&plans, ConditionType::Stalled, ConditionStatus::True),
-                waiting: objects(&plans, ConditionType::Reconciling, ConditionStatus::True),
-                undecided: objects(&plans, ConditionType::InSync, ConditionStatus::False),
-                leases: held_leases(&plans),
-                rollovers: rollovers(&plans),
-            });
+            return Ok(());
         }
         if last_step.elapsed() > timeout {
             bail!(

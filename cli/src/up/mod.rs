@@ -46,26 +46,33 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
     let timeout = Duration::from_secs(options.timeout);
 
     let mut progress = Progress::new();
-    let mut edge = LocalEdge::open(settings.clone())?;
-    clock::check(&mut edge, &manifests, options.accept_clock).inspect_err(|_| progress.finish())?;
-    let converged = converge::converge(&mut edge, &manifests, false, timeout, &mut progress).await;
-    // Releases the state directory, so that other commands such as `down` can run during the wait.
-    drop(edge);
-    let mut remaining = converged.inspect_err(|_| progress.finish())?;
-    let waited = wait::for_first_blocks(&view, timeout, &mut progress).await;
-    waited.inspect_err(|_| progress.finish())?;
-    if declares_changes(&manifests) || !remaining.leases.is_empty() || !remaining.rollovers.is_empty() {
-        let mut edge = LocalEdge::open(settings)?;
-        let agreed = converge::converge(&mut edge, &manifests, true, timeout, &mut progress).await;
-        remaining = agreed.inspect_err(|_| progress.finish())?;
+    let mut remaining = converge::Remaining::default();
+    let applied = async {
+        let mut edge = LocalEdge::open(settings.clone())?;
+        clock::check(&mut edge, &manifests, options.accept_clock)?;
+        converge::converge(&mut edge, &manifests, false, timeout, &mut progress, &mut remaining).await?;
+        // Releases the state directory, so that other commands such as `down` can run during the wait.
+        drop(edge);
+        wait::for_first_blocks(&view, timeout, &mut progress).await?;
+        if declares_changes(&manifests) || !remaining.leases.is_empty() || !remaining.rollovers.is_empty() {
+            let mut edge = LocalEdge::open(settings)?;
+            converge::converge(&mut edge, &manifests, true, timeout, &mut progress, &mut remaining).await?;
+        }
+        for obstacle in remaining.waiting.iter().chain(&remaining.undecided) {
+            progress.done(&format!("waits: {obstacle}"));
+        }
+        anyhow::Ok(())
     }
-    for obstacle in remaining.waiting.iter().chain(&remaining.undecided) {
-        progress.done(&format!("waits: {obstacle}"));
+    .await;
+    // Also after a timeout, of which these are often the cause.
+    for note in &remaining.notes {
+        progress.done(&format!("note: {note}"));
     }
     for obstacle in &remaining.stalled {
         progress.done(&format!("needs you: {obstacle}"));
     }
     progress.finish();
+    applied?;
     status::show(global, &report::fetch(&view).await?)?;
     Ok(remaining.stalled.is_empty())
 }

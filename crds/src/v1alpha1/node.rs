@@ -193,12 +193,12 @@ pub struct NodeP2p {
         regex(pattern = "^(\\[[0-9a-fA-F:.]+\\]|[A-Za-z0-9.-]+):[0-9]{1,5}$")
     )]
     pub advertise: Option<String>,
-    /// The nodeIDs of peers that are refused.
+    /// The nodeIDs of peers that are refused. A sealer of one of this node's groups is let in all the same, until a vote has removed it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256), inner(length(equal = 128), regex(pattern = "^[0-9a-fA-F]{128}$")))]
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub deny: Vec<String>,
-    /// If not empty, only peers with these nodeIDs are accepted. `deny` takes precedence.
+    /// If not empty, only peers with these nodeIDs and the sealers of this node's groups are accepted. `deny` takes precedence.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256), inner(length(equal = 128), regex(pattern = "^[0-9a-fA-F]{128}$")))]
     #[x_kube(merge_strategy = ListMerge::Set)]

@@ -22,5 +22,6 @@ mod recovery;
 mod room;
 mod rotation;
 mod seed_000;
+mod settings;
 mod torture;
 mod undeclared;

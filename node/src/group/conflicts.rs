@@ -36,6 +36,7 @@ impl LocalSettings {
         let voted = ChainSettings {
             timeout_ms: active_config.config().timeout_ms,
             sealers: ledger.head().next_sealers.clone(),
+            is_genesis: false,
             ..ledger.genesis().into()
         };
         let found: Vec<_> = self.conflicts(&voted).collect();

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use althing_types::ini_file::IniWriter;
+use althing_types::config::ConfigError;
+use althing_types::ini_file::{IniError, IniWriter};
 
 use crate::controller::{Hold, Outcome};
 use crate::status::Reason;
@@ -34,6 +35,24 @@ pub(super) fn ini_text(
         }
     }
     Ok(ini.finish())
+}
+
+/// The reader's error about the map in `field`. It names the entry, because the user never saw the text and its lines.
+pub(super) fn refusal(field: &str, error: ConfigError) -> Hold {
+    let entry = |section: &str, key: &str| format!("{field}[\"{section}.{key}\"]");
+    match error {
+        ConfigError::Ini(IniError::Value {
+            section,
+            key,
+            found,
+            accepted,
+            ..
+        }) => Hold::field(&entry(&section, &key), format!("{found:?}"), &accepted),
+        ConfigError::Ini(IniError::UnknownKey {
+            section, key, accepted, ..
+        }) => Hold::field(&entry(&section, &key), "an unknown key", &accepted),
+        other => Hold::stalled(Reason::InvalidSpec, other.to_string()),
+    }
 }
 
 fn is_key(key: &str) -> bool {

@@ -11,12 +11,16 @@
 pub mod entropy;
 pub mod local;
 
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
 use jiff::Timestamp;
 
 use crate::manifest::{Manifests, NamespaceManifests};
 use crate::name::Namespace;
+use crate::pipeline;
 use crate::plan::{NamespacePlan, Observed, Placement, Step};
-use crate::status::ObjectStatus;
+use crate::status::{ObjectRef, ObjectStatus};
 
 /// Reads what is. Writes nothing.
 pub trait Observe {
@@ -39,6 +43,9 @@ pub trait Place: Observe {
 pub trait Apply: Observe {
     /// Carries one step out completely or leaves everything as it was. Doing a step twice is harmless.
     fn apply(&mut self, namespace: &Namespace, step: &Step, now: Timestamp) -> Result<(), Self::Error>;
+
+    /// Keeps the specs that work, for [`Observed::accepted`].
+    fn keep_accepted(&mut self, namespace: &Namespace, specs: &BTreeMap<ObjectRef, String>) -> Result<(), Self::Error>;
 }
 
 /// Publishes the statuses of a plan.
@@ -59,9 +66,16 @@ pub fn plan_once<E: Place>(
     manifests: &NamespaceManifests,
     now: Timestamp,
 ) -> Result<NamespacePlan, E::Error> {
-    let placement = edge.place(all, &manifests.namespace)?;
+    let mut placement = edge.place(all, &manifests.namespace)?;
     let observed = edge.observe(&manifests.namespace)?;
-    Ok(crate::plan_namespace(manifests, &observed, &placement, now))
+    let in_force = pipeline::in_force(manifests, &observed, &placement, now);
+    // The ports and the address in a refused spec must not move its node.
+    if let Cow::Owned(restored) = &in_force.manifests {
+        let mut all = all.clone();
+        all.namespaces.insert(restored.namespace.clone(), restored.clone());
+        placement = edge.place(&all, &restored.namespace)?;
+    }
+    Ok(pipeline::plan(&in_force, &observed, &placement, now))
 }
 
 /// One round: plan, apply every step in order, write the statuses. The caller repeats rounds until [`NamespacePlan::is_at_rest`]; `on_step`
@@ -74,6 +88,8 @@ pub fn round<E: Edge>(
     mut on_step: impl FnMut(&Step),
 ) -> Result<NamespacePlan, E::Error> {
     let plan = plan_once(edge, all, manifests, now)?;
+    // First, because a step that fails leaves the files of these specs behind.
+    edge.keep_accepted(&plan.namespace, &plan.desired.accepted)?;
     for step in &plan.steps {
         on_step(step);
         edge.apply(&plan.namespace, step, now)?;

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::{GroupSpec, NodeSpec};
 use althing_governance::SystemConfig;
-use althing_types::NodeId;
 use althing_types::config::{ChainSettings, NodeConfig};
+use althing_types::{NodeId, SealerSet};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -87,14 +87,24 @@ impl Outcomes {
     }
 
     fn voted_settings(&self, ctx: &Context<'_>, facts: &GroupFacts) -> Option<ChainSettings> {
-        let (genesis, governance) = (
-            &facts.genesis.genesis,
-            &self.chain_view(ctx, &facts.group.name)?.governance,
-        );
+        let (name, genesis) = (&facts.group.name, &facts.genesis.genesis);
+        let (timeout_ms, sealers) = match self.chain_view(ctx, name).map(|view| &view.governance) {
+            Some(governance) => (
+                governance.system_config(&SystemConfig::from(genesis)).timeout_ms,
+                governance.sealers(),
+            ),
+            // Without the status, stopping all nodes would put a refused edit in force. It keeps no timeout.
+            None => {
+                let last = ctx.facts(&ObjectRef::Group(name.clone()));
+                let last = last.filter(|last| last.genesis_hash == Some(facts.genesis.hash))?;
+                (genesis.consensus.timeout_ms, SealerSet::new(last.sealers.clone()))
+            }
+        };
         Some(ChainSettings {
-            timeout_ms: governance.system_config(&SystemConfig::from(genesis)).timeout_ms,
+            timeout_ms,
             block_bytes: genesis.block_bytes,
-            sealers: governance.sealers(),
+            sealers,
+            is_genesis: false,
         })
     }
 

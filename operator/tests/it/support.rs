@@ -14,7 +14,7 @@ use althing_operator::plan::{
     Identity, KeyState, LogTarget, NamespacePlan, NodeReport, Observed, ObservedFile, ObservedIdentity,
     ObservedProcess, Placement, Ports, Process, ProcessState, RpcSecurity, Step,
 };
-use althing_operator::status::ObjectStatus;
+use althing_operator::status::{ObjectRef, ObjectStatus};
 use althing_types::genesis::Cryptography;
 use jiff::Timestamp;
 
@@ -171,7 +171,6 @@ impl MemoryEdge {
         let mut lines = vec![];
         for _ in 0..ROUNDS_MAX {
             let plan = round(self, all, &manifests, now, |step| lines.push(step.to_string())).unwrap();
-            self.observed.accepted = plan.desired.accepted.clone();
             if plan.is_at_rest() {
                 return (lines, plan);
             }
@@ -223,6 +222,11 @@ impl Place for MemoryEdge {
 }
 
 impl Apply for MemoryEdge {
+    fn keep_accepted(&mut self, _: &Namespace, specs: &BTreeMap<ObjectRef, String>) -> Result<(), MemoryError> {
+        self.observed.accepted = specs.clone();
+        Ok(())
+    }
+
     fn apply(&mut self, _: &Namespace, step: &Step, _: Timestamp) -> Result<(), MemoryError> {
         match step {
             Step::CreateKey(order) => self.make_key(order)?,

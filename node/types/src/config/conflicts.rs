@@ -9,6 +9,7 @@ pub struct ChainSettings {
     pub timeout_ms: u64,
     pub block_bytes: u64,
     pub sealers: SealerSet,
+    pub is_genesis: bool,
 }
 
 /// Two settings, the reason, and the remedy.
@@ -30,10 +31,14 @@ pub enum Conflict {
     )]
     ExpiryWithinRound { seconds: u32, timeout_ms: u64 },
     #[error(
-        "p2p.max_nodes_limit is {places} and the group has {others} other sealers, each of which this sealer must reach; set the limit to \
-         {others} or more"
+        "p2p.max_nodes_limit is {places} and {} has {others} other sealers, each of which this sealer must reach; set the limit to \
+         {others} or more", if *is_genesis { "the group's genesis" } else { "the group" }
     )]
-    TooFewPlaces { places: u32, others: usize },
+    TooFewPlaces {
+        places: u32,
+        others: usize,
+        is_genesis: bool,
+    },
     #[error(
         "rpc.max_response_bytes is {response_bytes} and the group's blockBytes {block_bytes}, so no answer holds a full block in \
          hexadecimal; set the limit above {}", 2 * block_bytes
@@ -47,6 +52,7 @@ impl From<&Genesis> for ChainSettings {
             timeout_ms: genesis.consensus.timeout_ms,
             block_bytes: genesis.block_bytes,
             sealers: genesis.sealers.clone(),
+            is_genesis: true,
         }
     }
 }
@@ -75,7 +81,11 @@ impl ChainSettings {
         let (places, others) = (config.p2p.max_nodes, self.sealers.len().saturating_sub(1));
         let (response_bytes, block_bytes) = (config.rpc.max_response_bytes, self.block_bytes);
         if (places as usize) < others && self.sealers.contains(own) {
-            Err(Conflict::TooFewPlaces { places, others })
+            Err(Conflict::TooFewPlaces {
+                places,
+                others,
+                is_genesis: self.is_genesis,
+            })
         } else if u64::from(response_bytes) <= 2 * block_bytes {
             Err(Conflict::BlockExceedsAnswer {
                 response_bytes,
@@ -96,6 +106,7 @@ mod tests {
             timeout_ms: 3_000,
             block_bytes: 4 << 20,
             sealers: SealerSet::new((0..sealers).map(|byte| NodeId::new([byte; 64])).collect()),
+            is_genesis: true,
         }
     }
 
@@ -138,11 +149,17 @@ mod tests {
         let mut config = NodeConfig::default();
         assert_eq!(chain(101).check_node(&config, &sealer), Ok(()));
         assert_eq!(chain(102).check_node(&config, &observer), Ok(()));
-        let (places, others) = (100, 101);
-        assert_eq!(
-            chain(102).check_node(&config, &sealer),
-            Err(Conflict::TooFewPlaces { places, others })
-        );
+        for (is_genesis, words) in [
+            (true, "100 and the group's genesis has 101 other"),
+            (false, "100 and the group has 101 other"),
+        ] {
+            let chain = ChainSettings {
+                is_genesis,
+                ..chain(102)
+            };
+            let refused = chain.check_node(&config, &sealer).unwrap_err().to_string();
+            assert!(refused.contains(words), "{refused}");
+        }
         let largest = ChainSettings {
             block_bytes: crate::codec::BLOCK_CONTENT_BYTES_MAX as u64,
             ..chain(4)

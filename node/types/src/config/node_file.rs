@@ -24,6 +24,18 @@ const LEVELS: &[(&str, LogLevel)] = &[
     ("error", LogLevel::Error),
 ];
 
+/// Origins are compared byte by byte with a browser's `Origin` header, which has no path.
+fn origin() -> Syntax<String> {
+    let is_origin = |text: &str| {
+        text.split_once("://")
+            .is_some_and(|(_, host)| !host.is_empty() && !host.contains('/'))
+    };
+    Syntax::new(
+        "an origin such as https://example.org, without a path or a final slash, or *",
+        move |text| (text == "*" || is_origin(text)).then(|| text.to_owned()),
+    )
+}
+
 /// Reads a `config.ini`; `file_name` is for errors only.
 pub fn parse_node_config(file_name: &str, text: &str) -> Result<NodeConfig, ConfigError> {
     let mut file = IniFile::parse(file_name, text)?;
@@ -119,7 +131,7 @@ fn rpc(s: &mut SectionVisitor<'_>, c: &mut RpcConfig, tls: &mut TlsKeys) -> Rows
     s.optional_text("tls_key", &mut tls.key, "The key file of that certificate.")?;
     s.optional_text("tls_client_ca", &mut tls.client_ca, "The file with the authorities of client certificates.")?;
     s.value("tls_client_auth", &mut tls.client_auth, auth.optional(), "Whether a client needs a certificate. Only with `tls_client_ca`.")?;
-    s.list("cors_origin", &mut c.cors_origins, parsed("an origin such as https://example.org, or *"), "Web pages that may call.")?;
+    s.list("cors_origin", &mut c.cors_origins, origin(), "Web pages that may call.")?;
     s.value("max_connections", &mut c.max_connections, number(1..=100_000), "Connections of all clients.")?;
     s.value("max_request_bytes", &mut c.max_request_bytes, number(1024..=64 << 20), "Bytes of one request.")?;
     s.value("max_response_bytes", &mut c.max_response_bytes, number(1024..=512 << 20), "Bytes of one response.")?;

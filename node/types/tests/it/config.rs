@@ -73,7 +73,9 @@ fn node_config() -> impl Strategy<Value = NodeConfig> {
                     },
                     client_ca,
                 });
-                config.rpc.cors_origins = origins.clone();
+                config.rpc.cors_origins = (0..origins.len())
+                    .map(|n| format!("https://{n}.example:8443"))
+                    .collect();
                 config.rpc.default_group = rest.3.map(|id| id.try_into().unwrap());
                 config.p2p.nodes = nodes;
                 config.blacklist.node_ids = black;

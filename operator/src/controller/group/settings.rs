@@ -5,9 +5,8 @@ use std::sync::LazyLock;
 
 use althing_types::config::{GroupConfig, group_settings, parse_group_config};
 
-use crate::controller::settings::ini_text;
+use crate::controller::settings::{ini_text, refusal};
 use crate::controller::{Hold, Outcome};
-use crate::status::Reason;
 
 /// The settings as the node will understand them: written as a file by the typed writer and read by the node's own reader.
 pub(super) fn group_config(settings: &BTreeMap<String, String>) -> Outcome<GroupConfig> {
@@ -23,8 +22,7 @@ pub(super) fn group_config(settings: &BTreeMap<String, String>) -> Outcome<Group
         let accepted = format!("section.key with a section of {}", SECTIONS.join(", "));
         Hold::field(field, "no key of group.N.ini", &accepted)
     };
-    parse_group_config(FIELD, &ini_text(FIELD, settings, section_of, refuse)?)
-        .map_err(|error| Hold::stalled(Reason::InvalidSpec, error.to_string()))
+    parse_group_config(FIELD, &ini_text(FIELD, settings, section_of, refuse)?).map_err(|error| refusal(FIELD, error))
 }
 
 #[cfg(test)]

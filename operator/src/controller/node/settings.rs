@@ -5,9 +5,8 @@ use std::sync::LazyLock;
 
 use althing_types::config::{NodeConfig, Setting, node_settings, parse_node_config};
 
-use crate::controller::settings::ini_text;
+use crate::controller::settings::{ini_text, refusal};
 use crate::controller::{Hold, Outcome};
-use crate::status::Reason;
 
 const FIELD: &str = "spec.settings";
 
@@ -41,24 +40,27 @@ pub(super) fn node_config(settings: &BTreeMap<String, String>) -> Outcome<NodeCo
         );
         Hold::field(field, "no key that a manifest may set", &accepted)
     };
-    let config = parse_node_config(FIELD, &ini_text(FIELD, settings, section_of, refuse)?)
-        .map_err(|error| Hold::stalled(Reason::InvalidSpec, error.to_string()))?;
-    check_manageable(&config)?;
-    Ok(config)
+    // Before the reader, whose minimums are lower.
+    check_manageable(settings)?;
+    parse_node_config(FIELD, &ini_text(FIELD, settings, section_of, refuse)?).map_err(|error| refusal(FIELD, error))
 }
 
 /// The operator is a client too. Without its reports it permits no restart, not even the one that would correct the limit.
-fn check_manageable(config: &NodeConfig) -> Outcome<()> {
-    let rpc = &config.rpc;
-    for (key, found, least) in [
-        ("max_connections", rpc.max_connections, 16),
-        ("max_request_bytes", rpc.max_request_bytes, 256 << 10),
-        ("max_response_bytes", rpc.max_response_bytes, 1 << 20),
-        ("max_batch_requests", rpc.max_batch_requests, 100),
+fn check_manageable(settings: &BTreeMap<String, String>) -> Outcome<()> {
+    for (key, least, also) in [
+        ("rpc.max_connections", 16, ""),
+        ("rpc.max_request_bytes", 256 << 10, ""),
+        (
+            "rpc.max_response_bytes",
+            1 << 20,
+            ", and above twice the blockBytes of each of the node's groups",
+        ),
+        ("rpc.max_batch_requests", 100, ""),
     ] {
-        if found < least {
-            let accepted = format!("at least {least}, which the operator's own requests need");
-            return Err(Hold::field(&format!("{FIELD}[\"rpc.{key}\"]"), found, &accepted));
+        let found = settings.get(key).and_then(|text| text.parse::<u32>().ok());
+        if let Some(found) = found.filter(|found| *found < least) {
+            let accepted = format!("at least {least}, which the operator's own requests need{also}");
+            return Err(Hold::field(&format!("{FIELD}[{key:?}]"), found, &accepted));
         }
     }
     Ok(())
@@ -99,7 +101,17 @@ mod tests {
             ("rpc.tls_client_ca", "other.crt", "no key that a manifest may set"),
             ("p2p.node.0", "elsewhere:30300", "no key that a manifest may set"),
             ("log.max_log_files", "1", "no key that a manifest may set"),
-            ("rpc.max_connections", "many", "from 1 to 100000"),
+            (
+                "rpc.max_connections",
+                "many",
+                "\"]: found \"many\"; accepted: a whole number from 1 to 100000",
+            ),
+            ("rpc.max_response_bytes", "1", "above twice the blockBytes"),
+            (
+                "rpc.cors_origin.0",
+                "https://shop.example/",
+                "without a path or a final slash",
+            ),
             ("rpc.max_batch_requests", "1", "at least 100"),
             ("rpc.cors_origin.0", "*\ntls_key=other.key", "spec.settings"),
         ] {

@@ -12,6 +12,7 @@
 //!     genesis/<group>.json        canonical documents, written once
 //!     nodes/<node>/               config.ini nodes.json conf/{ca.crt,node.crt,node.key,node.nodeid,group.N.*} data/ log/
 //!     processes/<node>.json       what was started: plan, pid, start time, boot
+//!     accepted.json               the specs that worked last
 //!     statuses.json               the statuses written last
 //! ```
 //!
@@ -142,6 +143,11 @@ impl Layout {
     /// The record of a process.
     pub fn process(&self, namespace: &Namespace, node: &NodeName) -> PathBuf {
         self.processes(namespace).join(format!("{node}.json"))
+    }
+
+    /// The specs that worked last.
+    pub fn accepted(&self, namespace: &Namespace) -> PathBuf {
+        self.namespace(namespace).join("accepted.json")
     }
 
     /// The statuses written last.

@@ -47,7 +47,7 @@ use crate::manifest::Manifests;
 use crate::name::{GroupName, Namespace, NodeName};
 use crate::plan::report::NodeReport;
 use crate::plan::{Observed, Placement, Ports, Step};
-use crate::status::ObjectStatus;
+use crate::status::{ObjectRef, ObjectStatus};
 use durable::Mode;
 use supervise::{Children, Supervisor};
 
@@ -242,6 +242,14 @@ impl Place for LocalEdge {
 impl Apply for LocalEdge {
     fn apply(&mut self, namespace: &Namespace, step: &Step, _now: Timestamp) -> Result<(), LocalError> {
         apply::apply(&self.supervisor, &mut self.children, namespace, step)
+    }
+
+    fn keep_accepted(&mut self, namespace: &Namespace, specs: &BTreeMap<ObjectRef, String>) -> Result<(), LocalError> {
+        if observe::accepted(self.layout(), namespace)? == *specs {
+            return Ok(());
+        }
+        let pairs: Vec<_> = specs.iter().collect();
+        durable::write_json(&self.layout().accepted(namespace), &pairs, Mode::Public)
     }
 }
 

@@ -13,6 +13,7 @@ use super::supervise::Supervisor;
 use super::{LocalError, durable, keys, record};
 use crate::name::{AgencyName, ChainKeyName, GroupName, Namespace, NodeName};
 use crate::plan::{FileDigest, FileRef, Identity, IdentityKind, KeyState, Observed, ObservedFile, ObservedIdentity};
+use crate::status::ObjectRef;
 
 /// Everything a plan of the namespace depends on.
 pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<Observed, LocalError> {
@@ -33,9 +34,16 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
         files: files(layout, namespace)?,
         data: data(layout, namespace)?,
         processes,
+        accepted: accepted(layout, namespace)?,
         statuses: durable::read_json(&layout.statuses(namespace))?.unwrap_or_default(),
         ..Observed::default()
     })
+}
+
+/// The file is a list of pairs, because JSON's keys are texts.
+pub(super) fn accepted(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<ObjectRef, String>, LocalError> {
+    let pairs: Option<Vec<(ObjectRef, String)>> = durable::read_json(&layout.accepted(namespace))?;
+    Ok(pairs.into_iter().flatten().collect())
 }
 
 /// The identity a folder is of; none when its name is no name.
