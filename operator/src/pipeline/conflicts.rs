@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use althing_crds::v1alpha1::{GroupSpec, NodeSpec};
 use althing_governance::SystemConfig;
 use althing_types::NodeId;
-use althing_types::config::{ChainSettings, NodeConfig};
+use althing_types::config::{ChainSettings, Conflict, NodeConfig};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -36,13 +36,14 @@ impl Outcomes {
             let config = &facts.group.config;
             let since_vote = voted.as_ref().and_then(|voted| voted.check_group(config).err());
             let since_vote = since_vote.filter(|_| has_edited_group_settings(ctx, name));
-            if let Some(conflict) = genesis.check_group(config).err().or(since_vote) {
+            let at_genesis = genesis.check_group(config).err().map(with_genesis);
+            if let Some(conflict) = at_genesis.or_else(|| Some(since_vote?.to_string())) {
                 groups.insert(name.clone(), format!("spec.local.settings: {conflict}"));
             }
             for (node, id, config) in self.own_configs() {
-                let at_genesis = genesis.check_node(config, id).err();
-                let since_vote = || voted.as_ref()?.check_node(config, id).err();
-                let Some(conflict) = at_genesis.or_else(since_vote) else {
+                let at_genesis = genesis.check_node(config, id).err().map(with_genesis);
+                let since_vote = || Some(voted.as_ref()?.check_node(config, id).err()?.to_string());
+                let Some(conflict) = at_genesis.clone().or_else(since_vote) else {
                     continue;
                 };
                 let object = ctx.manifests.groups.get(name);
@@ -98,7 +99,7 @@ impl Outcomes {
         })
     }
 
-    fn own_configs(&self) -> impl Iterator<Item = (&NodeName, &NodeId, &NodeConfig)> {
+    pub(super) fn own_configs(&self) -> impl Iterator<Item = (&NodeName, &NodeId, &NodeConfig)> {
         self.validated_nodes.iter().filter_map(|(name, node)| match &node.form {
             NodeForm::Own(spec) => Some((name, self.node_ids.get(name)?, &spec.config)),
             NodeForm::External { .. } | NodeForm::Unreadable(_) => None,
@@ -106,8 +107,21 @@ impl Outcomes {
     }
 }
 
+/// A user who has seen a vote pass takes a value without its source for a mistake.
+fn with_genesis(conflict: Conflict) -> String {
+    match conflict {
+        Conflict::PauseOutlastsRound { .. } | Conflict::ExpiryWithinRound { .. } | Conflict::TooFewPlaces { .. } => {
+            format!(
+                "{conflict}. The timeout and sealers of the genesis count even after a vote has changed them, because a node with a new disk \
+             starts from them"
+            )
+        }
+        Conflict::ExpiryWithinPause { .. } | Conflict::BlockExceedsAnswer { .. } => conflict.to_string(),
+    }
+}
+
 /// `None` for a Node that was never accepted.
-fn has_edited_node_settings(ctx: &Context<'_>, name: &NodeName) -> Option<bool> {
+pub(super) fn has_edited_node_settings(ctx: &Context<'_>, name: &NodeName) -> Option<bool> {
     let before: NodeSpec = accepted_spec(ctx, &ObjectRef::Node(name.clone()))?;
     Some(before.settings != ctx.manifests.nodes.get(name)?.spec.settings)
 }
@@ -119,6 +133,6 @@ fn has_edited_group_settings(ctx: &Context<'_>, name: &GroupName) -> bool {
     both.is_some_and(|(before, now)| settings(&before) != settings(&now.spec))
 }
 
-fn accepted_spec<T: Serialize + DeserializeOwned>(ctx: &Context<'_>, object: &ObjectRef) -> Option<T> {
+pub(super) fn accepted_spec<T: Serialize + DeserializeOwned>(ctx: &Context<'_>, object: &ObjectRef) -> Option<T> {
     read_spec(object.kind(), ctx.observed.accepted.get(object)?)
 }

@@ -60,6 +60,7 @@ impl Outcomes {
             groups,
         };
         outcomes.refuse_conflicts(ctx);
+        outcomes.refuse_lack_of_places(ctx);
         outcomes
     }
 }

@@ -16,6 +16,7 @@ use crate::node_files::{NodeFiles, node_files};
 use crate::pipeline::cut_off::{self, CutOffs};
 use crate::pipeline::membership;
 use crate::pipeline::outcomes::Outcomes;
+use crate::pipeline::places::{GroupSealers, lack_of_places};
 use crate::pipeline::signing::internal_address;
 use crate::plan::{FileContent, NodeNetwork, Peer, Process, ProcessGroup, ProcessState};
 use crate::status::{Obstacle, Reason};
@@ -88,9 +89,10 @@ impl Outcomes {
         // Existing processes first, so that the limit stalls the Nodes that were added.
         let mut own: Vec<_> = own.collect();
         own.sort_by_key(|(name, ..)| !ctx.observed.processes.contains_key(*name));
+        let sealers = self.group_sealers(ctx);
         let (mut runtimes, mut bytes) = (NodeRuntimes::new(), 0);
         for (name, facts, own) in own {
-            let runtime = check_size(bytes).and_then(|()| self.run(ctx, cut_offs, name, facts, own));
+            let runtime = check_size(bytes).and_then(|()| self.run(ctx, cut_offs, &sealers, name, facts, own));
             bytes += runtime.as_ref().map_or(0, NodeRuntime::bytes);
             runtimes.insert(name.clone(), runtime);
         }
@@ -101,6 +103,7 @@ impl Outcomes {
         &self,
         ctx: &Context<'_>,
         cut_offs: &CutOffs,
+        sealers: &[GroupSealers],
         name: &NodeName,
         facts: &NodeFacts,
         own: &node::OwnNode,
@@ -119,6 +122,10 @@ impl Outcomes {
         }
         for group in &groups {
             notes.extend(self.conflicts_since_votes(ctx, group, &own.spec.config, &facts.node_id));
+        }
+        // The note about a single group has said it already.
+        if groups.len() > 1 {
+            notes.extend(lack_of_places(sealers, &own.spec.config, &facts.node_id));
         }
         let peers = self.peers(ctx, name, agency);
         let cut_off = cut_offs.get(&agency.consortium).cloned().unwrap_or_default();

@@ -1,10 +1,13 @@
 //! Local settings against the values that a group has voted.
 
+use althing_governance::Governance;
+use althing_operator::genesis::GenesisDocument;
 use althing_operator::plan::NamespacePlan;
 use althing_operator::status::{Condition, ConditionStatus, ConditionType};
+use althing_types::{NodeId, SealerSet};
 use serde_json::json;
 
-use super::{Fixture, group};
+use super::{Fixture, group, member};
 use crate::support::changed;
 
 fn set_expiration(fixture: &mut Fixture, seconds: &str) {
@@ -44,4 +47,83 @@ fn vote_gives_a_note_and_only_a_conflicting_edit_is_refused() {
     set_expiration(&mut fixture, "31");
     let ready = condition(&fixture.plan(), "Node/node-0", ConditionType::Ready);
     assert!(!ready.message.contains("since a vote"), "{}", ready.message);
+}
+
+fn set_places(fixture: &mut Fixture, node: &str, places: &str) {
+    fixture.all = changed(&fixture.all, "trade", |namespace| {
+        let settings = &mut namespace.nodes.get_mut(node).unwrap().spec.settings;
+        settings.insert("p2p.max_nodes_limit".to_owned(), places.to_owned());
+    });
+}
+
+#[track_caller]
+fn assert_says(plan: &NamespacePlan, object: &str, kind: ConditionType, words: &str) {
+    let found = condition(plan, object, kind);
+    assert!(
+        found.status == ConditionStatus::True && found.message.contains(words),
+        "{found:?}"
+    );
+}
+
+#[test]
+fn places_are_counted_over_all_groups_of_a_sealer() {
+    let mut fixture = Fixture::new();
+    set_places(&mut fixture, "node-3", "3");
+    let plan = fixture.plan();
+    let words = "as a sealer of group-1, group-2 the node must reach 4 other sealers";
+    assert_says(&plan, "Node/node-3", ConditionType::Stalled, words);
+    assert!(plan.disruptions.is_empty());
+
+    set_places(&mut fixture, "node-3", "4");
+    let stalled = condition(&fixture.plan(), "Node/node-3", ConditionType::Stalled);
+    assert_eq!(stalled.status, ConditionStatus::False);
+}
+
+#[test]
+fn wish_gets_no_vote_while_its_sealer_lacks_places() {
+    let mut fixture = Fixture::new();
+    set_places(&mut fixture, "node-4", "1");
+    fixture.plan();
+    fixture.declare(member("node-4", "Sealer", 1));
+    let plan = fixture.plan();
+    let words = "Node node-4: p2p.max_nodes_limit is 1";
+    assert_says(&plan, "Group/group-1", ConditionType::Stalled, words);
+    assert!(plan.acts.is_empty());
+
+    set_places(&mut fixture, "node-4", "4");
+    assert!(!fixture.plan().acts.is_empty());
+}
+
+#[test]
+fn sealer_from_elsewhere_gives_a_note_on_places_and_no_hold() {
+    let mut fixture = Fixture::new();
+    set_places(&mut fixture, "node-3", "4");
+    fixture.plan();
+    let mut genesis = GenesisDocument::recorded(&fixture.edge.observed.genesis[&group()]).unwrap();
+    let sealers = [genesis.genesis.sealers.as_slice(), &[NodeId::new([9; 64])]].concat();
+    genesis.genesis.sealers = SealerSet::new(sealers);
+    fixture.chain = Governance::new(&genesis.genesis, genesis.hash);
+    fixture.publish_reports();
+    let plan = fixture.plan();
+    assert_says(&plan, "Node/node-3", ConditionType::Ready, "must reach 5 other sealers");
+    assert!(plan.statuses.iter().all(|it| !it.is(ConditionType::Stalled)));
+}
+
+#[test]
+fn refusal_says_when_its_value_is_that_of_the_genesis() {
+    let mut fixture = Fixture::new();
+    set_expiration(&mut fixture, "3");
+    assert_says(
+        &fixture.plan(),
+        "Group/group-1",
+        ConditionType::Stalled,
+        "of the genesis count",
+    );
+    set_places(&mut fixture, "node-0", "2");
+    assert_says(
+        &fixture.plan(),
+        "Node/node-0",
+        ConditionType::Stalled,
+        "of the genesis count",
+    );
 }

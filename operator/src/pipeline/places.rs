@@ -1,0 +1,108 @@
+//! A sealer needs a place (`p2p.max_nodes_limit`) for each fellow sealer of all its groups. The node's own check sees one group, and no
+//! wishes.
+
+use std::collections::BTreeSet;
+
+use althing_crds::v1alpha1::{GroupSpec, MemberRole};
+use althing_types::NodeId;
+use althing_types::config::NodeConfig;
+
+use super::conflicts::{accepted_spec, has_edited_node_settings};
+use super::outcomes::Outcomes;
+use crate::controller::group::GroupFacts;
+use crate::controller::{Context, Hold};
+use crate::name::GroupName;
+use crate::status::{ObjectRef, Reason, abridge_list};
+
+/// The nodes that seal a group, or that its `spec.agreed` asks to.
+pub(super) struct GroupSealers {
+    group: GroupName,
+    all: BTreeSet<NodeId>,
+    /// Those that no new or edited Group adds.
+    settled: BTreeSet<NodeId>,
+}
+
+impl Outcomes {
+    /// Holds a Node whose own edit leaves too few places, else each Group whose edit adds to them. A vote alone holds nothing.
+    pub(super) fn refuse_lack_of_places(&mut self, ctx: &Context<'_>) {
+        let sealers = self.group_sealers(ctx);
+        let hold = |text: String| Hold::stalled(Reason::InvalidSpec, text);
+        let (mut nodes, mut groups) = (vec![], vec![]);
+        for (node, id, config) in self.own_configs() {
+            let Some(lack) = lack_of_places(&sealers, config, id) else {
+                continue;
+            };
+            if has_edited_node_settings(ctx, node).unwrap_or_else(|| !ctx.observed.processes.contains_key(node)) {
+                if !matches!(self.nodes.get(node), Some(Err(Hold::Stalled(_)))) {
+                    nodes.push((node.clone(), Err(hold(format!("spec.settings: {lack}")))));
+                }
+                continue;
+            }
+            let settled = fellows(sealers.iter().map(|it| &it.settled), id);
+            for adding in sealers.iter().filter(|it| !fellows([&it.all], id).is_subset(&settled)) {
+                let text = format!("spec.settings of its member, Node {node}: {lack}");
+                groups.push((adding.group.clone(), Err(hold(text))));
+            }
+        }
+        self.nodes.extend(nodes);
+        self.groups.extend(groups);
+    }
+
+    pub(super) fn group_sealers(&self, ctx: &Context<'_>) -> Vec<GroupSealers> {
+        let groups = self.groups.values().flatten();
+        groups.map(|facts| self.sealers_of(ctx, facts)).collect()
+    }
+
+    fn sealers_of(&self, ctx: &Context<'_>, facts: &GroupFacts) -> GroupSealers {
+        let name = &facts.group.name;
+        let object = ObjectRef::Group(name.clone());
+        let last_known = ctx.facts(&object).map(|it| &it.sealers).filter(|it| !it.is_empty());
+        let present = match (self.chain_view(ctx, name), last_known) {
+            (Some(chain), _) => chain.governance.sealers().as_slice().to_vec(),
+            (None, Some(sealers)) => sealers.clone(),
+            (None, None) => facts.genesis.genesis.sealers.as_slice().to_vec(),
+        };
+        // A sealer that is asked to leave keeps its place until it has left.
+        let with_wishes = |spec: Option<&GroupSpec>| -> BTreeSet<NodeId> {
+            let members = spec.and_then(|spec| spec.agreed.as_ref()).into_iter();
+            let wished = members
+                .flat_map(|it| &it.members)
+                .filter(|it| it.role == MemberRole::Sealer);
+            let wished = wished.filter_map(|member| self.node_ids.get(member.node.as_str()));
+            present.iter().chain(wished).copied().collect()
+        };
+        let written = ctx.manifests.groups.get(name).map(|it| &it.spec);
+        let settled = if facts.is_new {
+            BTreeSet::new()
+        } else {
+            with_wishes(accepted_spec::<GroupSpec>(ctx, &object).as_ref().or(written))
+        };
+        GroupSealers {
+            group: name.clone(),
+            all: with_wishes(written),
+            settled,
+        }
+    }
+}
+
+/// The conflict in words, if the node `id` has fewer places than fellows.
+pub(super) fn lack_of_places(sealers: &[GroupSealers], config: &NodeConfig, id: &NodeId) -> Option<String> {
+    let (places, needed) = (
+        config.p2p.max_nodes,
+        fellows(sealers.iter().map(|it| &it.all), id).len(),
+    );
+    ((places as usize) < needed).then(|| {
+        let groups: Vec<_> = sealers.iter().filter(|it| it.all.contains(id)).collect();
+        format!(
+            "p2p.max_nodes_limit is {places}, and as a sealer of {} the node must reach {needed} other sealers, including those that \
+             spec.agreed asks for; set the limit to {needed} or more",
+            abridge_list(groups.iter().map(|it| &it.group)).join(", ")
+        )
+    })
+}
+
+/// The other nodes of the sets that contain `id`.
+fn fellows<'a>(sets: impl IntoIterator<Item = &'a BTreeSet<NodeId>>, id: &NodeId) -> BTreeSet<&'a NodeId> {
+    let shared = sets.into_iter().filter(|set| set.contains(id));
+    shared.flatten().filter(|other| *other != id).collect()
+}
