@@ -1,11 +1,11 @@
 //! Collects the status that the nodes of this machine report.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use althing_operator::edge::local::{LocalNode, LocalView};
 use althing_operator::name::Namespace;
-use althing_operator::plan::ProcessState;
+use althing_operator::plan::{self, ProcessState};
 use althing_operator::status::ObjectRef;
 use althing_types::FaultModel;
 use althing_types::config::ADMIN_TOKEN_FILE;
@@ -74,9 +74,9 @@ pub(crate) struct MemberReport {
     sealers: Vec<String>,
     #[serde(skip)]
     observers: Vec<String>,
-    /// The nodeIDs it is connected to, and its own.
+    /// The sealers that it sees connected and in sync, itself included.
     #[serde(skip)]
-    connected: Vec<String>,
+    live: Vec<String>,
     #[serde(skip)]
     fault_model: FaultModel,
 }
@@ -120,7 +120,7 @@ impl MachineReport {
             .all(|(_, member)| member.is_outside())
     }
 
-    /// The sealers that can vote, at most. Those elsewhere count unless a sealer here shows that they are not connected.
+    /// The sealers that can vote, at most. Those elsewhere count unless a sealer here shows that they are not live.
     pub(crate) fn possible_voters(&self, group: &GroupReport) -> usize {
         let members = || self.members(&group.namespace, group.id);
         if members().any(|(_, member)| member.role == "sealer" && member.can_vote()) {
@@ -148,7 +148,7 @@ impl MachineReport {
     }
 }
 
-/// A group, over all nodes of this machine. Sealers elsewhere count as live while a node here is connected to them.
+/// A group, over all nodes of this machine.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct GroupReport {
@@ -209,13 +209,16 @@ async fn fetch_node(node: LocalNode) -> anyhow::Result<NodeReport> {
     };
     let declared = process.groups.iter().map(|group| (group.id.get(), Some(&group.name)));
     let mut names: BTreeMap<u32, _> = declared.collect();
+    let mut status = plan::NodeReport::default();
     if node.pid.is_some() {
+        status = client.call("/", "althing_status", json!([])).await.unwrap_or_default();
         let run: Vec<u32> = client.call("/", "getGroupList", json!([])).await.unwrap_or_default();
         for id in run {
             names.entry(id).or_default();
         }
     }
     for (id, name) in names {
+        let reported = status.groups.iter().filter(|(group, _)| group.get() == id);
         let mut member = MemberReport {
             group: id,
             name: name.map_or_else(|| "-".to_owned(), ToString::to_string),
@@ -231,7 +234,7 @@ async fn fetch_node(node: LocalNode) -> anyhow::Result<NodeReport> {
             removed: reaches(REMOVED, id, 1.0),
             sealers: Vec::new(),
             observers: Vec::new(),
-            connected: Vec::new(),
+            live: reported.flat_map(|(_, it)| &it.live).map(ToString::to_string).collect(),
             fault_model: fault_model(&node, id).unwrap_or_default(),
         };
         if node.pid.is_some() {
@@ -242,7 +245,6 @@ async fn fetch_node(node: LocalNode) -> anyhow::Result<NodeReport> {
                 .call("/", "getObserverList", json!([id]))
                 .await
                 .unwrap_or_default();
-            member.connected = client.call("/", "getNodeIDList", json!([id])).await.unwrap_or_default();
             let connected: Option<Vec<serde_json::Value>> = client.call("/", "getPeers", json!([id])).await.ok();
             peers = connected.map(|list| list.len()).or(peers);
         }
@@ -370,26 +372,30 @@ fn groups(nodes: &[NodeReport]) -> Vec<GroupReport> {
             }
             group.height = group.height.max(member.height);
             let is_live = node.pid.is_some() && member.height.is_some() && !member.halted;
-            group.live_sealers += usize::from(is_live && !member.abstains && member.role == "sealer");
             if is_live && !member.is_outside() && group.endpoint.is_none() {
                 group.endpoint = Some(format!("{}/group/{}", node.rpc, member.group));
             }
         }
     }
     for group in found.values_mut() {
-        group.live_sealers += remote_sealers(nodes, group).len();
+        group.live_sealers = live_sealers(nodes, group);
     }
     found.into_values().collect()
 }
 
-/// The sealers of a group that are no nodes of this machine, as far as a node of it is connected to them.
-fn remote_sealers(nodes: &[NodeReport], group: &GroupReport) -> BTreeSet<String> {
+/// The most sealers that one node here sees live. Voting sealers go first: an observer may reach two that do not reach each other.
+fn live_sealers(nodes: &[NodeReport], group: &GroupReport) -> usize {
     let here = || nodes.iter().filter(|node| node.namespace == group.namespace);
-    let own: BTreeSet<&String> = here().map(|node| &node.node_id).collect();
-    let members = here().flat_map(|node| &node.groups);
-    let members = members.filter(|member| member.group == group.id);
-    let connected = members.flat_map(|member| member.connected.iter().filter(|id| member.sealers.contains(id)));
-    connected.filter(|id| !own.contains(id)).cloned().collect()
+    // Peers count a node that hangs for some seconds more.
+    let is_down = |id: &String| {
+        here().any(|node| node.node_id == *id && !node.groups.iter().any(|it| it.group == group.id && it.can_vote()))
+    };
+    let members = here().flat_map(|node| &node.groups).filter(|it| it.group == group.id);
+    let views = members.map(|member| {
+        let live = member.live.iter().filter(|id| member.is_sealed_by(id) && !is_down(id));
+        (member.role == "sealer" && member.can_vote(), live.count())
+    });
+    views.max().map_or(0, |(_, count)| count)
 }
 
 #[cfg(test)]
@@ -433,7 +439,7 @@ pub(crate) mod tests {
                 removed: false,
                 sealers: sealers.iter().map(|sealer| (*sealer).to_owned()).collect(),
                 observers: vec!["c".into()],
-                connected: vec![],
+                live: vec![name.into()],
                 fault_model: FaultModel::Byzantine,
             }],
         }
@@ -520,14 +526,27 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn remote_sealer_is_live_when_connected_to_local_node() {
+    fn remote_sealer_is_live_when_a_local_node_says_so() {
         let mut nodes = vec![
             node("a", Some(7), &["a", "b", "elsewhere", "away"]),
             node("b", None, &["a", "b", "elsewhere", "away"]),
         ];
-        nodes[0].groups[0].connected = ["a", "b", "elsewhere", "stranger"].map(str::to_owned).to_vec();
+        nodes[0].groups[0].live = ["a", "b", "elsewhere", "stranger"].map(str::to_owned).to_vec();
         fill_roles_and_lag(&mut nodes);
         // Node b is connected, but it is local and does not respond.
         assert_eq!(groups(&nodes)[0].live_sealers, 2);
+    }
+
+    #[test]
+    fn sealers_that_answer_are_live_only_when_they_see_each_other() {
+        let mut nodes = ["a", "b", "c"].map(|name| node(name, Some(7), &["a", "b"])).to_vec();
+        let both = ["a", "b"].map(str::to_owned).to_vec();
+        nodes[2].groups[0].live.clone_from(&both);
+        let live = |nodes: &[NodeReport]| report(nodes.to_vec()).groups[0].live_sealers;
+        assert_eq!(live(&nodes), 1);
+        // The observer's word counts where no sealer has one.
+        assert_eq!(live(&nodes[2..]), 2);
+        nodes[1].groups[0].live = both;
+        assert_eq!(live(&nodes), 2);
     }
 }

@@ -76,14 +76,14 @@ fn without_quorum(report: &MachineReport, group: &GroupReport) -> Option<Finding
     })
 }
 
-/// A group that stands still for a cause that does not show here, such as a sealer elsewhere that abstains.
+/// A group that stands still for a cause that does not show here, such as sealers elsewhere that do not reach each other.
 fn standstill(report: &MachineReport, group: &GroupReport) -> Option<Finding> {
     report.stands_still(group).then(|| {
         Finding::problem(
             format!("group {}", group.id),
             "makes no blocks, although transactions have waited for half a minute",
             format!(
-                "{} of {} sealers are connected; a connected one does not vote while it abstains, has halted or is behind, and slow lines delay every round",
+                "{} of {} sealers are live, as the best-connected node sees them; the others may not reach each other, and slow lines delay every round",
                 group.live_sealers, group.sealers
             ),
             format!("ask the other agencies to run althing doctor\n{}", quorum_advice(report, group)),
@@ -107,7 +107,7 @@ fn quorum_advice(report: &MachineReport, group: &GroupReport) -> String {
     });
     let mut steps: String = steps.collect();
     if steps.is_empty() {
-        steps.push_str("check the addresses and firewalls between this machine and the other sealers\n");
+        steps.push_str("check the addresses and firewalls between this machine and the other sealers, and that p2p.max_nodes_limit leaves each sealer a place for the others\n");
     }
     steps + "If too many are permanently lost, the committee can recover the group with the others: althing recover"
 }
