@@ -102,6 +102,8 @@ pub enum Reason {
     InSync,
     /// The chain differs from the manifest, which waits for votes or for what a change lacks.
     ChainDiffers,
+    /// The chain has recorded a recovery that `spec.recovery` does not cover.
+    RecoveryMissing,
     /// A sealer is revoked and has not been voted out yet.
     RevocationWaits,
     /// A new chain certificate does not sign yet, or an old one is still trusted, because nodes have not followed.
@@ -177,6 +179,7 @@ impl Reason {
             Self::NotInSync => "NotInSync",
             Self::InSync => "InSync",
             Self::ChainDiffers => "ChainDiffers",
+            Self::RecoveryMissing => "RecoveryMissing",
             Self::RevocationWaits => "RevocationWaits",
             Self::RolloverWaits => "RolloverWaits",
             Self::NotObserved => "NotObserved",

@@ -1,4 +1,5 @@
 //! Manifests that the last `althing up` refused. Their nodes may never have started, so no node can report them.
+//! Nor does a node miss a `spec.recovery` while it has the recovered block.
 
 use althing_operator::edge::local::LocalView;
 use althing_operator::status::{ConditionType, Reason};
@@ -17,6 +18,15 @@ pub(super) fn examine(view: &LocalView) -> anyhow::Result<Vec<Finding>> {
                     "its manifest was refused",
                     &refusal.message,
                     advice,
+                ));
+            }
+            let in_sync = status.condition(ConditionType::InSync);
+            if let Some(missing) = in_sync.filter(|it| it.reason == Reason::RecoveryMissing) {
+                findings.push(Finding::problem(
+                    &status.object,
+                    "its manifest lacks the group's recovery",
+                    &missing.message,
+                    "put the output of althing recover GROUP --recorded into spec.recovery, then althing up",
                 ));
             }
         }

@@ -16,7 +16,7 @@ pub(crate) use manifests::{files, read};
 
 use crate::args::GlobalArgs;
 use crate::progress::Progress;
-use crate::{binary, report, state, status};
+use crate::{binary, chain, report, state, status};
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
@@ -54,9 +54,10 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
     let mut remaining = converged.inspect_err(|_| progress.finish())?;
     let waited = wait::for_first_blocks(&view, timeout, &mut progress).await;
     waited.inspect_err(|_| progress.finish())?;
-    if declares_changes(&manifests) || !remaining.leases.is_empty() || !remaining.rollovers.is_empty() {
+    let until_agreed = declares_changes(&manifests) || !remaining.leases.is_empty() || !remaining.rollovers.is_empty();
+    if until_agreed || has_recovered_group(&view, &manifests).await? {
         let mut edge = LocalEdge::open(settings)?;
-        let agreed = converge::converge(&mut edge, &manifests, true, timeout, &mut progress).await;
+        let agreed = converge::converge(&mut edge, &manifests, until_agreed, timeout, &mut progress).await;
         remaining = agreed.inspect_err(|_| progress.finish())?;
     }
     for obstacle in remaining.waiting.iter().chain(&remaining.undecided) {
@@ -68,6 +69,17 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
     progress.finish();
     status::show(global, &report::fetch(&view).await?)?;
     Ok(remaining.stalled.is_empty())
+}
+
+/// Such a chain is compared with `spec.recovery` once more, because nodes that had just started did not answer before.
+async fn has_recovered_group(view: &LocalView, manifests: &Manifests) -> anyhow::Result<bool> {
+    for namespace in manifests.namespaces.keys() {
+        let chains = chain::fetch_chains(view, namespace).await?;
+        if chains.values().any(|chain| !chain.governance.recoveries().is_empty()) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Whether any Group has `spec.agreed`.

@@ -141,8 +141,8 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-1, group: "1", severity: warning}
             exp_annotations:
-              summary: "Node trade/node-1 refuses the recovery document of group 1"
-              description: "The group produces no blocks until a quorum of the document's sealers accepts it. `kubectl -n trade logs node-1-0 | grep recovery_refused` names the reason. See docs/operations/alerts.md#althingrecoveryrefused"
+              summary: "Node trade/node-1 does not follow a recovery of group 1"
+              description: "The Group's spec.recovery is missing, outdated or invalid. If the group has gone on, this node cannot catch up; if not, it waits for a quorum of the document's sealers. `kubectl -n trade logs node-1-0 | grep recovery_refused` names the reason. See docs/operations/alerts.md#althingrecoveryrefused"
       - eval_time: 15m
         alertname: AlthingSealerEquivocated
         exp_alerts:

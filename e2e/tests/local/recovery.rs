@@ -233,6 +233,15 @@ async fn a_group_that_lost_its_quorum_goes_on_by_its_committees_word() {
     assert!(scene.nodes[2].folder.join("conf").join("group.1.recovery").exists());
     scene.refused(2, 0.0).await;
     assert_eq!(scene.sealers(2).await, 2);
+
+    // No node misses the document now, but the next one with a new disk would.
+    let lacks = "its manifest lacks the group's recovery";
+    assert!(!scene.doctor().await.contains(lacks));
+    scene.consortium.down().await.unwrap();
+    std::fs::write(scene.folder.path().join("manifests").join("trade.yaml"), manifest("")).unwrap();
+    scene.consortium.up().await.unwrap();
+    let told = scene.doctor().await;
+    assert!(told.contains(lacks), "{told}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

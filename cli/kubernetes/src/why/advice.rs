@@ -57,7 +57,7 @@ pub(crate) fn advice(reason: &str) -> Advice {
 }
 
 /// Every reason that an unhealthy object can have.
-const REASONS: [Reason; 40] = [
+const REASONS: [Reason; 41] = [
     Reason::Forked,
     Reason::Standstill,
     Reason::Joining,
@@ -95,6 +95,7 @@ const REASONS: [Reason; 40] = [
     Reason::NameTaken,
     Reason::ApplyRefused,
     Reason::ChainDiffers,
+    Reason::RecoveryMissing,
     Reason::RevocationWaits,
     Reason::RolloverWaits,
     Reason::NotObserved,
@@ -162,6 +163,10 @@ fn of(reason: Reason) -> Advice {
         Reason::ChainDiffers => (
             "cast a vote of yours that is missing (kubectl althing vote), or wait for the other votes and for the precondition of the next step; a change number that is stale or too early has to be corrected",
             OtherAgencies,
+        ),
+        Reason::RecoveryMissing => (
+            "put the output of kubectl althing recover GROUP --recorded into spec.recovery of the Group, and keep it there",
+            User,
         ),
         Reason::RevocationWaits => (
             "have the group vote: spec.agreed.members of the Group takes the sealer out; spec.revocations.force cuts it off at once",

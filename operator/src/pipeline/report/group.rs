@@ -6,10 +6,11 @@ use std::iter;
 use super::{StatusContext, voted_out};
 use crate::controller::group::GroupFacts;
 use crate::controller::{Outcome, progress};
-use crate::governance::VotePlan;
+use crate::governance::{ChainView, VotePlan};
 use crate::name::{GroupName, NodeName};
 use crate::plan::ProcessState;
 use crate::plan::disruption::{GroupSnapshot, NonParticipants, Sealer};
+use crate::recovery;
 use crate::status::{
     ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Obstacle, Progress, Reason,
     progress_conditions,
@@ -69,7 +70,7 @@ impl StatusContext<'_> {
                 facts.changes = vote_plan.changes.clone();
             }
             found.extend([
-                group_in_sync(group, snapshot, vote_plan),
+                group_in_sync(group, snapshot, chain, vote_plan),
                 self.quorum_at_risk(&object, snapshot),
             ]);
             facts.voted_out = self.voted_out(name, &facts);
@@ -326,10 +327,33 @@ fn group_progress(group: &Outcome<GroupFacts>, snapshot: Option<&GroupSnapshot>)
     }
 }
 
-fn group_in_sync(group: &GroupFacts, snapshot: &GroupSnapshot, vote_plan: Option<&VotePlan>) -> ConditionUpdate {
+/// The chain's newest recovery, unless `spec.recovery` is that one or lists it (ADR 0056). Nodes that have its block do not miss it.
+fn missing_recovery(group: &GroupFacts, chain: &ChainView) -> Option<Obstacle> {
+    let newest = chain.governance.recoveries().last()?;
+    let state = match &group.group.recovery {
+        None => "is missing",
+        Some(it) if it.earlier.contains(newest) => return None,
+        Some(it) if recovery::digest(it, group.genesis.genesis.cryptography) == newest.digest => return None,
+        Some(_) => "is another document",
+    };
+    let text = format!(
+        "spec.recovery {state}: the chain went on by recovery {} in block {}, and a new node or one with a new disk stops before that \
+         block. Put the output of the command recover {} --recorded there",
+        newest.digest, newest.height, group.group.name
+    );
+    Some(Obstacle::new(Reason::RecoveryMissing, text))
+}
+
+fn group_in_sync(
+    group: &GroupFacts,
+    snapshot: &GroupSnapshot,
+    chain: Option<&ChainView>,
+    vote_plan: Option<&VotePlan>,
+) -> ConditionUpdate {
     let in_sync = |truth, reason, text: String| ConditionUpdate::new(ConditionType::InSync, truth, reason, text);
-    if let Some(difference) = &group.difference {
-        return in_sync(ConditionStatus::False, difference.reason, difference.message.clone());
+    // A missing recovery goes before the sealers that are not in sync, because it may be the cause.
+    if let Some(difference) = group.difference.clone().or_else(|| missing_recovery(group, chain?)) {
+        return in_sync(ConditionStatus::False, difference.reason, difference.message);
     }
     let own = snapshot
         .sealers

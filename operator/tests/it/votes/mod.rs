@@ -1,6 +1,7 @@
 //! Manifests compared with the chain's state: votes, their unmet requirements and the reported status (spec/governance.md 1).
 
 mod conflicts;
+mod recoveries;
 mod removed;
 
 use std::collections::BTreeMap;

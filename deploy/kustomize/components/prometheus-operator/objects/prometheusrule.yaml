@@ -113,8 +113,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "Node {{ $labels.namespace }}/{{ $labels.node }} refuses the recovery document of group {{ $labels.group }}"
-            description: "The group produces no blocks until a quorum of the document's sealers accepts it. `kubectl -n {{ $labels.namespace }} logs {{ $labels.node }}-0 | grep recovery_refused` names the reason. See docs/operations/alerts.md#althingrecoveryrefused"
+            summary: "Node {{ $labels.namespace }}/{{ $labels.node }} does not follow a recovery of group {{ $labels.group }}"
+            description: "The Group's spec.recovery is missing, outdated or invalid. If the group has gone on, this node cannot catch up; if not, it waits for a quorum of the document's sealers. `kubectl -n {{ $labels.namespace }} logs {{ $labels.node }}-0 | grep recovery_refused` names the reason. See docs/operations/alerts.md#althingrecoveryrefused"
         - alert: AlthingGenesisDiffers
           expr: |
             max by (namespace, consortium, agency, node, group) (althing_genesis_differs) == 1
