@@ -163,6 +163,13 @@ async fn doctor_reports_no_quorum_when_one_of_two_sealers_abstains() -> anyhow::
         std::fs::write(member.folder.join("conf/group.1.recovery"), &document)?;
     }
     consortium.ready(&node, PATIENCE).await?;
+    // The node can be ready before the recovery's block has changed the sealers.
+    let rpc = survivor.rpc(1)?;
+    until("the block of the recovery", PATIENCE, || async {
+        let sealers = rpc.call::<Vec<String>>("getSealerList", json!([1])).await;
+        sealers.is_ok_and(|it| it.len() == 1)
+    })
+    .await?;
     let refused = recover(&consortium, "node-1").await.unwrap_err().to_string();
     assert!(refused.contains("needs no recovery"), "{refused}");
     Ok(())
