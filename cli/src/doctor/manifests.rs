@@ -1,4 +1,5 @@
 //! The statuses of the last `althing up`: refused manifests, notes and open admissions. No node can report these.
+//! Nor does a node miss a `spec.recovery` while it has the recovered block.
 
 use althing_operator::edge::local::LocalView;
 use althing_operator::governance::Stage;
@@ -24,6 +25,15 @@ pub(super) fn examine(view: &LocalView) -> anyhow::Result<Vec<Finding>> {
                 let advice = "change the manifest, then althing up";
                 Finding::warning(&status.object, "it does not run as its manifest intends", notes, advice)
             }));
+            let in_sync = status.condition(ConditionType::InSync);
+            if let Some(missing) = in_sync.filter(|it| it.reason == Reason::RecoveryMissing) {
+                findings.push(Finding::problem(
+                    &status.object,
+                    "its manifest lacks the group's recovery",
+                    &missing.message,
+                    "put the output of althing recover GROUP --recorded into spec.recovery, then althing up",
+                ));
+            }
         }
     }
     Ok(findings)
