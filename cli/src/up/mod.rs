@@ -54,10 +54,19 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
         // Releases the state directory, so that other commands such as `down` can run during the wait.
         drop(edge);
         wait::for_first_blocks(&view, timeout, &mut progress).await?;
-        let until_agreed = declares_changes(&manifests) || !remaining.leases.is_empty() || !remaining.rollovers.is_empty();
-if until_agreed || has_recovered_group(&view, &manifests).await? {
+        let until_agreed =
+            declares_changes(&manifests) || !remaining.leases.is_empty() || !remaining.rollovers.is_empty();
+        if until_agreed || has_recovered_group(&view, &manifests).await? {
             let mut edge = LocalEdge::open(settings)?;
-            converge::converge(&mut edge, &manifests, until_agreed, timeout, &mut progress, &mut remaining).await?;
+            converge::converge(
+                &mut edge,
+                &manifests,
+                until_agreed,
+                timeout,
+                &mut progress,
+                &mut remaining,
+            )
+            .await?;
         }
         for obstacle in remaining.waiting.iter().chain(&remaining.undecided) {
             progress.done(&format!("waits: {obstacle}"));
