@@ -287,16 +287,29 @@ pub(crate) fn is_calm(look: &NamespaceSnapshot) -> bool {
         && ours(look).all(|object| {
             let is_own_node = object["kind"] == "Node" && object["spec"].get("external").is_none();
             let is_own_agency = object["kind"] == "Agency" && object["spec"].get("external").is_none();
-            // As in its Group, a wait for votes is no disturbance.
-            let mut conditions = object["status"]["conditions"].as_array().into_iter().flatten();
-            let is_joining = conditions.any(|it| it["reason"] == "Joining");
             condition(object, "Ready") == Some("True")
                 // An agency signs its nodes' trust only after it has heard of them.
                 && (!is_own_agency || object["status"].get("trust").is_some())
                 && condition(object, "Reconciling") != Some("True")
                 && condition(object, "RestartPending") != Some("True")
-                && (!is_own_node || is_joining || condition(object, "InSync") == Some("True"))
+                && (!is_own_node || awaits_votes(look, object) || condition(object, "InSync") == Some("True"))
         })
+}
+
+/// As in its Group, a joining node's wait for votes is no disturbance. Once the chain lists the node, its status is about to change.
+fn awaits_votes(look: &NamespaceSnapshot, node: &Value) -> bool {
+    let mut conditions = node["status"]["conditions"].as_array().into_iter().flatten();
+    let Some(joining) = conditions.find(|it| it["reason"] == "Joining") else {
+        return false;
+    };
+    let (message, id) = (joining["message"].to_string(), node["status"]["nodeId"].to_string());
+    let is_joined = |group: &&Value| message.contains(&format!("group {},", group["spec"]["groupId"]));
+    let lists = |group: &Value| {
+        ["sealers", "observers"]
+            .iter()
+            .any(|role| group["status"][role].to_string().contains(&id))
+    };
+    !ours(look).filter(is_joined).any(lists)
 }
 
 /// Whether an object says that something is being done about it.
