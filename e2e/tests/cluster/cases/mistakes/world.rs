@@ -292,24 +292,28 @@ pub(crate) fn is_calm(look: &NamespaceSnapshot) -> bool {
                 && (!is_own_agency || object["status"].get("trust").is_some())
                 && condition(object, "Reconciling") != Some("True")
                 && condition(object, "RestartPending") != Some("True")
-                && (!is_own_node || awaits_votes(look, object) || condition(object, "InSync") == Some("True"))
+                && (!is_own_node || is_in_its_groups(look, object))
         })
 }
 
-/// As in its Group, a joining node's wait for votes is no disturbance. Once the chain lists the node, its status is about to change.
-fn awaits_votes(look: &NamespaceSnapshot, node: &Value) -> bool {
-    let mut conditions = node["status"]["conditions"].as_array().into_iter().flatten();
-    let Some(joining) = conditions.find(|it| it["reason"] == "Joining") else {
-        return false;
+/// Whether a node is in sync, or says that it joins a group that has yet to list it: as in the Group, a wait for votes is no disturbance.
+/// The node learns of both the wish and its admission later than the Group, and until then its status is about to change.
+fn is_in_its_groups(look: &NamespaceSnapshot, node: &Value) -> bool {
+    let items = |list: &Value| list.as_array().cloned().unwrap_or_default();
+    let is_joined = |group: &&Value| {
+        let is_wish = |it: &Value| it["node"] == node["metadata"]["name"] && it["role"] != "Free";
+        let lists = |role: &str| items(&group["status"][role]).contains(&node["status"]["nodeId"]);
+        items(&group["spec"]["agreed"]["members"]).iter().any(is_wish) && !lists("sealers") && !lists("observers")
     };
-    let (message, id) = (joining["message"].to_string(), node["status"]["nodeId"].to_string());
-    let is_joined = |group: &&Value| message.contains(&format!("group {},", group["spec"]["groupId"]));
-    let lists = |group: &Value| {
-        ["sealers", "observers"]
-            .iter()
-            .any(|role| group["status"][role].to_string().contains(&id))
-    };
-    !ours(look).filter(is_joined).any(lists)
+    let joined = ours(look)
+        .filter(is_joined)
+        .filter_map(|group| group["spec"]["groupId"].as_u64());
+    match joined.min() {
+        Some(group) => node["status"]["conditions"]
+            .to_string()
+            .contains(&format!("joining group {group},")),
+        None => condition(node, "InSync") == Some("True"),
+    }
 }
 
 /// Whether an object says that something is being done about it.
