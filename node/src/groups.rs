@@ -11,7 +11,7 @@ use tokio::sync::broadcast::error::RecvError;
 use tokio_util::sync::CancellationToken;
 use tracing::info;
 
-use crate::group::Group;
+use crate::group::{Group, wait_closed};
 use crate::halt_reason::HaltReason;
 use crate::lifecycle::RequestedState;
 
@@ -190,11 +190,18 @@ impl Groups {
         });
     }
 
-    /// Stops every group and waits for it; none is added after.
+    /// Stops every group and closes its ledger; none is added after. Left to the task that drops the last reference, RocksDB would close
+    /// while the exit of the process destroys its globals, which aborts.
     pub fn stop(&self) {
         self.state.write().stopped = true;
         for group in self.running() {
             group.stop();
+        }
+        let stopped = std::mem::take(&mut self.state.write().running);
+        for (id, group) in stopped {
+            if !wait_closed(group) {
+                info!(group = %id, "the ledger is still being read, and is left open");
+            }
         }
     }
 }

@@ -10,18 +10,17 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Waits until all references to a stopped group are dropped; false on timeout. Repeats the stop notification for late subscribers.
-pub(crate) fn wait_closed(group: Arc<Group>) -> bool {
-    let held = Arc::downgrade(&group);
-    drop(group);
+/// Waits until all other references to a stopped group are dropped, and closes its ledger on this thread; false on timeout. Repeats the
+/// stop notification for late subscribers.
+pub(crate) fn wait_closed(mut group: Arc<Group>) -> bool {
     let deadline = Instant::now() + CLOSE_TIMEOUT;
-    while let Some(group) = held.upgrade() {
-        group.notify_stopped();
-        drop(group);
+    while let Err(shared) = Arc::try_unwrap(group) {
+        shared.notify_stopped();
         if Instant::now() >= deadline {
             return false;
         }
         std::thread::sleep(POLL_INTERVAL);
+        group = shared;
     }
     true
 }
