@@ -8,6 +8,8 @@ pub(super) struct Case {
     pub(super) code: Bytes,
     /// Whether it reads words of its own storage.
     pub(super) reads_words: bool,
+    /// It ends when less gas than this is left.
+    pub(super) left: u64,
 }
 
 /// Opcodes that are named here.
@@ -36,6 +38,7 @@ impl Case {
             name: name.to_owned(),
             code: code.into(),
             reads_words: false,
+            left: u32::from_be_bytes(left).into(),
         }
     }
 

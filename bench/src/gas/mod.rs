@@ -33,6 +33,8 @@ const BUDGET: Duration = Duration::from_millis(750);
 const GIVEN_UP: Duration = Duration::from_secs(10);
 /// Words that the ledger has before.
 const WORDS: u64 = 1_000_000;
+/// The gas of the run that compares a case's gas with its work.
+const TRIAL_GAS: u64 = 500_000;
 const SENDER: Address = Address::repeat_byte(0xac);
 
 /// Options of the gas benchmark.
@@ -76,7 +78,9 @@ pub(crate) fn run(settings: &Settings) -> anyhow::Result<()> {
         // Building the ledger frees some 400 MiB. The allocator would return them later, within the time of whichever case runs then.
         mimalloc::collect(true);
         for (number, case) in cases.iter().enumerate() {
-            let took = fixture.fills_a_block(number).with_context(|| case.name.clone())?;
+            let took = fixture
+                .fills_a_block(number, case.left)
+                .with_context(|| case.name.clone())?;
             let is_over = took.total() > BUDGET;
             over += usize::from(is_over);
             let sign = if is_over { "  OVER" } else { "" };
@@ -146,9 +150,15 @@ fn context(genesis: &Genesis, number: u64) -> BlockContext {
     }
 }
 
-fn transaction(genesis: &Genesis, nonce: u64, to: TxKind, input: Vec<u8>) -> anyhow::Result<RecoveredTransaction> {
+fn transaction(
+    genesis: &Genesis,
+    nonce: u64,
+    to: TxKind,
+    input: Vec<u8>,
+    gas_limit: u64,
+) -> anyhow::Result<RecoveredTransaction> {
     let unsigned = TxLegacy {
-        gas_limit: genesis.gas_limit,
+        gas_limit,
         chain_id: Some(genesis.evm_chain_id),
         nonce,
         to,
@@ -170,7 +180,7 @@ fn state_with_rights(genesis: &Genesis, rules: &Rules) -> anyhow::Result<ChangeS
     let scratch = Ledger::open_or_create(folder.path(), genesis, &changes, sealer()?, suite, &RocksDb::default())?;
     let transactions = (0..)
         .zip(rights::preparation())
-        .map(|(nonce, (to, input))| transaction(genesis, nonce, to, input));
+        .map(|(nonce, (to, input))| transaction(genesis, nonce, to, input, genesis.gas_limit));
     let transactions = transactions.collect::<anyhow::Result<Vec<_>>>()?;
     // A rule counts from the block after the one that made it.
     let (state, block) = (scratch.ledger.state_latest(), context(genesis, 0));
@@ -199,7 +209,7 @@ impl Fixture {
              [tx]\ngas_limit=300000000\n[group]\nid=1\ntimestamp=1767225600000\n[chain]\nid=20260\nsm_crypto=false\n"
         );
         let genesis: Genesis = parse_genesis("group.1.genesis", &text)?;
-        let rules = Rules::of_version(PROTOCOL_VERSION_MAX, Arc::clone(&suite), genesis.evm_hash)?;
+        let rules = Rules::of_genesis(&genesis, Arc::clone(&suite))?;
         let mut changes = state_with_rights(&genesis, &rules)?;
         for (number, case) in cases.iter().enumerate() {
             let code_hash = keccak256(&case.code);
@@ -224,15 +234,34 @@ impl Fixture {
         })
     }
 
-    /// Executes a block with one transaction that does it until its gas is gone.
-    fn fills_a_block(&self, case: usize) -> anyhow::Result<BlockTiming> {
+    /// Executes a block with one transaction that does it until `left` gas is left.
+    fn fills_a_block(&self, case: usize, left: u64) -> anyhow::Result<BlockTiming> {
         let genesis = self.ledger.genesis();
         let block = context(genesis, 1);
         let state = self.ledger.state_latest();
         let nonce = state.account(&SENDER)?.map_or(0, |account| account.nonce);
-        let recovered = transaction(genesis, nonce, TxKind::Call(address(case)), vec![])?;
+        let with_gas = |gas: u64| {
+            transaction(
+                genesis,
+                nonce,
+                TxKind::Call(address(case)),
+                vec![],
+                gas.min(genesis.gas_limit),
+            )
+        };
         let used = RandomIds::default();
         let cancel = AtomicBool::new(false);
+        // A transaction that exceeds its work is undone, and would leave no state to hash. A short run tells how much gas stays below that.
+        let trial = execute_block(
+            &self.rules,
+            &state,
+            &used,
+            &block,
+            &[with_gas(left + TRIAL_GAS)?],
+            &cancel,
+        )?;
+        let work = block.limits.transaction_work_max() / 10 * 9;
+        let recovered = with_gas(left + work * trial.gas_used / trial.work.iter().sum::<u64>())?;
         let began = processor_time();
         let executed = std::thread::scope(|scope| {
             let (done, ended) = std::sync::mpsc::channel::<()>();
@@ -256,7 +285,7 @@ impl Fixture {
             }
             other => other?,
         };
-        // A transaction that wrote as many words as it may has no gas left.
+        // One long operation more can exceed the work.
         let expected = [status::OK, status::OUT_OF_GAS];
         let is_valid = executed
             .receipts
@@ -272,7 +301,7 @@ impl Fixture {
         let _: B256 = self.ledger.suite().ordered_root(&receipts);
         self.ledger.prepare(None, PROTOCOL_VERSION_MAX, &executed.changes)?;
         // One transaction uses a part of a block.
-        let whole = block.limits.block_gas_max() as f64 / executed.gas_used as f64;
+        let whole = block.limits.block_work_max() as f64 / executed.work.iter().sum::<u64>() as f64;
         Ok(BlockTiming {
             execution: execution.mul_f64(whole),
             root: began.elapsed().mul_f64(whole),

@@ -293,7 +293,7 @@ spec:
                   gasLimit:
                     default: 300000000
                     description: >-
-                      The maximum gas of a transaction and of a block. Votes and proofs of life may
+                      The maximum gas that a transaction may ask for. Votes and proofs of life may
                       need 10,000,000.
                     format: int64
                     maximum: 9007199254740991.0

@@ -122,7 +122,7 @@ pub struct GroupGenesis {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub evm_chain_id: Option<i64>,
-    /// The maximum gas of a transaction and of a block. Votes and proofs of life may need 10,000,000.
+    /// The maximum gas that a transaction may ask for. Votes and proofs of life may need 10,000,000.
     #[serde(default = "gas_limit")]
     #[schemars(range(min = 10_000_000, max = 9_007_199_254_740_991_i64))]
     pub gas_limit: i64,

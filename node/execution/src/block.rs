@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicBool;
 use althing_types::{Bloom, ChangeSet, FiscoTransaction, Receipt, RecoveredTransaction, StateError, StateReader};
 use revm::context::JournalTr;
 
-use crate::evm::{Machine, Purpose, TransactError, machine, transact};
+use crate::evm::{Machine, Purpose, TransactError, WorkBounds, machine, transact};
 use crate::prices::CODE_BYTES_MAX;
 use crate::random_ids::{RandomId, RandomIds, check_block_limit};
 use crate::receipt::{BloomHashes, receipt};
@@ -20,11 +20,13 @@ use crate::{BlockContext, InvalidReason, Limit, Rules};
 pub struct ExecutedBlock {
     /// One receipt per transaction, in order.
     pub receipts: Vec<Receipt>,
+    /// The work of each transaction.
+    pub work: Vec<u64>,
     /// For each transaction, the bytes of contracts that it was the first of the block to load.
     pub code_bytes: Vec<u64>,
     /// The net changes against the parent's state.
     pub changes: ChangeSet,
-    /// Gas used by all transactions.
+    /// Gas used by all transactions. It may exceed the limit that the header names.
     pub gas_used: u64,
     /// The bloom of all events.
     pub logs_bloom: Bloom,
@@ -44,7 +46,7 @@ pub enum ExecutionError {
     #[error("the block is invalid: {found} {limit}, at most {accepted} are accepted")]
     OverLimit {
         limit: Limit,
-        /// The block's total; for gas, the total at the transaction that exceeded the limit.
+        /// The block's total; for work, the total at the transaction that exceeded the limit.
         found: u64,
         /// The maximum allowed.
         accepted: u64,
@@ -70,6 +72,8 @@ struct Execution<'a> {
     random_ids: HashSet<RandomId>,
     machine: Machine<'a>,
     receipts: Vec<Receipt>,
+    work: Vec<u64>,
+    work_used: u64,
     code_bytes: Vec<u64>,
     gas_used: u64,
     logs_bloom: Bloom,
@@ -79,7 +83,7 @@ struct Execution<'a> {
 /// Why a transaction did not join the block under way, which is as it was before.
 enum PushRefusal {
     Invalid(InvalidReason),
-    Gas { used: u64 },
+    Work { used: u64 },
     Code { bytes: u64 },
     Cancelled,
 }
@@ -100,6 +104,8 @@ impl<'a> Execution<'a> {
             random_ids: HashSet::new(),
             machine: machine(rules, block, rules.block_env(block), cache, cancel),
             receipts: Vec::new(),
+            work: Vec::new(),
+            work_used: 0,
             code_bytes: Vec::new(),
             gas_used: 0,
             logs_bloom: Bloom::ZERO,
@@ -107,8 +113,11 @@ impl<'a> Execution<'a> {
         }
     }
 
-    fn gas_left(&self) -> u64 {
-        self.block.limits.block_gas_max().saturating_sub(self.gas_used)
+    fn work_bounds(&self) -> WorkBounds {
+        WorkBounds {
+            own: self.block.limits.transaction_work_max(),
+            block_left: self.block.limits.block_work_max().saturating_sub(self.work_used),
+        }
     }
 
     /// The one way of a transaction into a block. The outer error ends the block.
@@ -122,10 +131,10 @@ impl<'a> Execution<'a> {
                 Err(reason) => return Ok(Err(PushRefusal::Invalid(reason))),
             },
         };
-        let gas_left = self.gas_left();
+        let work = self.work_bounds();
         self.machine.precompiles.is_first_transaction = self.receipts.is_empty();
         let loaded = self.machine.ctx.journaled_state.database.code_bytes;
-        let outcome = transact(&mut self.machine, transaction, purpose, gas_left);
+        let outcome = transact(&mut self.machine, transaction, purpose, work);
         if outcome.is_err() {
             // The voters never run it, so its code must not be free for the next transaction.
             let journal = &mut self.machine.ctx.journaled_state;
@@ -134,7 +143,16 @@ impl<'a> Execution<'a> {
         match outcome {
             Ok(result) => {
                 self.random_ids.extend(random_id);
-                let receipt = receipt(transaction_type, result, self.gas_used, &mut self.bloom_hashes);
+                self.work.push(result.work);
+                self.work_used += result.work;
+                let evm_hash = self.rules.evm_hash();
+                let receipt = receipt(
+                    transaction_type,
+                    result,
+                    self.gas_used,
+                    evm_hash,
+                    &mut self.bloom_hashes,
+                );
                 self.gas_used = receipt.cumulative_gas_used;
                 self.logs_bloom.accrue_bloom(&receipt.logs_bloom);
                 self.receipts.push(receipt);
@@ -152,7 +170,13 @@ impl<'a> Execution<'a> {
                     chain_id,
                 ))))
             }
-            Err(TransactError::BlockGas { used }) => Ok(Err(PushRefusal::Gas { used })),
+            Err(TransactError::IntrinsicWork { needed, accepted }) => {
+                Ok(Err(PushRefusal::Invalid(InvalidReason::IntrinsicWork {
+                    needed,
+                    accepted,
+                })))
+            }
+            Err(TransactError::BlockWork { used }) => Ok(Err(PushRefusal::Work { used })),
             Err(TransactError::BlockCode { bytes }) => Ok(Err(PushRefusal::Code { bytes })),
             Err(TransactError::Cancelled) => Ok(Err(PushRefusal::Cancelled)),
             Err(TransactError::State(error)) => Err(error.into()),
@@ -181,6 +205,7 @@ impl<'a> Execution<'a> {
         let state = self.machine.ctx.journaled_state.finalize();
         ExecutedBlock {
             receipts: self.receipts,
+            work: self.work,
             code_bytes: self.code_bytes,
             changes: self.machine.ctx.journaled_state.database.changes(state),
             gas_used: self.gas_used,
@@ -217,11 +242,11 @@ pub fn execute_block(
         match execution.push(recovered)? {
             Ok(()) => {}
             Err(PushRefusal::Invalid(reason)) => return Err(ExecutionError::InvalidTransaction { index, reason }),
-            Err(PushRefusal::Gas { used }) => {
+            Err(PushRefusal::Work { used }) => {
                 return over(
-                    Limit::Gas,
-                    execution.gas_used.saturating_add(used),
-                    limits.block_gas_max(),
+                    Limit::Work,
+                    execution.work_used.saturating_add(used),
+                    limits.block_work_max(),
                 );
             }
             Err(PushRefusal::Code { bytes }) => return over(Limit::Code, bytes, CODE_BYTES_MAX),
@@ -308,7 +333,7 @@ impl<'a> BlockBuilder<'a> {
                 }
             }
             Err(PushRefusal::Invalid(reason)) => PushOutcome::Skipped(reason),
-            Err(PushRefusal::Gas { .. }) => PushOutcome::Full(Limit::Gas),
+            Err(PushRefusal::Work { .. }) => PushOutcome::Full(Limit::Work),
             Err(PushRefusal::Code { .. }) => PushOutcome::Full(Limit::Code),
             Err(PushRefusal::Cancelled) => PushOutcome::Full(Limit::Time),
         })

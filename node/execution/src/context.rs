@@ -12,8 +12,8 @@ pub struct BlockLimits {
     pub transactions: u32,
     /// Bytes of all transactions as they were signed.
     pub bytes: u64,
-    /// Gas that one transaction may ask for, and that a block names as its limit. How much they may *use* follows from the round
-    /// as well: [`BlockLimits::block_gas_max`] and [`BlockLimits::transaction_gas_max`].
+    /// Gas that one transaction may ask for, and that a header names as its limit. It does not bound a block: work does
+    /// ([`BlockLimits::block_work_max`]).
     pub gas: u64,
     /// How long view 0 may last, milliseconds.
     pub timeout_ms: u64,
@@ -21,10 +21,10 @@ pub struct BlockLimits {
     pub heartbeat_ms: u64,
 }
 
-/// Milliseconds of the shortest round by which gas is counted: what a contract of full length needs is there in any group.
+/// Milliseconds of the shortest round by which work is counted: what a contract of full length needs is there in any group.
 const ROUND_MS_MIN: u64 = 3_000;
-/// Gas that executes in a millisecond when each unit takes 7.5 ns of processor time.
-const GAS_OF_MS: u64 = 133_333;
+/// The work of a millisecond: a unit takes 7.5 ns of processor time.
+const WORK_OF_MS: u64 = 133_333;
 
 impl BlockLimits {
     /// Those of a block that is held to this configuration.
@@ -43,25 +43,29 @@ impl BlockLimits {
         self.timeout_ms / 4
     }
 
-    /// Gas that all transactions of a block together may use: it executes within a quarter of a round (spec/ledger.md 2).
-    pub fn block_gas_max(&self) -> u64 {
-        self.gas_of_round(1, 4)
+    /// Work that all transactions of a block together may do: it executes within a quarter of a round (spec/ledger.md 2).
+    pub fn block_work_max(&self) -> u64 {
+        self.work_of_round(4)
     }
 
-    /// Gas that one of them may use, whatever it asks for: a fifth of that. Other clients wait for it twice, at the leader and at the
-    /// voters. It is more than Ethereum gives a transaction (2^24, EIP-7825).
-    pub fn transaction_gas_max(&self) -> u64 {
-        self.gas_of_round(1, 20)
+    /// Work that one of them may do: a fifth of that. Other clients wait for it twice, at the leader and at the voters. It is more than
+    /// the gas that Ethereum gives a transaction (2^24, EIP-7825).
+    pub fn transaction_work_max(&self) -> u64 {
+        self.work_of_round(20)
     }
 
-    /// The gas that is the same part of a block as so many bytes of loaded code.
-    pub fn gas_of_code(&self, bytes: u64) -> u64 {
-        bytes.saturating_mul(self.block_gas_max()) / CODE_BYTES_MAX
+    /// Work that a call may do: that of a whole round, since no block waits for it.
+    pub fn call_work_max(&self) -> u64 {
+        self.work_of_round(1)
     }
 
-    fn gas_of_round(&self, part: u64, of: u64) -> u64 {
-        let ms = self.timeout_ms.max(ROUND_MS_MIN).saturating_mul(part) / of;
-        ms.saturating_mul(GAS_OF_MS).min(self.gas)
+    /// The work that is the same part of a block as so many bytes of loaded code.
+    pub fn work_of_code(&self, bytes: u64) -> u64 {
+        bytes.saturating_mul(self.block_work_max()) / CODE_BYTES_MAX
+    }
+
+    fn work_of_round(&self, parts: u64) -> u64 {
+        (self.timeout_ms.max(ROUND_MS_MIN) / parts).saturating_mul(WORK_OF_MS)
     }
 }
 
@@ -74,9 +78,9 @@ pub enum Limit {
     /// By bytes.
     #[error("bytes of transactions")]
     Bytes,
-    /// By gas used.
-    #[error("gas used")]
-    Gas,
+    /// By the work of its transactions.
+    #[error("units of work")]
+    Work,
     /// By bytes of the contracts that were loaded.
     #[error("bytes of loaded code")]
     Code,

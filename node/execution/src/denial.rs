@@ -1,9 +1,8 @@
 //! The reasons for which a permission check refuses a transaction or a call frame.
 
-use alloy_sol_types::{Revert, SolError};
 use althing_types::{Address, Bytes, HashFn};
 
-use crate::evm_hash::selector;
+use crate::evm_hash::error_output;
 use crate::receipt::status;
 
 /// A missing permission. Contracts can read the message as revert data, so its wording is part of the protocol.
@@ -45,11 +44,9 @@ impl DenialReason {
         }
     }
 
-    /// The sentence as Solidity's `Error(string)`, which clients of both kinds read, with the selector that this hash gives.
+    /// The revert data of the refusal.
     pub(crate) fn output(self, hash: HashFn) -> Bytes {
-        let mut output = Revert::from(self.to_string()).abi_encode();
-        output.splice(..4, selector(hash, Revert::SIGNATURE));
-        output.into()
+        error_output(&self.to_string(), hash)
     }
 }
 

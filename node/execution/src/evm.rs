@@ -2,16 +2,16 @@
 //!
 //! Five things differ from Ethereum's own handler:
 //! - nothing is charged, refunded or paid, whatever price was offered (spec/ledger.md 5);
-//! - a block's gas is what its transactions *used*, so a transaction is undone when it turns out not to fit;
-//! - the work can be stopped: the flag is checked before a transaction, on every call frame and on every `JUMPDEST`.
-//!   Code without either is bounded by its length, a precompiled contract by its gas;
+//! - work, not gas, fills a block (`work`), so a transaction is undone when it turns out not to fit;
+//! - execution can be stopped: the flag is checked before a transaction, on every call frame and on every `JUMPDEST`.
+//!   Code without either is bounded by its length, a precompiled contract by its work;
 //! - permissions are checked for each transaction, call frame and `SSTORE` (`rights`);
 //! - what it hashes, it hashes as genesis says (`evmHash`): the opcode, addresses of contracts, hashes of their code.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use althing_types::{Bytes, StateError, U256};
+use althing_types::{StateError, U256};
 use revm::context::result::{
     ExecutionResult, FromStringError, HaltReason, InvalidHeader, InvalidTransaction, ResultGas,
 };
@@ -20,20 +20,19 @@ use revm::context_interface::context::take_error;
 use revm::context_interface::journaled_state::account::JournaledAccountTr;
 use revm::context_interface::{Cfg as _, Transaction as _};
 use revm::handler::instructions::EthInstructions;
-use revm::handler::{EthFrame, EvmTr, FrameResult, Handler, ItemOrResult, post_execution, pre_execution};
+use revm::handler::{EthFrame, EvmTr, FrameResult, Handler, post_execution, pre_execution};
+use revm::interpreter::InitialAndFloorGas;
 use revm::interpreter::interpreter::EthInterpreter;
-use revm::interpreter::interpreter_action::{FrameInit, FrameInput};
-use revm::interpreter::{CreateInputs, CreateScheme, InitialAndFloorGas, InstructionResult};
+use revm::interpreter::interpreter_action::FrameInit;
 
 use crate::denial::DenialReason;
-use crate::evm_hash::{code_hash, create_address, create2_address};
 use crate::host::{CANCELLED, Host, HostContext};
 use crate::instructions::instructions;
-use crate::prices::{CODE_BYTES_MAX, CODE_BYTES_OF_ONE};
+use crate::prices::CODE_BYTES_MAX;
 use crate::receipt::{TransactionResult, status};
 use crate::state::{ReadError, StateCache};
 use crate::system::Contracts;
-use crate::{BlockContext, Rules, rights, system};
+use crate::{BlockContext, Rules, frames, system};
 
 /// The machine. Its journal spans the transactions of a block: later ones see what earlier ones wrote.
 pub(crate) type Machine<'a> =
@@ -55,6 +54,7 @@ pub(crate) fn machine<'a>(
             cancel,
             rules.evm_hash(),
             rules.version(),
+            rules.state(),
             system::system_addresses(rules.version()).collect(),
         ));
     let contracts = Contracts::new(
@@ -71,12 +71,11 @@ pub(crate) fn machine<'a>(
 pub(crate) enum TransactError {
     /// It must not be in this block.
     Invalid(InvalidTransaction),
-    /// It used more gas than the block has left.
-    BlockGas {
-        /// The gas it used.
-        used: u64,
-    },
-    /// It loaded more code than the block has room for, or than a call may.
+    /// Its bytes and lists alone are more work than it may do.
+    IntrinsicWork { needed: u64, accepted: u64 },
+    /// It did more work than the block has left.
+    BlockWork { used: u64 },
+    /// It loaded more code than the block has room for.
     BlockCode {
         /// The bytes that the block asked for with it.
         bytes: u64,
@@ -137,113 +136,56 @@ pub(crate) enum Purpose {
     Call,
 }
 
+/// The work that a transaction may do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct WorkBounds {
+    /// Beyond this it fails, with a receipt.
+    pub(crate) own: u64,
+    /// Beyond this it does not fit into its block, and is undone.
+    pub(crate) block_left: u64,
+}
+
+impl WorkBounds {
+    /// For execution outside of a block.
+    pub(crate) const fn alone(own: u64) -> Self {
+        Self { own, block_left: own }
+    }
+}
+
 /// Runs one transaction. On success its effects are in the machine's journal; on an error it left none.
 pub(crate) fn transact(
     machine: &mut Machine<'_>,
     transaction: TxEnv,
     purpose: Purpose,
-    gas_left: u64,
+    work: WorkBounds,
 ) -> Result<TransactionResult, TransactError> {
     if machine.ctx.chain.cancel.load(Ordering::Relaxed) {
         return Err(TransactError::Cancelled);
     }
-    machine.ctx.tx = transaction;
-    let state = &mut machine.ctx.journaled_state.database;
-    let code_bytes_max = CODE_BYTES_MAX.min(state.code_bytes + CODE_BYTES_OF_ONE);
-    state.code_bytes_max = code_bytes_max;
-    let run = |machine: &mut Machine<'_>, is_out_of_gas| {
-        machine.ctx.error = Ok(());
-        machine.ctx.chain.reset();
-        machine.ctx.chain.has_write_rules = system::any_write_rules(&mut machine.ctx).map_err(TransactError::State)?;
-        FeelessHandler {
-            purpose,
-            gas_left,
-            is_out_of_gas,
-            machine: std::marker::PhantomData,
-        }
-        .run(machine)
+    let host = &mut machine.ctx;
+    host.tx = transaction;
+    host.error = Ok(());
+    host.chain.reset(work.own, host.journaled_state.database.code_bytes);
+    host.chain.has_write_rules = system::any_write_rules(host).map_err(TransactError::State)?;
+    let mut handler = FeelessHandler {
+        purpose,
+        work,
+        machine: std::marker::PhantomData,
     };
-    let result = run(machine, false).or_else(|error| match machine.ctx.journaled_state.database.code_bytes {
-        bytes if bytes <= code_bytes_max => Err(error),
-        bytes if bytes > CODE_BYTES_MAX || purpose == Purpose::Call => Err(TransactError::BlockCode { bytes }),
-        // The error has undone it. It fails with a receipt, so that every pool forgets it and charges its client.
-        _ => run(machine, true),
-    })?;
-    let denied = machine.ctx.chain.denied;
+    let result = handler.run(machine)?;
+    let chain = &machine.ctx.chain;
     Ok(TransactionResult {
         result,
-        revert_status: denied.map_or(status::REVERT, DenialReason::status),
+        revert_status: chain.denied.map_or(status::REVERT, DenialReason::status),
+        work: chain.meter.used(),
+        excess: chain.meter.excess(),
     })
-}
-
-/// Begins a call or a creation, unless a permission is missing.
-fn begin_frame(evm: &mut Machine<'_>, mut frame: FrameInit) -> Result<Option<FrameResult>, TransactError> {
-    let is_first = frame.depth == 0;
-    let Some(denied) = rights::check_frame(&mut evm.ctx, &frame).map_err(TransactError::State)? else {
-        if let FrameInput::Create(inputs) = &mut frame.frame_input {
-            set_create_address(&mut evm.ctx, inputs)?;
-        }
-        return Ok(match evm.frame_init(frame)? {
-            ItemOrResult::Result(result) => Some(result),
-            ItemOrResult::Item(_) => None,
-        });
-    };
-    if is_first {
-        evm.ctx.chain.denied = Some(denied);
-        count_creation(evm)?;
-    }
-    Ok(Some(rights::refusal_result(
-        frame,
-        InstructionResult::Revert,
-        evm.ctx.chain.output_of(denied),
-    )))
-}
-
-/// Counts the sender's nonce for a creation that never begins; the EVM would count it at the beginning.
-fn count_creation(evm: &mut Machine<'_>) -> Result<(), TransactError> {
-    if evm.ctx.tx.kind.is_create() {
-        let caller = evm.ctx.tx.caller;
-        evm.ctx.journal_mut().load_account_mut(caller)?.data.bump_nonce();
-    }
-    Ok(())
-}
-
-/// Sets the address of a new contract. The EVM would hash with Keccak-256 whatever genesis says.
-fn set_create_address(host: &mut Host<'_>, creation: &mut CreateInputs) -> Result<(), TransactError> {
-    let (hash, creator) = (host.chain.hash, creation.caller());
-    let address = match creation.scheme() {
-        // The nonce is not counted yet, also that of a transaction's sender.
-        CreateScheme::Create => create_address(hash, &creator, host.journal_mut().load_account(creator)?.info.nonce),
-        CreateScheme::Create2 { salt } => create2_address(hash, &creator, &salt.into(), creation.init_code()),
-        CreateScheme::Custom { address } => address,
-    };
-    creation.set_scheme(CreateScheme::Custom { address });
-    Ok(())
-}
-
-/// A creation that went well leaves a contract with a manager, whose code is known by its hash.
-fn finish_creation(evm: &mut Machine<'_>, result: &FrameResult) -> Result<(), TransactError> {
-    let FrameResult::Create(created) = result else {
-        return Ok(());
-    };
-    let code = &created.result.output;
-    let has_code = created.result.is_ok() && !code.is_empty();
-    let Some(contract) = created.address.filter(|_| has_code) else {
-        return Ok(());
-    };
-    if let Some(account) = evm.ctx.journaled_state.inner.state.get_mut(&contract) {
-        // The EVM has hashed it with Keccak-256. Undoing the creation undoes this with it.
-        account.info.code_hash = code_hash(evm.ctx.chain.hash, code);
-    }
-    system::record_creation(&mut evm.ctx, contract).map_err(TransactError::State)
 }
 
 /// Ethereum's handler without money.
 struct FeelessHandler<'a> {
     purpose: Purpose,
-    gas_left: u64,
-    /// Whether the transaction fails before its first instruction.
-    is_out_of_gas: bool,
+    work: WorkBounds,
     machine: std::marker::PhantomData<Machine<'a>>,
 }
 
@@ -255,8 +197,13 @@ impl<'a> Handler for FeelessHandler<'a> {
     fn validate_against_state_and_deduct_caller(
         &self,
         evm: &mut Self::Evm,
-        _gas: &mut InitialAndFloorGas,
+        gas: &mut InitialAndFloorGas,
     ) -> Result<(), TransactError> {
+        // Before its lists are read: they are work too.
+        let (needed, accepted) = (gas.initial_total_gas(), self.work.own);
+        if !evm.ctx.chain.meter.count(needed) {
+            return Err(TransactError::IntrinsicWork { needed, accepted });
+        }
         match self.purpose {
             // The price is 0 (see `transaction::environment`), so this asks for the value only and deducts nothing.
             Purpose::Transaction => pre_execution::validate_against_state_and_deduct_caller(evm.ctx()),
@@ -266,31 +213,7 @@ impl<'a> Handler for FeelessHandler<'a> {
     }
 
     fn run_exec_loop(&mut self, evm: &mut Self::Evm, first: FrameInit) -> Result<FrameResult, TransactError> {
-        if self.is_out_of_gas {
-            count_creation(evm)?;
-            return Ok(rights::refusal_result(first, InstructionResult::OutOfGas, Bytes::new()));
-        }
-        if let Some(result) = begin_frame(evm, first)? {
-            return Ok(result);
-        }
-        loop {
-            if evm.ctx.chain.cancel.load(Ordering::Relaxed) {
-                return Err(TransactError::Cancelled);
-            }
-            let result = match evm.frame_run()? {
-                ItemOrResult::Result(result) => {
-                    finish_creation(evm, &result)?;
-                    result
-                }
-                ItemOrResult::Item(inner) => match begin_frame(evm, inner)? {
-                    None => continue,
-                    Some(result) => result,
-                },
-            };
-            if let Some(last) = evm.frame_return_result(result)? {
-                return Ok(last);
-            }
-        }
+        frames::run(evm, first)
     }
 
     fn reimburse_caller(&self, _evm: &mut Self::Evm, _result: &mut FrameResult) -> Result<(), TransactError> {
@@ -308,10 +231,13 @@ impl<'a> Handler for FeelessHandler<'a> {
         gas: ResultGas,
     ) -> Result<ExecutionResult, TransactError> {
         take_error::<TransactError, _>(evm.ctx().error())?;
-        let used = gas.tx_gas_used();
-        if used > self.gas_left {
-            // The journal still knows how to undo this transaction; `run` does so for every error.
-            return Err(TransactError::BlockGas { used });
+        // The journal still knows how to undo this transaction; `run` does so for every error.
+        let (used, bytes) = (evm.ctx.chain.meter.used(), evm.ctx.journaled_state.database.code_bytes);
+        if used > self.work.block_left {
+            return Err(TransactError::BlockWork { used });
+        }
+        if bytes > CODE_BYTES_MAX {
+            return Err(TransactError::BlockCode { bytes });
         }
         let result = post_execution::output(evm.ctx(), result, gas);
         evm.ctx().journal_mut().commit_tx();

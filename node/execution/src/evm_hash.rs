@@ -3,10 +3,11 @@
 //! System contract storage, blooms and the empty code hash use Keccak-256 in every group (ADR 0029).
 
 use alloy_rlp::{Encodable, Header};
+use alloy_sol_types::{Revert, SolError};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_types::genesis::EvmHash;
 use althing_types::state::EMPTY_CODE_HASH;
-use althing_types::{Address, B256, HashFn};
+use althing_types::{Address, B256, Bytes, HashFn};
 
 /// The function that genesis names.
 pub(crate) fn hash_of(evm_hash: EvmHash) -> HashFn {
@@ -46,6 +47,13 @@ pub(crate) fn create2_address(hash: HashFn, creator: &Address, salt: &B256, init
 pub(crate) fn selector(hash: HashFn, signature: &str) -> [u8; 4] {
     let [a, b, c, d, ..] = hash(signature.as_bytes()).0;
     [a, b, c, d]
+}
+
+/// A message as Solidity's `Error(string)`, which clients of both kinds read, with the selector that this hash gives.
+pub(crate) fn error_output(message: &str, hash: HashFn) -> Bytes {
+    let mut output = Revert::from(message).abi_encode();
+    output.splice(..4, selector(hash, Revert::SIGNATURE));
+    output.into()
 }
 
 #[cfg(test)]

@@ -3,11 +3,14 @@
 use std::sync::atomic::AtomicBool;
 
 use alloy_primitives::map::HashMap;
+use althing_types::genesis::StateKind;
 use althing_types::{Address, Bytes, HashFn, U256};
 use revm::context::{BlockEnv, CfgEnv, Context, Journal, TxEnv};
 
 use crate::denial::DenialReason;
+use crate::prices::CODE_BYTES_OF_ONE;
 use crate::state::StateCache;
+use crate::work::{Excess, Meter};
 
 pub(crate) type Host<'a> = Context<BlockEnv, TxEnv, CfgEnv, StateCache<'a>, Journal<StateCache<'a>>, HostContext<'a>>;
 
@@ -20,7 +23,7 @@ pub(crate) struct HostContext<'a> {
     pub(crate) version: u32,
     /// The system contracts of that version, and the reserved addresses.
     pub(crate) system_addresses: Vec<Address>,
-    /// Raised when the work is to stop.
+    /// Raised when execution is to stop.
     pub(crate) cancel: &'a AtomicBool,
     /// The group's EVM hash function.
     pub(crate) hash: HashFn,
@@ -28,15 +31,24 @@ pub(crate) struct HostContext<'a> {
     pub(crate) denied: Option<DenialReason>,
     /// Whether any contract restricts its writers. A new rule counts from the next block, so one read for each transaction is enough.
     pub(crate) has_write_rules: bool,
-    /// Words that the transaction has written.
-    pub(crate) writes: u32,
-    /// This cache and the next are bounded by gas: each entry needs a contract that was cold.
+    /// The form of the group's state, on which the work of a write depends.
+    pub(crate) state: StateKind,
+    pub(crate) meter: Meter,
+    /// The bytes of loaded code, those of the block's earlier transactions included, at which this one has loaded too much.
+    pub(crate) code_bytes_max: u64,
+    /// This cache and the next are bounded by work: each entry needs a contract that was cold.
     pub(crate) slots: SlotCache,
     outputs: HashMap<DenialReason, Bytes>,
 }
 
 impl<'a> HostContext<'a> {
-    pub(crate) fn new(cancel: &'a AtomicBool, hash: HashFn, version: u32, system_addresses: Vec<Address>) -> Self {
+    pub(crate) fn new(
+        cancel: &'a AtomicBool,
+        hash: HashFn,
+        version: u32,
+        state: StateKind,
+        system_addresses: Vec<Address>,
+    ) -> Self {
         Self {
             version,
             system_addresses,
@@ -44,20 +56,21 @@ impl<'a> HostContext<'a> {
             hash,
             denied: None,
             has_write_rules: false,
-            writes: 0,
+            state,
+            meter: Meter::default(),
+            code_bytes_max: 0,
             slots: SlotCache::default(),
             outputs: HashMap::default(),
         }
     }
 
-    /// Clears the state of the previous transaction.
-    pub(crate) fn reset(&mut self) {
-        *self = Self::new(
-            self.cancel,
-            self.hash,
-            self.version,
-            std::mem::take(&mut self.system_addresses),
-        );
+    /// Begins a transaction that may do so much work, in a block that has loaded so much code.
+    pub(crate) fn reset(&mut self, work: u64, code_bytes: u64) {
+        self.denied = None;
+        self.meter = Meter::new(work);
+        self.code_bytes_max = code_bytes + CODE_BYTES_OF_ONE;
+        self.slots = SlotCache::default();
+        self.outputs = HashMap::default();
     }
 
     /// The output of a refusal, encoded once: a loop can be refused for little more than 100 gas each time.
@@ -66,6 +79,13 @@ impl<'a> HostContext<'a> {
             .entry(denied)
             .or_insert_with(|| denied.output(self.hash))
             .clone()
+    }
+}
+
+/// To be called after every instruction that may have loaded a contract.
+pub(crate) fn check_code(host: &mut Host<'_>) {
+    if host.journaled_state.database.code_bytes > host.chain.code_bytes_max {
+        host.chain.meter.exceed(Excess::Code);
     }
 }
 

@@ -1,13 +1,15 @@
-//! The instructions that are other ones than Ethereum's.
+//! The instructions that do more than Ethereum's: check rights, count work that depends on operands, hash as genesis says. Their gas is
+//! Ethereum's. An excess that one of them causes ends the frame in the interpreter's loop (`frames`).
 
 use std::sync::atomic::Ordering;
 
 use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::{B256, U256};
-use revm::bytecode::opcode::{EXTCODEHASH, JUMPDEST, KECCAK256, LOG0, LOG1, LOG2, LOG3, LOG4, SSTORE, TSTORE};
+use revm::bytecode::opcode::{
+    EXTCODECOPY, EXTCODEHASH, EXTCODESIZE, JUMPDEST, KECCAK256, LOG0, LOG1, LOG2, LOG3, LOG4, SSTORE, TSTORE,
+};
 use revm::context::ContextError;
 use revm::context_interface::Host as _;
-use revm::context_interface::cfg::gas;
 use revm::handler::instructions::EthInstructions;
 use revm::interpreter::interpreter::EthInterpreter;
 use revm::interpreter::interpreter_types::{InputsTr, LoopControl};
@@ -17,36 +19,32 @@ use revm::interpreter::{
 };
 use revm::primitives::hardfork::SpecId;
 
-use crate::host::{CANCELLED, Host};
+use crate::host::{CANCELLED, Host, check_code};
+use crate::prices::WordChange;
 use crate::{prices, rights};
-
-/// Gas of `JUMPDEST`, as Ethereum charges it.
-const JUMPDEST_GAS: u16 = 1;
-/// Ethereum's static gas for `TSTORE` and for an event; the event instruction charges for topics and data itself.
-const TRANSIENT_GAS: u16 = gas::WARM_STORAGE_READ_COST as u16;
-const EVENT_GAS: u16 = gas::LOG as u16;
-/// The static gas of `EXTCODEHASH`, excluding the surcharge for a cold account.
-const CODE_HASH_GAS: u16 = gas::WARM_STORAGE_READ_COST as u16;
 
 type Context<'c, 'a> = InstructionContext<'c, Host<'a>, EthInterpreter>;
 
 /// Ethereum's instructions under a specification, with ours in their places.
 pub(crate) fn instructions<'a>(spec: SpecId) -> EthInstructions<EthInterpreter, Host<'a>> {
     let mut all = EthInstructions::new_mainnet_with_spec(spec);
-    all.insert_instruction(JUMPDEST, Instruction::new(jumpdest), JUMPDEST_GAS);
-    all.insert_instruction(SSTORE, Instruction::new(sstore), prices::WRITE_CHECK_GAS);
-    all.insert_instruction(TSTORE, Instruction::new(tstore), TRANSIENT_GAS);
-    all.insert_instruction(KECCAK256, Instruction::new(hash), prices::HASH_GAS);
-    all.insert_instruction(EXTCODEHASH, Instruction::new(code_hash), CODE_HASH_GAS);
-    all.insert_instruction(LOG0, Instruction::new(event::<0>), EVENT_GAS);
-    all.insert_instruction(LOG1, Instruction::new(event::<1>), EVENT_GAS);
-    all.insert_instruction(LOG2, Instruction::new(event::<2>), EVENT_GAS);
-    all.insert_instruction(LOG3, Instruction::new(event::<3>), EVENT_GAS);
-    all.insert_instruction(LOG4, Instruction::new(event::<4>), EVENT_GAS);
-    for (opcodes, gas) in prices::INSTRUCTIONS {
-        for opcode in opcodes {
-            all.insert_gas(*opcode, gas);
-        }
+    let own = [
+        (JUMPDEST, Instruction::new(jumpdest)),
+        (SSTORE, Instruction::new(sstore)),
+        (TSTORE, Instruction::new(tstore)),
+        (KECCAK256, Instruction::new(hash)),
+        (EXTCODEHASH, Instruction::new(code_hash)),
+        (EXTCODESIZE, Instruction::new(code_size)),
+        (EXTCODECOPY, Instruction::new(code_copy)),
+        (LOG0, Instruction::new(event::<0>)),
+        (LOG1, Instruction::new(event::<1>)),
+        (LOG2, Instruction::new(event::<2>)),
+        (LOG3, Instruction::new(event::<3>)),
+        (LOG4, Instruction::new(event::<4>)),
+    ];
+    for (opcode, instruction) in own {
+        let gas = all.gas_table()[usize::from(opcode)];
+        all.insert_instruction(opcode, instruction, gas);
     }
     all
 }
@@ -63,10 +61,21 @@ fn jumpdest<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
 /// `SSTORE` with a write permission check. The call frame reverts if permission is denied.
 fn sstore<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
     let (interpreter, host) = (context.interpreter, context.host);
-    count_write(host)?;
+    host.chain.meter.count_write();
     let contract = interpreter.input.target_address();
     match rights::check_write(host, contract) {
-        Ok(None) => ethereum::host::sstore(InstructionContext { interpreter, host }),
+        Ok(None) => {
+            let before = interpreter.gas.remaining();
+            ethereum::host::sstore(InstructionContext {
+                interpreter: &mut *interpreter,
+                host: &mut *host,
+            })?;
+            if let Some(change) = WordChange::paid_with(before - interpreter.gas.remaining()) {
+                host.chain.meter.discount(change.gas());
+                host.chain.meter.count(change.work(host.chain.state));
+            }
+            Ok(())
+        }
         Ok(Some(denied)) => {
             if interpreter.input.depth() == 0 {
                 host.chain.denied = Some(denied);
@@ -85,29 +94,43 @@ fn sstore<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
 
 /// `TSTORE`, which is remembered until the transaction ends.
 fn tstore<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
-    count_write(context.host)?;
+    context.host.chain.meter.count_write();
     ethereum::host::tstore(context)
 }
 
-/// A transaction that writes more words than it may has no gas left.
-fn count_write(host: &mut Host<'_>) -> InstructionExecResult {
-    host.chain.writes += 1;
-    if host.chain.writes > prices::WRITES_MAX {
-        Err(InstructionResult::OutOfGas)
-    } else {
-        Ok(())
-    }
+/// An event, `LOG0` to `LOG4`: large ones are more work.
+fn event<'a, const TOPICS: usize>(context: Context<'_, 'a>) -> InstructionExecResult {
+    let (interpreter, host) = (context.interpreter, context.host);
+    // Below its offset.
+    let bytes = interpreter.stack.peek(1).unwrap_or_default();
+    ethereum::host::log::<TOPICS, _>(InstructionContext {
+        interpreter,
+        host: &mut *host,
+    })?;
+    host.chain.meter.count(prices::event_work(bytes.saturating_to()));
+    Ok(())
 }
 
-/// An event, `LOG0` to `LOG4`: large ones cost more.
-fn event<'a, const TOPICS: usize>(context: Context<'_, 'a>) -> InstructionExecResult {
-    // Below its offset.
-    let bytes = context.interpreter.stack.peek(1).unwrap_or_default();
-    let extra = prices::large_event_gas(usize::try_from(bytes).unwrap_or(usize::MAX));
-    if !context.interpreter.gas.record_regular_cost(extra) {
-        return Err(InstructionResult::OutOfGas);
-    }
-    ethereum::host::log::<TOPICS, _>(context)
+fn code_size<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
+    loading_code(context, ethereum::host::extcodesize)
+}
+
+fn code_copy<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
+    loading_code(context, ethereum::host::extcodecopy)
+}
+
+/// An instruction that loads a contract without leaving its frame.
+fn loading_code<'a>(
+    context: Context<'_, 'a>,
+    instruction: impl FnOnce(Context<'_, 'a>) -> InstructionExecResult,
+) -> InstructionExecResult {
+    let (interpreter, host) = (context.interpreter, context.host);
+    instruction(InstructionContext {
+        interpreter,
+        host: &mut *host,
+    })?;
+    check_code(host);
+    Ok(())
 }
 
 /// Opcode 0x20, `KECCAK256` by its name: the hash of a piece of memory, by the hash of the group's EVM.
@@ -126,6 +149,10 @@ fn hash<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
         _ => {
             let offset = usize::try_from(offset).map_err(|_| InstructionResult::InvalidOperandOOG)?;
             interpreter.resize_memory(host.gas_params(), offset, length)?;
+            // Before the work is done: gas alone would pay for seconds of hashing.
+            if !host.chain.meter.count(prices::hash_work(length)) {
+                return Err(InstructionResult::OutOfGas);
+            }
             (host.chain.hash)(&interpreter.memory.slice_len(offset, length))
         }
     };

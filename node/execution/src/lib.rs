@@ -15,6 +15,7 @@
 //! - A [`StateError`](althing_types::StateError) ends the work; it never turns into a default value.
 //! - Nothing here uses a clock, a disk, a socket or a runtime. Stopping early is the caller's, through a flag that is
 //!   looked at before every transaction, call frame and jump.
+//! - Gas is Ethereum's. Work, which contracts cannot see, bounds transactions and blocks (`work`, `prices`).
 //! - Fees do not exist: no balance changes but by value (spec/ledger.md 5).
 
 mod block;
@@ -23,10 +24,12 @@ mod context;
 mod denial;
 mod evm;
 mod evm_hash;
+mod frames;
 mod genesis;
 mod host;
 mod instructions;
 pub mod memory;
+mod precompiles;
 mod prices;
 mod protocol;
 mod random_ids;
@@ -37,6 +40,7 @@ mod sender;
 mod state;
 mod system;
 mod transaction;
+mod work;
 
 pub use block::{BlockBuilder, ExecutedBlock, ExecutionError, PushOutcome, execute_block};
 pub use call::{

@@ -1,79 +1,124 @@
-//! Higher gas prices for operations that Ethereum underprices relative to their execution time. Gas is free on this ledger, so one client
-//! could fill every block with them.
+//! The prices of work. A unit is 7.5 ns on the reference machine, a 2.0 GHz Skylake without SHA extensions (ADR 0043).
 //!
-//! A block may use as much gas as executes within its part of a round (spec/ledger.md 2) when each unit takes 7.5 ns. `make bench PART=gas`
-//! measures every operation against that. The prices are those of a 2.0 GHz Skylake without SHA extensions (ADR 0043).
+//! An operation's work is its gas, except as this file says. Refunds give no work back, and gas that a failed frame forfeits is no work.
+//! `make bench PART=gas` measures every operation against a block's part of a round (spec/ledger.md 2).
 
 use althing_types::Address;
+use althing_types::genesis::StateKind;
 use revm::bytecode::opcode::{
-    ADDMOD, CALL, CALLCODE, DELEGATECALL, DIV, MOD, MULMOD, SDIV, SELFBALANCE, SMOD, STATICCALL,
+    ADDMOD, CALL, CALLCODE, DELEGATECALL, DIV, KECCAK256, MOD, MULMOD, SDIV, SELFBALANCE, SMOD, SSTORE, STATICCALL,
 };
-use revm::context_interface::cfg::{GasId, GasParams};
-use revm::interpreter::{CallInputs, Gas, InstructionResult, InterpreterResult};
-use revm::primitives::hardfork::SpecId;
 
-/// Ethereum's instructions whose fixed gas differs. docs/contracts.md has both prices.
-pub(crate) const INSTRUCTIONS: [(&[u8], u16); 5] = [
-    (&[DIV, SDIV, MOD, SMOD], 16),
-    (&[SELFBALANCE], 14),
-    (&[ADDMOD], 24),
-    (&[MULMOD], 36),
-    (&[CALL, CALLCODE, DELEGATECALL, STATICCALL], 250),
-];
-/// Gas of a hash whatever its length, which Ethereum gives for 30.
-pub(crate) const HASH_GAS: u16 = 200;
-/// Gas of every `SSTORE` beside Ethereum's. It pays for the check of the writer's rights, which reads words of a system contract.
-pub(crate) const WRITE_CHECK_GAS: u16 = 100;
-/// Gas of a transaction's first change to a word that is not zero, beside reading it (2,800 at Ethereum). It pays for the word's path in a trie.
-pub(crate) const OVERWRITE_GAS: u64 = 10_000;
-/// Gas of each 32 bytes that `KECCAK256` or `CREATE2` hashes (6 at Ethereum), or that a system contract is called with. SM3 is the slowest.
-pub(crate) const WORD_GAS: u64 = 64;
-/// Bytes of an event at Ethereum's price, and what each further one costs beside it: they stay on the disk of every node.
+/// The work of each opcode beside its gas. docs/contracts.md has the sums.
+pub(crate) const SURCHARGES: [u8; 256] = {
+    let mut all = [0; 256];
+    let mut opcode = 0;
+    while opcode < all.len() {
+        all[opcode] = match opcode as u8 {
+            SELFBALANCE => 9,
+            DIV | SDIV | MOD | SMOD => 11,
+            ADDMOD => 16,
+            MULMOD => 28,
+            // The check of the writer's rights reads words of a system contract.
+            SSTORE => 100,
+            CALL | CALLCODE | DELEGATECALL | STATICCALL => 150,
+            KECCAK256 => 170,
+            _ => 0,
+        };
+        opcode += 1;
+    }
+    all
+};
+/// Work of each 32 bytes that are hashed, or that a system contract is called with. SM3 is the slowest.
+pub(crate) const WORD_WORK: u64 = 64;
+/// The gas that Ethereum takes for hashing them, which the interpreter counts as work already.
+const HASHED_WORD_GAS: u64 = 6;
+/// Work of 32 bytes of initialisation code beside their gas: each creation searches all of it for jump destinations.
+const INIT_CODE_WORD_WORK: u64 = 46;
+/// Bytes of an event whose work is their gas, and the surcharge on each further one: they stay on the disk of every node.
 const EVENT_BYTES: usize = 128;
-const EVENT_BYTE_GAS: u64 = 24;
-/// Bytes of an ordinary call of a governance contract, and the gas of each further one. Strings may overlap, and invalid UTF-8 is decoded to
+const EVENT_BYTE_WORK: u64 = 24;
+/// Bytes of an ordinary call of a governance contract, and the price of each further one. Strings may overlap, and invalid UTF-8 is decoded to
 /// three times its length.
 const ARGUMENT_BYTES: usize = 256;
 const ARGUMENT_BYTE_GAS: u64 = 16;
-/// Gas of a byte of a contract's code, for which Ethereum takes 200: one of full length fits into a transaction.
-const CODE_BYTE_GAS: u64 = 40;
-/// Gas of 32 bytes of initialisation code (2 at Ethereum): each creation searches all of it for jump destinations.
-const INIT_CODE_WORD_GAS: u64 = 48;
-/// A receipt keeps the output of a transaction that used this much gas for each byte of it. Bytes from storage or from the
+/// Work of a byte of a contract's code, which takes 200 gas: one of full length fits into a transaction.
+pub(crate) const CODE_BYTE_WORK: u64 = 40;
+/// A receipt keeps the output of a transaction that did this much work for each byte of it. Bytes from storage or from the
 /// transaction's input always cost more; untouched memory costs next to nothing, and would fill the disk of every node.
-pub(crate) const OUTPUT_BYTE_GAS: u64 = 8;
+pub(crate) const OUTPUT_BYTE_WORK: u64 = 8;
 /// Words that a transaction may write, into its storage or for its own time. Each is remembered until it ends.
 pub(crate) const WRITES_MAX: u32 = 1 << 18;
-/// Bytes of distinct contracts that a block may load. Gas does not bound them: 256 KiB are loaded for 2,600.
+/// Bytes of memory in all open call frames together. The gas of memory is quadratic in one frame, but linear in their number.
+pub(crate) const MEMORY_BYTES_MAX: usize = 64 << 20;
+/// The most gas that the EVM is given, whatever `tx_gas_limit` allows. An instruction takes its memory before its work is counted, and this
+/// much pays for 32 MiB.
+pub(crate) const GAS_MAX: u64 = 1 << 31;
+/// Bytes of distinct contracts that a block may load. Work does not bound them: 256 KiB are loaded for 2,600.
 pub(crate) const CODE_BYTES_MAX: u64 = 32 << 20;
-/// The part of them that one transaction or call may load: less than a fifth, as with gas, so that none takes a block from the others.
+/// The part of them that one transaction or call may load: less than a fifth, as with work, so that none takes a block from the others.
 pub(crate) const CODE_BYTES_OF_ONE: u64 = 6 << 20;
 
-/// Ethereum's table of prices with this ledger's entries.
-pub(crate) fn table(spec: SpecId) -> GasParams {
-    let mut table = GasParams::new_spec(spec);
-    table.override_gas([
-        (GasId::code_deposit_cost(), CODE_BYTE_GAS),
-        (GasId::keccak256_per_word(), WORD_GAS),
-        (GasId::initcode_per_word(), INIT_CODE_WORD_GAS),
-        (GasId::sstore_reset_without_cold_load_cost(), OVERWRITE_GAS),
-        (GasId::sstore_reset_refund(), OVERWRITE_GAS),
-    ]);
-    table
+/// A transaction's first change to a word of storage.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum WordChange {
+    /// It was zero.
+    New,
+    Overwrite,
 }
 
-/// The surcharge on Ethereum's price for an event with `bytes` bytes of data.
-pub(crate) const fn large_event_gas(bytes: usize) -> u64 {
-    (bytes.saturating_sub(EVENT_BYTES) as u64).saturating_mul(EVENT_BYTE_GAS)
+impl WordChange {
+    /// Ethereum's price, beside that of reading the word (EIP-2929).
+    pub(crate) const fn gas(self) -> u64 {
+        match self {
+            Self::New => 19_900,
+            Self::Overwrite => 2_800,
+        }
+    }
+
+    /// The change that an `SSTORE` paid for with this gas. A read takes 2,200 at most.
+    pub(crate) fn paid_with(gas: u64) -> Option<Self> {
+        [Self::New, Self::Overwrite]
+            .into_iter()
+            .find(|change| gas >= change.gas())
+    }
+
+    /// The work in place of [`Self::gas`]. In a trie, a change hashes and writes the word's whole path.
+    pub(crate) const fn work(self, state: StateKind) -> u64 {
+        match (state, self) {
+            (StateKind::Storage, _) => 1_000,
+            (StateKind::Mpt, Self::New) => 19_900,
+            (StateKind::Mpt, Self::Overwrite) => 10_000,
+        }
+    }
 }
 
-/// The gas of decoding so many bytes of input to a governance contract, beside [`WORD_GAS`].
+const fn words(bytes: usize) -> u64 {
+    bytes.div_ceil(32) as u64
+}
+
+/// The surcharge on hashing so many bytes.
+pub(crate) const fn hash_work(bytes: usize) -> u64 {
+    words(bytes).saturating_mul(WORD_WORK - HASHED_WORD_GAS)
+}
+
+/// The surcharge on so many bytes of initialisation code.
+pub(crate) const fn init_code_work(bytes: usize) -> u64 {
+    words(bytes).saturating_mul(INIT_CODE_WORD_WORK)
+}
+
+/// The surcharge on an event with so many bytes of data.
+pub(crate) const fn event_work(bytes: usize) -> u64 {
+    (bytes.saturating_sub(EVENT_BYTES) as u64).saturating_mul(EVENT_BYTE_WORK)
+}
+
+/// The gas and work of decoding so many bytes of input to a governance contract, beside [`WORD_WORK`].
 pub(crate) const fn long_arguments_gas(bytes: usize) -> u64 {
     (bytes.saturating_sub(ARGUMENT_BYTES) as u64).saturating_mul(ARGUMENT_BYTE_GAS)
 }
 
-/// By how much the price of a precompiled contract of Ethereum is multiplied.
-const fn multiplier(contract: &Address) -> u64 {
+/// The work of a unit of gas in a precompiled contract of Ethereum.
+pub(crate) const fn precompile_factor(contract: &Address) -> u64 {
     let [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, high, low] = contract.0.0 else {
         return 1;
     };
@@ -92,50 +137,20 @@ const fn multiplier(contract: &Address) -> u64 {
     }
 }
 
-/// Calls a precompiled contract of Ethereum at the price it has here. Its own price is taken before it works, so it is given that part of
-/// the gas which is left at ours.
-pub(crate) fn run_with_surcharge<E>(
-    inputs: &CallInputs,
-    call: impl FnOnce(&CallInputs) -> Result<Option<InterpreterResult>, E>,
-) -> Result<Option<InterpreterResult>, E> {
-    let multiplier = multiplier(&inputs.bytecode_address);
-    if multiplier == 1 {
-        return call(inputs);
-    }
-    let given = CallInputs {
-        gas_limit: inputs.gas_limit / multiplier,
-        ..inputs.clone()
-    };
-    let Some(mut result) = call(&given)? else {
-        return Ok(None);
-    };
-    let used = given
-        .gas_limit
-        .saturating_sub(result.gas.remaining())
-        .saturating_mul(multiplier);
-    result.gas = Gas::new(inputs.gas_limit);
-    match result.result {
-        InstructionResult::Return if result.gas.record_regular_cost(used) => {}
-        _ => result.gas.spend_all(),
-    }
-    Ok(Some(result))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     /// Nodes with other prices split a group.
     #[test]
-    fn prices_are_those_of_protocol_version_1() {
+    fn factors_are_those_of_protocol_version_1() {
         let numbers = (1..=0x12_u16).chain([0x100]);
         let found: Vec<_> = numbers
-            .map(|number| multiplier(&Address::left_padding_from(&number.to_be_bytes())))
+            .map(|number| precompile_factor(&Address::left_padding_from(&number.to_be_bytes())))
             .collect();
         assert_eq!(
             found,
             [7, 4, 1, 1, 16, 10, 10, 7, 4, 10, 16, 16, 16, 16, 16, 16, 16, 1, 20]
         );
-        assert_eq!(table(SpecId::OSAKA).sstore_reset_refund(), 10_000);
     }
 }

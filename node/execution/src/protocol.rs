@@ -5,17 +5,17 @@
 use std::sync::Arc;
 
 use althing_crypto::Suite;
-use althing_types::genesis::EvmHash;
-use althing_types::{Address, B256, HashFn, U256};
+use althing_types::genesis::{EvmHash, StateKind};
+use althing_types::{Address, B256, Genesis, HashFn, U256};
 use revm::context::{BlockEnv, CfgEnv};
 use revm::context_interface::block::BlobExcessGasAndPrice;
 use revm::handler::EthPrecompiles;
 use revm::primitives::eip4844::BLOB_BASE_FEE_UPDATE_FRACTION_PRAGUE;
 use revm::primitives::hardfork::SpecId;
 
+use crate::BlockContext;
 use crate::evm_hash::hash_of;
 use crate::system::PROTOCOL_VERSION_MAX;
-use crate::{BlockContext, prices};
 
 /// Contract code a version-1 account may hold: FISCO's 256 KiB.
 const CODE_BYTES_MAX: usize = 0x4_0000;
@@ -33,7 +33,7 @@ pub struct UnknownProtocolVersion(pub u32);
 /// The rules of execution under one protocol version.
 ///
 /// Version 1 is Ethereum's Osaka with these differences:
-/// - no transaction gas cap below the block's (EIP-7825 is lifted), as spec/ledger.md 1 says;
+/// - no transaction gas cap below the block's (EIP-7825 is lifted): work bounds transactions and blocks (ADR 0059);
 /// - code up to 256 KiB, initialisation code up to twice that;
 /// - base fee and effective gas price are 0; nothing is paid to anybody;
 /// - what the EVM hashes, it hashes as the group's genesis says: with Keccak-256, or with SM3 (ADR 0029);
@@ -46,10 +46,21 @@ pub struct Rules {
     code_bytes_max: usize,
     suite: Arc<dyn Suite>,
     evm_hash: HashFn,
+    state: StateKind,
 }
 
 impl Rules {
-    /// The rules of a protocol version, in an edition, with a hash inside the EVM.
+    /// The rules of a group.
+    pub fn of_genesis(genesis: &Genesis, suite: Arc<dyn Suite>) -> Result<Self, UnknownProtocolVersion> {
+        Ok(Self::of_version(genesis.protocol_version, suite, genesis.evm_hash)?.with_state(genesis.state))
+    }
+
+    /// The same rules for this form of state, which sets the work of a write.
+    pub fn with_state(self, state: StateKind) -> Self {
+        Self { state, ..self }
+    }
+
+    /// The rules of a protocol version, in an edition, with a hash inside the EVM. All else is as in a default genesis.
     pub fn of_version(version: u32, suite: Arc<dyn Suite>, evm_hash: EvmHash) -> Result<Self, UnknownProtocolVersion> {
         match version {
             1..=PROTOCOL_VERSION_MAX => Ok(Self {
@@ -58,6 +69,7 @@ impl Rules {
                 code_bytes_max: CODE_BYTES_MAX,
                 suite,
                 evm_hash: hash_of(evm_hash),
+                state: StateKind::Storage,
             }),
             unknown => Err(UnknownProtocolVersion(unknown)),
         }
@@ -87,6 +99,10 @@ impl Rules {
         self.evm_hash
     }
 
+    pub(crate) const fn state(&self) -> StateKind {
+        self.state
+    }
+
     pub(crate) const fn spec(&self) -> SpecId {
         self.spec
     }
@@ -97,7 +113,6 @@ impl Rules {
         cfg.chain_id = evm_chain_id;
         cfg.tx_chain_id_check = true;
         cfg.tx_gas_limit_cap = Some(u64::MAX);
-        cfg.gas_params = prices::table(self.spec);
         cfg.limit_contract_code_size = Some(self.code_bytes_max);
         cfg.limit_contract_initcode_size = Some(self.init_code_bytes_max());
         cfg

@@ -4,10 +4,11 @@ use std::hash::{BuildHasher, Hash};
 
 use alloy_primitives::map::{AddressMap, B256Map, HashMap};
 use alloy_primitives::{BloomInput, keccak256};
-use althing_types::{B256, Bloom, Bytes, Log, Receipt};
+use althing_types::{B256, Bloom, Bytes, HashFn, Log, Receipt};
 use revm::context::result::{ExecutionResult, HaltReason, Output};
 
-use crate::prices::OUTPUT_BYTE_GAS;
+use crate::prices::OUTPUT_BYTE_WORK;
+use crate::work::Excess;
 
 /// FISCO's transaction status numbers, as far as a receipt of this ledger can hold them.
 pub mod status {
@@ -21,7 +22,7 @@ pub mod status {
     pub const BAD_INSTRUCTION: u32 = 10;
     /// It jumped to where no jump may go.
     pub const BAD_JUMP_DESTINATION: u32 = 11;
-    /// Its gas ran out; also code too long to be stored, as FISCO counts it.
+    /// Its gas ran out, or it met a limit that its output names; also code too long to be stored, as FISCO counts it.
     pub const OUT_OF_GAS: u32 = 12;
     /// It pushed too much.
     pub const OUT_OF_STACK: u32 = 13;
@@ -46,6 +47,9 @@ pub(crate) struct TransactionResult {
     pub(crate) result: ExecutionResult,
     /// FISCO's status number, where it reverted.
     pub(crate) revert_status: u32,
+    pub(crate) work: u64,
+    /// The limit that ended it. The result then is a halt that used all gas.
+    pub(crate) excess: Option<Excess>,
 }
 
 /// The status number of an exceptional halt.
@@ -112,8 +116,14 @@ fn cached_hash<K: AsRef<[u8]> + Eq + Hash, S: BuildHasher>(known: &mut HashMap<K
 /// A creation's output is empty: the code is in the state under the contract's address.
 pub(crate) fn receipt(
     transaction_type: u8,
-    TransactionResult { result, revert_status }: TransactionResult,
+    TransactionResult {
+        result,
+        revert_status,
+        work,
+        excess,
+    }: TransactionResult,
     gas_before: u64,
+    evm_hash: HashFn,
     hashes: &mut BloomHashes,
 ) -> Receipt {
     let gas_used = result.tx_gas_used();
@@ -146,8 +156,11 @@ pub(crate) fn receipt(
         }
         ExecutionResult::Halt { reason, .. } => receipt.status = halt_status(&reason),
     }
-    if receipt.output.len() as u64 > gas_used / OUTPUT_BYTE_GAS {
+    if receipt.output.len() as u64 > work / OUTPUT_BYTE_WORK {
         receipt.output = Bytes::new();
+    }
+    if let Some(excess) = excess {
+        (receipt.status, receipt.output) = (status::OUT_OF_GAS, excess.output(evm_hash));
     }
     receipt
 }

@@ -45,9 +45,9 @@ pub(crate) fn check_write(host: &mut Host<'_>, contract: Address) -> Result<Opti
     Ok((!may).then_some(DenialReason::Write { account, contract }))
 }
 
-/// The end of a call or a creation that never began. After a revert its gas goes back.
-pub(crate) fn refusal_result(frame: FrameInit, end: InstructionResult, output: Bytes) -> FrameResult {
-    let result = |gas| InterpreterResult::new(end, output, Gas::new(gas));
+/// The end of a call or a creation that never began: it reverts, so its gas goes back.
+pub(crate) fn refusal_result(frame: FrameInit, output: Bytes) -> FrameResult {
+    let result = |gas| InterpreterResult::new(InstructionResult::Revert, output, Gas::new(gas));
     match frame.frame_input {
         FrameInput::Call(inputs) => FrameResult::Call(CallOutcome::new(
             result(inputs.gas_limit),

@@ -8,8 +8,6 @@ use revm::bytecode::Bytecode;
 use revm::database_interface::DBErrorMarker;
 use revm::state::{AccountInfo, EvmState};
 
-use crate::prices::CODE_BYTES_MAX;
-
 /// A [`StateError`] as revm's database error.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(transparent)]
@@ -37,9 +35,8 @@ pub(crate) struct StateCache<'a> {
     code: HashMap<B256, (Bytecode, u64)>,
     /// `BLOCKHASH` costs 20 gas, less than a read of the ledger. It reaches 256 blocks.
     block_hashes: HashMap<u64, B256>,
-    /// Bytes of all code that was asked for; above `code_bytes_max` no more is loaded.
+    /// Bytes of all code that was loaded.
     pub(crate) code_bytes: u64,
-    pub(crate) code_bytes_max: u64,
 }
 
 impl<'a> StateCache<'a> {
@@ -52,7 +49,6 @@ impl<'a> StateCache<'a> {
             code: HashMap::default(),
             block_hashes: HashMap::default(),
             code_bytes: 0,
-            code_bytes_max: CODE_BYTES_MAX,
         }
     }
 
@@ -166,10 +162,6 @@ impl Database for StateCache<'_> {
         }
         let bytes = self.reader.code(&code_hash)?;
         self.code_bytes += bytes.len() as u64;
-        if self.code_bytes > self.code_bytes_max {
-            // The only way to stop the EVM from here; `transact` tells it from a fault of the disk by `code_bytes`.
-            return Err(ReadError(StateError("too much code was loaded".to_owned())));
-        }
         let code = Bytecode::new_legacy(bytes);
         self.code.insert(code_hash, (code.clone(), self.code_bytes));
         Ok(code)

@@ -6,7 +6,9 @@ use althing_types::{Address, FiscoTransaction, RecoveredTransaction, Transaction
 use revm::context::TxEnv;
 use revm::context::result::InvalidTransaction;
 use revm::context_interface::cfg::GasParams;
+use revm::interpreter::InitialAndFloorGas;
 
+use crate::prices::GAS_MAX;
 use crate::{BlockLimits, ChainIds, Rules};
 
 /// Why a transaction may not be in a block. The texts begin with the words go-ethereum uses, because tools match them.
@@ -76,6 +78,12 @@ pub enum InvalidReason {
         /// The gas it costs before it does anything.
         needed: u64,
     },
+    /// Its bytes and lists alone are more work than a transaction may do.
+    #[error(
+        "work limit exceeded: its bytes need {needed} units of work, and no transaction of this group may do more than {accepted}; divide \
+         it, or have the committee vote for a longer consensus_timeout"
+    )]
+    IntrinsicWork { needed: u64, accepted: u64 },
     /// It sends more than its sender has. Fees are no part of this.
     #[error("insufficient funds for gas * price + value: balance {balance}, tx cost {value}")]
     InsufficientFunds {
@@ -108,14 +116,14 @@ pub enum InvalidReason {
     Other(String),
 }
 
-/// The EVM's view of a signed transaction. The gas price is always 0 (spec/ledger.md 5). A gas limit that is within the block's is capped at the
-/// limit for one transaction.
+/// The EVM's view of a signed transaction. The gas price is always 0 (spec/ledger.md 5). A gas limit that is within the block's is capped at
+/// [`GAS_MAX`].
 pub(crate) fn environment(recovered: &RecoveredTransaction, limits: &BlockLimits) -> TxEnv {
     let asked = of_envelope(&recovered.transaction, recovered.sender, limits.gas);
     let gas_limit = if asked.gas_limit > limits.gas {
         asked.gas_limit
     } else {
-        asked.gas_limit.min(limits.transaction_gas_max())
+        asked.gas_limit.min(GAS_MAX)
     };
     TxEnv { gas_limit, ..asked }
 }
@@ -179,8 +187,12 @@ pub fn intrinsic_gas(rules: &Rules, transaction: &Transaction) -> u64 {
 }
 
 pub(crate) fn intrinsic_gas_of(rules: &Rules, transaction: &TxEnv) -> u64 {
-    let gas = GasParams::new_spec(rules.spec()).initial_tx_gas_for_tx(transaction, None);
+    let gas = initial_gas(rules, transaction);
     gas.initial_total_gas().max(gas.floor_gas())
+}
+
+fn initial_gas(rules: &Rules, transaction: &TxEnv) -> InitialAndFloorGas {
+    GasParams::new_spec(rules.spec()).initial_tx_gas_for_tx(transaction, None)
 }
 
 /// The checks that a pool can run without state. A transaction that fails them is invalid in every block of this group.
@@ -231,11 +243,12 @@ pub fn check_stateless(
     if found < needed {
         return Err(InvalidReason::IntrinsicGas { found, needed });
     }
-    let cap = limits.transaction_gas_max();
-    if cap < needed {
-        return Err(InvalidReason::Other(format!(
-            "its bytes need {needed} gas, and no transaction of this group may use more than {cap}; divide it, or vote for a longer consensus_timeout"
-        )));
+    let (needed, accepted) = (
+        initial_gas(rules, &environment).initial_total_gas(),
+        limits.transaction_work_max(),
+    );
+    if needed > accepted {
+        return Err(InvalidReason::IntrinsicWork { needed, accepted });
     }
     Ok(())
 }

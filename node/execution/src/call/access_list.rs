@@ -8,7 +8,7 @@ use revm::context::result::ExecutionResult;
 use revm::primitives::Address as EvmAddress;
 use revm::state::EvmState;
 
-use super::{CallContext, CallError, CallRequest, allowance, block_env, run};
+use super::{CallContext, CallError, CallRequest, Halt, allowance, block_env, run};
 
 /// A list may change what a call does (gas left is visible to contracts); after this many rounds the last one stands.
 const ROUNDS_MAX: usize = 8;
@@ -46,7 +46,7 @@ pub fn create_access_list(context: &CallContext<'_>, request: &CallRequest) -> R
             Some(reason) => format!("execution reverted: {reason}"),
             None => "execution reverted".to_owned(),
         }),
-        ExecutionResult::Halt { reason, .. } => Some(reason.to_string()),
+        ExecutionResult::Halt { reason, .. } => Some(Halt::new(reason, outcome.excess, 0).reason),
     };
     Ok(AccessListOutcome {
         access_list,

@@ -7,7 +7,7 @@ use revm::context::result::{ExecutionResult, HaltReason};
 
 use super::{AccessList, CallContext, CallError, CallRequest, Halt, OverriddenState, allowance, run};
 use crate::InvalidReason;
-use crate::receipt::{TransactionResult, halt_status};
+use crate::receipt::TransactionResult;
 use althing_types::StateReader as _;
 
 /// Gas of a plain transfer.
@@ -29,7 +29,7 @@ pub enum GasEstimate {
         /// FISCO's status number ([`crate::status`]): a revert, or the right that is lacking.
         status: u32,
     },
-    /// It comes to an exceptional end for another reason than gas.
+    /// It comes to an exceptional end for another reason than gas, such as the work limit of a transaction.
     Halt(Halt),
 }
 
@@ -60,21 +60,15 @@ pub fn estimate_gas(context: &CallContext<'_>, request: &CallRequest) -> Result<
         ExecutionResult::Halt {
             reason: HaltReason::OutOfGas(_),
             ..
-        } => {
-            let limits = &context.block.limits;
-            return Err(if high == limits.transaction_gas_max() && high < limits.gas {
+        } if first.excess.is_none() => {
+            return Err(if high == context.block.limits.gas {
                 CallError::TransactionCap(high)
             } else {
                 CallError::Allowance { allowance: high }
             });
         }
         ExecutionResult::Halt { reason, gas, .. } => {
-            let (status, gas_used) = (halt_status(&reason), gas.tx_gas_used());
-            return Ok(GasEstimate::Halt(Halt {
-                status,
-                reason: reason.to_string(),
-                gas_used,
-            }));
+            return Ok(GasEstimate::Halt(Halt::new(&reason, first.excess, gas.tx_gas_used())));
         }
     };
     if enough < high {

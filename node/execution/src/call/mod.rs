@@ -8,7 +8,7 @@ use std::sync::atomic::AtomicBool;
 
 use alloy_eips::eip2930::AccessList;
 use althing_types::{Address, Bytes, Log, StateError, StateReader, U256};
-use revm::context::result::{ExecutionResult, InvalidTransaction};
+use revm::context::result::{ExecutionResult, HaltReason, InvalidTransaction};
 use revm::context::{BlockEnv, JournalTr, TxEnv};
 use revm::primitives::TxKind;
 use revm::state::EvmState;
@@ -18,11 +18,12 @@ pub use estimate::{GasEstimate, estimate_gas};
 use overrides::OverriddenState;
 pub use overrides::{AccountOverride, BlockOverrides, StateOverrides, StorageOverride};
 
-use crate::evm::{Purpose, TransactError, machine, transact};
-use crate::prices::CODE_BYTES_OF_ONE;
-use crate::receipt::{TransactionResult, halt_status};
+use crate::evm::{Purpose, TransactError, WorkBounds, machine, transact};
+use crate::prices::GAS_MAX;
+use crate::receipt::{TransactionResult, halt_status, status};
 use crate::state::{AncestorPolicy, StateCache};
 use crate::transaction::{intrinsic_gas_of, reason};
+use crate::work::Excess;
 use crate::{BlockContext, InvalidReason, Rules};
 
 /// The parameters of a call. The default is sent from the zero address with no recipient, so it creates an empty contract.
@@ -106,6 +107,20 @@ pub struct Halt {
     pub gas_used: u64,
 }
 
+impl Halt {
+    fn new(reason: &HaltReason, excess: Option<Excess>, gas_used: u64) -> Self {
+        let (status, reason) = match excess {
+            Some(excess) => (status::OUT_OF_GAS, excess.to_string()),
+            None => (halt_status(reason), reason.to_string()),
+        };
+        Self {
+            status,
+            reason,
+            gas_used,
+        }
+    }
+}
+
 /// Why there is no answer.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
@@ -120,12 +135,10 @@ pub enum CallError {
     },
     /// It needs more gas than any transaction of the group may use. Tools match the words before the colon.
     #[error(
-        "gas required exceeds allowance ({0}): no transaction of this group may use more; divide the work, or vote for a longer consensus_timeout"
+        "gas required exceeds allowance ({0}): no transaction of this group may ask for more; divide it, or have the committee vote for a \
+         higher tx_gas_limit"
     )]
     TransactionCap(u64),
-    /// It loads more code than a transaction may.
-    #[error("the call loads more than {CODE_BYTES_OF_ONE} bytes of contracts; divide it")]
-    TooMuchCode,
     /// The state could not be read.
     #[error(transparent)]
     State(#[from] StateError),
@@ -137,14 +150,10 @@ pub enum CallError {
     Internal(String),
 }
 
-/// Answers `eth_call`: nonce, sender's code and fees are not looked at, `GASPRICE` gives 0.
+/// Answers `eth_call`: nonce, sender's code and fees are not looked at, `GASPRICE` gives 0. It may do more work than a transaction.
 pub fn call(context: &CallContext<'_>, request: &CallRequest) -> Result<CallOutcome, CallError> {
-    let (outcome, _) = run(
-        context,
-        request,
-        request.access_list.clone(),
-        allowance(context, request),
-    )?;
+    let (gas, work) = (allowance(context, request), context.block.limits.call_work_max());
+    let (outcome, _) = run_within(context, request, request.access_list.clone(), gas, work)?;
     Ok(match outcome.result {
         ExecutionResult::Success { gas, logs, output, .. } => CallOutcome::Success {
             output: output.into_data(),
@@ -156,20 +165,21 @@ pub fn call(context: &CallContext<'_>, request: &CallRequest) -> Result<CallOutc
             gas_used: gas.tx_gas_used(),
             status: outcome.revert_status,
         },
-        ExecutionResult::Halt { reason, gas, .. } => CallOutcome::Halt(Halt {
-            status: halt_status(&reason),
-            reason: reason.to_string(),
-            gas_used: gas.tx_gas_used(),
-        }),
+        ExecutionResult::Halt { reason, gas, .. } => {
+            let mut halt = Halt::new(&reason, outcome.excess, gas.tx_gas_used());
+            let had_all_gas = halt.gas_used == context.block.limits.gas && outcome.excess.is_none();
+            if had_all_gas && matches!(reason, HaltReason::OutOfGas(_)) {
+                halt.reason += "; no call may have more gas than tx_gas_limit, which a vote of the committee raises";
+            }
+            CallOutcome::Halt(halt)
+        }
     })
 }
 
-/// The gas a request may use: what it asks for, within a block's gas, what a transaction may use, and the node's cap.
+/// The gas a request may use: what it asks for, within a block's gas and the node's cap.
 fn allowance(context: &CallContext<'_>, request: &CallRequest) -> u64 {
-    let block = block_env(context)
-        .gas_limit
-        .min(context.block.limits.transaction_gas_max());
-    request.gas.unwrap_or(u64::MAX).min(block).min(context.gas_cap)
+    let most = block_env(context).gas_limit.min(context.gas_cap).min(GAS_MAX);
+    request.gas.unwrap_or(u64::MAX).min(most)
 }
 
 fn block_env(context: &CallContext<'_>) -> BlockEnv {
@@ -178,12 +188,24 @@ fn block_env(context: &CallContext<'_>) -> BlockEnv {
     block
 }
 
-/// Runs a request once, over the state as it is pretended to be.
+/// Runs a request with the work that it would have as a transaction.
 fn run(
     context: &CallContext<'_>,
     request: &CallRequest,
     access_list: AccessList,
     gas: u64,
+) -> Result<(TransactionResult, EvmState), CallError> {
+    let work = context.block.limits.transaction_work_max();
+    run_within(context, request, access_list, gas, work)
+}
+
+/// Runs a request once, over the state as it is pretended to be.
+fn run_within(
+    context: &CallContext<'_>,
+    request: &CallRequest,
+    access_list: AccessList,
+    gas: u64,
+    work: u64,
 ) -> Result<(TransactionResult, EvmState), CallError> {
     let state = OverriddenState::new(context.state, context.state_overrides, context.rules.evm_hash());
     let cache = StateCache::new(&state, AncestorPolicy::MayBeMissing);
@@ -192,7 +214,7 @@ fn run(
         &mut machine,
         environment(context, request, access_list, gas),
         Purpose::Call,
-        u64::MAX,
+        WorkBounds::alone(work),
     )
     .map_err(|error| call_error(error, context, &machine.ctx.tx))?;
     Ok((outcome, machine.ctx.journaled_state.finalize()))
@@ -234,9 +256,11 @@ fn call_error(error: TransactError, context: &CallContext<'_>, transaction: &TxE
             context.block.ids.evm,
         )),
         TransactError::State(error) => error.into(),
-        TransactError::BlockCode { .. } => CallError::TooMuchCode,
+        TransactError::IntrinsicWork { needed, accepted } => InvalidReason::IntrinsicWork { needed, accepted }.into(),
         TransactError::Cancelled => CallError::Cancelled,
-        TransactError::BlockGas { used } => CallError::Internal(format!("gas used {used} is over no limit")),
+        TransactError::BlockWork { .. } | TransactError::BlockCode { .. } => {
+            CallError::Internal("a call filled a block".to_owned())
+        }
         TransactError::Internal(why) => CallError::Internal(why),
     }
 }

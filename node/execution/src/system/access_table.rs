@@ -11,7 +11,8 @@
 use althing_types::{Address, U256};
 
 use super::addresses::PERMISSION;
-use super::storage::{ContractError, Storage, StorageReader, account_in, number_in, slot_of};
+use super::budget::ContractError;
+use super::storage::{Storage, StorageReader, account_in, number_in, slot_of};
 
 /// The slot with the number of contracts that have rows. While it is zero, a check reads nothing else.
 const CONTRACTS: U256 = U256::ZERO;

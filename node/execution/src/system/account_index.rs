@@ -9,7 +9,8 @@ use althing_types::{Address, U256};
 
 use super::access_table::Table;
 use super::addresses::CHAIN_GOVERNANCE;
-use super::storage::{ContractError, Storage, StorageReader, slot_of};
+use super::budget::ContractError;
+use super::storage::{Storage, StorageReader, slot_of};
 
 /// The slot with the number of frozen accounts. While it is zero, a check reads nothing else.
 const FROZEN_COUNT: U256 = U256::ZERO;

@@ -4,17 +4,17 @@ use althing_crypto::Suite;
 use althing_governance::{BlockTime, SystemConfig};
 use althing_types::{Address, B256, NodeId, StateError};
 use revm::context::{Block, ContextTr, Transaction};
-use revm::interpreter::Gas;
 
 use super::addresses::GOVERNANCE;
-use super::storage::{AddressKind, ContractError, Storage, address_kind, charge};
+use super::budget::{Budget, ContractError};
+use super::storage::{AddressKind, Storage, address_kind};
 use crate::host::Host;
 
 pub(super) struct Contract {
     pub address: Address,
     /// The signatures of its functions, from which their SM3 selectors are computed.
     pub interfaces: &'static [&'static [&'static str]],
-    /// The gas that is charged for an input before `run`, beside that for copying it.
+    /// The gas and work that are charged for an input before `run`, beside that for copying it.
     pub gas: fn(&[u8]) -> u64,
     /// The input begins with the Keccak-256 selector in both editions.
     pub run: fn(&mut Call<'_, '_>, &[u8]) -> Result<Reply, ContractError>,
@@ -31,7 +31,7 @@ pub(super) enum Reply {
 
 pub(super) struct Call<'b, 'a> {
     pub context: &'b mut Host<'a>,
-    pub gas: &'b mut Gas,
+    pub budget: &'b mut Budget,
     pub is_static: bool,
     /// `msg.sender`: the account or contract that calls.
     #[cfg_attr(not(test), allow(dead_code, reason = "the contracts of FISCO use the signer"))]
@@ -43,16 +43,16 @@ pub(super) struct Call<'b, 'a> {
 }
 
 impl<'a> Call<'_, 'a> {
-    /// To be called before the work that it pays for.
+    /// Charges gas and as much work. To be called before the work that it pays for.
     pub(super) fn charge(&mut self, cost: u64) -> Result<(), ContractError> {
-        charge(self.gas, cost)
+        self.budget.charge(cost)
     }
 
     /// Charges each read and write, and refuses writes in a static call.
     pub(super) fn storage(&mut self) -> Storage<'_, 'a> {
         Storage {
             context: self.context,
-            gas: Some(self.gas),
+            budget: Some(self.budget),
             is_static: self.is_static,
         }
     }

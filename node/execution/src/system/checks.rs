@@ -9,9 +9,10 @@ use revm::context::TxEnv;
 use super::access_table::{self, Table};
 use super::account_index;
 use super::addresses::GOVERNANCE;
+use super::budget::ContractError;
 use super::contracts::lifecycle;
 use super::selectors::canonical_selector;
-use super::storage::{ContractError, Storage, UnmeteredReader};
+use super::storage::{Storage, UnmeteredReader};
 use crate::host::Host;
 
 /// Whether a transaction is authorised by the signatures in its input: proofs of life, recoveries.
@@ -65,7 +66,7 @@ pub(crate) fn may_write(
 pub(crate) fn record_creation(host: &mut Host<'_>, contract: Address) -> Result<(), StateError> {
     let mut storage = Storage {
         context: host,
-        gas: None,
+        budget: None,
         is_static: false,
     };
     match lifecycle::record_creation(&mut storage, contract) {

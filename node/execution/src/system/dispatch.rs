@@ -10,12 +10,12 @@ use revm::handler::{EthPrecompiles, PrecompileProvider};
 use revm::interpreter::{CallInputs, Gas, InstructionResult, InterpreterResult};
 use revm::primitives::hardfork::SpecId;
 
+use super::budget::{Budget, ContractError};
 use super::call::{Call, Contract, Reply};
 use super::contracts;
 use super::selectors::canonical;
-use super::storage::{ContractError, charge};
 use crate::host::Host;
-use crate::prices;
+use crate::{precompiles, prices};
 
 /// Ethereum's precompiled contracts and ours.
 pub(crate) struct Contracts {
@@ -46,23 +46,20 @@ impl Contracts {
         contract: &Contract,
         context: &mut Host<'_>,
         inputs: &CallInputs,
-        gas: &mut Gas,
+        budget: &mut Budget,
     ) -> Result<Vec<u8>, ContractError> {
         // DELEGATECALL and CALLCODE would run it on the storage of the caller.
         if inputs.target_address != inputs.bytecode_address {
             return Err(ContractError::Halt(InstructionResult::PrecompileError));
         }
         // Before the copy: a call without gas must not make a node copy megabytes.
-        charge(
-            gas,
-            prices::WORD_GAS.saturating_mul(inputs.input.len().div_ceil(32) as u64),
-        )?;
+        budget.charge(prices::WORD_WORK.saturating_mul(inputs.input.len().div_ceil(32) as u64))?;
         let input = inputs.input.bytes(context);
         let input = &*canonical(&input);
-        charge(gas, (contract.gas)(input))?;
+        budget.charge((contract.gas)(input))?;
         let mut call = Call {
             context,
-            gas,
+            budget,
             is_static: inputs.is_static,
             caller: inputs.caller,
             suite: &*self.suite,
@@ -85,10 +82,13 @@ impl<'a> PrecompileProvider<Host<'a>> for Contracts {
 
     fn run(&mut self, context: &mut Host<'a>, inputs: &CallInputs) -> Result<Option<InterpreterResult>, String> {
         let Some(contract) = contracts::find(context.chain.version, &inputs.bytecode_address) else {
-            return prices::run_with_surcharge(inputs, |inputs| self.ethereum.run(context, inputs));
+            return precompiles::run(&mut self.ethereum, context, inputs);
         };
+        let mut budget = Budget::new(inputs.gas_limit, context.chain.meter.left());
+        let outcome = self.call(contract, context, inputs, &mut budget);
+        context.chain.meter.count(budget.work_used);
         let mut gas = Gas::new(inputs.gas_limit);
-        let outcome = self.call(contract, context, inputs, &mut gas);
+        gas.set_remaining(budget.gas_left);
         let (result, output) = match outcome {
             Ok(output) => (InstructionResult::Return, output.into()),
             Err(ContractError::Halt(result)) => {

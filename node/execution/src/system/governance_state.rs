@@ -3,12 +3,13 @@
 use althing_governance::{Ballot, ChangeRequest, Governance, GovernanceLimits, GovernanceOutcome, GovernanceRefusal};
 use althing_types::{Address, StateError, U256};
 use revm::context::{ContextTr, JournalTr};
-use revm::interpreter::{Gas, InstructionResult};
+use revm::interpreter::InstructionResult;
 
 use super::account_index::AccountSnapshot;
 use super::addresses::GOVERNANCE;
+use super::budget::{Budget, ContractError};
 use super::call::{Call, Reply};
-use super::storage::{ContractError, READ_GAS, charge};
+use super::storage::READ_GAS;
 use super::{events, governance_layout};
 use crate::host::Host;
 use crate::prices;
@@ -23,7 +24,7 @@ pub(super) fn gas(input: &[u8]) -> u64 {
 }
 
 pub(super) fn load(call: &mut Call<'_, '_>) -> Result<Governance, ContractError> {
-    Ok(read(call.context, call.gas)?.0)
+    Ok(read(call.context, call.budget)?.0)
 }
 
 /// Runs `change` on the value, and writes it back after [`Reply::GovernanceChanged`].
@@ -31,14 +32,14 @@ pub(super) fn update(
     call: &mut Call<'_, '_>,
     change: impl FnOnce(&mut Governance, &mut Call<'_, '_>) -> Result<Reply, StateError>,
 ) -> Result<Reply, ContractError> {
-    let (mut governance, before) = read(call.context, call.gas)?;
+    let (mut governance, before) = read(call.context, call.budget)?;
     let accounts = AccountSnapshot::of(&governance);
     let reply = change(&mut governance, call)?;
     if let Reply::GovernanceChanged(_) = reply {
         if call.is_static {
             return Err(ContractError::Halt(InstructionResult::StateChangeDuringStaticCall));
         }
-        write(call.context, &mut governance, &before, call.gas)?;
+        write(call.context, &mut governance, &before, call.budget)?;
         accounts.write_changes(&mut call.storage(), &governance)?;
     }
     Ok(reply)
@@ -53,13 +54,13 @@ pub(crate) fn genesis_storage(governance: &Governance) -> impl Iterator<Item = (
 }
 
 /// The governance value, with the words that it is in.
-fn read(context: &mut Host<'_>, gas: &mut Gas) -> Result<(Governance, Vec<(U256, U256)>), ContractError> {
+fn read(context: &mut Host<'_>, budget: &mut Budget) -> Result<(Governance, Vec<(U256, U256)>), ContractError> {
     let mut before = vec![];
     let journal = context.journal_mut();
     journal.load_account(GOVERNANCE).map_err(|error| error.0)?;
     let found = governance_layout::load(|slot| {
         // Before each read: a call with little gas must not make a node read much.
-        charge(gas, READ_GAS)?;
+        budget.charge(READ_GAS)?;
         let value = journal.sload(GOVERNANCE, slot).map_err(|error| error.0)?.data;
         before.push((slot, value));
         Ok::<_, ContractError>(value)
@@ -73,7 +74,7 @@ fn write(
     context: &mut Host<'_>,
     governance: &mut Governance,
     before: &[(U256, U256)],
-    gas: &mut Gas,
+    budget: &mut Budget,
 ) -> Result<(), ContractError> {
     let events = governance.take_events();
     let after = governance_layout::words(governance);
@@ -85,7 +86,7 @@ fn write(
     let gone = before.iter().skip(after.len()).map(|(slot, _)| (*slot, U256::ZERO));
     let words = after.iter().copied().chain(gone).enumerate();
     let changed: Vec<_> = words.filter(|(index, word)| before.get(*index) != Some(word)).collect();
-    charge(gas, WRITE_GAS * changed.len() as u64)?;
+    budget.charge(WRITE_GAS * changed.len() as u64)?;
     let hash = context.chain.hash;
     let journal = context.journal_mut();
     for (_, (slot, word)) in changed {

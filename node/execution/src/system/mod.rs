@@ -12,6 +12,7 @@
 mod access_table;
 mod account_index;
 mod addresses;
+mod budget;
 mod call;
 mod checks;
 mod codes;

@@ -3,40 +3,17 @@
 use alloy_primitives::keccak256;
 use althing_types::{Address, StateError, U256};
 use revm::context::{Block, ContextTr, JournalTr, Transaction};
-use revm::interpreter::{Gas, InstructionResult};
+use revm::interpreter::InstructionResult;
 
+use super::budget::{Budget, ContractError};
 use crate::host::Host;
-use crate::prices::OVERWRITE_GAS;
+use crate::prices::WordChange;
 
-/// Gas of a word that was zero: what Ethereum takes for one, so that no contract of the ledger grows more cheaply than any other.
-const NEW_WORD_GAS: u64 = 20_000;
 /// Gas beside that of a read for a word that the transaction has not read before: 2,100 in all, as for `SLOAD`.
 const COLD_READ_GAS: u64 = 1_900;
 
 /// For each word that is read.
 pub(super) const READ_GAS: u64 = 200;
-
-/// Why a call has no answer.
-pub(super) enum ContractError {
-    /// Its frame ends as an exception.
-    Halt(InstructionResult),
-    /// The state cannot be read: this node's fault.
-    State(StateError),
-}
-
-impl From<StateError> for ContractError {
-    fn from(error: StateError) -> Self {
-        Self::State(error)
-    }
-}
-
-pub(super) fn charge(gas: &mut Gas, cost: u64) -> Result<(), ContractError> {
-    if gas.record_regular_cost(cost) {
-        Ok(())
-    } else {
-        Err(ContractError::Halt(InstructionResult::PrecompileOOG))
-    }
-}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum AddressKind {
@@ -87,16 +64,13 @@ pub(super) fn number_in(word: U256, limb: usize) -> u64 {
 pub(super) struct Storage<'b, 'a> {
     pub(super) context: &'b mut Host<'a>,
     /// None for writes whose price is part of another operation.
-    pub(super) gas: Option<&'b mut Gas>,
+    pub(super) budget: Option<&'b mut Budget>,
     pub(super) is_static: bool,
 }
 
 impl Storage<'_, '_> {
     fn charge(&mut self, cost: u64) -> Result<(), ContractError> {
-        match &mut self.gas {
-            Some(gas) => charge(gas, cost),
-            None => Ok(()),
-        }
+        self.budget.as_mut().map_or(Ok(()), |budget| budget.charge(cost))
     }
 
     /// Writes a word.
@@ -108,7 +82,15 @@ impl Storage<'_, '_> {
         if old == word {
             return Ok(());
         }
-        self.charge(if old.is_zero() { NEW_WORD_GAS } else { OVERWRITE_GAS })?;
+        // Ethereum's gas, so that no contract of the ledger grows more cheaply than any other.
+        let change = if old.is_zero() {
+            WordChange::New
+        } else {
+            WordChange::Overwrite
+        };
+        if let Some(budget) = &mut self.budget {
+            budget.charge_apart(change.gas(), change.work(self.context.chain.state))?;
+        }
         let journal = self.context.journal_mut();
         journal.sstore(contract, slot, word).map_err(|error| error.0)?;
         journal.touch_account(contract);

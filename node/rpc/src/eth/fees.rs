@@ -47,7 +47,8 @@ pub(super) fn history(call: &Call<'_>) -> Answer {
     let mut gas_used_ratio = Vec::new();
     for height in oldest..=newest {
         let view = group.header(height)?.ok_or_else(|| RpcError::no_block(height))?;
-        gas_used_ratio.push(view.header.gas_used as f64 / view.header.gas_limit.max(1) as f64);
+        // Work fills a block, so its gas can exceed the limit. Clients expect a ratio of 1 at most.
+        gas_used_ratio.push((view.header.gas_used as f64 / view.header.gas_limit.max(1) as f64).min(1.0));
     }
     let blocks = gas_used_ratio.len();
     call.answer(&FeeHistory {

@@ -301,6 +301,18 @@ pub(crate) struct ReceiptObject<'a> {
     effective_gas_price: Quantity,
     logs: Vec<LogObject<'a>>,
     logs_bloom: &'a Bloom,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    revert_reason: Option<String>,
+}
+
+/// The limit or the right that ended a transaction. A client can replay a contract's own revert, but no Ethereum node knows these.
+fn ledger_reason(receipt: &Receipt) -> Option<String> {
+    const REVERT: u32 = 22;
+    let arguments = receipt
+        .output
+        .get(4..)
+        .filter(|_| !receipt.succeeded() && receipt.status != REVERT)?;
+    <String as alloy_sol_types::SolValue>::abi_decode(arguments).ok()
 }
 
 impl<'a> ReceiptObject<'a> {
@@ -358,6 +370,7 @@ impl<'a> ReceiptObject<'a> {
                 .map(|(log, i)| LogObject::build(log, hash, location, i))
                 .collect(),
             logs_bloom: &receipt.logs_bloom,
+            revert_reason: ledger_reason(receipt),
         }
     }
 }

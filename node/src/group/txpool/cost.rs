@@ -16,11 +16,11 @@ pub struct Cost {
 }
 
 impl Cost {
-    /// `time` is in microseconds. Any limit ends a block, so the largest fraction counts: `INVALID` uses all its gas almost instantly.
-    pub fn new(time: u64, gas: u64, bytes: usize, limits: &BlockLimits) -> Self {
+    /// `time` is in microseconds. Any limit ends a block, so the largest fraction counts: much work can take little time.
+    pub fn new(time: u64, work: u64, bytes: usize, limits: &BlockLimits) -> Self {
         let parts = [
             (time, limits.execution_ms().saturating_mul(1000)),
-            (gas, limits.block_gas_max()),
+            (work, limits.block_work_max()),
             (bytes as u64, limits.bytes),
             (1, limits.transactions.into()),
         ];
@@ -30,7 +30,7 @@ impl Cost {
     }
 }
 
-/// The cost of each transaction of a block whose execution took `seconds`, with its sender. That time is divided by gas, and loaded code counts as gas.
+/// The cost of each transaction of a block whose execution took `seconds`, with its sender. That time is divided by work, and loaded code counts as work.
 pub fn costs_of(
     block: &Block,
     senders: &[Address],
@@ -38,12 +38,12 @@ pub fn costs_of(
     seconds: f64,
     limits: &BlockLimits,
 ) -> Vec<(Address, Cost)> {
-    let used = executed.receipts.iter().zip(&executed.code_bytes);
-    let gas = used.map(|(receipt, code)| receipt.gas_used.max(limits.gas_of_code(*code)));
-    let micros_of_gas = seconds * 1e6 / gas.clone().sum::<u64>().max(1) as f64;
-    let costs = block.transactions.iter().zip(gas).map(|(transaction, gas)| {
-        let time = (gas as f64 * micros_of_gas) as u64;
-        Cost::new(time, gas, transaction.raw().len(), limits)
+    let used = executed.work.iter().zip(&executed.code_bytes);
+    let work = used.map(|(work, code)| limits.work_of_code(*code).max(*work));
+    let micros_of_work = seconds * 1e6 / work.clone().sum::<u64>().max(1) as f64;
+    let costs = block.transactions.iter().zip(work).map(|(transaction, work)| {
+        let time = (work as f64 * micros_of_work) as u64;
+        Cost::new(time, work, transaction.raw().len(), limits)
     });
     senders.iter().copied().zip(costs).collect()
 }
@@ -61,9 +61,9 @@ mod tests {
             timeout_ms: 3_000,
             heartbeat_ms: 0,
         };
-        let room = |time, gas, bytes| Cost::new(time, gas, bytes, &limits).room;
+        let room = |time, work, bytes| Cost::new(time, work, bytes, &limits).room;
         assert_eq!(room(10, 21_000, 100), BLOCK / 1000, "one of a thousand");
-        assert_eq!(room(10, limits.transaction_gas_max(), 100), BLOCK / 5);
+        assert_eq!(room(10, limits.transaction_work_max(), 100), BLOCK / 5);
         assert_eq!(room(10, 21_000, 1 << 20), BLOCK / 4);
         assert_eq!(room(375_000, 21_000, 100), BLOCK / 2);
     }

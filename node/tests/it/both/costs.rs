@@ -31,18 +31,21 @@ fn receipt_of(code: &[u8]) -> Value {
 }
 
 #[test]
-fn loop_of_p256_checks_ends_at_the_gas_cap() {
+fn receipt_names_the_work_limit_and_its_vote() {
     // STATICCALL to P256VERIFY with 160 bytes, again and again.
-    let used = number(&receipt_of(&hex!("5b5f5f60a05f6101005afa505f56"))["gasUsed"]);
-    assert!(used <= 20_000_000, "it used {used} gas");
+    let receipt = receipt_of(&hex!("5b5f5f60a05f6101005afa505f56"));
+    let reason = receipt["revertReason"].as_str().unwrap();
+    assert!(
+        reason.starts_with("work limit exceeded") && reason.contains("consensus_timeout"),
+        "{receipt}"
+    );
 }
 
 #[test]
-fn transaction_writes_less_than_two_mib_of_events() {
-    // Events of 32 KiB while there is gas for one more.
-    let receipt = receipt_of(&hex!("5b6180005fa05a62200000105f57"));
-    let bytes = receipt["logs"].as_array().unwrap().len() << 15;
-    assert!((1..2 << 20).contains(&bytes), "{bytes} bytes of events");
+fn transaction_writes_less_than_one_mib_of_events() {
+    // So many events of 32 KiB.
+    let events = |count: u8| receipt_of(&[0x61, 0x80, 0, 0x5f, 0xa0].repeat(count.into()));
+    assert_eq!((number(&events(16)["status"]), number(&events(32)["status"])), (1, 0));
 }
 
 #[test]
@@ -54,19 +57,19 @@ fn call_takes_less_than_256_mib_when_it_loops_over_tstore() {
     let answer = running.ask("eth_call", json!([call, "latest"]));
     let peak = running.peak_bytes() >> 20;
     assert!(peak < 256, "{peak} MiB");
-    assert!(answer["error"]["message"].as_str().unwrap().contains("gas"), "{answer}");
+    assert!(
+        answer["error"]["message"].as_str().unwrap().contains("write limit"),
+        "{answer}"
+    );
 }
 
 #[test]
-fn estimate_names_the_setting_when_it_ends_at_the_gas_cap() {
+fn estimate_names_the_setting_when_it_exceeds_the_work() {
     let folder = Folder::new();
     let running = Running::start(&folder.file("config.ini"), folder.ports);
     let answer = running.ask("eth_estimateGas", json!([{"data": "0x5b5f5f60a05f6101005afa505f56"}]));
     let message = answer["error"]["message"].as_str().unwrap();
-    assert!(
-        message.starts_with("gas required exceeds allowance (19999950)"),
-        "{message}"
-    );
+    assert!(message.contains("19999950 units of work"), "{message}");
     assert!(message.contains("consensus_timeout"), "{message}");
 }
 
@@ -78,9 +81,11 @@ fn blocks_keep_their_pause_when_few_transactions_fill_each() {
     let mut account = Account::new(&running, 1);
     set_value(&mut account, "tx_count_limit", "12");
     let began = Instant::now();
-    // INVALID uses all gas, so these need twelve blocks. A slow machine only takes longer.
+    // A fifth of a block each, at once: ecPairing of more pairs than the work pays for. They need twelve blocks; a slow machine only takes longer.
     for _ in 0..60 {
-        account.send_to(TxKind::Create, vec![0xfe], GAS).unwrap();
+        account
+            .send_to(TxKind::Create, hex!("5f5f614b005f60085afa").to_vec(), GAS)
+            .unwrap();
     }
     receipt(&running, &account.send_to(TxKind::Create, vec![0], GAS).unwrap());
     assert!(began.elapsed() > Duration::from_secs(2), "{:?}", began.elapsed());

@@ -56,7 +56,7 @@ pub struct Genesis {
     pub evm_chain_id: u64,
     /// The hash inside the EVM.
     pub evm_hash: EvmHash,
-    /// Gas a transaction may be given and a block may use.
+    /// Gas a transaction may be given.
     pub gas_limit: u64,
     /// Bytes a block may have.
     pub block_bytes: u64,

@@ -8,8 +8,8 @@ use althing_types::{Address, U256};
 use revm::interpreter::InstructionResult;
 
 use crate::system::addresses::CRYPTO;
+use crate::system::budget::ContractError;
 use crate::system::call::{Call, Contract, Reply, selector};
-use crate::system::storage::ContractError;
 
 sol! {
     interface Crypto {

@@ -3,8 +3,9 @@
 use alloy_primitives::{Address, address};
 use alloy_sol_types::{SolInterface, SolValue, sol};
 
+use crate::system::budget::ContractError;
 use crate::system::call::{Call, Contract, Reply};
-use crate::system::storage::{ContractError, StorageReader, slot_of};
+use crate::system::storage::{StorageReader, slot_of};
 
 sol! {
     interface Example {

@@ -15,10 +15,11 @@ use althing_governance::fisco_abi::LifeCycle::*;
 use althing_types::{Address, U256};
 
 use crate::system::addresses::LIFE_CYCLE;
+use crate::system::budget::ContractError;
 use crate::system::call::{Contract, Reply, selector};
 use crate::system::codes::{DONE, NO_PERMISSION, encode_code};
 use crate::system::governance_state;
-use crate::system::storage::{AddressKind, ContractError, Storage, StorageReader, account_in, number_in, slot_of};
+use crate::system::storage::{AddressKind, Storage, StorageReader, account_in, number_in, slot_of};
 
 pub(super) const CONTRACT: Contract = Contract {
     address: LIFE_CYCLE,

@@ -10,10 +10,11 @@ use althing_types::Address;
 use super::lifecycle;
 use crate::system::access_table::{Row, Table};
 use crate::system::addresses::PERMISSION;
+use crate::system::budget::ContractError;
 use crate::system::call::{Contract, Reply, selector};
 use crate::system::codes::{DONE, NO_PERMISSION, encode_code};
 use crate::system::governance_state;
-use crate::system::storage::{AddressKind, ContractError, Storage};
+use crate::system::storage::{AddressKind, Storage};
 
 pub(super) const CONTRACT: Contract = Contract {
     address: PERMISSION,

@@ -1,8 +1,8 @@
 //! Builder and verifier agree bit for bit, and a block does what its transactions would do one block each.
 
 use althing_execution::memory::MemoryState;
-use althing_execution::{BlockBuilder, BlockContext, BlockLimits, PushOutcome, execute_block};
-use althing_types::{Receipt, RecoveredTransaction};
+use althing_execution::{BlockBuilder, BlockContext, PushOutcome, execute_block};
+use althing_types::{Address, Receipt, RecoveredTransaction};
 use proptest::prelude::*;
 
 use super::support::*;
@@ -51,7 +51,7 @@ struct Attempt {
 fn attempt() -> impl Strategy<Value = Attempt> {
     let gas = prop_oneof![Just(30_000_u64), Just(60_000), Just(200_000), Just(900_000)];
     let nonce_error = prop_oneof![8 => Just(0_i8), 1 => Just(1), 1 => Just(-1)];
-    (1..=4_u8, 0..=14_u8, 0..4_u64, 0..4_u64, 0..2_u64, gas, nonce_error).prop_map(
+    (1..=4_u8, 0..=17_u8, 0..4_u64, 0..4_u64, 0..2_u64, gas, nonce_error).prop_map(
         |(from, target, a, b, flag, gas, nonce_error)| Attempt {
             from,
             target,
@@ -80,7 +80,13 @@ impl Attempt {
             11 => Tx::create(from, nonce, init(self.b as u8)),
             12 => Tx::call(from, nonce, sender(1 + self.a as u8), Vec::new()).value(self.b * 400),
             13 => Tx::call(from, nonce, created2(place(4), word(self.a), &init(1)), Vec::new()).value(self.b),
-            _ => Tx::call(from, nonce, place(20), Vec::new()),
+            14 => Tx::call(from, nonce, place(20), Vec::new()),
+            // More pairings than its work pays for: five of these fill a block.
+            _ => {
+                return Tx::call(from, nonce, Address::with_last_byte(8), vec![0; 19_200])
+                    .gas(GAS)
+                    .make();
+            }
         };
         tx.gas(self.gas).make()
     }
@@ -117,14 +123,13 @@ proptest! {
     #[test]
     fn builder_and_verifier_agree_bit_for_bit(
         attempts in proptest::collection::vec(attempt(), 1..40),
-        gas in prop_oneof![Just(1_000_000_u64), Just(2_500_000), Just(GAS)],
     ) {
         let state = state();
-        let context = BlockContext { limits: BlockLimits { gas, ..LIMITS }, ..context(1) };
+        let context = context(1);
         let (transactions, built) = build(&state, &context, &attempts);
         let verified = execute_block(&rules(), &state, &NONE_USED, &context, &transactions, &NEVER).unwrap();
         prop_assert_eq!(&built, &verified);
-        prop_assert!(built.gas_used <= gas);
+        prop_assert!(built.work.iter().sum::<u64>() <= LIMITS.block_work_max());
     }
 
     #[test]

@@ -296,7 +296,7 @@ fn the_gas_in_force_applies_and_nothing_is_paid() {
     let executed = execute(&state, &[endless]).unwrap();
     assert_eq!(
         (executed.receipts[0].status, executed.gas_used),
-        (status::OUT_OF_GAS, LIMITS.transaction_gas_max())
+        (status::OUT_OF_GAS, GAS)
     );
 }
 

@@ -1,8 +1,11 @@
-//! A block holds so many transactions, bytes and gas used, and no more (spec/ledger.md 2).
+//! A block holds so many transactions, bytes and units of work, and no more (spec/ledger.md 2).
 
+use alloy_primitives::hex;
 use althing_execution::{
     BlockBuilder, BlockContext, BlockLimits, ExecutionError, InvalidReason, Limit, PushOutcome, execute_block,
 };
+
+use althing_types::{Address, RecoveredTransaction};
 
 use super::support::*;
 
@@ -17,7 +20,6 @@ fn builder_and_verifier_hold_a_block_to_the_same_limits() {
         .map(|n| Tx::call(sender(1), n, place(1), words(&[n, 1])).gas(60_000).make())
         .collect();
     let bytes: u64 = block.iter().map(|t| t.transaction.raw().len() as u64).sum();
-    let gas = execute(&state, &block).unwrap().gas_used;
     let cases = [
         (
             BlockLimits {
@@ -37,7 +39,6 @@ fn builder_and_verifier_hold_a_block_to_the_same_limits() {
             bytes,
             bytes - 1,
         ),
-        (BlockLimits { gas: gas - 1, ..LIMITS }, Limit::Gas, gas, gas - 1),
     ];
     for (limits, limit, found, accepted) in cases {
         let context = limited(limits);
@@ -61,20 +62,28 @@ fn builder_and_verifier_hold_a_block_to_the_same_limits() {
     let exact = BlockLimits {
         transactions: 3,
         bytes,
-        gas,
         ..LIMITS
     };
     assert!(execute_block(&rules(), &state, &NONE_USED, &limited(exact), &block, &NEVER).is_ok());
 }
 
+/// A transaction that does a fifth of a block's work, in next to no time: ecPairing of more pairs than its work pays for.
+fn fifth(nonce: u64) -> RecoveredTransaction {
+    Tx::call(sender(9), nonce, Address::with_last_byte(8), vec![0; 192 * 100])
+        .gas(GAS)
+        .make()
+}
+
 #[test]
-fn gas_is_counted_as_used_not_as_asked_for() {
-    // FISCO's clients ask for 300,000,000 each.
-    let state = state_with(&[(place(1), STORE)]);
-    let block: Vec<_> = (0..10)
-        .map(|n| Tx::call(sender(1), n, place(1), words(&[n, 1])).gas(GAS).make())
-        .collect();
-    assert_eq!(execute(&state, &block).unwrap().receipts.len(), 10);
+fn block_is_over_its_limit_when_its_work_is() {
+    let block: Vec<_> = (0..6).map(fifth).collect();
+    let (one, accepted) = (LIMITS.transaction_work_max(), LIMITS.block_work_max());
+    assert_eq!(execute(&state_with(&[]), &block[..5]).unwrap().work, [one; 5]);
+    let (limit, found) = (Limit::Work, 6 * one);
+    assert_eq!(
+        execute(&state_with(&[]), &block),
+        Err(ExecutionError::OverLimit { limit, found, accepted })
+    );
 }
 
 #[test]
@@ -95,20 +104,22 @@ fn a_transaction_longer_than_a_block_is_skipped_not_waited_for() {
 
 #[test]
 fn code_is_counted_again_when_its_first_user_was_left_out() {
-    let state = state_with(&[(place(1), STORE)]);
-    let context = limited(BlockLimits { gas: 60_000, ..LIMITS });
-    let call = |from, to, value| {
-        Tx::call(sender(from), 0, place(to), words(&[0, value]))
-            .gas(60_000)
-            .make()
-    };
-    let rules = rules();
+    // With any input it loops.
+    let code = hex!("5b365f57");
+    let state = state_with(&[(place(1), &code)]);
+    let call = |from, input: &[u8]| Tx::call(sender(from), 0, place(1), input.to_vec()).gas(GAS).make();
+    let (rules, context) = (rules(), context(1));
     let mut builder = BlockBuilder::new(&rules, &state, &NONE_USED, &context, &NEVER);
-    builder.try_push(&call(1, 2, 0)).unwrap();
-    assert_eq!(builder.try_push(&call(2, 1, 1)), Ok(PushOutcome::Full(Limit::Gas)));
-    builder.try_push(&call(3, 1, 0)).unwrap();
+    for transaction in (0..4)
+        .map(fifth)
+        .chain([Tx::call(sender(1), 0, place(2), vec![]).make()])
+    {
+        builder.try_push(&transaction).unwrap();
+    }
+    assert_eq!(builder.try_push(&call(2, &[1])), Ok(PushOutcome::Full(Limit::Work)));
+    builder.try_push(&call(3, &[])).unwrap();
     let (transactions, built) = builder.finish();
-    assert_eq!(built.code_bytes, [0, STORE.len() as u64]);
+    assert_eq!(built.code_bytes, [0, 0, 0, 0, 0, code.len() as u64]);
     assert_eq!(
         Ok(built),
         execute_block(&rules, &state, &NONE_USED, &context, &transactions, &NEVER)

@@ -1,0 +1,178 @@
+//! The call frames of a transaction: each is checked against the rights, and interpreted while its work is counted.
+
+use std::sync::atomic::Ordering;
+
+use revm::context::{Cfg as _, ContextTr, JournalTr, LocalContextTr};
+use revm::context_interface::journaled_state::account::JournaledAccountTr;
+use revm::handler::instructions::EthInstructions;
+use revm::handler::{EvmTr, FrameData, FrameInitOrResult, FrameResult, ItemOrResult};
+use revm::interpreter::interpreter::EthInterpreter;
+use revm::interpreter::interpreter_action::{FrameInit, FrameInput};
+use revm::interpreter::interpreter_types::{Jumps, LoopControl};
+use revm::interpreter::{
+    CreateInputs, CreateScheme, InstructionResult, Interpreter, InterpreterAction, InterpreterResult,
+};
+
+use crate::evm::{Machine, TransactError};
+use crate::evm_hash::{code_hash, create_address, create2_address};
+use crate::host::{Host, check_code};
+use crate::work::Excess;
+use crate::{prices, rights, system};
+
+/// Runs the first frame and all that it calls.
+pub(crate) fn run(evm: &mut Machine<'_>, first: FrameInit) -> Result<FrameResult, TransactError> {
+    if let Some(result) = begin(evm, first)? {
+        return Ok(result);
+    }
+    loop {
+        if evm.ctx.chain.cancel.load(Ordering::Relaxed) {
+            return Err(TransactError::Cancelled);
+        }
+        let result = match resume(evm)? {
+            ItemOrResult::Result(result) => {
+                finish_creation(evm, &result)?;
+                result
+            }
+            ItemOrResult::Item(inner) => match begin(evm, inner)? {
+                None => continue,
+                Some(result) => result,
+            },
+        };
+        if let Some(last) = evm.frame_return_result(result)? {
+            return Ok(last);
+        }
+    }
+}
+
+/// Begins a call or a creation, unless a permission is missing. One that needs no interpreter has its result at once.
+fn begin(evm: &mut Machine<'_>, mut frame: FrameInit) -> Result<Option<FrameResult>, TransactError> {
+    let is_first = frame.depth == 0;
+    let Some(denied) = rights::check_frame(&mut evm.ctx, &frame).map_err(TransactError::State)? else {
+        if let FrameInput::Create(inputs) = &mut frame.frame_input {
+            set_create_address(&mut evm.ctx, inputs)?;
+        }
+        return Ok(match evm.frame_init(frame)? {
+            ItemOrResult::Result(result) => Some(result),
+            ItemOrResult::Item(_) => None,
+        });
+    };
+    if is_first {
+        evm.ctx.chain.denied = Some(denied);
+        count_creation(evm)?;
+    }
+    Ok(Some(rights::refusal_result(frame, evm.ctx.chain.output_of(denied))))
+}
+
+/// Runs the innermost frame until it calls or ends. After an excess every frame is out of gas as soon as its turn comes, so none can catch it.
+fn resume<'a>(evm: &mut Machine<'a>) -> Result<FrameInitOrResult<<Machine<'a> as EvmTr>::Frame>, TransactError> {
+    let (frame, host) = (evm.frame_stack.get(), &mut evm.ctx);
+    let mut action = None;
+    if host.chain.meter.excess().is_none() {
+        let next = interpret(&mut frame.interpreter, &evm.instruction, host);
+        if let (FrameData::Create(_), InterpreterAction::Return(result)) = (&frame.data, &next) {
+            count_deposit(host, result);
+        }
+        check_sizes(host);
+        action = host.chain.meter.excess().is_none().then_some(next);
+    }
+    let out_of_gas = || InterpreterAction::Return(InterpreterResult::new_oog(frame.interpreter.gas.limit(), 0));
+    let action = action.unwrap_or_else(out_of_gas);
+    let next = frame.process_next_action::<_, TransactError>(host, action)?;
+    frame.set_finished(next.is_result());
+    Ok(next)
+}
+
+/// revm's loop over instructions, with the count of their work.
+fn interpret<'a>(
+    interpreter: &mut Interpreter<EthInterpreter>,
+    instructions: &EthInstructions<EthInterpreter, Host<'a>>,
+    host: &mut Host<'a>,
+) -> InterpreterAction {
+    let (table, gas_table) = (instructions.instruction_table(), instructions.gas_table());
+    let (end, last_work) = loop {
+        let surcharge = prices::SURCHARGES[usize::from(interpreter.bytecode.opcode())];
+        let before = interpreter.gas.remaining();
+        let step = interpreter.step(table, gas_table, host);
+        // Saturating, because the remaining gas wraps around where an instruction cannot pay its fixed price.
+        let work = before.saturating_sub(interpreter.gas.remaining());
+        let work = work.wrapping_add(surcharge.into());
+        match step {
+            Ok(()) if host.chain.meter.count(work) => {}
+            Ok(()) => break (InstructionResult::OutOfGas, 0),
+            Err(end) => break (end, work),
+        }
+    };
+    if interpreter.bytecode.action().is_none() {
+        interpreter.halt(end);
+    }
+    let action = interpreter.take_next_action();
+    // Gas that is handed on counts in the frame that uses it.
+    let handed_on = match &action {
+        InterpreterAction::NewFrame(FrameInput::Call(call)) => call.gas_limit,
+        InterpreterAction::NewFrame(FrameInput::Create(creation)) => creation.gas_limit(),
+        _ => 0,
+    };
+    host.chain.meter.count(last_work.saturating_sub(handed_on));
+    action
+}
+
+/// Counts the code that a creation returns, if it will be stored.
+fn count_deposit(host: &mut Host<'_>, result: &InterpreterResult) {
+    let bytes = result.output.len();
+    let is_paid = result.gas.remaining() >= host.cfg.gas_params.code_deposit_cost(bytes);
+    if result.is_ok() && is_paid && bytes <= host.cfg.max_code_size() {
+        host.chain.meter.count(bytes as u64 * prices::CODE_BYTE_WORK);
+    }
+}
+
+/// Checks the limits that work does not imply.
+fn check_sizes(host: &mut Host<'_>) {
+    check_code(host);
+    if host.local.shared_memory_buffer().borrow().len() > prices::MEMORY_BYTES_MAX {
+        host.chain.meter.exceed(Excess::Memory);
+    }
+}
+
+/// Counts the sender's nonce for a creation that never begins; the EVM would count it at the beginning.
+fn count_creation(evm: &mut Machine<'_>) -> Result<(), TransactError> {
+    if evm.ctx.tx.kind.is_create() {
+        let caller = evm.ctx.tx.caller;
+        evm.ctx.journal_mut().load_account_mut(caller)?.data.bump_nonce();
+    }
+    Ok(())
+}
+
+/// Sets the address of a new contract, and counts the work on its initialisation code. The EVM would hash with Keccak-256 whatever genesis
+/// says.
+fn set_create_address(host: &mut Host<'_>, creation: &mut CreateInputs) -> Result<(), TransactError> {
+    let (hash, creator, bytes) = (host.chain.hash, creation.caller(), creation.init_code().len());
+    host.chain.meter.count(prices::init_code_work(bytes));
+    let address = match creation.scheme() {
+        // The nonce is not counted yet, also that of a transaction's sender.
+        CreateScheme::Create => create_address(hash, &creator, host.journal_mut().load_account(creator)?.info.nonce),
+        CreateScheme::Create2 { salt } => {
+            host.chain.meter.count(prices::hash_work(bytes));
+            create2_address(hash, &creator, &salt.into(), creation.init_code())
+        }
+        CreateScheme::Custom { address } => address,
+    };
+    creation.set_scheme(CreateScheme::Custom { address });
+    Ok(())
+}
+
+/// A creation that went well leaves a contract with a manager, whose code is known by its hash.
+fn finish_creation(evm: &mut Machine<'_>, result: &FrameResult) -> Result<(), TransactError> {
+    let FrameResult::Create(created) = result else {
+        return Ok(());
+    };
+    let code = &created.result.output;
+    let has_code = created.result.is_ok() && !code.is_empty();
+    let Some(contract) = created.address.filter(|_| has_code) else {
+        return Ok(());
+    };
+    if let Some(account) = evm.ctx.journaled_state.inner.state.get_mut(&contract) {
+        // The EVM has hashed it with Keccak-256. Undoing the creation undoes this with it.
+        account.info.code_hash = code_hash(evm.ctx.chain.hash, code);
+    }
+    system::record_creation(&mut evm.ctx, contract).map_err(TransactError::State)
+}

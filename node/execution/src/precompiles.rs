@@ -1,0 +1,58 @@
+//! Ethereum's precompiled contracts under both meters.
+
+use revm::handler::{EthPrecompiles, PrecompileProvider};
+use revm::interpreter::{CallInputs, Gas, InstructionResult, InterpreterResult};
+
+use crate::host::Host;
+use crate::prices::precompile_factor;
+
+/// The gas of the first offer, which pays for most calls.
+const FIRST_OFFER: u64 = 8_192;
+/// The work of an offer that was too low.
+const REFUSED_OFFER_WORK: u64 = 100;
+
+/// Runs the contract at this address; none when there is no such one.
+///
+/// A contract tells its price only by succeeding, but refuses too little gas before it computes anything. So it is offered twice as much
+/// each time, and no more than the remaining work pays for. One that fails on its input then counts with the last offer, and not with all the
+/// gas that it forfeits: a verifier that is given an invalid point must be able to return false.
+pub(crate) fn run(
+    ethereum: &mut EthPrecompiles,
+    host: &mut Host<'_>,
+    inputs: &CallInputs,
+) -> Result<Option<InterpreterResult>, String> {
+    if !EthPrecompiles::contains(ethereum, &inputs.bytecode_address) {
+        return Ok(None);
+    }
+    let factor = precompile_factor(&inputs.bytecode_address);
+    let most = inputs.gas_limit.min(host.chain.meter.left() / factor);
+    let mut offer = CallInputs {
+        gas_limit: FIRST_OFFER.min(most),
+        ..inputs.clone()
+    };
+    let mut result = loop {
+        let Some(result) = ethereum.run(host, &offer)? else {
+            return Ok(None);
+        };
+        if result.result != InstructionResult::PrecompileOOG || offer.gas_limit == most {
+            break result;
+        }
+        host.chain.meter.count(REFUSED_OFFER_WORK);
+        offer.gas_limit = offer.gas_limit.saturating_mul(2).min(most);
+    };
+    let price = offer.gas_limit.saturating_sub(result.gas.remaining());
+    let work = match result.result {
+        InstructionResult::Return => price.saturating_mul(factor),
+        InstructionResult::PrecompileOOG if most < inputs.gas_limit => u64::MAX,
+        InstructionResult::PrecompileOOG => 0,
+        _ => offer.gas_limit.saturating_mul(factor),
+    };
+    if !host.chain.meter.count(work) {
+        return Ok(Some(InterpreterResult::new_oog(inputs.gas_limit, 0)));
+    }
+    result.gas = Gas::new(inputs.gas_limit);
+    if !(result.is_ok() && result.gas.record_regular_cost(price)) {
+        result.gas.spend_all();
+    }
+    Ok(Some(result))
+}

@@ -1,0 +1,1 @@
+//! Privacy algorithms: what contracts verify, and what clients compute.
