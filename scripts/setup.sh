@@ -19,6 +19,7 @@
 #   scripts/setup.sh scale     what plays thousands of pods
 #   scripts/setup.sh book      mdBook, for make book
 #   scripts/setup.sh npm       of the clients, only the npm packages: the contract of the benchmarks, and anvil
+#   scripts/setup.sh zk        circom, snarkjs and solc, for the zero-knowledge example
 #   scripts/setup.sh peers     the peer of the benchmarks
 #   scripts/setup.sh conformance  web3.py, and the clock that OpenZeppelin's tests move
 set -euo pipefail
@@ -96,8 +97,9 @@ checkout() {
   fi
 }
 
+# npm_packages [FOLDER] installs those of e2e/clients/FOLDER.
 npm_packages() {
-  local folder=$root/e2e/clients/js
+  local folder=$root/e2e/clients/${1:-js}
   local stamp=$folder/node_modules/.installed
   if stamp_is_fresh "$stamp" "$folder/package-lock.json"; then
     say 'unchanged'
@@ -258,6 +260,7 @@ for part in "$@"; do
     build) build ;;
     clients) clients ;;
     npm) npm_only ;;
+    zk) step 'npm packages (circom, snarkjs, solc)' npm_packages zk ;;
     checks) checks ;;
     cluster) cluster ;;
     kube-checks) kube_checks ;;
@@ -272,7 +275,7 @@ for part in "$@"; do
     conformance) conformance ;;
     *)
       echo "setup.sh: unknown part '$part'; accepted are packages, build, clients, checks, cluster, kube-checks, sm-peers, helm4, helm3," \
-        'images, gitops, scale, npm, book, peers, conformance or none' >&2 && exit 2
+        'images, gitops, scale, npm, zk, book, peers, conformance or none' >&2 && exit 2
       ;;
   esac
 done

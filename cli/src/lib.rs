@@ -5,6 +5,7 @@
 //! vote    cast a manual vote      approvals  list open changes      recover  continue after a permanent loss of quorum
 //! console FISCO's console         bundle     exchange public facts between agencies
 //! status  show nodes and groups   doctor     diagnose problems      down     stop the nodes
+//! privacy keys, ciphertexts and signatures for the privacy contracts
 //! ```
 //!
 //! Results go to standard output, progress and errors to standard error. Exit codes: 0 success, 1 failure,
@@ -25,6 +26,7 @@ pub mod metrics;
 mod outcome;
 pub mod output;
 pub mod paint;
+mod privacy;
 mod program;
 mod progress;
 pub mod recover;

@@ -121,7 +121,7 @@ func TestDefinitionsByHelmAndByKubectlAreTheSame(t *testing.T) {
 }
 
 func TestSampleByFolderAndByKustomizationIsTheSame(t *testing.T) {
-	for _, folder := range []string{"deploy/samples/four-agencies", "deploy/samples/four-agencies-sm"} {
+	for _, folder := range []string{"deploy/samples/four-agencies", "deploy/samples/four-agencies-sm", "deploy/samples/fisco", "deploy/samples/fisco-sm"} {
 		t.Run(folder, func(t *testing.T) {
 			built := documents(t, output(t, program(t, "KUBECTL"), "kustomize", folder))
 			same(t, without(t, manifestsIn(t, inRoot(folder)), nil), without(t, built, nil))
@@ -130,6 +130,13 @@ func TestSampleByFolderAndByKustomizationIsTheSame(t *testing.T) {
 }
 
 func TestSamplesOfTheTwoEditionsDifferInTheEditionAlone(t *testing.T) {
+	edition := [3]string{"consortium.yaml", "  cryptography: Standard\n", "  cryptography: SM\n"}
+	differOnlyIn(t, "four-agencies", edition)
+	differOnlyIn(t, "fisco", edition, [3]string{"groups.yaml", "  evmHash: Keccak256\n", "  evmHash: SM3\n"})
+}
+
+// Each difference is a file, its line in the standard edition, and its line in the SM edition.
+func differOnlyIn(t *testing.T, sample string, differences ...[3]string) {
 	files := func(folder string) map[string]string {
 		found := map[string]string{}
 		entries, err := os.ReadDir(inRoot(folder))
@@ -137,6 +144,9 @@ func TestSamplesOfTheTwoEditionsDifferInTheEditionAlone(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, entry := range entries {
+			if entry.IsDir() {
+				continue
+			}
 			text, err := os.ReadFile(filepath.Join(inRoot(folder), entry.Name()))
 			if err != nil {
 				t.Fatal(err)
@@ -145,22 +155,24 @@ func TestSamplesOfTheTwoEditionsDifferInTheEditionAlone(t *testing.T) {
 		}
 		return found
 	}
-	standard, sm := files("deploy/samples/four-agencies"), files("deploy/samples/four-agencies-sm")
-	const field = "  cryptography: "
-	if strings.Count(standard["consortium.yaml"], field+"Standard\n") != 1 {
-		t.Errorf("consortium.yaml of the standard edition says its edition once")
+	standard, sm := files("deploy/samples/"+sample), files("deploy/samples/"+sample+"-sm")
+	for _, difference := range differences {
+		name, from, to := difference[0], difference[1], difference[2]
+		if strings.Count(standard[name], from) != 1 {
+			t.Errorf("%s of %s must have %q once", name, sample, from)
+		}
+		standard[name] = strings.Replace(standard[name], from, to, 1)
 	}
-	standard["consortium.yaml"] = strings.Replace(standard["consortium.yaml"], field+"Standard\n", field+"SM\n", 1)
 	for name, text := range standard {
 		if other, isThere := sm[name]; !isThere {
-			t.Errorf("four-agencies-sm lacks %s", name)
+			t.Errorf("%s-sm lacks %s", sample, name)
 		} else if text != other {
 			t.Errorf("%s: %s", name, firstDifference(text, other))
 		}
 		delete(sm, name)
 	}
 	for name := range sm {
-		t.Errorf("four-agencies lacks %s", name)
+		t.Errorf("%s lacks %s", sample, name)
 	}
 }
 

@@ -8,8 +8,8 @@ use althing_crds::v1alpha1::{
     ConsensusType, EvmHash as SpecEvmHash, GroupGenesis, Predeploy as SpecPredeploy, StateType,
 };
 use althing_types::genesis::{
-    Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, Genesis, PROTOCOL_VERSION_DEFAULT, Predeploy,
-    Seat, StateKind, canonical_document, default_evm_chain_id, differences, parse_canonical,
+    Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, EvmOptions, Genesis, PROTOCOL_VERSION_DEFAULT,
+    Predeploy, Seat, StateKind, canonical_document, default_evm_chain_id, differences, parse_canonical,
 };
 use althing_types::{Address, B256, GroupId, NodeId, SealerSet};
 use jiff::SignedDuration;
@@ -139,6 +139,10 @@ pub fn make(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<Genesis>
         },
         evm_chain_id,
         evm_hash,
+        evm_options: EvmOptions {
+            millisecond_timestamps: spec.millisecond_timestamps,
+            privacy_contracts: spec.privacy_contracts,
+        },
         gas_limit: number("spec.genesis.gasLimit", spec.gas_limit)?,
         block_bytes: number("spec.genesis.blockBytes", spec.block_bytes)?,
         committee: committee(spec, inputs)?,

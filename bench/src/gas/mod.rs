@@ -3,6 +3,7 @@
 
 mod code;
 mod precompiles;
+mod privacy;
 mod rights;
 
 use std::sync::Arc;
@@ -60,6 +61,7 @@ pub(crate) fn run(settings: &Settings) -> anyhow::Result<()> {
         .into_iter()
         .chain(precompiles::cases()?)
         .chain(precompiles::system_cases(&sealer()?)?)
+        .chain(privacy::cases()?)
         .chain(rights::cases())
         .filter(named)
         .collect();
@@ -206,7 +208,8 @@ impl Fixture {
         let sealer = sealer()?;
         let text = format!(
             "[consensus]\nconsensus_type=pbft\nmax_trans_num=1000\nconsensus_timeout=3\nnode.0={sealer}\n[state]\ntype={state}\n\
-             [tx]\ngas_limit=300000000\n[group]\nid=1\ntimestamp=1767225600000\n[chain]\nid=20260\nsm_crypto=false\n"
+             [tx]\ngas_limit=300000000\n[group]\nid=1\ntimestamp=1767225600000\n[chain]\nid=20260\nsm_crypto=false\n\
+             [evm]\nprivacy_contracts=true\n"
         );
         let genesis: Genesis = parse_genesis("group.1.genesis", &text)?;
         let rules = Rules::of_genesis(&genesis, Arc::clone(&suite))?;

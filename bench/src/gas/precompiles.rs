@@ -38,7 +38,7 @@ fn padded(elements: &[[u8; 48]]) -> Vec<u8> {
         .collect()
 }
 
-fn called(name: &str, address: u16, input: &[u8]) -> Case {
+pub(super) fn called(name: &str, address: u16, input: &[u8]) -> Case {
     called_after(&[], name, address, input)
 }
 

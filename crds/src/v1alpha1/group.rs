@@ -21,6 +21,10 @@ const GENESIS_IS_IMMUTABLE: &str = "!has(oldSelf.status) || !has(oldSelf.status.
     && self.spec.genesis.consensus == oldSelf.spec.genesis.consensus && self.spec.genesis.state == oldSelf.spec.genesis.state \
     && self.spec.genesis.gasLimit == oldSelf.spec.genesis.gasLimit && self.spec.genesis.blockBytes == oldSelf.spec.genesis.blockBytes \
     && self.spec.genesis.evmHash == oldSelf.spec.genesis.evmHash \
+    && (has(self.spec.genesis.millisecondTimestamps) && self.spec.genesis.millisecondTimestamps) \
+    == (has(oldSelf.spec.genesis.millisecondTimestamps) && oldSelf.spec.genesis.millisecondTimestamps) \
+    && (has(self.spec.genesis.privacyContracts) && self.spec.genesis.privacyContracts) \
+    == (has(oldSelf.spec.genesis.privacyContracts) && oldSelf.spec.genesis.privacyContracts) \
     && has(self.spec.genesis.protocolVersion) == has(oldSelf.spec.genesis.protocolVersion) \
     && (!has(self.spec.genesis.protocolVersion) || self.spec.genesis.protocolVersion == oldSelf.spec.genesis.protocolVersion) \
     && has(self.spec.genesis.evmChainId) == has(oldSelf.spec.genesis.evmChainId) \
@@ -133,6 +137,12 @@ pub struct GroupGenesis {
     /// The hash function that the EVM uses.
     #[serde(default)]
     pub evm_hash: EvmHash,
+    /// Makes `block.timestamp` milliseconds, as contracts written for FISCO expect. Headers and Ethereum's JSON-RPC API keep seconds.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub millisecond_timestamps: bool,
+    /// Adds the system contracts for Paillier addition, group signatures and ring signatures. They are not audited.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub privacy_contracts: bool,
     /// The committee that votes on changes. Without one, any account may propose changes, as in FISCO.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub committee: Option<GenesisCommittee>,

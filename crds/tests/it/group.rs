@@ -48,6 +48,8 @@ fn changes() -> Vec<(&'static str, Value)> {
         ("/spec/genesis/gasLimit", json!(20_000_000)),
         ("/spec/genesis/blockBytes", json!(65_536)),
         ("/spec/genesis/evmHash", json!("SM3")),
+        ("/spec/genesis/millisecondTimestamps", json!(true)),
+        ("/spec/genesis/privacyContracts", json!(true)),
         ("/spec/genesis/committee/threshold", json!(66)),
         ("/spec/genesis/committee", Value::Null),
         ("/spec/genesis/predeploys", json!(["multicall3"])),

@@ -142,7 +142,9 @@ values:
     genesis.evmHash: {wrong: SM3}
     genesis.gasLimit: {usual: 100000000, small: 10000000, large: 9007199254740991}
     genesis.hash: {wrong: *hash, others: "$ledgergroup/group-2/status/genesisHash"}
+    genesis.millisecondTimestamps: {usual: true}
     genesis.predeploys: {usual: [multicall3], wrong: [moons]}
+    genesis.privacyContracts: {usual: true}
     genesis.protocolVersion: {usual: 1, large: 65535}
     genesis.sealers: {usual: [node-0], wrong: [nobody], others: [node-0, node-b]}
     genesis.state: {usual: MPT}

@@ -18,6 +18,7 @@ mod listen;
 mod lists;
 mod load;
 mod membership;
+mod privacy;
 mod recovery;
 mod room;
 mod rotation;

@@ -115,7 +115,7 @@ impl ChainIds {
 pub struct BlockContext {
     /// Height.
     pub number: u64,
-    /// Time in milliseconds since 1970; contracts see whole seconds.
+    /// Time in milliseconds since 1970; contracts see whole seconds, unless the genesis gives them milliseconds.
     pub unix_ms: u64,
     /// The value of `COINBASE`: the proposer's [`beneficiary`]. No fees are paid to it.
     pub beneficiary: Address,
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn contracts_see_whole_seconds_rounded_down() {
+    fn a_header_has_whole_seconds_rounded_down() {
         let limits = BlockLimits {
             transactions: 1,
             bytes: 1,

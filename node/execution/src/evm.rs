@@ -8,7 +8,6 @@
 //! - permissions are checked for each transaction, call frame and `SSTORE` (`rights`);
 //! - what it hashes, it hashes as genesis says (`evmHash`): the opcode, addresses of contracts, hashes of their code.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use althing_types::{StateError, U256};
@@ -55,14 +54,9 @@ pub(crate) fn machine<'a>(
             rules.evm_hash(),
             rules.version(),
             rules.state(),
-            system::system_addresses(rules.version()).collect(),
+            system::stub_addresses(rules.version(), rules.options()).collect(),
         ));
-    let contracts = Contracts::new(
-        rules.version(),
-        rules.spec(),
-        Arc::clone(rules.suite()),
-        block.in_force(),
-    );
+    let contracts = Contracts::new(rules, block.in_force());
     Evm::new(context, instructions(rules.spec()), contracts)
 }
 

@@ -37,7 +37,7 @@ pub fn genesis_changes(genesis: &Genesis, hash: B256) -> ChangeSet {
     let governance = Governance::new(genesis, hash);
     changes.storage.extend(crate::system::genesis_storage(&governance));
     let evm_hash = hash_of(genesis.evm_hash);
-    for address in crate::system::system_addresses(genesis.protocol_version) {
+    for address in crate::system::stub_addresses(genesis.protocol_version, genesis.evm_options) {
         install(&mut changes, evm_hash, address, &STUB);
     }
     for predeploy in &genesis.predeploys {

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use althing_crypto::Suite;
-use althing_types::genesis::{EvmHash, StateKind};
+use althing_types::genesis::{EvmHash, EvmOptions, StateKind};
 use althing_types::{Address, B256, Genesis, HashFn, U256};
 use revm::context::{BlockEnv, CfgEnv};
 use revm::context_interface::block::BlobExcessGasAndPrice;
@@ -37,6 +37,7 @@ pub struct UnknownProtocolVersion(pub u32);
 /// - code up to 256 KiB, initialisation code up to twice that;
 /// - base fee and effective gas price are 0; nothing is paid to anybody;
 /// - what the EVM hashes, it hashes as the group's genesis says: with Keccak-256, or with SM3 (ADR 0029);
+/// - `TIMESTAMP` gives milliseconds if the genesis says so;
 /// - `PREVRANDAO` and `DIFFICULTY` give 0, `BLOBBASEFEE` gives 1 (EIP-4844's minimum), `BLOBHASH` gives 0;
 /// - none of the system calls of Ethereum's beacon chain (EIP-2935, EIP-4788, EIP-7002, EIP-7251).
 #[derive(Clone, Debug)]
@@ -46,13 +47,17 @@ pub struct Rules {
     code_bytes_max: usize,
     suite: Arc<dyn Suite>,
     evm_hash: HashFn,
+    options: EvmOptions,
     state: StateKind,
 }
 
 impl Rules {
     /// The rules of a group.
     pub fn of_genesis(genesis: &Genesis, suite: Arc<dyn Suite>) -> Result<Self, UnknownProtocolVersion> {
-        Ok(Self::of_version(genesis.protocol_version, suite, genesis.evm_hash)?.with_state(genesis.state))
+        Ok(Self {
+            options: genesis.evm_options,
+            ..Self::of_version(genesis.protocol_version, suite, genesis.evm_hash)?.with_state(genesis.state)
+        })
     }
 
     /// The same rules for this form of state, which sets the work of a write.
@@ -69,6 +74,7 @@ impl Rules {
                 code_bytes_max: CODE_BYTES_MAX,
                 suite,
                 evm_hash: hash_of(evm_hash),
+                options: EvmOptions::default(),
                 state: StateKind::Storage,
             }),
             unknown => Err(UnknownProtocolVersion(unknown)),
@@ -99,6 +105,15 @@ impl Rules {
         self.evm_hash
     }
 
+    pub(crate) const fn options(&self) -> EvmOptions {
+        self.options
+    }
+
+    /// The units of `TIMESTAMP` in a second.
+    pub(crate) const fn ticks_per_second(&self) -> u64 {
+        if self.options.millisecond_timestamps { 1_000 } else { 1 }
+    }
+
     pub(crate) const fn state(&self) -> StateKind {
         self.state
     }
@@ -123,7 +138,7 @@ impl Rules {
         BlockEnv {
             number: U256::from(block.number),
             beneficiary: block.beneficiary,
-            timestamp: U256::from(block.timestamp()),
+            timestamp: U256::from(block.unix_ms / (1_000 / self.ticks_per_second())),
             gas_limit: block.limits.gas,
             basefee: 0,
             difficulty: U256::ZERO,

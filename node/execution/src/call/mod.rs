@@ -184,7 +184,9 @@ fn allowance(context: &CallContext<'_>, request: &CallRequest) -> u64 {
 
 fn block_env(context: &CallContext<'_>) -> BlockEnv {
     let mut block = context.rules.block_env(context.block);
-    context.block_overrides.apply(&mut block);
+    context
+        .block_overrides
+        .apply(&mut block, context.rules.ticks_per_second());
     block
 }
 

@@ -36,7 +36,7 @@ pub enum StorageOverride {
 pub struct BlockOverrides {
     /// Height.
     pub number: Option<u64>,
-    /// Time in seconds since 1970.
+    /// Time in seconds since 1970, as in a header, also where contracts see milliseconds.
     pub timestamp: Option<u64>,
     /// Gas of the block.
     pub gas_limit: Option<u64>,
@@ -47,9 +47,10 @@ pub struct BlockOverrides {
 }
 
 impl BlockOverrides {
-    pub(super) fn apply(&self, block: &mut BlockEnv) {
+    pub(super) fn apply(&self, block: &mut BlockEnv, ticks_per_second: u64) {
+        let ticks = |seconds: u64| U256::from(seconds) * U256::from(ticks_per_second);
         block.number = self.number.map_or(block.number, U256::from);
-        block.timestamp = self.timestamp.map_or(block.timestamp, U256::from);
+        block.timestamp = self.timestamp.map_or(block.timestamp, ticks);
         block.gas_limit = self.gas_limit.unwrap_or(block.gas_limit);
         block.beneficiary = self.beneficiary.unwrap_or(block.beneficiary);
         block.prevrandao = self.prevrandao.or(block.prevrandao);

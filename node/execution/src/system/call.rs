@@ -37,6 +37,8 @@ pub(super) struct Call<'b, 'a> {
     #[cfg_attr(not(test), allow(dead_code, reason = "the contracts of FISCO use the signer"))]
     pub(super) caller: Address,
     pub suite: &'b dyn Suite,
+    /// The units of the block environment's time in a second.
+    pub(super) ticks_per_second: u64,
     /// The limits of the current block.
     pub in_force: &'b SystemConfig,
     pub is_first_transaction: bool,
@@ -57,11 +59,12 @@ impl<'a> Call<'_, 'a> {
         }
     }
 
+    /// In whole seconds, whatever contracts see.
     pub(super) fn now(&self) -> BlockTime {
         let block = self.context.block();
         BlockTime {
             height: block.number().saturating_to(),
-            unix_ms: block.timestamp().saturating_to::<u64>().saturating_mul(1_000),
+            unix_ms: (block.timestamp().saturating_to::<u64>() / self.ticks_per_second).saturating_mul(1_000),
         }
     }
 

@@ -1,9 +1,6 @@
 //! Connects the list of system contracts to revm.
 
-use std::sync::Arc;
-
 use alloy_primitives::map::AddressSet;
-use althing_crypto::Suite;
 use althing_governance::SystemConfig;
 use althing_types::Bytes;
 use revm::handler::{EthPrecompiles, PrecompileProvider};
@@ -12,30 +9,31 @@ use revm::primitives::hardfork::SpecId;
 
 use super::budget::{Budget, ContractError};
 use super::call::{Call, Contract, Reply};
-use super::contracts;
+use super::contracts::{self, privacy};
 use super::selectors::canonical;
 use crate::host::Host;
-use crate::{precompiles, prices};
+use crate::{Rules, precompiles, prices};
 
 /// Ethereum's precompiled contracts and ours.
 pub(crate) struct Contracts {
     ethereum: EthPrecompiles,
     addresses: AddressSet,
-    suite: Arc<dyn Suite>,
+    rules: Rules,
     in_force: SystemConfig,
     /// Whether the first transaction of a block is running.
     pub(crate) is_first_transaction: bool,
 }
 
 impl Contracts {
-    pub(crate) fn new(version: u32, spec: SpecId, suite: Arc<dyn Suite>, in_force: SystemConfig) -> Self {
-        let ethereum = EthPrecompiles::new(spec);
+    pub(crate) fn new(rules: &Rules, in_force: SystemConfig) -> Self {
+        let ethereum = EthPrecompiles::new(rules.spec());
         let mut addresses = ethereum.warm_addresses().clone();
-        addresses.extend(contracts::contracts(version).map(|contract| contract.address));
+        addresses.extend(contracts::contracts(rules.version()).map(|contract| contract.address));
+        addresses.retain(|address| !privacy::is_off(rules.options(), address));
         Self {
             ethereum,
             addresses,
-            suite,
+            rules: rules.clone(),
             in_force,
             is_first_transaction: false,
         }
@@ -62,7 +60,8 @@ impl Contracts {
             budget,
             is_static: inputs.is_static,
             caller: inputs.caller,
-            suite: &*self.suite,
+            suite: &**self.rules.suite(),
+            ticks_per_second: self.rules.ticks_per_second(),
             in_force: &self.in_force,
             is_first_transaction: self.is_first_transaction,
         };
@@ -84,6 +83,9 @@ impl<'a> PrecompileProvider<Host<'a>> for Contracts {
         let Some(contract) = contracts::find(context.chain.version, &inputs.bytecode_address) else {
             return precompiles::run(&mut self.ethereum, context, inputs);
         };
+        if privacy::is_off(self.rules.options(), &inputs.bytecode_address) {
+            return Ok(Some(privacy::refusal(context, inputs.gas_limit)));
+        }
         let mut budget = Budget::new(inputs.gas_limit, context.chain.meter.left());
         let outcome = self.call(contract, context, inputs, &mut budget);
         context.chain.meter.count(budget.work_used);

@@ -98,6 +98,8 @@ fn contracts_have_distinct_addresses() {
 #[test]
 fn contracts_of_version_1_never_change() {
     let found: Vec<_> = contracts(1).map(|contract| contract.address).collect();
-    let released = [0x1000, 0x1003, 0x1005, 0x1007, 0x1008, 0x5006, 0x1100];
+    let released = [
+        0x1000, 0x1003, 0x1005, 0x1007, 0x1008, 0x5006, 0x1100, 0x5003, 0x5004, 0x5005,
+    ];
     assert_eq!(found, released.map(|number| Address::from(U160::from(number))));
 }

@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, FORMAT_VERSION, Genesis, GenesisError, Predeploy,
-    Seat, StateKind, limits,
+    Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, EvmOptions, FORMAT_VERSION, Genesis,
+    GenesisError, Predeploy, Seat, StateKind, limits,
 };
 use crate::{B256, GroupId, HashFn, NodeId, SealerSet};
 
@@ -31,7 +31,11 @@ struct Document {
     format_version: u32,
     gas_limit: u64,
     group_id: GroupId,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    millisecond_timestamps: bool,
     predeploys: BTreeSet<Predeploy>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    privacy_contracts: bool,
     protocol_version: u32,
     sealers: Vec<NodeId>,
     state: StateKind,
@@ -125,12 +129,14 @@ fn compare(field: &str, left: &serde_json::Value, right: &serde_json::Value, fou
         }
         return;
     };
-    for (name, left_value) in left_fields {
+    // A field that has its default may be left out on either side.
+    for name in left_fields.keys().chain(right_fields.keys()).collect::<BTreeSet<_>>() {
         let path = if field.is_empty() {
             name.clone()
         } else {
             format!("{field}.{name}")
         };
+        let left_value = left_fields.get(name).unwrap_or(&serde_json::Value::Null);
         let right_value = right_fields.get(name).unwrap_or(&serde_json::Value::Null);
         compare(&path, left_value, right_value, found);
     }
@@ -161,7 +167,9 @@ impl From<&Genesis> for Document {
             format_version: FORMAT_VERSION,
             gas_limit: genesis.gas_limit,
             group_id: genesis.group_id,
+            millisecond_timestamps: genesis.evm_options.millisecond_timestamps,
             predeploys: genesis.predeploys.clone(),
+            privacy_contracts: genesis.evm_options.privacy_contracts,
             protocol_version: genesis.protocol_version,
             sealers: genesis.sealers.as_slice().to_vec(),
             state: genesis.state,
@@ -200,6 +208,10 @@ impl Document {
             state: self.state,
             evm_chain_id: self.evm_chain_id,
             evm_hash: self.evm_hash,
+            evm_options: EvmOptions {
+                millisecond_timestamps: self.millisecond_timestamps,
+                privacy_contracts: self.privacy_contracts,
+            },
             gas_limit: self.gas_limit,
             block_bytes: self.block_bytes,
             committee: Committee {

@@ -56,6 +56,7 @@ pub struct Genesis {
     pub evm_chain_id: u64,
     /// The hash inside the EVM.
     pub evm_hash: EvmHash,
+    pub evm_options: EvmOptions,
     /// Gas a transaction may be given.
     pub gas_limit: u64,
     /// Bytes a block may have.
@@ -86,6 +87,7 @@ impl Genesis {
             state: StateKind::Storage,
             evm_chain_id: default_evm_chain_id(chain_id, group_id)?,
             evm_hash: EvmHash::Keccak256,
+            evm_options: EvmOptions::default(),
             gas_limit: GAS_LIMIT_DEFAULT,
             block_bytes: BLOCK_BYTES_DEFAULT,
             committee: Committee::default(),
@@ -181,6 +183,15 @@ pub enum EvmHash {
     Keccak256,
     /// SM3, for contracts compiled for FISCO's SM edition.
     Sm3,
+}
+
+/// The ways in which a group's EVM may follow FISCO instead of Ethereum. All are off by default.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct EvmOptions {
+    /// `block.timestamp` is in milliseconds. Headers keep seconds.
+    pub millisecond_timestamps: bool,
+    /// The system contracts 0x5003 to 0x5005 exist.
+    pub privacy_contracts: bool,
 }
 
 /// The governance accounts of a group.

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use super::limits::{self, rule};
 use super::{
-    BLOCK_BYTES_DEFAULT, Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, GAS_LIMIT_DEFAULT, Genesis,
-    PROTOCOL_VERSION_DEFAULT, Predeploy, Seat, StateKind, TIMEOUT_MS_DEFAULT, TRANSACTIONS_DEFAULT,
-    default_evm_chain_id,
+    BLOCK_BYTES_DEFAULT, Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, EvmOptions,
+    GAS_LIMIT_DEFAULT, Genesis, PROTOCOL_VERSION_DEFAULT, Predeploy, Seat, StateKind, TIMEOUT_MS_DEFAULT,
+    TRANSACTIONS_DEFAULT, default_evm_chain_id,
 };
 use crate::ini_file::syntax::{boolean, choice, number, thousandths};
 use crate::ini_file::{IniError, IniFile, SectionReader};
@@ -47,7 +47,7 @@ pub fn parse_genesis(file_name: &str, text: &str) -> Result<Genesis, GenesisErro
     let gas_limit = read_gas_limit(file.section(&["tx"])?)?;
     let (group_id, timestamp_ms) = read_group(file.section(&["group"])?)?;
     let (chain_id, cryptography, protocol_version) = read_chain(file.section(&["chain"])?)?;
-    let (evm_chain_id, evm_hash) = read_evm(file.section(&["evm"])?, chain_id, group_id)?;
+    let (evm_chain_id, evm_hash, evm_options) = read_evm(file.section(&["evm"])?, chain_id, group_id)?;
     let (block_bytes, heartbeat_ms) = read_block(file.section(&["block"])?)?;
     let committee = read_committee(file_name, file.section(&["committee"])?)?;
     let predeploys = read_predeploys(file.section(&["predeploy"])?)?;
@@ -67,6 +67,7 @@ pub fn parse_genesis(file_name: &str, text: &str) -> Result<Genesis, GenesisErro
         state,
         evm_chain_id,
         evm_hash,
+        evm_options,
         gas_limit,
         block_bytes,
         committee,
@@ -153,16 +154,20 @@ fn read_chain(mut section: SectionReader) -> Result<(u64, Cryptography, u32), In
     Ok((id, cryptography, version))
 }
 
-fn read_evm(mut section: SectionReader, chain_id: u64, group: GroupId) -> Result<(u64, EvmHash), IniError> {
+fn read_evm(mut section: SectionReader, chain_id: u64, group: GroupId) -> Result<(u64, EvmHash, EvmOptions), IniError> {
     let id = section.value(&["chain_id"], number(limits::EVM_CHAIN_IDS))?;
     let hashes = &[("keccak256", EvmHash::Keccak256), ("sm3", EvmHash::Sm3)];
     let hash = section.value_or(&["hash", "evm_hash"], choice(hashes), EvmHash::Keccak256)?;
+    let options = EvmOptions {
+        millisecond_timestamps: section.value_or(&["millisecond_timestamps"], boolean(), false)?,
+        privacy_contracts: section.value_or(&["privacy_contracts"], boolean(), false)?,
+    };
     // FISCO's free storage changes the gas table, which the protocol version fixes here.
     section.value(&["enable_free_storage"], choice(&[("false", ())]))?;
     let id = id.or_else(|| default_evm_chain_id(chain_id, group));
     let id = id.ok_or_else(|| section.missing("chain_id", "a number below 2^53"))?;
     section.finish()?;
-    Ok((id, hash))
+    Ok((id, hash, options))
 }
 
 fn read_block(mut section: SectionReader) -> Result<(u64, Option<u64>), IniError> {

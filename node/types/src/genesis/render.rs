@@ -19,6 +19,12 @@ pub fn render_genesis(genesis: &Genesis) -> String {
     ini.section("evm")
         .plain("chain_id", genesis.evm_chain_id)
         .plain("hash", hash_name(genesis.evm_hash));
+    if genesis.evm_options.millisecond_timestamps {
+        ini.plain("millisecond_timestamps", true);
+    }
+    if genesis.evm_options.privacy_contracts {
+        ini.plain("privacy_contracts", true);
+    }
     ini.section("block").plain("bytes", genesis.block_bytes);
     if let Some(heartbeat_ms) = genesis.consensus.heartbeat_ms {
         ini.plain("heartbeat_ms", heartbeat_ms);

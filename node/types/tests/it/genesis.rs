@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use althing_types::genesis::{
-    Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, Genesis, Predeploy, Seat, StateKind,
+    Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, EvmOptions, Genesis, Predeploy, Seat, StateKind,
     canonical_document, default_evm_chain_id, differences, genesis_hash, parse_canonical, parse_genesis,
     render_genesis,
 };
@@ -56,6 +56,7 @@ fn genesis() -> impl Strategy<Value = Genesis> {
         65_536..=7_u64 << 20,
         any::<bool>(),
         any::<bool>(),
+        any::<[bool; 2]>(),
     );
     (numbers, words, consensus(), sealers, seats()).prop_map(|(numbers, words, consensus, sealers, committee)| {
         let predeploys = [(words.4, Predeploy::Multicall3), (words.5, Predeploy::Create2)];
@@ -74,6 +75,10 @@ fn genesis() -> impl Strategy<Value = Genesis> {
             state: if words.1 { StateKind::Mpt } else { StateKind::Storage },
             evm_chain_id: numbers.3,
             evm_hash: if words.2 { EvmHash::Sm3 } else { EvmHash::Keccak256 },
+            evm_options: EvmOptions {
+                millisecond_timestamps: words.6[0],
+                privacy_contracts: words.6[1],
+            },
             gas_limit: numbers.4,
             block_bytes: words.3,
             committee,
@@ -247,6 +252,17 @@ fn a_document_that_is_not_canonical_is_refused() {
     let sorted = format!("\"{}\",\"{}\"", sealers[0], sealers[1]);
     assert!(refused(text.replace(&sorted, &swapped)).contains("is not canonical"));
     assert!(refused(" ".repeat(300_000)).contains("300000 bytes"));
+}
+
+#[test]
+fn an_option_that_one_side_leaves_out_is_a_difference() {
+    let without = parse_genesis("group.1.genesis", SEED).unwrap();
+    let mut with = without.clone();
+    with.evm_options.millisecond_timestamps = true;
+    for found in [differences(&with, &without), differences(&without, &with)] {
+        let fields: Vec<_> = found.iter().map(|difference| &difference.field).collect();
+        assert_eq!(fields, ["millisecondTimestamps"]);
+    }
 }
 
 #[test]

@@ -10,8 +10,10 @@ pub(super) mod example;
 pub(super) mod governance;
 pub(super) mod lifecycle;
 mod permission;
+pub(super) mod privacy;
 
 use althing_types::Address;
+use althing_types::genesis::EvmOptions;
 
 use super::addresses::RESERVED;
 use super::call::Contract;
@@ -25,6 +27,9 @@ const CONTRACTS: &[(u32, Contract)] = &[
     (1, committee::CONTRACT),
     (1, crypto::CONTRACT),
     (1, governance::CONTRACT),
+    (1, privacy::PAILLIER),
+    (1, privacy::GROUP_SIGNATURE),
+    (1, privacy::RING_SIGNATURE),
     #[cfg(test)]
     (1000, example::CONTRACT),
 ];
@@ -57,9 +62,15 @@ pub(crate) fn is_contract(version: u32, address: &Address) -> bool {
     find(version, address).is_some()
 }
 
-/// The addresses with a stub in block 0 of a protocol version: its system contracts, and those that are reserved for FISCO's others.
+/// The addresses with a stub in block 0 of every group of a protocol version.
 pub fn system_addresses(version: u32) -> impl Iterator<Item = Address> {
+    stub_addresses(version, EvmOptions::default())
+}
+
+/// The addresses with a stub in block 0 of a group: its system contracts, and those that are reserved for FISCO's others.
+pub(crate) fn stub_addresses(version: u32, options: EvmOptions) -> impl Iterator<Item = Address> {
     let own = contracts(version).map(|contract| contract.address);
+    let own = own.filter(move |address| !privacy::is_off(options, address));
     own.filter(|address| !RESERVED.contains(address)).chain(RESERVED)
 }
 

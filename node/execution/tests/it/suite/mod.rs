@@ -14,6 +14,7 @@ pub(crate) mod genesis;
 mod lifecycle;
 mod limits;
 mod membership;
+mod options;
 mod permission;
 mod recovery;
 mod rights;

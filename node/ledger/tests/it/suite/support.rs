@@ -65,6 +65,7 @@ pub(crate) fn genesis(state: StateKind) -> Genesis {
         state,
         evm_chain_id: 20_260 * 32_768 + 1,
         evm_hash: EvmHash::Keccak256,
+        evm_options: Default::default(),
         gas_limit: 300_000_000,
         block_bytes: 4 << 20,
         committee: Committee {

@@ -1,0 +1,110 @@
+//! 0x5003 to 0x5005: FISCO's contracts for Paillier addition, group signatures and ring signatures, in groups whose genesis has
+//! `privacyContracts` (docs/privacy.md). Not audited. They read and write no state, and are the same in both editions.
+
+use alloy_primitives::{I256, address};
+use alloy_sol_types::abi::decode_sequence;
+use alloy_sol_types::abi::token::{FixedSeqToken, PackedSeqToken};
+use alloy_sol_types::{SolCall, SolValue, sol};
+use althing_privacy::{Malformed, group, paillier, ring};
+use althing_types::Address;
+use althing_types::genesis::EvmOptions;
+use revm::interpreter::{Gas, InstructionResult, InterpreterResult};
+
+use crate::evm_hash::error_output;
+use crate::host::Host;
+use crate::system::budget::ContractError;
+use crate::system::call::{Call, Contract, Reply};
+use crate::system::codes::encode_code;
+
+sol! {
+    function paillierAdd(string left, string right) view returns (string);
+    function groupSigVerify(string signature, string message, string issuer, string label) view returns (bool, int256);
+    function ringSigVerify(string signature, string message, string ring) view returns (bool, int256);
+}
+
+const BAD_CIPHERTEXT: i32 = -51_600;
+const BAD_GROUP_SIGNATURE: i32 = -51_700;
+const BAD_RING_SIGNATURE: i32 = -51_800;
+
+/// Gas and work beside those of the input. Malformed input costs as much, since decoding points is a good part of the time.
+/// Measured on a machine twice as fast as the reference: 0.11 ms for a sum of 4,096 bits, 8 ms for a group signature, 0.14 ms for a ring's key.
+const PAILLIER_GAS: u64 = 40_000;
+const GROUP_GAS: u64 = 2_500_000;
+const RING_KEY_GAS: u64 = 60_000;
+/// The work of a call in a group without these contracts.
+const REFUSAL_WORK: u64 = 500;
+
+pub(super) const PAILLIER: Contract = Contract {
+    address: address!("0000000000000000000000000000000000005003"),
+    interfaces: &[&[paillierAddCall::SIGNATURE]],
+    gas: |_| PAILLIER_GAS,
+    run: add,
+};
+
+pub(super) const GROUP_SIGNATURE: Contract = Contract {
+    address: address!("0000000000000000000000000000000000005004"),
+    interfaces: &[&[groupSigVerifyCall::SIGNATURE]],
+    gas: |_| GROUP_GAS,
+    run: verify_group,
+};
+
+pub(super) const RING_SIGNATURE: Contract = Contract {
+    address: address!("0000000000000000000000000000000000005005"),
+    interfaces: &[&[ringSigVerifyCall::SIGNATURE]],
+    // For the tag and the digest. Each key is charged once the ring is found.
+    gas: |_| RING_KEY_GAS,
+    run: verify_ring,
+};
+
+/// Whether this is the address of a privacy contract, in a group without them.
+pub(in crate::system) fn is_off(options: EvmOptions, address: &Address) -> bool {
+    !options.privacy_contracts && [PAILLIER.address, GROUP_SIGNATURE.address, RING_SIGNATURE.address].contains(address)
+}
+
+/// The result of a call to such an address. As an empty account it would succeed, which a caller could take for a valid signature.
+pub(in crate::system) fn refusal(host: &mut Host<'_>, gas: u64) -> InterpreterResult {
+    host.chain.meter.count(REFUSAL_WORK);
+    let message = "this group has no privacy contracts: they need privacyContracts in the genesis of a new group";
+    let output = error_output(message, host.chain.hash);
+    InterpreterResult::new(InstructionResult::Revert, output, Gas::new(gas))
+}
+
+/// The strings that `C` is called with, as they are. Decoded as text, different messages that are not UTF-8 would become the same.
+fn arguments<C: SolCall, const N: usize>(input: &[u8]) -> Option<[&[u8]; N]> {
+    let strings: FixedSeqToken<PackedSeqToken<'_>, N> = decode_sequence(input.strip_prefix(&C::SELECTOR)?).ok()?;
+    Some(strings.0.map(|string| string.0))
+}
+
+fn add(_: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
+    let Some([left, right]) = arguments::<paillierAddCall, 2>(input) else {
+        return Ok(Reply::Unknown);
+    };
+    Ok(Reply::Output(match paillier::add(left, right) {
+        Ok(sum) => sum.abi_encode(),
+        Err(_) => encode_code(BAD_CIPHERTEXT),
+    }))
+}
+
+fn verify_group(_: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
+    let Some([signature, message, issuer, label]) = arguments::<groupSigVerifyCall, 4>(input) else {
+        return Ok(Reply::Unknown);
+    };
+    Ok(reply(
+        group::verify(signature, message, issuer, label),
+        BAD_GROUP_SIGNATURE,
+    ))
+}
+
+fn verify_ring(call: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
+    let Some([signature, message, keys]) = arguments::<ringSigVerifyCall, 3>(input) else {
+        return Ok(Reply::Unknown);
+    };
+    call.charge(RING_KEY_GAS * ring::size(keys) as u64)?;
+    Ok(reply(ring::verify(signature, message, keys), BAD_RING_SIGNATURE))
+}
+
+/// FISCO returns the code in place of the `bool`, which Solidity 0.4 and 0.5 read as true. Here it follows a false (ADR 0065).
+fn reply(verdict: Result<bool, Malformed>, malformed: i32) -> Reply {
+    let code = if verdict.is_ok() { 0 } else { malformed };
+    Reply::Output((verdict == Ok(true), I256::try_from(code).unwrap_or_default()).abi_encode_params())
+}
