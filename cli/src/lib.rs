@@ -5,6 +5,7 @@
 //! vote    cast a manual vote      approvals  list open changes      recover  continue after a permanent loss of quorum
 //! console FISCO's console         bundle     exchange public facts between agencies
 //! status  show nodes and groups   doctor     diagnose problems      down     stop the nodes
+//! genesis convert the accounts of another node's genesis file
 //! ```
 //!
 //! Results go to standard output, progress and errors to standard error. Exit codes: 0 success, 1 failure,
@@ -21,6 +22,7 @@ pub mod console;
 pub mod doctor;
 mod down;
 mod first_block;
+mod genesis;
 pub mod metrics;
 mod outcome;
 pub mod output;

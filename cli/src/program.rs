@@ -6,7 +6,7 @@ use clap::{Parser, Subcommand};
 
 use crate::args::GlobalArgs;
 use crate::outcome::{ExitStatus, run_to_exit_code};
-use crate::{bundle, console, doctor, down, recover, status, up, vote};
+use crate::{bundle, console, doctor, down, genesis, recover, status, up, vote};
 
 /// Run consortium ledgers on this machine.
 #[derive(Debug, Parser)]
@@ -46,6 +46,9 @@ enum Command {
     /// Export, inspect, compare and import bundles: the public facts that agencies exchange
     #[command(subcommand)]
     Bundle(bundle::Command),
+    /// Write parts of a Group's genesis from the files of other Ethereum nodes
+    #[command(subcommand)]
+    Genesis(genesis::Command),
 }
 
 /// Runs the program with the arguments of the process.
@@ -64,6 +67,7 @@ async fn run(cli: &Cli) -> anyhow::Result<ExitStatus> {
         Command::Approvals(args) => vote::approvals(&cli.global, args).await,
         Command::Vote(args) => vote::vote(&cli.global, args).await,
         Command::Bundle(command) => bundle::run(&cli.global, command),
+        Command::Genesis(command) => genesis::run(command, cli.global.output),
         Command::Recover(options) => recover::local::run(&cli.global, options).await,
     };
     is_success.map(ExitStatus::from)

@@ -182,6 +182,56 @@ spec:
                   The configuration of block 0. Once the operator has recorded it, it is
                   immutable, except that `hash` may be added.
                 properties:
+                  accounts:
+                    description: |-
+                      Accounts with a balance, and contracts with their storage, in block 0; at most 192 KiB of JSON in all. `althing genesis accounts`
+                      writes this list from a file of geth, Besu or Parity.
+                    items:
+                      description: An account or contract that exists from block 0 on.
+                      properties:
+                        address:
+                          description: "`0x` and 40 hex digits, in quotation marks."
+                          maxLength: 42
+                          minLength: 42
+                          pattern: ^0x[0-9a-fA-F]{40}$
+                          type: string
+                        balance:
+                          description: Wei, in decimal or as `0x` and hex digits, in quotation marks. Defaults to 0.
+                          maxLength: 78
+                          minLength: 1
+                          nullable: true
+                          pattern: ^([0-9]+|0x[0-9a-fA-F]{1,64})$
+                          type: string
+                        code:
+                          description: The runtime code, as `0x` and hex digits. No constructor runs.
+                          maxLength: 196608
+                          nullable: true
+                          pattern: ^0x([0-9a-fA-F]{2})*$
+                          type: string
+                        nonce:
+                          description: >-
+                            The nonce of the account's first transaction, or of the first contract that it
+                            creates. Defaults to 0.
+                          format: int64
+                          maximum: 9007199254740991.0
+                          minimum: 0.0
+                          nullable: true
+                          type: integer
+                        storage:
+                          additionalProperties:
+                            maxLength: 66
+                            pattern: ^0x[0-9a-fA-F]{1,64}$
+                            type: string
+                          description: >-
+                            The storage of a contract. Keys and values are `0x` and 1 to 64 hex digits, in
+                            quotation marks.
+                          maxProperties: 2048
+                          type: object
+                      required:
+                      - address
+                      type: object
+                    maxItems: 4096
+                    type: array
                   blockBytes:
                     default: 4194304
                     description: The maximum size of a block in bytes. Defaults to 4 MiB.
@@ -539,9 +589,9 @@ spec:
                 - id
                 x-kubernetes-list-type: map
               conditions:
-                description: >-
-                  The condition types are Ready, Reconciling, Stalled, QuorumAtRisk, InSync;
-                  VotedOut while `votedOut` is not empty; Forked during a fork.
+                description: |-
+                  The condition types are Ready, Reconciling, Stalled, QuorumAtRisk, InSync; VotedOut while `votedOut` is not empty; Forked during a fork;
+                  WellKnownKey if an account of the genesis has a published key.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API
@@ -759,7 +809,7 @@ spec:
             self.metadata.name.size() <= 40 &&
             self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
         - message: "spec.genesis is immutable as a whole: it is recorded; only its own hash (status.genesisHash) may be added. To correct a group that never started, see docs/spec/manifests.md 3"
-          rule: "!has(oldSelf.status) || !has(oldSelf.status.genesisHash) || (has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'GenesisRecordDiffers')) || self.spec.genesis == oldSelf.spec.genesis || (!has(oldSelf.spec.genesis.hash) && has(self.spec.genesis.hash) && self.spec.genesis.hash == oldSelf.status.genesisHash && self.spec.genesis.timestamp == oldSelf.spec.genesis.timestamp && self.spec.genesis.sealers == oldSelf.spec.genesis.sealers && self.spec.genesis.consensus == oldSelf.spec.genesis.consensus && self.spec.genesis.state == oldSelf.spec.genesis.state && self.spec.genesis.gasLimit == oldSelf.spec.genesis.gasLimit && self.spec.genesis.blockBytes == oldSelf.spec.genesis.blockBytes && self.spec.genesis.evmHash == oldSelf.spec.genesis.evmHash && has(self.spec.genesis.protocolVersion) == has(oldSelf.spec.genesis.protocolVersion) && (!has(self.spec.genesis.protocolVersion) || self.spec.genesis.protocolVersion == oldSelf.spec.genesis.protocolVersion) && has(self.spec.genesis.evmChainId) == has(oldSelf.spec.genesis.evmChainId) && (!has(self.spec.genesis.evmChainId) || self.spec.genesis.evmChainId == oldSelf.spec.genesis.evmChainId) && has(self.spec.genesis.committee) == has(oldSelf.spec.genesis.committee) && (!has(self.spec.genesis.committee) || self.spec.genesis.committee == oldSelf.spec.genesis.committee) && has(self.spec.genesis.predeploys) == has(oldSelf.spec.genesis.predeploys) && (!has(self.spec.genesis.predeploys) || self.spec.genesis.predeploys == oldSelf.spec.genesis.predeploys))"
+          rule: "!has(oldSelf.status) || !has(oldSelf.status.genesisHash) || (has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'GenesisRecordDiffers')) || self.spec.genesis == oldSelf.spec.genesis || (!has(oldSelf.spec.genesis.hash) && has(self.spec.genesis.hash) && self.spec.genesis.hash == oldSelf.status.genesisHash && self.spec.genesis.timestamp == oldSelf.spec.genesis.timestamp && self.spec.genesis.sealers == oldSelf.spec.genesis.sealers && self.spec.genesis.consensus == oldSelf.spec.genesis.consensus && self.spec.genesis.state == oldSelf.spec.genesis.state && self.spec.genesis.gasLimit == oldSelf.spec.genesis.gasLimit && self.spec.genesis.blockBytes == oldSelf.spec.genesis.blockBytes && self.spec.genesis.evmHash == oldSelf.spec.genesis.evmHash && has(self.spec.genesis.protocolVersion) == has(oldSelf.spec.genesis.protocolVersion) && (!has(self.spec.genesis.protocolVersion) || self.spec.genesis.protocolVersion == oldSelf.spec.genesis.protocolVersion) && has(self.spec.genesis.evmChainId) == has(oldSelf.spec.genesis.evmChainId) && (!has(self.spec.genesis.evmChainId) || self.spec.genesis.evmChainId == oldSelf.spec.genesis.evmChainId) && has(self.spec.genesis.accounts) == has(oldSelf.spec.genesis.accounts) && (!has(self.spec.genesis.accounts) || self.spec.genesis.accounts == oldSelf.spec.genesis.accounts) && has(self.spec.genesis.committee) == has(oldSelf.spec.genesis.committee) && (!has(self.spec.genesis.committee) || self.spec.genesis.committee == oldSelf.spec.genesis.committee) && has(self.spec.genesis.predeploys) == has(oldSelf.spec.genesis.predeploys) && (!has(self.spec.genesis.predeploys) || self.spec.genesis.predeploys == oldSelf.spec.genesis.predeploys))"
     served: true
     storage: true
     subresources:

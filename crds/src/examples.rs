@@ -117,6 +117,7 @@ pub fn group() -> Group {
         gas_limit: 300_000_000,
         block_bytes: 4 * 1024 * 1024,
         evm_hash: crate::v1alpha1::EvmHash::Keccak256,
+        accounts: vec![],
         committee: Some(GenesisCommittee {
             seats: vec![seat("agency-a"), seat("agency-b")],
             threshold: 50,

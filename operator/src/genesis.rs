@@ -126,6 +126,7 @@ pub fn make(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<Genesis>
         u32::try_from(version).map_err(|_| Hold::field("spec.genesis.protocolVersion", version, "1 to 65535"))
     })?;
     Ok(Genesis {
+        accounts: crate::accounts::of_spec(&spec.accounts)?,
         protocol_version,
         chain_id: inputs.chain_id,
         group_id: inputs.group_id,

@@ -11,6 +11,7 @@
 //!
 //! Invariant: nothing outside [`edge`] knows a socket, a disk, a process, a clock or a client.
 
+pub mod accounts;
 pub mod clients;
 pub mod controller;
 pub mod edge;

@@ -36,6 +36,8 @@ pub enum ConditionType {
     VotedOut,
     /// An own node holds two certified blocks of one height. The condition is absent otherwise.
     Forked,
+    /// An account of a group's genesis has a published private key. The condition is absent otherwise.
+    WellKnownKey,
 }
 
 /// Whether a condition holds.
@@ -122,6 +124,8 @@ pub enum Reason {
     Standstill,
     /// Two blocks are certified at one height.
     Forked,
+    /// Anyone can sign for an account of the genesis.
+    WellKnownKey,
     /// A node runs a group whose ledger does not list it yet.
     Joining,
     /// A vote or a recovery has removed an own node.
@@ -189,6 +193,7 @@ impl Reason {
             Self::NoQuorum => "NoQuorum",
             Self::Standstill => "Standstill",
             Self::Forked => "Forked",
+            Self::WellKnownKey => "WellKnownKey",
             Self::Joining => "Joining",
             Self::VotedOut => "VotedOut",
             Self::GroupUndeclared => "GroupUndeclared",

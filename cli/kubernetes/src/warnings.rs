@@ -128,17 +128,18 @@ fn contradictions(manifests: &NamespaceManifests, reports: &NodeReports) -> Opti
     (!cannot_forward || !contradicted.is_empty()).then_some(contradicted)
 }
 
-/// The parts of manifests that are not in force on Ready nodes, and the groups that one machine can stop.
+/// The parts of manifests that are not in force on Ready nodes, and the groups that one machine can stop or that have a well-known key.
 pub(crate) fn notes(manifests: &NamespaceManifests) -> Vec<String> {
     let nodes = manifests.nodes.iter().filter_map(|(name, node)| {
         let mut conditions = node.status.as_ref()?.conditions.iter();
         let ready = conditions.find(|found| found.reason == Reason::PartlyApplied.as_str())?;
         Some(format!("Node/{name}: {}", ready.message))
     });
-    let groups = manifests.groups.iter().filter_map(|(name, group)| {
-        let mut conditions = group.status.as_ref()?.conditions.iter();
-        let shared = conditions.find(|found| found.reason == Reason::SealersShareMachine.as_str())?;
-        Some(format!("Group/{name}: {}", shared.message))
+    let groups = manifests.groups.iter().flat_map(|(name, group)| {
+        let risks = [Reason::SealersShareMachine, Reason::WellKnownKey].map(Reason::as_str);
+        let conditions = group.status.iter().flat_map(|status| &status.conditions);
+        let found = conditions.filter(move |found| risks.contains(&found.reason.as_str()));
+        found.map(move |found| format!("Group/{name}: {}", found.message))
     });
     nodes.chain(groups).collect()
 }
@@ -190,10 +191,17 @@ mod tests {
         let node = manifests.nodes.get_mut("node-0").unwrap().status.as_mut().unwrap();
         node.conditions = vec![condition("Ready", "True", "PartlyApplied", "a volume does not shrink")];
         let group = manifests.groups.get_mut("group-1").unwrap().status.as_mut().unwrap();
-        group.conditions = vec![condition("QuorumAtRisk", "False", "SealersShareMachine", "m4 has two")];
+        group.conditions = vec![
+            condition("QuorumAtRisk", "False", "SealersShareMachine", "m4 has two"),
+            condition("WellKnownKey", "True", "WellKnownKey", "0xf39f"),
+        ];
         assert_eq!(
             notes(&manifests),
-            ["Node/node-0: a volume does not shrink", "Group/group-1: m4 has two"]
+            [
+                "Node/node-0: a volume does not shrink",
+                "Group/group-1: m4 has two",
+                "Group/group-1: 0xf39f"
+            ]
         );
     }
 }

@@ -19,6 +19,9 @@ pub(super) const PRIVATE_KEY_MARKER: &str = "PRIVATE KEY";
 /// The canonical genesis documents.
 pub type GenesisDocuments = BTreeMap<GroupName, String>;
 
+/// The bound of the Agency's schema. A longer genesis document is left out: it only explains a difference, and the hash decides.
+const DOCUMENT_BYTES_MAX: usize = 65_536;
+
 /// Writes the bundle; false if `notes` list omissions.
 pub fn write(documents: &[Value], notes: &[String], place: &str, output: Format) -> anyhow::Result<bool> {
     ensure!(
@@ -208,7 +211,7 @@ fn signed_genesis(
             (Some(hash), Some(signed)) => all.push(SignedGenesis {
                 group: name.to_string(),
                 hash,
-                document: genesis.get(name).cloned(),
+                document: genesis.get(name).filter(|it| it.len() <= DOCUMENT_BYTES_MAX).cloned(),
                 attestation: signed.attestation.clone(),
             }),
             _ => notes.push(format!(
@@ -278,6 +281,25 @@ mod tests {
             groups: vec!["group-1".to_owned()],
             recipient: None,
         }
+    }
+
+    #[test]
+    fn accounts_travel_in_the_group_when_the_document_is_long() {
+        let mut manifests = certified().manifests;
+        let word = format!("0x{:064}", 1);
+        let account = json!({"address": format!("0x{:040}", 8888), "balance": "9".repeat(70), "nonce": 1,
+            "code": format!("0x{}", "60".repeat(40_000)), "storage": {&word: word}});
+        let accounts = vec![serde_json::from_value(account).unwrap()];
+        let (name, group) = manifests.groups.iter_mut().next().unwrap();
+        group.spec.genesis.accounts.clone_from(&accounts);
+        let genesis = GenesisDocuments::from([(name.clone(), "x".repeat(80_000))]);
+        let text = yaml(&documents(&manifests, &everything(), &genesis, &mut vec![])).unwrap();
+        // kubectl would read a key without quotation marks as a number.
+        assert!(text.contains(&format!("{word:?}: {word:?}")), "{text}");
+        let (name, namespace) = ("bundle".to_owned(), Namespace::new("theirs").unwrap());
+        let found = read(&[SourceFile { name, text }], &namespace).unwrap();
+        let group = &found.namespaces[&namespace].groups["group-1"];
+        assert_eq!(group.spec.genesis.accounts, accounts);
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 use alloy_primitives::keccak256;
 use althing_crds::v1alpha1::{Agency, Attestation, Group, Node, SignedWishes};
+use althing_operator::accounts;
 use althing_operator::controller::Hold;
 use althing_operator::controller::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_wishes};
 use althing_operator::manifest::{Manifests, NamespaceManifests};
@@ -203,6 +204,16 @@ fn of_group(name: &str, group: &Group) -> ObjectReport {
     report.add_fact("consortium", &spec.consortium);
     report.add_fact("group ID", &spec.group_id.to_string());
     report.add_fact("sealers", &spec.genesis.sealers.join(", "));
+    match accounts::of_spec(&spec.genesis.accounts) {
+        Ok(found) if found.is_empty() => {}
+        Ok(found) => {
+            report.add_fact("accounts", &format!("{} in block 0", spec.genesis.accounts.len()));
+            report
+                .facts
+                .extend(accounts::key_warning(&found).map(|text| ("warning", text)));
+        }
+        Err(hold) => report.add_obstacle(hold),
+    }
     match &spec.genesis.hash {
         Some(hash) => report.add_fact("genesis", hash),
         None => report.add_problem("spec.genesis.hash is not given: nothing pins the genesis"),

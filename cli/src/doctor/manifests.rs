@@ -25,6 +25,11 @@ pub(super) fn examine(view: &LocalView) -> anyhow::Result<Vec<Finding>> {
                 let advice = "change the manifest, then althing up";
                 Finding::warning(&status.object, "it does not run as its manifest intends", notes, advice)
             }));
+            findings.extend(status.condition(ConditionType::WellKnownKey).map(|found| {
+                let advice =
+                    "use the group for tests only, or move the coins and have the committee freeze the accounts";
+                Finding::warning(&status.object, "it has a well-known key", &found.message, advice)
+            }));
             let in_sync = status.condition(ConditionType::InSync);
             if let Some(missing) = in_sync.filter(|it| it.reason == Reason::RecoveryMissing) {
                 findings.push(Finding::problem(

@@ -38,6 +38,8 @@ pub(super) struct Remaining {
     pub(super) rollovers: Vec<String>,
     /// Settings of ready nodes that are not in force, or that conflict since a vote.
     pub(super) notes: Vec<String>,
+    /// Risks that the manifests ask for.
+    pub(super) warnings: Vec<String>,
 }
 
 impl Remaining {
@@ -53,6 +55,7 @@ impl Remaining {
             leases: held_leases(plans),
             rollovers: rollovers(plans),
             notes: notes.collect(),
+            warnings: objects(plans, ConditionType::WellKnownKey, ConditionStatus::True),
         }
     }
 }

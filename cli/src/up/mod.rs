@@ -78,6 +78,9 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
     for note in &remaining.notes {
         progress.done(&format!("note: {note}"));
     }
+    for warning in &remaining.warnings {
+        progress.done(&format!("warning: {warning}"));
+    }
     for obstacle in &remaining.stalled {
         progress.done(&format!("needs you: {obstacle}"));
     }

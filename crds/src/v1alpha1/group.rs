@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::agency::SignedWishes;
 use super::common::Attestation;
+use super::genesis_account::GenesisAccount;
 use super::node::ServiceType;
 
 /// Accepts a genesis that is not recorded yet, is unchanged, or only gains its hash (absent optional fields must stay absent). A genesis
@@ -25,6 +26,8 @@ const GENESIS_IS_IMMUTABLE: &str = "!has(oldSelf.status) || !has(oldSelf.status.
     && (!has(self.spec.genesis.protocolVersion) || self.spec.genesis.protocolVersion == oldSelf.spec.genesis.protocolVersion) \
     && has(self.spec.genesis.evmChainId) == has(oldSelf.spec.genesis.evmChainId) \
     && (!has(self.spec.genesis.evmChainId) || self.spec.genesis.evmChainId == oldSelf.spec.genesis.evmChainId) \
+    && has(self.spec.genesis.accounts) == has(oldSelf.spec.genesis.accounts) \
+    && (!has(self.spec.genesis.accounts) || self.spec.genesis.accounts == oldSelf.spec.genesis.accounts) \
     && has(self.spec.genesis.committee) == has(oldSelf.spec.genesis.committee) \
     && (!has(self.spec.genesis.committee) || self.spec.genesis.committee == oldSelf.spec.genesis.committee) \
     && has(self.spec.genesis.predeploys) == has(oldSelf.spec.genesis.predeploys) \
@@ -136,6 +139,12 @@ pub struct GroupGenesis {
     /// The committee that votes on changes. Without one, any account may propose changes, as in FISCO.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub committee: Option<GenesisCommittee>,
+    /// Accounts with a balance, and contracts with their storage, in block 0; at most 192 KiB of JSON in all. `althing genesis accounts`
+    /// writes this list from a file of geth, Besu or Parity.
+    // An atomic list: with a key, the API server would repeat every address and storage key in `managedFields`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 4096))]
+    pub accounts: Vec<GenesisAccount>,
     /// Contracts that exist from block 0 on.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
@@ -420,7 +429,8 @@ pub struct GroupStatus {
     /// The generation this status was computed from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// The condition types are Ready, Reconciling, Stalled, QuorumAtRisk, InSync; VotedOut while `votedOut` is not empty; Forked during a fork.
+    /// The condition types are Ready, Reconciling, Stalled, QuorumAtRisk, InSync; VotedOut while `votedOut` is not empty; Forked during a fork;
+    /// WellKnownKey if an account of the genesis has a published key.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]

@@ -7,6 +7,7 @@
 mod agency;
 mod common;
 mod consortium;
+mod genesis_account;
 mod group;
 mod node;
 mod template;
@@ -20,6 +21,7 @@ pub use consortium::{
     Admission, Consortium, ConsortiumSpec, ConsortiumStatus, Cryptography, ManagedRegistrar, Registrar, Revocations,
     Trust,
 };
+pub use genesis_account::GenesisAccount;
 pub use group::{
     AgencyWishes, Agreed, AgreedMember, AgreedSeat, AgreedSetting, ChangeStatus, ConsensusType, EvmHash,
     GenesisAttestation, GenesisCommittee, GenesisConsensus, GenesisSeat, Group, GroupGenesis, GroupLocal, GroupService,

@@ -48,6 +48,10 @@ fn changes() -> Vec<(&'static str, Value)> {
         ("/spec/genesis/gasLimit", json!(20_000_000)),
         ("/spec/genesis/blockBytes", json!(65_536)),
         ("/spec/genesis/evmHash", json!("SM3")),
+        (
+            "/spec/genesis/accounts",
+            json!([{"address": format!("0x{:040}", 1), "balance": "1"}]),
+        ),
         ("/spec/genesis/committee/threshold", json!(66)),
         ("/spec/genesis/committee", Value::Null),
         ("/spec/genesis/predeploys", json!(["multicall3"])),

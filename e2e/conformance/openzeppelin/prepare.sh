@@ -24,7 +24,7 @@ cd "$checkout"
 
 # It places code at fixed addresses before the first test, for tests of accounts. No transaction can do that.
 rm -f hardhat/common-contracts.js
-# Each Governor fixture pays one ether, and nobody on a group has any: not one of these tests would begin.
+# Each Governor fixture pays one ether, and the tested group funds no account: not one of these tests would begin.
 sed -i "s/^const value = ethers.parseEther('1');$/const value = 0n;/" test/governance/*.test.js test/governance/extensions/*.test.js
 echo 'module.exports = require(process.env.CONFORMANCE_CONFIGURE)(require);' >conformance.config.js
 

@@ -36,6 +36,7 @@ around:
     "agreed.members[]": {node: node-4, role: Observer, change: 1}
     "agreed.committee[]": {agency: agency-a, weight: 1, change: 1}
     "agreed.systemConfig[]": {key: tx_count_limit, value: "900", change: 1}
+    "genesis.accounts[]": {address: "0xc0dec0dec0dec0dec0dec0dec0dec0dec0dec0de", balance: "1000", code: "0x00"}
     genesis.committee: {seats: [{agency: agency-a}]}
   Node:
     "resources.claims[]": {name: device}
@@ -130,6 +131,11 @@ values:
     "agreed.systemConfig[].key": {usual: tx_gas_limit, wrong: moons}
     "agreed.systemConfig[].value": {usual: "800", small: "0", large: "99999999999999999999", wrong: many}
     consortium: {wrong: nobody}
+    "genesis.accounts[].address": {usual: "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266", wrong: "0x0000000000000000000000000000000000001000"}
+    "genesis.accounts[].balance": {usual: "0x10", small: "0", large: "999999999999999999999999999999999999999999999999999999999999999999999999999999", wrong: 1 ether}
+    "genesis.accounts[].code": {usual: "0x60006000f3", wrong: "0xef00"}
+    "genesis.accounts[].nonce": {usual: 1, large: 9007199254740991}
+    "genesis.accounts[].storage": {usual: {"0x0": "0x1"}, wrong: {first: "0x1"}}
     genesis.blockBytes: {usual: 6291456, small: 65536, large: 7340032}
     "genesis.committee.seats[].agency": {wrong: nobody, others: agency-b}
     "genesis.committee.seats[].weight": {usual: 2, large: 1000000}

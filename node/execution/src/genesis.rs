@@ -1,18 +1,18 @@
 //! The state of block 0.
 
-use alloy_primitives::{address, hex};
+use alloy_primitives::hex;
 use althing_governance::Governance;
-use althing_types::genesis::Predeploy;
+use althing_types::genesis::{Accounts, Predeploy};
 use althing_types::{Account, Address, B256, Bytes, ChangeSet, Genesis, HashFn, U256};
 
 use crate::evm_hash::{code_hash, hash_of};
 
 /// Where Multicall3 is on public chains, and here.
-pub const MULTICALL3: Address = address!("cA11bde05977b3631167028862bE2a173976CA11");
+pub const MULTICALL3: Address = Predeploy::Multicall3.address();
 /// Where the deterministic CREATE2 deployer is on public chains, and here.
-pub const CREATE2_DEPLOYER: Address = address!("4e59b44847b379578588920cA78FbF26c0B4956C");
+pub const CREATE2_DEPLOYER: Address = Predeploy::Create2.address();
 /// Where the registry of ERC-1820 is on public chains, and here.
-const ERC1820_REGISTRY: Address = address!("1820a4B7618BdE71Dce8cdc73aAB6C95905faD24");
+const ERC1820_REGISTRY: Address = Predeploy::Erc1820.address();
 
 /// The code system contracts carry, so that Solidity's size check before a call passes (spec/ledger.md 5): one `INVALID`. It
 /// runs only where the protocol version has no such contract, and there a call must fail. `STOP` would look like success.
@@ -30,13 +30,14 @@ const fn code<const N: usize>(text: &[u8]) -> [u8; N] {
     }
 }
 
-/// The changes that make the state of block 0 from nothing: system contract stubs, who takes part, and the predeploys genesis
-/// asks for. `hash` is that of the canonical genesis document.
+/// The changes that make the state of block 0 from nothing: system contract stubs, who takes part, and the accounts and predeploys
+/// that genesis asks for. `hash` is that of the canonical genesis document.
 pub fn genesis_changes(genesis: &Genesis, hash: B256) -> ChangeSet {
     let mut changes = ChangeSet::default();
     let governance = Governance::new(genesis, hash);
     changes.storage.extend(crate::system::genesis_storage(&governance));
     let evm_hash = hash_of(genesis.evm_hash);
+    add_accounts(&mut changes, evm_hash, &genesis.accounts);
     for address in crate::system::system_addresses(genesis.protocol_version) {
         install(&mut changes, evm_hash, address, &STUB);
     }
@@ -48,6 +49,23 @@ pub fn genesis_changes(genesis: &Genesis, hash: B256) -> ChangeSet {
         }
     }
     changes
+}
+
+/// A contract keeps its nonce even if that is 0, so that it creates the addresses that it does on the chain that it comes from.
+fn add_accounts(changes: &mut ChangeSet, evm_hash: HashFn, accounts: &Accounts) {
+    for (address, given) in accounts.iter() {
+        let account = Account {
+            nonce: given.nonce,
+            balance: given.balance,
+            code_hash: code_hash(evm_hash, &given.code),
+        };
+        changes.accounts.insert(*address, Some(account));
+        if !given.code.is_empty() {
+            changes.code.insert(account.code_hash, given.code.clone());
+        }
+        let words = given.storage.iter().map(|(key, value)| ((*address, *key), *value));
+        changes.storage.extend(words);
+    }
 }
 
 fn install(changes: &mut ChangeSet, evm_hash: HashFn, address: Address, code: &'static [u8]) {

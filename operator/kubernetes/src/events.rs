@@ -108,7 +108,7 @@ fn reference(namespace: &str, uid: &str, object: &ObjectRef) -> ObjectReference 
 }
 
 /// The conditions whose transitions are reported. Ready and Stalled report what Reconciling would repeat.
-const PUBLISHED_CONDITIONS: [ConditionType; 9] = [
+const PUBLISHED_CONDITIONS: [ConditionType; 10] = [
     ConditionType::Ready,
     ConditionType::Stalled,
     ConditionType::InSync,
@@ -118,6 +118,7 @@ const PUBLISHED_CONDITIONS: [ConditionType; 9] = [
     ConditionType::RenewalNeeded,
     ConditionType::VotedOut,
     ConditionType::Forked,
+    ConditionType::WellKnownKey,
 ];
 
 /// The events of one change.
@@ -160,6 +161,7 @@ fn is_abnormal(condition: &Condition) -> bool {
         | ConditionType::RestartPending
         | ConditionType::RenewalNeeded
         | ConditionType::Forked
+        | ConditionType::WellKnownKey
         | ConditionType::VotedOut => condition.status == ConditionStatus::True,
         ConditionType::Ready | ConditionType::CertificatesValid => condition.status == ConditionStatus::False,
         ConditionType::InSync | ConditionType::Reconciling => false,

@@ -63,6 +63,31 @@ fn check_size(bytes: usize) -> Outcome<()> {
     Err(Hold::Stalled(Obstacle::new(Reason::InvalidSpec, text)))
 }
 
+/// Removes the groups whose accounts do not fit beside the others. A node's files share a ConfigMap of 1 MiB, and one that is refused
+/// would stop every change to the node.
+fn beyond_config_map(groups: &mut Vec<&GroupFacts>, is_run: impl Fn(&GroupFacts) -> bool) -> Vec<Obstacle> {
+    // The operator parses an object within 8 MiB, and counts a list of small accounts at eleven times its text.
+    const KIB_MAX: usize = 600;
+    let stays = |group: &GroupFacts| is_run(group) || group.genesis.genesis.accounts.is_empty();
+    groups.sort_by_key(|group| (!stays(group), group.is_new, group.group.id));
+    let (mut bytes, mut refused) = (0, vec![]);
+    groups.retain(|group| {
+        let with_it = bytes + group.genesis.document.len();
+        let fits = stays(group) || with_it <= KIB_MAX << 10;
+        if fits {
+            bytes = with_it;
+        } else {
+            let text = format!(
+                "Group {}: with its spec.genesis.accounts, the node's genesis files would exceed {KIB_MAX} KiB; give the group to another node",
+                group.group.name
+            );
+            refused.push(Obstacle::new(Reason::InvalidSpec, text));
+        }
+        fits
+    });
+    refused
+}
+
 /// Notes on the ended groups that a node leaves at its next restart. Holds the node when it would leave one that has not ended.
 fn groups_to_leave(ctx: &Context<'_>, node: &NodeName) -> Outcome<Vec<String>> {
     let declared = ctx.manifests.groups.values().filter_map(inventory::id_of).collect();
@@ -191,6 +216,10 @@ impl Outcomes {
                 return Err(Hold::pending(Reason::DependencyNotReady, text));
             }
             left_out.push((Obstacle::new(obstacle.reason, text), object));
+        }
+        if !ctx.observed.keeps_group_files {
+            let too_large = beyond_config_map(&mut groups, |group| run.contains(&group.group.id));
+            left_out.extend(too_large.into_iter().map(|obstacle| (obstacle, None)));
         }
         let is_up = ctx
             .observed

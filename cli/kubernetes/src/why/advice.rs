@@ -245,6 +245,7 @@ fn of(reason: Reason) -> Advice {
         | Reason::CertificatesCurrent
         | Reason::InSync
         | Reason::FaultsTolerated
+        | Reason::WellKnownKey
         | Reason::SealersShareMachine => ("nothing", Idle),
     };
     Advice { unblock, next }

@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::FieldChange;
 
 /// Fields that identify the entries of a list.
-const KEYS: [&str; 4] = ["group", "agency", "node", "key"];
+const KEYS: [&str; 5] = ["group", "agency", "node", "key", "address"];
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Field {
@@ -77,6 +77,11 @@ fn shown(name: &str, raw: &str) -> String {
         "certificate" => certificate(),
         "certificateSigningRequest" => request(),
         "document" => GenesisDocument::recorded(raw).ok().map(|found| found.hash.to_string()),
+        "code" => Some(format!(
+            "{} characters, hash {}",
+            raw.len(),
+            alloy_primitives::keccak256(raw)
+        )),
         "signature" => raw.get(..16).map(|start| format!("{start}…")),
         _ => None,
     };

@@ -1,7 +1,7 @@
 //! The canonical document of a genesis: the one sequence of bytes that equal values have, which agencies hash and sign
 //! and block 0 keeps.
 //!
-//! JSON without white space, keys in alphabetical order, every default explicit, nodeIDs and accounts in lower case and
+//! JSON without white space, keys in alphabetical order, every default explicit but those of `accounts`, nodeIDs and accounts in lower case and
 //! ascending order. A document that is not written this way is refused, so that one value never has two hashes.
 
 use std::collections::BTreeSet;
@@ -9,18 +9,20 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, FORMAT_VERSION, Genesis, GenesisError, Predeploy,
-    Seat, StateKind, limits,
+    Accounts, Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, FORMAT_VERSION, Genesis, GenesisError,
+    Predeploy, Seat, StateKind, limits,
 };
 use crate::{B256, GroupId, HashFn, NodeId, SealerSet};
 
-/// Bytes a document may have: room for all sealers and seats a group may have, several times over.
+/// Bytes a document may have: room for all sealers, seats and accounts that a genesis may have.
 pub const DOCUMENT_BYTES_MAX: usize = 256 * 1024;
 
 /// The document. Fields stand in the alphabetical order of their names, which is the order they are written in.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct Document {
+    #[serde(default, skip_serializing_if = "Accounts::is_empty")]
+    accounts: Accounts,
     block_bytes: u64,
     chain_id: u64,
     committee: CommitteeDocument,
@@ -108,8 +110,12 @@ pub struct GenesisDifference {
 
 /// The fields in which two genesis differ; none when they are equal.
 pub fn differences(left: &Genesis, right: &Genesis) -> Vec<GenesisDifference> {
-    let as_value = |genesis| serde_json::to_value(Document::from(genesis)).unwrap_or_default();
-    let mut found = Vec::new();
+    let as_value = |genesis| {
+        let mut document = Document::from(genesis);
+        document.accounts = Accounts::default();
+        serde_json::to_value(document).unwrap_or_default()
+    };
+    let mut found = left.accounts.differences(&right.accounts);
     compare("", &as_value(left), &as_value(right), &mut found);
     found
 }
@@ -143,6 +149,7 @@ impl From<&Genesis> for Document {
             weight: seat.weight,
         };
         Self {
+            accounts: genesis.accounts.clone(),
             block_bytes: genesis.block_bytes,
             chain_id: genesis.chain_id,
             committee: CommitteeDocument {
@@ -202,6 +209,7 @@ impl Document {
             evm_hash: self.evm_hash,
             gas_limit: self.gas_limit,
             block_bytes: self.block_bytes,
+            accounts: self.accounts,
             committee: Committee {
                 seats: self.committee.seats.into_iter().map(seat).collect::<Result<_, _>>()?,
                 threshold: self.committee.threshold,

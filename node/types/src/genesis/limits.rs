@@ -85,6 +85,10 @@ pub(super) fn check(source: &str, genesis: &Genesis) -> Result<(), GenesisError>
             format!("1 to {SEALERS_MAX} sealers"),
         ));
     }
+    let beside = genesis
+        .accounts
+        .check_beside(&genesis.predeploys, &genesis.committee.seats);
+    beside.map_err(|error| GenesisError::Accounts(source.to_owned(), error))?;
     check_committee(source, genesis)
 }
 

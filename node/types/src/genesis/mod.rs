@@ -3,11 +3,15 @@
 //! Every default is explicit in a [`Genesis`]; two agencies that hold equal values render equal bytes, so the hash of the
 //! canonical document is what they compare.
 
+mod accounts;
 mod canonical;
 mod limits;
 mod parse;
 mod render;
 
+pub use accounts::{
+    ACCOUNTS_BYTES_MAX, AccountText, Accounts, AccountsError, GenesisAccount, is_precompile, parse_quantity,
+};
 pub use canonical::{
     DOCUMENT_BYTES_MAX, GenesisDifference, canonical_document, differences, genesis_hash, parse_canonical,
 };
@@ -62,6 +66,8 @@ pub struct Genesis {
     pub block_bytes: u64,
     /// The accounts that vote on changes.
     pub committee: Committee,
+    /// The balances and contracts of block 0.
+    pub accounts: Accounts,
     /// Contracts that exist from block 0 on.
     pub predeploys: BTreeSet<Predeploy>,
 }
@@ -89,6 +95,7 @@ impl Genesis {
             gas_limit: GAS_LIMIT_DEFAULT,
             block_bytes: BLOCK_BYTES_DEFAULT,
             committee: Committee::default(),
+            accounts: Accounts::default(),
             predeploys: BTreeSet::new(),
         })
     }

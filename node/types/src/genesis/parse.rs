@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use super::limits::{self, rule};
 use super::{
-    BLOCK_BYTES_DEFAULT, Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, GAS_LIMIT_DEFAULT, Genesis,
-    PROTOCOL_VERSION_DEFAULT, Predeploy, Seat, StateKind, TIMEOUT_MS_DEFAULT, TRANSACTIONS_DEFAULT,
-    default_evm_chain_id,
+    AccountText, Accounts, AccountsError, BLOCK_BYTES_DEFAULT, Committee, ConsensusConfig, ConsensusKind, Cryptography,
+    EvmHash, GAS_LIMIT_DEFAULT, Genesis, PROTOCOL_VERSION_DEFAULT, Predeploy, Seat, StateKind, TIMEOUT_MS_DEFAULT,
+    TRANSACTIONS_DEFAULT, default_evm_chain_id,
 };
 use crate::ini_file::syntax::{boolean, choice, number, thousandths};
 use crate::ini_file::{IniError, IniFile, SectionReader};
@@ -34,6 +34,9 @@ pub enum GenesisError {
         /// A description of the valid values.
         accepted: String,
     },
+    /// The accounts of block 0 break a rule.
+    #[error("{0}: accounts: {1}")]
+    Accounts(String, AccountsError),
     /// Not a canonical document.
     #[error("the canonical genesis document {0}")]
     Document(String),
@@ -50,6 +53,7 @@ pub fn parse_genesis(file_name: &str, text: &str) -> Result<Genesis, GenesisErro
     let (evm_chain_id, evm_hash) = read_evm(file.section(&["evm"])?, chain_id, group_id)?;
     let (block_bytes, heartbeat_ms) = read_block(file.section(&["block"])?)?;
     let committee = read_committee(file_name, file.section(&["committee"])?)?;
+    let accounts = read_accounts(file_name, file.section(&["accounts"])?)?;
     let predeploys = read_predeploys(file.section(&["predeploy"])?)?;
     ignore_fisco_only(&mut file)?;
     file.finish()?;
@@ -69,6 +73,7 @@ pub fn parse_genesis(file_name: &str, text: &str) -> Result<Genesis, GenesisErro
         evm_hash,
         gas_limit,
         block_bytes,
+        accounts,
         committee,
         predeploys,
     };
@@ -202,6 +207,15 @@ fn read_committee(file: &str, mut section: SectionReader) -> Result<Committee, G
         seats,
         threshold: threshold.unwrap_or(THRESHOLD_DEFAULT),
     })
+}
+
+/// One line of JSON, as in the canonical document.
+fn read_accounts(file: &str, mut section: SectionReader) -> Result<Accounts, GenesisError> {
+    let accepted = "a JSON list of objects with address, balance, code, nonce and storage";
+    let texts: Option<Vec<AccountText>> =
+        section.optional(&["list"], accepted, |text| serde_json::from_str(text).ok())?;
+    section.finish()?;
+    Accounts::try_from(texts.unwrap_or_default()).map_err(|error| GenesisError::Accounts(file.to_owned(), error))
 }
 
 fn read_seat(text: &str) -> Option<Seat> {

@@ -32,6 +32,9 @@ pub fn render_genesis(genesis: &Genesis) -> String {
             );
         }
     }
+    if !genesis.accounts.is_empty() {
+        ini.section("accounts").plain("list", genesis.accounts.json());
+    }
     ini.section("predeploy");
     for (word, predeploy) in [("multicall3", Predeploy::Multicall3), ("create2", Predeploy::Create2)] {
         ini.plain(word, genesis.predeploys.contains(&predeploy));

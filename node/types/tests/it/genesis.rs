@@ -77,6 +77,7 @@ fn genesis() -> impl Strategy<Value = Genesis> {
             gas_limit: numbers.4,
             block_bytes: words.3,
             committee,
+            accounts: Default::default(),
             predeploys: predeploys
                 .into_iter()
                 .filter(|(wanted, _)| *wanted)

@@ -5,5 +5,6 @@
 mod config;
 mod fisco;
 mod genesis;
+mod genesis_accounts;
 mod recovery;
 mod settings;

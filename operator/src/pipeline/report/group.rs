@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
 
 use super::{StatusContext, voted_out};
+use crate::accounts::key_warning;
 use crate::controller::group::GroupFacts;
 use crate::controller::{Outcome, progress};
 use crate::governance::{ChainView, VotePlan};
@@ -48,6 +49,7 @@ impl StatusContext<'_> {
         found.extend(
             fork.map(|it| ConditionUpdate::new(ConditionType::Forked, ConditionStatus::True, it.reason, it.message)),
         );
+        found.extend(group.as_ref().ok().and_then(well_known_key));
         if let (Ok(group), Some(snapshot)) = (group, snapshot) {
             facts.genesis_hash = Some(group.genesis.hash);
             let signed = self.signed.groups.get(name);
@@ -255,6 +257,12 @@ impl StatusContext<'_> {
             (progress, _) => progress,
         }
     }
+}
+
+fn well_known_key(group: &GroupFacts) -> Option<ConditionUpdate> {
+    let (kind, reason) = (ConditionType::WellKnownKey, Reason::WellKnownKey);
+    let text = key_warning(&group.genesis.genesis.accounts)?;
+    Some(ConditionUpdate::new(kind, ConditionStatus::True, reason, text))
 }
 
 /// Whether a sealer is live, as own nodes that take part say, else as those say that do not. Without an own node that answers, nothing is held

@@ -6,7 +6,7 @@ use althing_execution::{
     CHAIN_GOVERNANCE, CONSENSUS, CREATE2_DEPLOYER, CRYPTO, GOVERNANCE, LIFE_CYCLE, MULTICALL3, PERMISSION,
     SYSTEM_CONFIG, genesis_changes, status, system_addresses,
 };
-use althing_types::genesis::Predeploy;
+use althing_types::genesis::{AccountText, Accounts, Predeploy, is_precompile};
 use althing_types::{Address, B256, ChangeSet, Genesis, GroupId, NodeId, SealerSet, StateReader, U256};
 
 use super::support::*;
@@ -40,6 +40,41 @@ fn predeploys_are_there_when_genesis_asks_for_them() {
         assert_eq!((account.nonce, account.balance), (1, U256::ZERO));
         assert!(both.code.contains_key(&account.code_hash));
     }
+}
+
+fn account(address: Address, balance: u64, code: &[u8]) -> AccountText {
+    AccountText {
+        address: address.to_string(),
+        balance: Some(balance.to_string()),
+        code: Some(hex::encode_prefixed(code)),
+        ..AccountText::default()
+    }
+}
+
+#[test]
+fn accounts_of_the_genesis_pay_and_run() {
+    let (payee, contract) = (Address::repeat_byte(0xb0), Address::repeat_byte(0xc0));
+    let (mut payer, mut reader) = (account(sender(1), 100, &[]), account(contract, 0, READ));
+    payer.nonce = Some(7);
+    reader.storage.insert("0x5".to_owned(), "0x2a".to_owned());
+    let mut genesis = genesis(&[]);
+    genesis.accounts = vec![payer, reader].try_into().unwrap();
+    let state = MemoryState::new(&genesis_changes(&genesis, B256::ZERO));
+    assert_eq!(state.account(&contract).unwrap().unwrap().code_hash, evm_hash(READ));
+    let (status, output) = run_one(&state, &Tx::call(sender(2), 0, contract, words(&[5])));
+    assert_eq!((status, &output[..]), (status::OK, &word(42)[..]));
+    let paid = execute(&state, &[Tx::call(sender(1), 7, payee, vec![]).value(30).make()]).unwrap();
+    let balance = |address| paid.changes.accounts[&address].unwrap().balance;
+    assert_eq!([sender(1), payee].map(balance), [70, 30].map(U256::from));
+}
+
+/// The rules of a genesis cannot see the list of contracts, which is in this crate.
+#[test]
+fn genesis_accounts_cannot_replace_a_built_in_contract() {
+    for address in system_addresses(althing_execution::PROTOCOL_VERSION_MAX) {
+        assert!(Accounts::try_from(vec![account(address, 1, &[])]).is_err(), "{address}");
+    }
+    assert!(revm::precompile::Precompiles::latest().addresses().all(is_precompile));
 }
 
 #[test]

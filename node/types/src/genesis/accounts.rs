@@ -1,0 +1,257 @@
+//! The accounts of block 0: their text form, which manifests, files and the canonical document share, and their rules.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use alloy_primitives::address;
+use serde::{Deserialize, Serialize};
+
+use super::{GenesisDifference, Predeploy, Seat};
+use crate::{Address, B256, Bytes, U256};
+
+/// Bytes of a genesis' accounts as canonical JSON. `kubectl apply` copies a manifest into an annotation of at most 256 KiB (ADR 0063).
+pub const ACCOUNTS_BYTES_MAX: usize = 192 * 1024;
+/// Numbers that JavaScript clients read without loss.
+const NONCE_MAX: u64 = (1 << 53) - 1;
+/// Differing accounts that are reported.
+const DIFFERENCES_MAX: usize = 4;
+
+/// An account of block 0.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct GenesisAccount {
+    /// Wei.
+    pub balance: U256,
+    pub nonce: u64,
+    /// Runtime code; no constructor runs.
+    pub code: Bytes,
+    /// Without the words that are zero.
+    pub storage: BTreeMap<U256, U256>,
+}
+
+/// An account as it is written. Fields stand in the alphabetical order of the canonical document.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AccountText {
+    /// `0x` and 40 hex digits.
+    pub address: String,
+    /// Wei, in decimal or behind `0x`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub balance: Option<String>,
+    /// `0x` and two hex digits a byte.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub code: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub nonce: Option<u64>,
+    /// Keys and values are `0x` and up to 64 hex digits.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub storage: BTreeMap<String, String>,
+}
+
+/// Why accounts are refused. It repeats no value but an address, because a misplaced one may be a private key.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum AccountsError {
+    #[error("entry {0}: the address is not 0x and 40 hex digits")]
+    Address(usize),
+    #[error("account {0:#x}: {1}")]
+    Account(Address, &'static str),
+    #[error(
+        "the accounts take {0} bytes, and at most {ACCOUNTS_BYTES_MAX} are accepted; a byte of code counts 2 and a word of storage 138. Create the rest by transactions"
+    )]
+    TooLarge(usize),
+}
+
+/// The accounts of a genesis. Every value keeps the rules that do not depend on the rest of the genesis.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "Vec<AccountText>", into = "Vec<AccountText>")]
+pub struct Accounts(BTreeMap<Address, GenesisAccount>);
+
+impl Accounts {
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Ascending by address.
+    pub fn iter(&self) -> impl Iterator<Item = (&Address, &GenesisAccount)> {
+        self.0.iter()
+    }
+
+    /// The one spelling that equal accounts have, ascending by address.
+    pub fn texts(&self) -> Vec<AccountText> {
+        self.iter().map(|(address, account)| account.text(address)).collect()
+    }
+
+    /// As in the canonical document.
+    pub(super) fn json(&self) -> String {
+        serde_json::to_string(&self.texts()).unwrap_or_default()
+    }
+
+    /// Refuses accounts that would replace a predeploy or disable a seat.
+    pub(super) fn check_beside(&self, predeploys: &BTreeSet<Predeploy>, seats: &[Seat]) -> Result<(), AccountsError> {
+        let mut predeployed = predeploys.iter().map(|predeploy| predeploy.address());
+        if let Some(address) = predeployed.find(|address| self.0.contains_key(address)) {
+            let why = "one of the predeploys has this address; remove the account or the predeploy";
+            return Err(AccountsError::Account(address, why));
+        }
+        let has_code = |seat: &&Seat| self.0.get(&seat.account).is_some_and(|it| !it.code.is_empty());
+        let why = "it has a seat in the committee, and an account with code cannot sign votes; remove the code";
+        let disabled = seats.iter().find(has_code);
+        disabled.map_or(Ok(()), |seat| Err(AccountsError::Account(seat.account, why)))
+    }
+
+    /// The first accounts that differ. Code and storage are abridged, since the result goes into logs and statuses.
+    pub(super) fn differences(&self, other: &Self) -> Vec<GenesisDifference> {
+        let addresses: BTreeSet<_> = self.0.keys().chain(other.0.keys()).collect();
+        let summary =
+            |account: Option<&GenesisAccount>| account.map_or_else(|| "null".to_owned(), GenesisAccount::summary);
+        let differing = addresses.into_iter().filter(|it| self.0.get(*it) != other.0.get(*it));
+        let difference = |address: &Address| GenesisDifference {
+            field: format!("accounts[{address:#x}]"),
+            left: summary(self.0.get(address)),
+            right: summary(other.0.get(address)),
+        };
+        differing.take(DIFFERENCES_MAX).map(difference).collect()
+    }
+}
+
+impl From<Accounts> for Vec<AccountText> {
+    fn from(accounts: Accounts) -> Self {
+        accounts.texts()
+    }
+}
+
+impl TryFrom<Vec<AccountText>> for Accounts {
+    type Error = AccountsError;
+
+    fn try_from(texts: Vec<AccountText>) -> Result<Self, AccountsError> {
+        let (mut accounts, mut supply) = (Self::default(), U256::ZERO);
+        for (index, text) in texts.iter().enumerate() {
+            let address = hex_bytes(&text.address).and_then(|bytes| Address::try_from(bytes.as_slice()).ok());
+            let address = address.ok_or(AccountsError::Address(index + 1))?;
+            let refused = |why| AccountsError::Account(address, why);
+            let account = GenesisAccount::read(text).map_err(refused)?;
+            account.check(&address).map_err(refused)?;
+            // Coins are never minted, so no later balance can overflow.
+            let sum = supply.checked_add(account.balance);
+            supply = sum.ok_or_else(|| refused("with its balance, the sum of all exceeds 2^256 - 1; lower them"))?;
+            if accounts.0.insert(address, account).is_some() {
+                return Err(refused("it is listed twice; merge the entries"));
+            }
+        }
+        match accounts.json().len() {
+            bytes if bytes > ACCOUNTS_BYTES_MAX => Err(AccountsError::TooLarge(bytes)),
+            _ => Ok(accounts),
+        }
+    }
+}
+
+impl GenesisAccount {
+    fn read(text: &AccountText) -> Result<Self, &'static str> {
+        let mut storage = BTreeMap::new();
+        for (key, value) in &text.storage {
+            let word = hex_word(key).zip(hex_word(value));
+            let (key, value) = word.ok_or("a key or value of its storage is not 0x and 1 to 64 hex digits")?;
+            if storage.insert(key, value).is_some() {
+                return Err("its storage has one key in two spellings; remove one");
+            }
+        }
+        storage.retain(|_, value| !value.is_zero());
+        let balance = text.balance.as_deref().map_or(Some(U256::ZERO), parse_quantity);
+        let code = hex_bytes(text.code.as_deref().unwrap_or("0x"));
+        Ok(Self {
+            balance: balance.ok_or("its balance is not a whole number of wei below 2^256, in decimal or behind 0x")?,
+            nonce: text.nonce.unwrap_or(0),
+            code: code
+                .ok_or("its code is not 0x and an even number of hex digits")?
+                .into(),
+            storage,
+        })
+    }
+
+    fn check(&self, address: &Address) -> Result<(), &'static str> {
+        let has_code = !self.code.is_empty();
+        // Whole ranges, so that a later protocol version can add contracts without another rule here.
+        let why = match small_number(address) {
+            Some(0x1000..=0x1fff | 0x5000..=0x5fff) => {
+                "0x1000 to 0x1fff and 0x5000 to 0x5fff are reserved for system contracts; choose another address"
+            }
+            Some(0x1_0000..) => "0x10000 to 0xffffffff are reserved for the handles of tables; choose another address",
+            _ if is_precompile(address) && (has_code || self.nonce != 0 || !self.storage.is_empty()) => {
+                "0x1 to 0x1ff are reserved for precompiled contracts and take only a balance; choose another address"
+            }
+            _ if !has_code && !self.storage.is_empty() => "it has storage but no code that could read it; add the code",
+            _ if *self == Self::default() => "it is empty; give it a balance, a nonce or code, or remove it",
+            _ if self.code.starts_with(&[0xef]) => {
+                "its code begins with 0xEF, as no contract may (EIP-3541); a delegation needs a transaction"
+            }
+            _ if self.nonce > NONCE_MAX => "its nonce exceeds 2^53 - 1; lower it",
+            _ => return Ok(()),
+        };
+        Err(why)
+    }
+
+    fn text(&self, address: &Address) -> AccountText {
+        let word = |word: &U256| B256::from(*word).to_string();
+        AccountText {
+            address: format!("{address:#x}"),
+            balance: (!self.balance.is_zero()).then(|| self.balance.to_string()),
+            code: (!self.code.is_empty()).then(|| self.code.to_string()),
+            nonce: (self.nonce != 0).then_some(self.nonce),
+            storage: self
+                .storage
+                .iter()
+                .map(|(key, value)| (word(key), word(value)))
+                .collect(),
+        }
+    }
+
+    /// JSON of bounded length.
+    fn summary(&self) -> String {
+        let digest = |bytes: &[u8]| format!("{:#}", alloy_primitives::keccak256(bytes));
+        let mut summary = serde_json::json!({"balance": self.balance.to_string(), "nonce": self.nonce});
+        if !self.code.is_empty() {
+            let words = self.storage.iter().flat_map(|(key, value)| [key, value]);
+            let words: Vec<u8> = words.flat_map(|word| word.to_be_bytes::<32>()).collect();
+            summary["code"] = format!("{} bytes, hash {}", self.code.len(), digest(&self.code)).into();
+            summary["storage"] = format!("{} words, hash {}", self.storage.len(), digest(&words)).into();
+        }
+        summary.to_string()
+    }
+}
+
+impl Predeploy {
+    /// Where it is on public chains, and here.
+    pub const fn address(self) -> Address {
+        match self {
+            Self::Multicall3 => address!("cA11bde05977b3631167028862bE2a173976CA11"),
+            Self::Create2 => address!("4e59b44847b379578588920cA78FbF26c0B4956C"),
+            Self::Erc1820 => address!("1820a4B7618BdE71Dce8cdc73aAB6C95905faD24"),
+        }
+    }
+}
+
+/// Whether Ethereum has a precompiled contract at this address, or keeps it for one.
+pub fn is_precompile(address: &Address) -> bool {
+    matches!(small_number(address), Some(1..=0x1ff))
+}
+
+fn small_number(address: &Address) -> Option<u32> {
+    U256::from_be_slice(address.as_slice()).try_into().ok()
+}
+
+/// A number below 2^256, in decimal or behind `0x`.
+pub fn parse_quantity(text: &str) -> Option<U256> {
+    hex_word(text).or_else(|| digits(text, 10))
+}
+
+fn hex_word(text: &str) -> Option<U256> {
+    digits(text.strip_prefix("0x").filter(|hex| hex.len() <= 64)?, 16)
+}
+
+/// The library alone would take an empty text and underscores.
+fn digits(text: &str, radix: u32) -> Option<U256> {
+    let is_number = !text.is_empty() && text.chars().all(|digit| digit.is_digit(radix));
+    U256::from_str_radix(text, radix.into()).ok().filter(|_| is_number)
+}
+
+fn hex_bytes(text: &str) -> Option<Vec<u8>> {
+    hex::decode(text.strip_prefix("0x")?).ok()
+}

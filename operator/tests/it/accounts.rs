@@ -1,0 +1,66 @@
+//! `spec.genesis.accounts` in the plan.
+
+use althing_operator::manifest::Manifests;
+use althing_operator::name::GroupName;
+use althing_operator::plan::NamespacePlan;
+use althing_operator::status::{ConditionType, ObjectStatus, Reason};
+use serde_json::{Value, json};
+
+use crate::support::{changed, node, now, running, running_in_cluster};
+
+/// Adds a group like group 2 with one account.
+fn with_group(all: &Manifests, id: i32, account: &Value) -> Manifests {
+    changed(all, "trade", |it| {
+        let mut group = it.groups["group-2"].clone();
+        group.spec.group_id = id;
+        group.spec.genesis.accounts = vec![serde_json::from_value(account.clone()).unwrap()];
+        it.groups.insert(GroupName::new(format!("group-{id}")).unwrap(), group);
+    })
+}
+
+fn status<'a>(plan: &'a NamespacePlan, name: &str) -> &'a ObjectStatus {
+    plan.statuses.iter().find(|it| it.object.name() == name).unwrap()
+}
+
+#[test]
+fn well_known_key_gets_a_warning_and_the_group_is_recorded() {
+    let (all, mut edge) = running();
+    let address = "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266";
+    let all = with_group(&all, 3, &json!({"address": address, "balance": "1"}));
+    let (_, plan) = edge.converge(&all, "trade", now());
+    assert!(edge.observed.genesis["group-3"].contains(address));
+    let warning = |group| status(&plan, group).condition(ConditionType::WellKnownKey);
+    assert!(warning("group-3").unwrap().message.contains(address));
+    assert_eq!(warning("group-2"), None);
+}
+
+#[test]
+fn refused_account_stalls_its_group_before_any_record() {
+    for (address, words) in [
+        ("0x0000000000000000000000000000000000001000", "system contracts"),
+        ("0xcA11bde05977b3631167028862bE2a173976CA11", "predeploys"),
+    ] {
+        let (all, mut edge) = running();
+        let all = with_group(&all, 3, &json!({"address": address, "balance": "1"}));
+        let (_, plan) = edge.converge(&all, "trade", now());
+        let stalled = status(&plan, "group-3").condition(ConditionType::Stalled).unwrap();
+        assert_eq!(stalled.reason, Reason::InvalidSpec);
+        assert!(stalled.message.contains(words), "{}", stalled.message);
+        assert!(!edge.observed.genesis.contains_key("group-3"));
+    }
+}
+
+#[test]
+fn node_leaves_out_a_group_that_would_overfill_its_files() {
+    let (all, mut edge) = running_in_cluster();
+    let large = json!({"address": format!("0x{}", "c0de".repeat(10)), "code": format!("0x{}", "00".repeat(98_000))});
+    let three = (4..7).fold(all, |all, id| with_group(&all, id, &large));
+    edge.converge(&three, "trade", now());
+    edge.report_healthy(&three);
+    let (_, plan) = edge.converge(&with_group(&three, 3, &large), "trade", now());
+    let process = plan.desired.processes.iter().find(|it| it.node == node("node-4"));
+    let groups: Vec<_> = process.unwrap().groups.iter().map(|it| it.id.get()).collect();
+    assert_eq!(groups, [2, 4, 5, 6]);
+    let ready = status(&plan, "node-4").condition(ConditionType::Ready).unwrap();
+    assert!(ready.message.contains("without Group group-3"), "{}", ready.message);
+}
