@@ -1,19 +1,15 @@
 //! The accounts of block 0: their text form, which manifests, files and the canonical document share, and their rules.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use alloy_primitives::address;
 use serde::{Deserialize, Serialize};
 
-use super::{GenesisDifference, Predeploy, Seat};
 use crate::{Address, B256, Bytes, U256};
 
 /// Bytes of a genesis' accounts as canonical JSON. `kubectl apply` copies a manifest into an annotation of at most 256 KiB (ADR 0063).
 pub const ACCOUNTS_BYTES_MAX: usize = 192 * 1024;
 /// Numbers that JavaScript clients read without loss.
 const NONCE_MAX: u64 = (1 << 53) - 1;
-/// Differing accounts that are reported.
-const DIFFERENCES_MAX: usize = 4;
 
 /// An account of block 0.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -69,6 +65,10 @@ impl Accounts {
         self.0.is_empty()
     }
 
+    pub fn get(&self, address: &Address) -> Option<&GenesisAccount> {
+        self.0.get(address)
+    }
+
     /// Ascending by address.
     pub fn iter(&self) -> impl Iterator<Item = (&Address, &GenesisAccount)> {
         self.0.iter()
@@ -82,33 +82,6 @@ impl Accounts {
     /// As in the canonical document.
     pub(super) fn json(&self) -> String {
         serde_json::to_string(&self.texts()).unwrap_or_default()
-    }
-
-    /// Refuses accounts that would replace a predeploy or disable a seat.
-    pub(super) fn check_beside(&self, predeploys: &BTreeSet<Predeploy>, seats: &[Seat]) -> Result<(), AccountsError> {
-        let mut predeployed = predeploys.iter().map(|predeploy| predeploy.address());
-        if let Some(address) = predeployed.find(|address| self.0.contains_key(address)) {
-            let why = "one of the predeploys has this address; remove the account or the predeploy";
-            return Err(AccountsError::Account(address, why));
-        }
-        let has_code = |seat: &&Seat| self.0.get(&seat.account).is_some_and(|it| !it.code.is_empty());
-        let why = "it has a seat in the committee, and an account with code cannot sign votes; remove the code";
-        let disabled = seats.iter().find(has_code);
-        disabled.map_or(Ok(()), |seat| Err(AccountsError::Account(seat.account, why)))
-    }
-
-    /// The first accounts that differ. Code and storage are abridged, since the result goes into logs and statuses.
-    pub(super) fn differences(&self, other: &Self) -> Vec<GenesisDifference> {
-        let addresses: BTreeSet<_> = self.0.keys().chain(other.0.keys()).collect();
-        let summary =
-            |account: Option<&GenesisAccount>| account.map_or_else(|| "null".to_owned(), GenesisAccount::summary);
-        let differing = addresses.into_iter().filter(|it| self.0.get(*it) != other.0.get(*it));
-        let difference = |address: &Address| GenesisDifference {
-            field: format!("accounts[{address:#x}]"),
-            left: summary(self.0.get(address)),
-            right: summary(other.0.get(address)),
-        };
-        differing.take(DIFFERENCES_MAX).map(difference).collect()
     }
 }
 
@@ -204,7 +177,7 @@ impl GenesisAccount {
     }
 
     /// JSON of bounded length.
-    fn summary(&self) -> String {
+    pub(super) fn summary(&self) -> String {
         let digest = |bytes: &[u8]| format!("{:#}", alloy_primitives::keccak256(bytes));
         let mut summary = serde_json::json!({"balance": self.balance.to_string(), "nonce": self.nonce});
         if !self.code.is_empty() {
@@ -214,17 +187,6 @@ impl GenesisAccount {
             summary["storage"] = format!("{} words, hash {}", self.storage.len(), digest(&words)).into();
         }
         summary.to_string()
-    }
-}
-
-impl Predeploy {
-    /// Where it is on public chains, and here.
-    pub const fn address(self) -> Address {
-        match self {
-            Self::Multicall3 => address!("cA11bde05977b3631167028862bE2a173976CA11"),
-            Self::Create2 => address!("4e59b44847b379578588920cA78FbF26c0B4956C"),
-            Self::Erc1820 => address!("1820a4B7618BdE71Dce8cdc73aAB6C95905faD24"),
-        }
     }
 }
 

@@ -9,10 +9,10 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Accounts, Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, FORMAT_VERSION, Genesis, GenesisError,
-    Predeploy, Seat, StateKind, limits,
+    Accounts, Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, FORMAT_VERSION, Genesis,
+    GenesisAccount, GenesisError, Predeploy, Seat, StateKind, limits,
 };
-use crate::{B256, GroupId, HashFn, NodeId, SealerSet};
+use crate::{Address, B256, GroupId, HashFn, NodeId, SealerSet};
 
 /// Bytes a document may have: room for all sealers, seats and accounts that a genesis may have.
 pub const DOCUMENT_BYTES_MAX: usize = 256 * 1024;
@@ -115,9 +115,23 @@ pub fn differences(left: &Genesis, right: &Genesis) -> Vec<GenesisDifference> {
         document.accounts = Accounts::default();
         serde_json::to_value(document).unwrap_or_default()
     };
-    let mut found = left.accounts.differences(&right.accounts);
+    let mut found = account_differences(&left.accounts, &right.accounts);
     compare("", &as_value(left), &as_value(right), &mut found);
     found
+}
+
+/// The first accounts that differ. Code and storage are abridged, since the result goes into logs and statuses.
+fn account_differences(left: &Accounts, right: &Accounts) -> Vec<GenesisDifference> {
+    const SHOWN_MAX: usize = 4;
+    let addresses: BTreeSet<_> = left.iter().chain(right.iter()).map(|(address, _)| address).collect();
+    let summary = |account: Option<&GenesisAccount>| account.map_or_else(|| "null".to_owned(), GenesisAccount::summary);
+    let difference = |address: &Address| GenesisDifference {
+        field: format!("accounts[{address:#x}]"),
+        left: summary(left.get(address)),
+        right: summary(right.get(address)),
+    };
+    let differing = addresses.into_iter().filter(|it| left.get(it) != right.get(it));
+    differing.take(SHOWN_MAX).map(difference).collect()
 }
 
 fn compare(field: &str, left: &serde_json::Value, right: &serde_json::Value, found: &mut Vec<GenesisDifference>) {

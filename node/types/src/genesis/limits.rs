@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use super::{ConsensusKind, Genesis, GenesisError};
+use super::{AccountsError, ConsensusKind, Genesis, GenesisError};
 use crate::codec::{BLOCK_CONTENT_BYTES_MAX, SEALERS_MAX};
 
 /// Numbers that JavaScript clients read without loss.
@@ -85,11 +85,21 @@ pub(super) fn check(source: &str, genesis: &Genesis) -> Result<(), GenesisError>
             format!("1 to {SEALERS_MAX} sealers"),
         ));
     }
-    let beside = genesis
-        .accounts
-        .check_beside(&genesis.predeploys, &genesis.committee.seats);
-    beside.map_err(|error| GenesisError::Accounts(source.to_owned(), error))?;
+    check_accounts(genesis).map_err(|error| GenesisError::Accounts(source.to_owned(), error))?;
     check_committee(source, genesis)
+}
+
+/// Refuses accounts that would replace a predeploy or disable a seat.
+fn check_accounts(genesis: &Genesis) -> Result<(), AccountsError> {
+    let mut predeployed = genesis.predeploys.iter().map(|predeploy| predeploy.address());
+    if let Some(address) = predeployed.find(|address| genesis.accounts.get(address).is_some()) {
+        let why = "one of the predeploys has this address; remove the account or the predeploy";
+        return Err(AccountsError::Account(address, why));
+    }
+    let mut seats = genesis.committee.seats.iter().map(|seat| seat.account);
+    let disabled = seats.find(|seat| genesis.accounts.get(seat).is_some_and(|it| !it.code.is_empty()));
+    let why = "it has a seat in the committee, and an account with code cannot sign votes; remove the code";
+    disabled.map_or(Ok(()), |seat| Err(AccountsError::Account(seat, why)))
 }
 
 fn check_committee(source: &str, genesis: &Genesis) -> Result<(), GenesisError> {

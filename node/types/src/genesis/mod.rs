@@ -21,6 +21,7 @@ pub use render::render_genesis;
 
 use std::collections::BTreeSet;
 
+use alloy_primitives::address;
 use serde::{Deserialize, Serialize};
 
 use crate::{Address, FaultModel, GroupId, SealerSet};
@@ -218,6 +219,17 @@ pub enum Predeploy {
     Create2,
     /// The registry of ERC-1820 at 0x1820a4B7618BdE71Dce8cdc73aAB6C95905faD24.
     Erc1820,
+}
+
+impl Predeploy {
+    /// Where it is on public chains, and here.
+    pub const fn address(self) -> Address {
+        match self {
+            Self::Multicall3 => address!("cA11bde05977b3631167028862bE2a173976CA11"),
+            Self::Create2 => address!("4e59b44847b379578588920cA78FbF26c0B4956C"),
+            Self::Erc1820 => address!("1820a4B7618BdE71Dce8cdc73aAB6C95905faD24"),
+        }
+    }
 }
 
 /// The EVM chain id of a group unless its genesis says otherwise: `chainId · 32768 + groupId`, which stays below 2^53 so
