@@ -6,6 +6,7 @@
 //! console FISCO's console         bundle     exchange public facts between agencies
 //! status  show nodes and groups   doctor     diagnose problems      down     stop the nodes
 //! privacy keys, ciphertexts and signatures for the privacy contracts
+//! genesis convert the accounts of another node's genesis file
 //! ```
 //!
 //! Results go to standard output, progress and errors to standard error. Exit codes: 0 success, 1 failure,
@@ -22,6 +23,7 @@ pub mod console;
 pub mod doctor;
 mod down;
 mod first_block;
+mod genesis;
 pub mod metrics;
 mod outcome;
 pub mod output;

@@ -50,6 +50,10 @@ fn changes() -> Vec<(&'static str, Value)> {
         ("/spec/genesis/evmHash", json!("SM3")),
         ("/spec/genesis/millisecondTimestamps", json!(true)),
         ("/spec/genesis/privacyContracts", json!(true)),
+        (
+            "/spec/genesis/accounts",
+            json!([{"address": format!("0x{:040}", 1), "balance": "1"}]),
+        ),
         ("/spec/genesis/committee/threshold", json!(66)),
         ("/spec/genesis/committee", Value::Null),
         ("/spec/genesis/predeploys", json!(["multicall3"])),

@@ -3,11 +3,15 @@
 //! Every default is explicit in a [`Genesis`]; two agencies that hold equal values render equal bytes, so the hash of the
 //! canonical document is what they compare.
 
+mod accounts;
 mod canonical;
 mod limits;
 mod parse;
 mod render;
 
+pub use accounts::{
+    ACCOUNTS_BYTES_MAX, AccountText, Accounts, AccountsError, GenesisAccount, is_precompile, parse_quantity,
+};
 pub use canonical::{
     DOCUMENT_BYTES_MAX, GenesisDifference, canonical_document, differences, genesis_hash, parse_canonical,
 };
@@ -17,6 +21,7 @@ pub use render::render_genesis;
 
 use std::collections::BTreeSet;
 
+use alloy_primitives::address;
 use serde::{Deserialize, Serialize};
 
 use crate::{Address, FaultModel, GroupId, SealerSet};
@@ -63,6 +68,8 @@ pub struct Genesis {
     pub block_bytes: u64,
     /// The accounts that vote on changes.
     pub committee: Committee,
+    /// The balances and contracts of block 0.
+    pub accounts: Accounts,
     /// Contracts that exist from block 0 on.
     pub predeploys: BTreeSet<Predeploy>,
 }
@@ -91,6 +98,7 @@ impl Genesis {
             gas_limit: GAS_LIMIT_DEFAULT,
             block_bytes: BLOCK_BYTES_DEFAULT,
             committee: Committee::default(),
+            accounts: Accounts::default(),
             predeploys: BTreeSet::new(),
         })
     }
@@ -222,6 +230,17 @@ pub enum Predeploy {
     Create2,
     /// The registry of ERC-1820 at 0x1820a4B7618BdE71Dce8cdc73aAB6C95905faD24.
     Erc1820,
+}
+
+impl Predeploy {
+    /// Where it is on public chains, and here.
+    pub const fn address(self) -> Address {
+        match self {
+            Self::Multicall3 => address!("cA11bde05977b3631167028862bE2a173976CA11"),
+            Self::Create2 => address!("4e59b44847b379578588920cA78FbF26c0B4956C"),
+            Self::Erc1820 => address!("1820a4B7618BdE71Dce8cdc73aAB6C95905faD24"),
+        }
+    }
 }
 
 /// The EVM chain id of a group unless its genesis says otherwise: `chainId · 32768 + groupId`, which stays below 2^53 so
