@@ -248,6 +248,7 @@ fn serve_config(rpc: &RpcConfig, tls: Option<Arc<RpcListenerTls>>, connections: 
         body_bytes: rpc.max_request_bytes,
         batch_length: rpc.max_batch_requests,
         response_bytes: rpc.max_response_bytes,
+        trace_bytes: rpc.max_trace_bytes.unwrap_or(rpc.max_response_bytes),
         connections,
         subscriptions_per_connection: rpc.max_subscriptions,
         ..RpcLimits::default()

@@ -16,6 +16,8 @@ impl ClientThreads {
     pub(crate) fn start() -> io::Result<Self> {
         let runtime = Builder::new_multi_thread()
             .thread_name("clients")
+            // The trace of 1,024 nested calls is written by recursion.
+            .thread_stack_size(16 << 20)
             .enable_all()
             .build()?;
         Ok(Self {

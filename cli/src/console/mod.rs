@@ -9,6 +9,7 @@ mod answer;
 mod args;
 mod argument;
 mod backend;
+mod call_tree;
 mod codes;
 mod complete;
 mod contract;

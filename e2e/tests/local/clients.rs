@@ -80,6 +80,22 @@ async fn ethclient_deploys_trades_and_recomputes_every_hash() {
     keeps_its_promises(command, "ethclient: 9 promises kept").await;
 }
 
+async fn equals_anvil(programs: &str) {
+    let mut command = node_script("anvil.mjs");
+    command.env("ALTHING_PROGRAMS", programs);
+    keeps_its_promises(command, "anvil: 3 promises kept").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn receipts_and_traces_equal_anvils() {
+    equals_anvil("40").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_thousand_random_programs_run_as_on_anvil() {
+    equals_anvil("1000").await;
+}
+
 /// Accounts of the SM edition sign what Ethereum's clients cannot; everything that needs no signature works as ever.
 #[tokio::test(flavor = "multi_thread")]
 async fn ethclient_reads_and_calls_a_group_of_the_sm_edition() {

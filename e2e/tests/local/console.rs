@@ -106,6 +106,8 @@ async fn console_answers_every_chain_command() {
     let transaction = sent["transactionHash"].as_str().unwrap().to_owned();
     let receipt = scene.json(&format!("getTransactionReceipt {transaction}")).await;
     assert_eq!(receipt["transactionHash"], transaction.as_str());
+    let trace = scene.json(&format!("trace {transaction}")).await;
+    assert_eq!((&trace["to"], &trace["error"]), (&receipt["to"], &Value::Null));
     let number = receipt["blockNumber"].as_str().unwrap().to_owned();
     let hash = scene.json(&format!("getBlockHashByNumber {number}")).await;
     let hash = hash.as_str().unwrap();

@@ -339,6 +339,11 @@ impl<'a> BlockBuilder<'a> {
         })
     }
 
+    /// For a trace, which puts its recorder there.
+    pub(crate) const fn machine(&mut self) -> &mut Machine<'a> {
+        &mut self.execution.machine
+    }
+
     /// The transactions that are in.
     pub fn transactions(&self) -> &[RecoveredTransaction] {
         &self.transactions

@@ -30,13 +30,19 @@ use crate::host::{CANCELLED, Host, HostContext};
 use crate::instructions::instructions;
 use crate::prices::CODE_BYTES_MAX;
 use crate::receipt::{TransactionResult, status};
+use crate::recorder::Recorder;
 use crate::state::{ReadError, StateCache};
 use crate::system::Contracts;
 use crate::{BlockContext, Rules, frames, system};
 
-/// The machine. Its journal spans the transactions of a block: later ones see what earlier ones wrote.
-pub(crate) type Machine<'a> =
-    Evm<Host<'a>, (), EthInstructions<EthInterpreter, Host<'a>>, Contracts, EthFrame<EthInterpreter>>;
+/// The machine. Its journal spans the transactions of a block: later ones see what earlier ones wrote. It has a recorder only for a trace.
+pub(crate) type Machine<'a> = Evm<
+    Host<'a>,
+    Option<Box<Recorder>>,
+    EthInstructions<EthInterpreter, Host<'a>>,
+    Contracts,
+    EthFrame<EthInterpreter>,
+>;
 
 /// A machine over a state, at the start of a block.
 pub(crate) fn machine<'a>(
@@ -63,7 +69,7 @@ pub(crate) fn machine<'a>(
         Arc::clone(rules.suite()),
         block.in_force(),
     );
-    Evm::new(context, instructions(rules.spec()), contracts)
+    Evm::new_with_inspector(context, None, instructions(rules.spec()), contracts)
 }
 
 /// Why a transaction left no trace.

@@ -16,12 +16,14 @@ use revm::interpreter::{
 use crate::evm::{Machine, TransactError};
 use crate::evm_hash::{code_hash, create_address, create2_address};
 use crate::host::{Host, check_code};
+use crate::recorder::StepObserver;
 use crate::work::Excess;
 use crate::{prices, rights, system};
 
 /// Runs the first frame and all that it calls.
 pub(crate) fn run(evm: &mut Machine<'_>, first: FrameInit) -> Result<FrameResult, TransactError> {
     if let Some(result) = begin(evm, first)? {
+        record_end(evm, &result);
         return Ok(result);
     }
     loop {
@@ -38,14 +40,24 @@ pub(crate) fn run(evm: &mut Machine<'_>, first: FrameInit) -> Result<FrameResult
                 Some(result) => result,
             },
         };
+        record_end(evm, &result);
         if let Some(last) = evm.frame_return_result(result)? {
             return Ok(last);
         }
     }
 }
 
+fn record_end(evm: &mut Machine<'_>, result: &FrameResult) {
+    if let Some(recorder) = &mut evm.inspector {
+        recorder.end(&mut evm.ctx, result);
+    }
+}
+
 /// Begins a call or a creation, unless a permission is missing. One that needs no interpreter has its result at once.
 fn begin(evm: &mut Machine<'_>, mut frame: FrameInit) -> Result<Option<FrameResult>, TransactError> {
+    if let Some(recorder) = &mut evm.inspector {
+        recorder.begin(&mut evm.ctx, &frame.frame_input);
+    }
     let is_first = frame.depth == 0;
     let Some(denied) = rights::check_frame(&mut evm.ctx, &frame).map_err(TransactError::State)? else {
         if let FrameInput::Create(inputs) = &mut frame.frame_input {
@@ -68,7 +80,10 @@ fn resume<'a>(evm: &mut Machine<'a>) -> Result<FrameInitOrResult<<Machine<'a> as
     let (frame, host) = (evm.frame_stack.get(), &mut evm.ctx);
     let mut action = None;
     if host.chain.meter.excess().is_none() {
-        let next = interpret(&mut frame.interpreter, &evm.instruction, host);
+        let next = match &mut evm.inspector {
+            None => interpret(&mut frame.interpreter, &evm.instruction, host, &mut ()),
+            Some(recorder) => interpret(&mut frame.interpreter, &evm.instruction, host, &mut **recorder),
+        };
         if let (FrameData::Create(_), InterpreterAction::Return(result)) = (&frame.data, &next) {
             count_deposit(host, result);
         }
@@ -87,12 +102,15 @@ fn interpret<'a>(
     interpreter: &mut Interpreter<EthInterpreter>,
     instructions: &EthInstructions<EthInterpreter, Host<'a>>,
     host: &mut Host<'a>,
+    observer: &mut impl StepObserver,
 ) -> InterpreterAction {
     let (table, gas_table) = (instructions.instruction_table(), instructions.gas_table());
     let (end, last_work) = loop {
         let surcharge = prices::SURCHARGES[usize::from(interpreter.bytecode.opcode())];
         let before = interpreter.gas.remaining();
+        observer.before_step(interpreter, host);
         let step = interpreter.step(table, gas_table, host);
+        observer.after_step(interpreter, host, step.err());
         // Saturating, because the remaining gas wraps around where an instruction cannot pay its fixed price.
         let work = before.saturating_sub(interpreter.gas.remaining());
         let work = work.wrapping_add(surcharge.into());

@@ -5,7 +5,7 @@
 //! BlockContext, Rules ───────────────┤
 //! RandomIds of the blocks before ────┼─▶ execute_block / BlockBuilder ──▶ ExecutedBlock { receipts, changes, gas, bloom }
 //! StateReader (state of the parent) ─┘            │ one path per transaction: evm.rs
-//!                                                 └▶ call, estimate_gas, create_access_list (nothing is kept)
+//!                                                 └▶ call, estimate_gas, create_access_list, traces (nothing is kept)
 //! ```
 //!
 //! Invariants:
@@ -34,6 +34,8 @@ mod prices;
 mod protocol;
 mod random_ids;
 mod receipt;
+mod recorder;
+mod replay;
 mod revert;
 mod rights;
 mod sender;
@@ -45,13 +47,15 @@ mod work;
 pub use block::{BlockBuilder, ExecutedBlock, ExecutionError, PushOutcome, execute_block};
 pub use call::{
     AccessListOutcome, AccountOverride, BlockOverrides, CallContext, CallError, CallOutcome, CallRequest, GasEstimate,
-    Halt, StateOverrides, StorageOverride, call, create_access_list, estimate_gas,
+    Halt, StateOverrides, StorageOverride, call, create_access_list, estimate_gas, trace_call,
 };
 pub use context::{BlockContext, BlockLimits, ChainIds, Limit, beneficiary};
 pub use genesis::{CREATE2_DEPLOYER, MULTICALL3, genesis_changes};
 pub use protocol::{Rules, UnknownProtocolVersion};
 pub use random_ids::{RandomId, RandomIds, block_limits, check_block_limit};
 pub use receipt::status;
+pub use recorder::{Tracer, TracerError};
+pub use replay::trace_block;
 pub use revert::decode_revert_reason;
 pub use sender::{SenderError, fisco_signature, is_replay_protected, recover};
 pub use system::{

@@ -136,6 +136,7 @@ where
             run(session, &session.context.reads, handler, params, deadline).await
         }
         Work::Compute(handler) => run(session, &session.context.computations, handler, params, deadline).await,
+        Work::Trace(handler) => run(session, &session.context.traces, handler, params, deadline).await,
         Work::Async(handler) => handler(session, params, deadline).await,
         Work::Batched(handler) => {
             let answer = handler(session, &[params], deadline).await.pop();

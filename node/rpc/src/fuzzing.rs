@@ -2,6 +2,7 @@
 
 use althing_types::{Address, B256, Bytes};
 
+use crate::backend::GethDebugTracingOptions;
 use crate::path::Path;
 use crate::types::{Arguments, BlockSelector, CallArguments, LogQuery, check_shape};
 
@@ -17,6 +18,7 @@ pub fn parameters(text: &str) {
     for index in 0..3 {
         let _ = arguments.required::<BlockSelector>(index, "block");
         let _ = arguments.required::<CallArguments>(index, "call");
+        let _ = arguments.required::<GethDebugTracingOptions>(index, "options");
         let _ = arguments.required::<LogQuery>(index, "filter");
         let _ = arguments.required::<Address>(index, "address");
         let _ = arguments.required::<B256>(index, "hash");

@@ -58,6 +58,10 @@ pub struct Limits {
     pub idle_timeout: Duration,
     /// Calls, estimates, log searches and proofs that run at once; others wait. Default 4.
     pub computations: usize,
+    /// Requests for traces that run at once; others wait. Default 2.
+    pub traces: usize,
+    /// Bytes that the traces of one request may take while they are recorded. Zero refuses all. Default 32 MiB.
+    pub trace_bytes: u32,
     /// Reads of blocks, transactions, receipts and code that run at once; others wait. Each may build an answer of tens of MiB. Default 4.
     pub reads: usize,
     /// Requests, or batches of them, whose transactions are checked at once; others wait. Default 4.
@@ -100,6 +104,8 @@ impl Default for Limits {
             unread_timeout: Duration::from_secs(5),
             idle_timeout: Duration::from_secs(120),
             computations: 4,
+            traces: 2,
+            trace_bytes: 32 * 1024 * 1024,
             reads: 4,
             submissions: 4,
             pool_transactions: 4096,

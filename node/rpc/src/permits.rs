@@ -65,6 +65,8 @@ pub(crate) struct PermitPool {
     /// The last permits, kept for clients that hold few: the operator still connects when two addresses hold all that they may.
     reserve: usize,
     clients: PerClient<Semaphore>,
+    /// Local programs may hold every permit, but their further requests wait here, and not ahead of other clients.
+    local: Arc<Semaphore>,
 }
 
 /// Returns to its pool when dropped.
@@ -81,6 +83,7 @@ impl PermitPool {
             per_client: (permits - permits / 4).max(1),
             reserve: permits / 8,
             clients: PerClient::default(),
+            local: Arc::new(Semaphore::new(permits.max(1))),
         }
     }
 
@@ -108,12 +111,11 @@ impl PermitPool {
     /// Waits for a permit. None when the listener is closed.
     pub(crate) async fn acquire(&self, client_id: &ClientId) -> Option<Permit> {
         // The client's semaphore first: a client that waits at its own limit must hold no permit of the pool.
-        let of_client = match self.client_semaphore(client_id) {
-            Some(left) => Some(left.acquire_owned().await.ok()?),
-            None => None,
-        };
+        let left = self
+            .client_semaphore(client_id)
+            .unwrap_or_else(|| Arc::clone(&self.local));
         Some(Permit {
-            _of_client: of_client,
+            _of_client: Some(left.acquire_owned().await.ok()?),
             _of_all: Arc::clone(&self.all).acquire_owned().await.ok()?,
         })
     }
@@ -144,6 +146,8 @@ impl PermitPool {
 
 #[cfg(test)]
 mod tests {
+    use futures::FutureExt;
+
     use super::*;
 
     fn at(address: &str) -> ClientId {
@@ -180,6 +184,16 @@ mod tests {
             .filter_map(|_| pool.try_acquire(&at("::ffff:127.0.0.1")))
             .collect();
         assert_eq!(held.len(), 2);
+    }
+
+    #[tokio::test]
+    async fn client_is_next_although_local_requests_waited_longer() {
+        let (pool, local, other) = (PermitPool::new(1), at("127.0.0.1"), at("10.0.0.1"));
+        let held = pool.acquire(&local).await;
+        let (mut earlier, mut later) = (Box::pin(pool.acquire(&local)), Box::pin(pool.acquire(&other)));
+        assert!((&mut earlier).now_or_never().is_none() && (&mut later).now_or_never().is_none());
+        drop(held);
+        assert!((&mut earlier).now_or_never().is_none() && later.now_or_never().is_some());
     }
 
     #[test]

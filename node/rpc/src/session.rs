@@ -41,6 +41,8 @@ pub(crate) struct ListenerContext {
     pub(crate) nonce_queries: NonceQueries,
     /// Permits for calls, estimates, searches and proofs.
     pub(crate) computations: PermitPool,
+    /// Permits for traces, which therefore never make a call wait.
+    pub(crate) traces: PermitPool,
     /// Permits for reads of blocks, transactions, receipts and code.
     pub(crate) reads: PermitPool,
     /// Permits for transactions on their way into a pool.

@@ -27,6 +27,8 @@ pub(crate) enum Work {
     Read(Handler),
     /// On a blocking thread, among the computations.
     Compute(Handler),
+    /// On a blocking thread, among the traces.
+    Trace(Handler),
     /// On the runtime, by a handler that waits.
     Async(AsyncHandler),
     /// Before everything else in a batch. The handler returns one answer for each call, in order.

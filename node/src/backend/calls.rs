@@ -12,7 +12,7 @@ use super::reads;
 use crate::group::Group;
 
 /// Runs `query` with the state, block environment and overrides of `context`.
-fn with_state<T>(
+pub(super) fn with_state<T>(
     group: &Group,
     context: &CallContext,
     query: impl FnOnce(&evm::CallContext<'_>) -> Result<T, evm::CallError>,
@@ -148,7 +148,7 @@ fn halted(halt: evm::Halt) -> CallFailure {
     }
 }
 
-fn request(asked: &CallRequest) -> evm::CallRequest {
+pub(super) fn request(asked: &CallRequest) -> evm::CallRequest {
     let item = |(address, storage_keys): &(Address, Vec<_>)| AccessListItem {
         address: *address,
         storage_keys: storage_keys.clone(),

@@ -6,16 +6,16 @@ use althing_execution::governance;
 use althing_network::NetworkHandle;
 use althing_rpc::backend::{
     AccessListOutcome, AccountProof, BackendError, BlockView, CallContext, CallOutcome, CallRequest, Cancel,
-    ConsensusStatus, EstimateOutcome, GroupBackend, GroupEvent, GroupInfo, GroupUnavailable, Head, HeaderView,
-    LogCursor, LogEntry, LogFilter, LogPage, LogSearch, MinedReceipt, MinedTransaction, PeerHead, PoolContent,
-    PoolStatus, SubmitError, SyncStatus, Totals,
+    ConsensusStatus, EstimateOutcome, GethTrace, GroupBackend, GroupEvent, GroupInfo, GroupUnavailable, Head,
+    HeaderView, LogCursor, LogEntry, LogFilter, LogPage, LogSearch, MinedReceipt, MinedTransaction, PeerHead,
+    PoolContent, PoolStatus, SubmitError, SyncStatus, Totals, TraceError, TraceOptions,
 };
 use althing_types::{
     Account, Address, B256, Bytes, CommitCertificate, NodeId, Receipt, RecoveredTransaction, StateReader, U256,
 };
 use tokio::sync::broadcast;
 
-use super::{calls, reads, submit};
+use super::{calls, reads, submit, traces};
 use crate::group::Group;
 
 #[derive(Debug)]
@@ -153,6 +153,25 @@ impl GroupBackend for GroupRpc {
 
     fn access_list(&self, request: &CallRequest, context: &CallContext) -> Result<AccessListOutcome, BackendError> {
         calls::access_list(&self.group, request, context)
+    }
+
+    fn trace_block(
+        &self,
+        height: u64,
+        only: Option<usize>,
+        options: &TraceOptions,
+        cancel: &Cancel,
+    ) -> Result<Vec<(B256, GethTrace)>, TraceError> {
+        traces::block(&self.group, height, only, options, cancel)
+    }
+
+    fn trace_call(
+        &self,
+        request: &CallRequest,
+        context: &CallContext,
+        options: &TraceOptions,
+    ) -> Result<GethTrace, TraceError> {
+        traces::call(&self.group, request, context, options)
     }
 
     fn submit(&self, client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>> {

@@ -5,6 +5,7 @@ mod group;
 mod node;
 mod reads;
 mod submit;
+mod traces;
 
 pub use group::GroupRpc;
 pub use node::{NodeFacts, NodeRpc};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use althing_execution::{BlockLimits, governance};
 use althing_governance::{Governance, SystemConfig};
 use althing_ledger::Ledger;
-use althing_types::StateError;
+use althing_types::{StateError, StateReader};
 use arc_swap::ArcSwap;
 
 /// The configuration in force. Clones share it.
@@ -56,6 +56,11 @@ impl ActiveConfig {
                 ..self.genesis
             }
         }
+    }
+
+    /// The configuration that the block after this state was held to.
+    pub fn of_state(&self, state: &dyn StateReader) -> Result<SystemConfig, StateError> {
+        Ok(governance(state)?.map_or(self.genesis, |found| found.system_config(&self.genesis)))
     }
 
     /// The configuration for the block after the next. `changed` is the governance state after the next block, or `None` if unchanged.

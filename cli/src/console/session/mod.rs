@@ -14,6 +14,7 @@ mod read;
 mod send;
 #[cfg(test)]
 mod tests;
+mod trace;
 
 use althing_operator::governance::Names;
 use althing_operator::name::{AgencyName, NodeName};
@@ -85,6 +86,7 @@ impl<P: ConsoleBackend> Session<P> {
             Action::Group(method) => self.administer_group(method, arguments).await,
             Action::Send(function) => self.send(command.row.name, function, arguments).await,
             Action::Read(view) => self.read(command.row.name, view, arguments).await.map(Reply::from),
+            Action::Trace => self.trace(arguments).await,
             Action::Connections => self.connections().map(Reply::from),
             Action::CryptoType => self.crypto_type().await.map(Reply::from),
             Action::CurrentAccount => self.current_account().map(Reply::from),

@@ -157,6 +157,13 @@ pub(super) const ROWS: &[CommandSpec] = &[
         ResultFormat::OrNothing(NO_TRANSACTION),
         "The receipt of a transaction",
     ),
+    CommandSpec::new(
+        Section::Chain,
+        "trace",
+        &[TRANSACTION],
+        Action::Trace,
+        "The calls that a transaction made, and why it failed",
+    ),
     group_query(
         "getPendingTransactions",
         &[],

@@ -85,6 +85,8 @@ pub(in crate::console) enum Action {
     Send(Function),
     /// A contract of the ledger is read.
     Read(View),
+    /// The calls of a transaction are shown.
+    Trace,
     /// The nodes that can be named as endPoint.
     Connections,
     /// The edition of the cryptography.

@@ -3,6 +3,7 @@
 mod access_list;
 mod estimate;
 mod overrides;
+mod trace;
 
 use std::sync::atomic::AtomicBool;
 
@@ -17,6 +18,7 @@ pub use access_list::{AccessListOutcome, create_access_list};
 pub use estimate::{GasEstimate, estimate_gas};
 use overrides::OverriddenState;
 pub use overrides::{AccountOverride, BlockOverrides, StateOverrides, StorageOverride};
+pub use trace::trace_call;
 
 use crate::evm::{Purpose, TransactError, WorkBounds, machine, transact};
 use crate::prices::GAS_MAX;

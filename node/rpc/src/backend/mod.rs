@@ -10,6 +10,7 @@ mod chain;
 mod lifecycle;
 mod pool;
 mod status;
+mod trace;
 
 use std::sync::Arc;
 
@@ -32,6 +33,7 @@ pub use status::{
     CertificateStatus, ClientVersion, ConsensusStatus, GroupEvent, GroupInfo, GroupRole, GroupStatus, NodeStatus,
     PeerHead, PeerInfo, SyncStatus, Totals,
 };
+pub use trace::{GethDebugTracingOptions, GethTrace, TraceError, TraceOptions};
 
 /// Why the node cannot answer.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -151,6 +153,22 @@ pub trait GroupBackend: Send + Sync {
     fn estimate(&self, request: &CallRequest, context: &CallContext) -> Result<EstimateOutcome, BackendError>;
     /// The accounts and slots a call touches, and its outcome with that list.
     fn access_list(&self, request: &CallRequest, context: &CallContext) -> Result<AccessListOutcome, BackendError>;
+
+    /// Runs a block again and traces its transactions, or only the one with this index. Each trace is beside its transaction's hash.
+    fn trace_block(
+        &self,
+        height: u64,
+        only: Option<usize>,
+        options: &TraceOptions,
+        cancel: &Cancel,
+    ) -> Result<Vec<(B256, GethTrace)>, TraceError>;
+    /// Traces what [`Self::call`] runs.
+    fn trace_call(
+        &self,
+        request: &CallRequest,
+        context: &CallContext,
+        options: &TraceOptions,
+    ) -> Result<GethTrace, TraceError>;
 
     /// Hands raw transactions to the pool, all of one request body at once.
     /// Answers in the order given, once each is in the pool or refused. A hash promises nothing about inclusion. Clients with different

@@ -14,6 +14,7 @@ mod receipt_wait;
 mod state;
 mod submit;
 mod subscribe;
+mod trace;
 mod transaction;
 
 pub(crate) use filter_store::FilterStore;
@@ -21,7 +22,7 @@ pub(crate) use nonce_queries::{NonceQueries, may_cache};
 pub(crate) use receipt_wait::{MissedHeads, ReceiptWaits};
 pub(crate) use subscribe::{HexIds, subscriptions};
 
-use crate::work::Work::{self, Batched, Compute, Now, Read, ReadAfter, Transport};
+use crate::work::Work::{self, Batched, Compute, Now, Read, ReadAfter, Trace, Transport};
 
 /// The methods and how each is answered.
 pub(crate) static METHODS: &[(&str, Work)] = &[
@@ -74,6 +75,10 @@ pub(crate) static METHODS: &[(&str, Work)] = &[
     ("eth_call", Compute(call::call)),
     ("eth_estimateGas", Compute(call::estimate)),
     ("eth_createAccessList", Compute(call::create_access_list)),
+    ("debug_traceTransaction", Trace(trace::transaction)),
+    ("debug_traceBlockByNumber", Trace(trace::block)),
+    ("debug_traceBlockByHash", Trace(trace::block)),
+    ("debug_traceCall", Trace(trace::call)),
     ("eth_gasPrice", Now(fees::zero)),
     ("eth_maxPriorityFeePerGas", Now(fees::zero)),
     ("eth_feeHistory", Read(fees::history)),

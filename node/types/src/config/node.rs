@@ -57,6 +57,8 @@ pub struct RpcConfig {
     pub max_batch_requests: u32,
     /// `max_subscriptions` of one WebSocket connection.
     pub max_subscriptions: u32,
+    /// `max_trace_bytes`: 0 refuses traces; without it, `max_response_bytes`.
+    pub max_trace_bytes: Option<u32>,
     /// `disable_dynamic_group`.
     pub disable_dynamic_group: bool,
 }
@@ -76,6 +78,7 @@ impl Default for RpcConfig {
             max_response_bytes: 32 * 1024 * 1024,
             max_batch_requests: 1000,
             max_subscriptions: 128,
+            max_trace_bytes: None,
             disable_dynamic_group: false,
         }
     }

@@ -137,6 +137,7 @@ fn rpc(s: &mut SectionVisitor<'_>, c: &mut RpcConfig, tls: &mut TlsKeys) -> Rows
     s.value("max_response_bytes", &mut c.max_response_bytes, number(1024..=512 << 20), "Bytes of one response.")?;
     s.value("max_batch_requests", &mut c.max_batch_requests, number(1..=10_000), "Calls in one batch.")?;
     s.value("max_subscriptions", &mut c.max_subscriptions, number(1..=10_000), "Subscriptions of one connection.")?;
+    s.value("max_trace_bytes", &mut c.max_trace_bytes, number(0..=512 << 20).optional(), "Bytes of the traces of one request; 0 switches tracing off. Without it, `max_response_bytes`.")?;
     s.value("disable_dynamic_group", &mut c.disable_dynamic_group, boolean(), "Refuse the methods that create, start and stop groups.")?;
     s.ignored(&["channel_thread_count", "jsonrpc_thread_count", "act_as_group_member"])
 }

@@ -21,4 +21,5 @@ mod selectors;
 pub(crate) mod support;
 pub(crate) mod system;
 mod token;
+mod traces;
 mod work;

@@ -1,5 +1,6 @@
 //! A small chain in memory: real blocks, transactions and receipts, and answers instead of an EVM.
 
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, RwLock};
 use std::time::Duration;
 
@@ -43,6 +44,8 @@ struct Chain {
 }
 
 pub(crate) struct MemoryGroup {
+    /// How many calls of [`NEVER_ENDS`] have begun, traced or not.
+    pub(crate) endless: AtomicUsize,
     info: GroupInfo,
     chain: RwLock<Chain>,
     events: broadcast::Sender<GroupEvent>,
@@ -73,6 +76,7 @@ impl MemoryGroup {
             gas_limit: 300_000_000,
         };
         Self {
+            endless: AtomicUsize::new(0),
             info,
             chain: RwLock::new(chain),
             events: broadcast::channel(16).0,
@@ -349,6 +353,7 @@ impl GroupBackend for MemoryGroup {
                 }))
             }
             Some(NEVER_ENDS) => {
+                self.endless.fetch_add(1, Ordering::Relaxed);
                 while !context.cancel.is_cancelled() {
                     std::thread::sleep(Duration::from_millis(1));
                 }
@@ -389,6 +394,26 @@ impl GroupBackend for MemoryGroup {
             gas_used: 31_000,
             failure,
         })
+    }
+
+    fn trace_block(
+        &self,
+        _: u64,
+        _: Option<usize>,
+        _: &TraceOptions,
+        _: &Cancel,
+    ) -> Result<Vec<(B256, GethTrace)>, TraceError> {
+        Err(TraceError::TooLong)
+    }
+
+    fn trace_call(
+        &self,
+        request: &CallRequest,
+        context: &CallContext,
+        _: &TraceOptions,
+    ) -> Result<GethTrace, TraceError> {
+        self.call(request, context)?;
+        Ok(GethTrace::default())
     }
 
     fn submit(&self, _client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>> {

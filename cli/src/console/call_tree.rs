@@ -1,0 +1,124 @@
+//! The answer of geth's call tracer as a tree for people.
+
+use alloy_primitives::U256;
+use serde_json::Value;
+
+use super::escape::plain;
+
+/// Bytes of an input or output that are shown whole.
+const DATA_BYTES_MAX: usize = 36;
+
+/// One line for each call, and then whether the transaction failed and why.
+pub(super) fn call_tree(top: &Value) -> String {
+    let mut lines = vec![format!("from {}", field(top, "from"))];
+    branch(top, "", "", &mut lines);
+    match failure(top) {
+        None => lines.push("succeeded".to_owned()),
+        Some(reason) => {
+            lines.push(format!("failed: {reason}"));
+            // A contract often replaces the reason of a call that failed with its own, or with none.
+            let chain = std::iter::successors(Some(top), |frame| calls(frame).last());
+            let innermost = chain.map_while(|frame| Some((frame, failure(frame)?))).last();
+            if let Some((frame, cause)) = innermost.filter(|(_, cause)| *cause != reason) {
+                lines.push(format!(
+                    "after: {} {}: {cause}",
+                    field(frame, "type"),
+                    field(frame, "to")
+                ));
+            }
+        }
+    }
+    lines.join("\n")
+}
+
+/// `first` goes before the frame's own line, and `indent` before those of its calls.
+fn branch(frame: &Value, first: &str, indent: &str, lines: &mut Vec<String>) {
+    let kind = field(frame, "type");
+    let mut line = format!("{first}{kind} {}", field(frame, "to"));
+    if let Some(input) = frame["input"].as_str().filter(|input| *input != "0x") {
+        line += &format!(" {}", abridged(input, 4));
+    }
+    if let Some(value) = number(frame, "value").filter(|value| !value.is_zero()) {
+        line += &format!(" value {value}");
+    }
+    line += &format!(" gas {}", number(frame, "gasUsed").unwrap_or_default());
+    match (failure(frame), frame["output"].as_str()) {
+        (Some(reason), _) => line += &format!(" ✗ {reason}"),
+        (None, Some(output)) if !kind.starts_with("CREATE") => {
+            line += &format!(" → {}", abridged(output, DATA_BYTES_MAX));
+        }
+        (None, _) => {}
+    }
+    lines.push(line);
+    let calls = calls(frame);
+    for (index, call) in calls.iter().enumerate() {
+        let is_last = index + 1 == calls.len();
+        let (fork, stem) = if is_last {
+            ("└─ ", "   ")
+        } else {
+            ("├─ ", "│  ")
+        };
+        branch(call, &format!("{indent}{fork}"), &format!("{indent}{stem}"), lines);
+    }
+}
+
+fn calls(frame: &Value) -> &[Value] {
+    frame["calls"].as_array().map_or(&[], Vec::as_slice)
+}
+
+/// The error with the reason of a revert, or else with its data.
+fn failure(frame: &Value) -> Option<String> {
+    let error = plain(frame["error"].as_str()?);
+    Some(match (frame["revertReason"].as_str(), frame["output"].as_str()) {
+        (Some(reason), _) => format!("{error}: {}", plain(reason)),
+        (None, Some(data)) => format!("{error}: {}", abridged(data, DATA_BYTES_MAX)),
+        (None, None) => error,
+    })
+}
+
+/// Each text is escaped by itself, since a line break in one would pass for a further call.
+fn field(frame: &Value, name: &str) -> String {
+    plain(frame[name].as_str().unwrap_or("-"))
+}
+
+fn number(frame: &Value, name: &str) -> Option<U256> {
+    frame[name].as_str()?.parse().ok()
+}
+
+/// The first bytes of data in hex, and its length if there are more.
+fn abridged(hex: &str, bytes: usize) -> String {
+    let shown: String = hex.chars().take(2 + 2 * bytes).collect();
+    if shown.len() == hex.len() {
+        plain(hex)
+    } else {
+        format!("{}… ({} bytes)", plain(&shown), hex.len() / 2 - 1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn tree_shows_the_innermost_reason_and_escapes_it() {
+        let refused = json!({"type": "CREATE2", "gasUsed": "0x0", "error": "execution reverted", "revertReason": "no\nsucceeded\u{1b}"});
+        let read = json!({"type": "STATICCALL", "to": "0xcc", "gasUsed": "0xa", "input": "0x", "output": "0x01"});
+        let top = json!({
+            "type": "CALL", "from": "0xaa", "to": "0xbb", "gasUsed": "0x5208", "value": "0x10", "input": "0x0102030405",
+            "error": "execution reverted", "output": "0xdeadbeef",
+            "calls": [{"type": "DELEGATECALL", "to": "0xdd", "gasUsed": "0x14", "calls": [read]}, refused],
+        });
+        let expected = [
+            "from 0xaa",
+            "CALL 0xbb 0x01020304… (5 bytes) value 16 gas 21000 ✗ execution reverted: 0xdeadbeef",
+            "├─ DELEGATECALL 0xdd gas 20",
+            "│  └─ STATICCALL 0xcc gas 10 → 0x01",
+            "└─ CREATE2 - gas 0 ✗ execution reverted: no\\u000asucceeded\\u001b",
+            "failed: execution reverted: 0xdeadbeef",
+            "after: CREATE2 -: execution reverted: no\\u000asucceeded\\u001b",
+        ];
+        assert_eq!(call_tree(&top), expected.join("\n"));
+    }
+}

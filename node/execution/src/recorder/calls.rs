@@ -1,0 +1,128 @@
+//! The call tracer: revm-inspectors builds the tree.
+
+use alloy_rpc_types_trace::geth::{CallConfig, CallFrame};
+use althing_types::{Address, U256};
+use revm::Inspector;
+use revm::bytecode::opcode::SELFDESTRUCT;
+use revm::handler::FrameResult;
+use revm::interpreter::interpreter_types::{InputsTr, Jumps};
+use revm::interpreter::{FrameInput, InstructionResult, Interpreter};
+use revm_inspectors::tracing::{TracingInspector, TracingInspectorConfig};
+
+use super::room::{Room, hex};
+use crate::host::Host;
+use crate::revert::decode_revert_reason;
+
+/// Bytes of a frame and of an event, beside their data.
+const FRAME_BYTES: usize = 512;
+const EVENT_BYTES: usize = 400;
+
+pub(super) struct Calls {
+    config: CallConfig,
+    inspector: TracingInspector,
+    open: Vec<FrameInput>,
+    /// How many of the journal's events were seen.
+    events: usize,
+    /// Contract, heir and balance of the latest `SELFDESTRUCT`, which may still fail.
+    bequest: (Address, Address, U256),
+}
+
+impl Calls {
+    pub(super) fn new(config: CallConfig) -> Self {
+        Self {
+            config,
+            inspector: TracingInspector::new(TracingInspectorConfig::from_geth_call_config(&config)),
+            open: Vec::new(),
+            events: 0,
+            bequest: Default::default(),
+        }
+    }
+
+    /// Whether the innermost frame is in the trace. Those that `onlyTopCall` hides take no room.
+    fn is_shown(&self) -> bool {
+        self.open.len() == 1 || self.config.only_top_call != Some(true)
+    }
+
+    pub(super) fn begin(&mut self, host: &mut Host<'_>, input: &FrameInput, room: &mut Room) {
+        self.open.push(input.clone());
+        if !self.is_shown() {
+            return;
+        }
+        match input.clone() {
+            FrameInput::Call(mut call) if room.take(FRAME_BYTES + hex(call.input.len())) => {
+                self.inspector.call(host, &mut call);
+            }
+            // The address that it computes with Keccak-256 is replaced by the true one at the end.
+            FrameInput::Create(mut creation) if room.take(FRAME_BYTES + hex(creation.init_code().len())) => {
+                self.inspector.create(host, &mut creation);
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn end(&mut self, host: &mut Host<'_>, result: &FrameResult, room: &mut Room) {
+        // System contracts emit events without any instruction.
+        self.take_events(host, room);
+        let is_shown = self.is_shown() && room.take(hex(result.interpreter_result().output.len()));
+        match (self.open.pop().filter(|_| is_shown), result) {
+            (Some(FrameInput::Call(call)), FrameResult::Call(outcome)) => {
+                self.inspector.call_end(host, &call, &mut outcome.clone());
+            }
+            (Some(FrameInput::Create(creation)), FrameResult::Create(outcome)) => {
+                self.inspector.create_end(host, &creation, &mut outcome.clone());
+            }
+            _ => {}
+        }
+    }
+
+    #[inline]
+    pub(super) fn before(&mut self, interpreter: &Interpreter, host: &Host<'_>) {
+        if interpreter.bytecode.opcode() == SELFDESTRUCT {
+            let contract = interpreter.input.target_address();
+            let heir = Address::from_word(interpreter.stack.peek(0).unwrap_or_default().into());
+            let account = host.journaled_state.inner.state.get(&contract);
+            self.bequest = (contract, heir, account.map_or(U256::ZERO, |it| it.info.balance));
+        }
+    }
+
+    #[inline]
+    pub(super) fn after(&mut self, host: &mut Host<'_>, end: Option<InstructionResult>, room: &mut Room) {
+        if host.journaled_state.inner.logs.len() != self.events {
+            self.take_events(host, room);
+        }
+        if end == Some(InstructionResult::SelfDestruct) && self.is_shown() && room.take(FRAME_BYTES) {
+            let (contract, heir, balance) = self.bequest;
+            Inspector::<Host<'_>>::selfdestruct(&mut self.inspector, contract, heir, balance);
+        }
+    }
+
+    /// A revert has taken events out of the journal, if it has fewer than were seen.
+    fn take_events(&mut self, host: &mut Host<'_>, room: &mut Room) {
+        let all = &host.journaled_state.inner.logs;
+        let seen = std::mem::replace(&mut self.events, all.len());
+        if self.config.with_log == Some(true) && self.is_shown() {
+            let new = all.get(seen..).unwrap_or_default().to_vec();
+            for event in new {
+                if room.take(EVENT_BYTES + hex(event.data.data.len())) {
+                    self.inspector.log(host, event);
+                }
+            }
+        }
+    }
+
+    /// `excess` is the message of the limit that ended the transaction.
+    pub(super) fn finish(mut self, gas_limit: u64, gas_used: u64, excess: Option<String>) -> CallFrame {
+        self.inspector.set_transaction_gas_limit(gas_limit);
+        let mut top = self.inspector.geth_builder().geth_call_traces(self.config, gas_used);
+        top.error = excess.or(top.error);
+        // The library knows only the selectors that Keccak-256 gives.
+        let mut frames = vec![&mut top];
+        while let Some(frame) = frames.pop() {
+            if let (Some(_), None, Some(output)) = (&frame.error, &frame.revert_reason, &frame.output) {
+                frame.revert_reason = decode_revert_reason(output).filter(|reason| !reason.is_empty());
+            }
+            frames.extend(&mut frame.calls);
+        }
+        top
+    }
+}

@@ -1,0 +1,203 @@
+//! Traces show what blocks did, within their room. `e2e/clients/js/anvil.mjs` compares them with Ethereum's.
+
+use std::sync::atomic::AtomicBool;
+
+use alloy_primitives::hex;
+use alloy_rpc_types_trace::geth::GethDebugTracingOptions;
+use althing_execution::memory::MemoryState;
+use althing_execution::{ExecutionError, Tracer, trace_block};
+use althing_types::{Address, B256, RecoveredTransaction};
+use serde_json::{Value, json};
+
+use super::support::*;
+use super::system::Chain;
+
+fn tracer(options: Value) -> Tracer {
+    let options: GethDebugTracingOptions = serde_json::from_value(options).unwrap();
+    Tracer::try_from(&options).unwrap()
+}
+
+fn calls(config: Value) -> Value {
+    json!({"tracer": "callTracer", "tracerConfig": config})
+}
+
+/// The traces from the transaction `first` on, if they fit into 1 MiB.
+fn traces(state: &MemoryState, block: &[RecoveredTransaction], first: usize, options: Value) -> Option<Value> {
+    let traced = trace_block(
+        &rules(),
+        state,
+        &context(99),
+        block,
+        first,
+        tracer(options),
+        1 << 20,
+        &NEVER,
+    );
+    traced.unwrap().map(|traces| json!(traces))
+}
+
+/// The trace of a transaction to this code.
+fn trace_of(code: &[u8], options: Value) -> Option<Value> {
+    let block = [Tx::call(sender(1), 0, place(1), vec![]).gas(GAS).make()];
+    traces(&state_with(&[(place(1), code)]), &block, 0, options).map(|mut all| all[0].take())
+}
+
+fn slot(number: u64) -> String {
+    B256::from(word(number)).to_string()
+}
+
+fn key(address: Address) -> String {
+    format!("{address:#x}")
+}
+
+#[test]
+fn prestate_is_that_of_the_transaction_and_not_of_the_block() {
+    let state = state_with(&[(place(1), STORE), (place(2), STORE)]);
+    let store = |from, to, key, value| Tx::call(sender(from), 0, place(to), words(&[key, value])).make();
+    let block = [
+        store(1, 1, 7, 1),
+        store(2, 1, 8, 1),
+        store(3, 2, 7, 1),
+        store(4, 1, 7, 2),
+    ];
+    let read = &traces(&state, &block, 3, json!({"tracer": "prestateTracer"})).unwrap()[0];
+    let contract =
+        json!({"balance": "0x0", "nonce": 1, "code": hex::encode_prefixed(STORE), "storage": {slot(7): slot(1)}});
+    assert_eq!(*read, json!({key(place(1)): contract}));
+    let options = json!({"tracer": "prestateTracer", "tracerConfig": {"diffMode": true}});
+    let changed = &traces(&state, &block, 3, options).unwrap()[0];
+    let after = json!({key(place(1)): {"storage": {slot(7): slot(2)}}, key(sender(4)): {"nonce": 1}});
+    assert_eq!((&changed["pre"][key(place(1))], &changed["post"]), (&contract, &after));
+}
+
+#[test]
+fn creation_has_its_kind_and_the_address_of_the_groups_hash() {
+    let init = init_code(READ);
+    let block = [Tx::call(sender(1), 0, place(1), [&word(5)[..], &init].concat()).make()];
+    let state = state_with(&[(place(1), FACTORY)]);
+    let top = &traces(&state, &block, 0, calls(json!({}))).unwrap()[0];
+    assert_eq!(top["calls"][0]["type"], "CREATE2");
+    assert_eq!(top["calls"][0]["to"], key(created2(place(1), word(5), &init)));
+    assert_eq!(
+        top["gasUsed"],
+        format!("{:#x}", execute(&state, &block).unwrap().gas_used)
+    );
+    let selectors = traces(&state, &block, 0, json!({"tracer": "4byteTracer"})).unwrap();
+    assert_eq!(selectors, json!([{format!("0x00000000-{}", 28 + init.len()): 1}]));
+}
+
+#[test]
+fn refusal_of_a_right_is_a_frame_with_its_reason() {
+    let mut chain = Chain::new();
+    let contract = chain.deploy(sender(8), STORE);
+    let outer = chain.deploy(sender(8), &proxy(contract));
+    chain.call(
+        sender(8),
+        althing_execution::LIFE_CYCLE,
+        super::lifecycle::freeze(contract),
+    );
+    let block = [Tx::call(sender(50), 0, outer, vec![]).make()];
+    let top = &traces(&chain.state, &block, 0, calls(json!({}))).unwrap()[0];
+    let reason = top["calls"][0]["revertReason"].as_str().unwrap();
+    assert!(reason.contains("is frozen") && top["error"].is_null(), "{top}");
+}
+
+#[test]
+fn excess_names_its_limit_in_calls_and_in_steps() {
+    // ecPairing of more pairs than the work pays for.
+    let code = hex!("5f5f614b005f60085afa");
+    let top = trace_of(&code, calls(json!({}))).unwrap();
+    let error = top["error"].as_str().unwrap();
+    assert!(error.starts_with("work limit exceeded"), "{top}");
+    let steps = trace_of(&code, json!({})).unwrap();
+    assert_eq!(
+        (&steps["structLogs"][6]["error"], &steps["failed"]),
+        (&json!(error), &json!(true))
+    );
+}
+
+#[test]
+fn steps_have_storage_refund_memory_and_error() {
+    // Sets and clears slot 1, writes memory, and meets INVALID.
+    let steps = trace_of(&hex!("60076001555f60015560095f52fe"), json!({"enableMemory": true})).unwrap();
+    let logs = &steps["structLogs"];
+    let first = json!({
+        "pc": 4, "op": "SSTORE", "gas": GAS - 21_006, "gasCost": 22_100, "depth": 1, "stack": ["0x7", "0x1"], "storage": {slot(1): slot(7)},
+    });
+    assert_eq!(logs[2], first);
+    assert_eq!(
+        (&logs[9]["refund"], &logs[9]["memory"]),
+        (&json!(19_900), &json!([slot(9)]))
+    );
+    assert_eq!(logs[9]["error"], "invalid opcode: INVALID");
+}
+
+#[test]
+fn recording_ends_when_any_part_fills_the_room() {
+    let prestate = json!({"tracer": "prestateTracer"});
+    let few = |more: &str| json!({"limit": 1_000, "disableStack": true, more: true});
+    for (code, too_much, less) in [
+        (LOOP, json!({}), json!({"limit": 10})),
+        // 64 KiB of memory, then a loop.
+        (&hex!("5f61ffff535b600556"), few("enableMemory"), few("disableMemory")),
+        // Reads ever new slots.
+        (&hex!("5b5a54505f56"), few("debug"), few("disableStorage")),
+        (
+            &hex!("5b5a54505f56"),
+            prestate,
+            json!({"tracer": "prestateTracer", "tracerConfig": {"disableStorage": true}}),
+        ),
+        // Calls an empty account with 1 MiB, again and again.
+        (
+            &hex!("5b5f5f621000005f60ff5afa505f56"),
+            calls(json!({})),
+            calls(json!({"onlyTopCall": true})),
+        ),
+        // The same with ever new selectors.
+        (
+            &hex!("5b5a5f525f5f6004601c60ff5afa505f56"),
+            json!({"tracer": "4byteTracer"}),
+            calls(json!({"onlyTopCall": true})),
+        ),
+        // Emits events of 32 KiB.
+        (
+            &hex!("5b6180005fa05f56"),
+            calls(json!({"withLog": true})),
+            calls(json!({})),
+        ),
+        // Returns 1 MiB.
+        (
+            &hex!("621000005ff3"),
+            calls(json!({})),
+            json!({"tracer": "4byteTracer"}),
+        ),
+    ] {
+        assert!(trace_of(code, too_much.clone()).is_none(), "{too_much}");
+        assert!(trace_of(code, less.clone()).is_some(), "{less}");
+    }
+}
+
+#[test]
+fn transactions_of_a_block_share_one_room() {
+    let state = state_with(&[(place(1), &hex!("620500005ff3"))]);
+    let block = [1, 2].map(|from| Tx::call(sender(from), 0, place(1), vec![]).make());
+    let fits = |first| traces(&state, &block, first, calls(json!({}))).is_some();
+    assert_eq!((fits(0), fits(1)), (false, true));
+}
+
+#[test]
+fn replay_is_cancelled_by_its_flag() {
+    let block = [Tx::call(sender(1), 0, place(1), vec![]).make()];
+    let (state, flag) = (state_with(&[]), AtomicBool::new(true));
+    let traced = trace_block(
+        &rules(),
+        &state,
+        &context(1),
+        &block,
+        0,
+        Tracer::Selectors,
+        1 << 20,
+        &flag,
+    );
+    assert_eq!(traced, Err(ExecutionError::Cancelled));
+}

@@ -1,0 +1,171 @@
+//! geth's `debug_trace*` methods.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use althing_types::{Address, B256};
+use serde::{Deserialize, Serialize};
+
+use crate::backend::{BackendError, CallContext, GethDebugTracingOptions, GethTrace, TraceError, TraceOptions};
+use crate::error::{METHOD_NOT_FOUND, RpcError, SERVER};
+use crate::session::{Answer, Call};
+use crate::types::{
+    AccountOverrideObject, BlockOverridesObject, BlockSelector, CallArguments, block_overrides, state_overrides,
+};
+
+/// `debug_traceTransaction`.
+pub(super) fn transaction(call: &Call<'_>) -> Answer {
+    let (options, group) = (options(call, 1)?, call.group()?);
+    let hash: B256 = call.arguments.required(0, "hash")?;
+    let unknown = || RpcError::new(SERVER, format!("transaction not found: no block has {hash}"));
+    let at = group.transaction(&hash)?.ok_or_else(unknown)?.location;
+    let only = Some(at.index as usize);
+    let traces = bounded(call, &options, || {
+        group.trace_block(at.height, only, &options, &call.cancel)
+    })?;
+    call.answer(&traces.first().ok_or_else(unknown)?.1)
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct TransactionTrace {
+    tx_hash: B256,
+    result: GethTrace,
+}
+
+/// `debug_traceBlockByNumber` and `debug_traceBlockByHash`.
+pub(super) fn block(call: &Call<'_>) -> Answer {
+    let (options, group) = (options(call, 1)?, call.group()?);
+    let height = call.arguments.required::<BlockSelector>(0, "block")?.resolve(&*group)?;
+    let traces = bounded(call, &options, || {
+        group.trace_block(height, None, &options, &call.cancel)
+    })?;
+    let object = |(tx_hash, result)| TransactionTrace { tx_hash, result };
+    call.answer(&traces.into_iter().map(object).collect::<Vec<_>>())
+}
+
+/// The options that only a call has.
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct CallOptions {
+    state_overrides: Option<BTreeMap<Address, AccountOverrideObject>>,
+    block_overrides: Option<BlockOverridesObject>,
+    tx_index: Option<serde::de::IgnoredAny>,
+}
+
+/// `debug_traceCall`.
+pub(super) fn call(call: &Call<'_>) -> Answer {
+    let (options, group) = (options(call, 2)?, call.group()?);
+    let arguments: CallArguments = call.arguments.required(0, "call")?;
+    let request = arguments.request(group.info().evm_chain_id)?;
+    let selector: BlockSelector = call.arguments.optional(1, "block")?.unwrap_or_default();
+    let own: CallOptions = call.arguments.optional(2, "options")?.unwrap_or_default();
+    if own.tx_index.is_some() {
+        return Err(RpcError::invalid(
+            "txIndex is not supported: a call sees the state after a whole block; leave it out",
+        ));
+    }
+    let limit = call.limits().override_values;
+    let context = CallContext {
+        height: selector.resolve(&*group)?,
+        in_next_block: call.arguments.optional(1, "block") == Ok(Some("pending")),
+        state: state_overrides(own.state_overrides.unwrap_or_default(), limit)?,
+        block: block_overrides(own.block_overrides.unwrap_or_default(), limit)?,
+        cancel: call.cancel.clone(),
+    };
+    let trace = bounded(call, &options, || group.trace_call(&request, &context, &options))?;
+    call.answer(&trace)
+}
+
+/// The options in this parameter, if the node traces at all.
+fn options(call: &Call<'_>, index: usize) -> Result<TraceOptions, RpcError> {
+    let bytes_max = call.limits().trace_bytes as usize;
+    if bytes_max == 0 {
+        let message = "this node serves no traces: its setting rpc.max_trace_bytes is 0; ask another node";
+        return Err(RpcError::new(METHOD_NOT_FOUND, message));
+    }
+    let geth: GethDebugTracingOptions = call.arguments.optional(index, "options")?.unwrap_or_default();
+    Ok(TraceOptions { geth, bytes_max })
+}
+
+/// Runs `trace`, and cancels it after the option `timeout`. The request's own deadline holds in any case.
+fn bounded<T>(
+    call: &Call<'_>,
+    options: &TraceOptions,
+    trace: impl FnOnce() -> Result<T, TraceError>,
+) -> Result<T, RpcError> {
+    let malformed = || RpcError::invalid("timeout is no duration; accepted: such as 500ms, 10s or 1m30s");
+    let timeout = options.geth.timeout.as_deref();
+    let timeout = timeout.map(|text| duration(text).ok_or_else(malformed)).transpose()?;
+    let timer = timeout.map(|timeout| {
+        let (cancel, timeout) = (call.cancel.clone(), timeout.min(call.limits().request_timeout));
+        tokio::spawn(async move {
+            tokio::time::sleep(timeout).await;
+            cancel.cancel();
+        })
+    });
+    let traced = trace();
+    if let Some(timer) = timer {
+        timer.abort();
+    }
+    traced.map_err(|error| match error {
+        TraceError::Tracer(why) => RpcError::invalid(why),
+        TraceError::TooLong => RpcError::limit(format!(
+            "the trace takes more than {} bytes (rpc.max_trace_bytes); ask for less: one transaction, callTracer, onlyTopCall, \
+             disableStack, disableStorage, disableCode, or a limit of steps",
+            options.bytes_max
+        )),
+        TraceError::Call(failure) => failure.into(),
+        // geth's words. After any other cancellation no client is waiting.
+        TraceError::Backend(BackendError::Cancelled) => RpcError::new(SERVER, "execution timeout"),
+        TraceError::Backend(error) => error.into(),
+    })
+}
+
+/// A duration as Go writes it: numbers, each with its unit.
+fn duration(mut text: &str) -> Option<Duration> {
+    let is_digit = |character: char| character.is_ascii_digit() || character == '.';
+    let mut seconds = 0.0;
+    loop {
+        let (number, rest) = text.split_at(text.find(|it| !is_digit(it))?);
+        let (unit, rest) = rest.split_at(rest.find(is_digit).unwrap_or(rest.len()));
+        let factor = match unit {
+            "h" => 3600.0,
+            "m" => 60.0,
+            "s" => 1.0,
+            "ms" => 1e-3,
+            "us" | "µs" => 1e-6,
+            "ns" => 1e-9,
+            _ => return None,
+        };
+        seconds += number.parse::<f64>().ok()? * factor;
+        if rest.is_empty() {
+            return Duration::try_from_secs_f64(seconds).ok();
+        }
+        text = rest;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn durations_are_read_as_go_writes_them() {
+        for (text, millis) in [("500ms", 500), ("1m30s", 90_000), ("1.5s", 1_500), ("1h", 3_600_000)] {
+            assert_eq!(duration(text), Some(Duration::from_millis(millis)), "{text}");
+        }
+        for text in [
+            "",
+            "5",
+            "s",
+            "-1s",
+            "1s2",
+            "1..s",
+            "1é",
+            &format!("{}h", "9".repeat(400)),
+        ] {
+            assert_eq!(duration(text), None, "{text}");
+        }
+    }
+}

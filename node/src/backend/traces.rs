@@ -1,0 +1,70 @@
+//! Traces of committed blocks and of calls.
+
+use std::sync::Arc;
+
+use althing_execution::{self as evm, ExecutionError, Tracer};
+use althing_rpc::backend::{BackendError, CallContext, CallRequest, Cancel, GethTrace, TraceError, TraceOptions};
+use althing_types::{B256, RecoveredTransaction};
+
+use super::{calls, reads};
+use crate::group::Group;
+
+fn tracer(options: &TraceOptions) -> Result<Tracer, TraceError> {
+    Tracer::try_from(&options.geth).map_err(|error| TraceError::Tracer(error.to_string()))
+}
+
+pub(super) fn block(
+    group: &Group,
+    height: u64,
+    only: Option<usize>,
+    options: &TraceOptions,
+    cancel: &Cancel,
+) -> Result<Vec<(B256, GethTrace)>, TraceError> {
+    let (tracer, ledger, assembler) = (tracer(options)?, group.ledger(), group.assembler());
+    let stored = reads::block(ledger, height)?.ok_or(BackendError::UnknownBlock(height))?;
+    let Some(parent) = height.checked_sub(1) else {
+        return Ok(Vec::new());
+    };
+    let state = ledger.state_at(parent).map_err(reads::error)?;
+    // Not today's: the limits decide whether a transaction fails, and how much gas one in FISCO's format has.
+    let config = assembler.active_config().of_state(&state).map_err(reads::state_error)?;
+    let section = &stored.block.section;
+    let context = assembler.context(height, section.unix_ms, section.proposer().as_ref(), &config);
+    let (first, count) = only.map_or((0, usize::MAX), |index| (index, index + 1));
+    let all = stored.block.transactions.iter().zip(stored.senders.iter());
+    let transactions: Vec<_> = all
+        .take(count)
+        .map(|(transaction, sender)| RecoveredTransaction {
+            transaction: Arc::clone(transaction),
+            sender: *sender,
+        })
+        .collect();
+    let traced = evm::trace_block(
+        assembler.rules(),
+        &state,
+        &context,
+        &transactions,
+        first,
+        tracer,
+        options.bytes_max,
+        cancel.flag(),
+    );
+    let traces = traced.map_err(|error| match error {
+        ExecutionError::Cancelled => BackendError::Cancelled,
+        other => BackendError::Internal(other.to_string()),
+    })?;
+    let hashes = transactions.iter().skip(first).map(|it| it.transaction.hash());
+    Ok(hashes.zip(traces.ok_or(TraceError::TooLong)?).collect())
+}
+
+pub(super) fn call(
+    group: &Group,
+    asked: &CallRequest,
+    context: &CallContext,
+    options: &TraceOptions,
+) -> Result<GethTrace, TraceError> {
+    let (tracer, request) = (tracer(options)?, calls::request(asked));
+    let query = |context: &evm::CallContext<'_>| evm::trace_call(context, &request, tracer, options.bytes_max);
+    let trace = calls::with_state(group, context, query)?.map_err(TraceError::Call)?;
+    trace.ok_or(TraceError::TooLong)
+}
