@@ -1,6 +1,7 @@
-// The same signed transactions in the same blocks, on a group and on anvil (Osaka): receipts and traces must be equal.
+// The same signed transactions at the same times, on a group and on anvil (Osaka): receipts and traces must be equal.
 //
-// ALTHING_PROGRAMS is the number of random programs, and ALTHING_SEED selects them. docs/contracts.md lists the differences that remain.
+// ALTHING_PROGRAMS is the number of random programs, and ALTHING_SEED selects them and the account: a group takes each seed once.
+// docs/contracts.md lists the differences that remain.
 
 import { deepStrictEqual, ok } from 'node:assert';
 import { spawn } from 'node:child_process';
@@ -17,6 +18,15 @@ import { end, promise } from './lib/promises.mjs';
 const count = Number(process.env.ALTHING_PROGRAMS ?? 1000);
 const seed = BigInt(process.env.ALTHING_SEED ?? 1);
 const CALLS = { tracer: 'callTracer', tracerConfig: { withLog: true } };
+/** geth's words, which the group uses, for the errors that anvil calls by their names in revm. */
+const WORDS = {
+  StateChangeDuringStaticCall: 'write protection',
+  CallNotAllowedInsideStatic: 'write protection',
+  StackUnderflow: 'stack underflow',
+  OutOfOffset: 'return data out of bounds',
+  CreateCollision: 'contract address collision',
+  CreateContractStartingWithEF: 'invalid code: must not begin with 0xef',
+};
 
 function endpoint(url) {
   return async (method, ...params) => {
@@ -29,7 +39,7 @@ function endpoint(url) {
 }
 
 async function startAnvil(chainId) {
-  const options = `--port 0 --hardfork osaka --chain-id ${chainId} --accounts 0 --timestamp 1 --no-mining --order fifo --gas-limit 300000000
+  const options = `--port 0 --hardfork osaka --chain-id ${chainId} --accounts 0 --timestamp 1 --no-mining --gas-limit 300000000
     --base-fee 0 --gas-price 0 --disable-min-priority-fee --disable-default-create2-deployer`;
   const program = fileURLToPath(new URL('node_modules/.bin/anvil', import.meta.url));
   const child = spawn(program, options.split(/\s+/), { stdio: ['ignore', 'pipe', 'inherit'] });
@@ -45,6 +55,9 @@ async function startAnvil(chainId) {
 const group = endpoint(rpcUrl);
 const chainId = BigInt(await group('eth_chainId'));
 const anvil = await startAnvil(chainId);
+// The beneficiary is warm (EIP-3651). anvil's is the address 0, which programs call after a creation that failed.
+const beneficiary = `0x${'be'.repeat(20)}`;
+await anvil('anvil_setCoinbase', beneficiary);
 const wallet = new Wallet(id(`anvil ${seed}`));
 let nonce = 0;
 let signed = [];
@@ -69,12 +82,13 @@ async function both(view, method, ...params) {
 }
 
 const receiptView = ({ status, gasUsed, logs }) => ({ status, gasUsed, logs: logs.map(({ address, topics, data }) => ({ address, topics, data })) });
-const callsView = (frame) => frame;
+// As the gas of the outermost call, the group and geth give the transaction's limit, and anvil what is left after its intrinsic gas.
+const callsView = ({ gas: _, ...frame }) => JSON.parse(JSON.stringify(frame), (key, value) => (key === 'error' && WORDS[value]) || value);
 const stepsView = ({ failed, gas, structLogs }) => ({
   failed, gas, steps: structLogs.map(({ pc, gas, depth, stack }) => ({ pc, gas, depth, stack })),
 });
 
-/** Sends what was added to the group, repeats its blocks on anvil, and compares. Returns the call trace of each transaction. */
+/** Sends what was added to the group, then to anvil, and compares. Returns the call trace of each transaction. */
 async function mine() {
   const raws = await Promise.all(signed);
   signed = [];
@@ -88,9 +102,12 @@ async function mine() {
   }
   const traces = [];
   for (const [number, members] of blocks) {
-    await anvil('evm_setNextBlockTimestamp', Number((await group('eth_getBlockByNumber', number, false)).timestamp));
-    for (const raw of members) await anvil('eth_sendRawTransaction', raw);
-    await anvil('evm_mine');
+    const { timestamp } = await group('eth_getBlockByNumber', number, false);
+    // A block for each, since anvil's trace gives the gas of the block so far as that of the transaction.
+    for (const raw of members) {
+      await anvil('eth_sendRawTransaction', raw);
+      await anvil('evm_mine', Number(timestamp));
+    }
     const ofBlock = await group('debug_traceBlockByNumber', number, CALLS);
     for (const hash of members.map(keccak256)) {
       await both(receiptView, 'eth_getTransactionReceipt', hash);
@@ -120,7 +137,7 @@ await promise('ERC-20: transfers to new and old holders, refunds, a revert, too 
   token('burn', [units(1)]);
   token('transfer', [friend, supply]);
   token('transfer', [friend, 1], { gasLimit: 25_000 });
-  const errors = (await mine()).map(({ error }) => error).filter(Boolean);
+  const errors = (await mine()).map(({ error }) => error?.split(':')[0]).filter(Boolean);
   deepStrictEqual(errors, ['execution reverted', 'out of gas']);
 });
 
@@ -137,7 +154,7 @@ await promise('Uniswap v2: a pair, liquidity, swaps and a nested revert, with th
   const traces = await mine();
   deepStrictEqual(traces.map(({ revertReason }) => revertReason), [undefined, undefined, 'TransferHelper: TRANSFER_FROM_FAILED']);
   // anvil also lists the empty account to which it pays the fee of 0.
-  const accounts = ({ [`0x${'0'.repeat(40)}`]: _, ...others }) => others;
+  const accounts = ({ [beneficiary]: _, ...others }) => others;
   for (const { hash } of traces) {
     await both(accounts, 'debug_traceTransaction', hash, { tracer: 'prestateTracer' });
     await both((diff) => diff, 'debug_traceTransaction', hash, { tracer: 'prestateTracer', tracerConfig: { diffMode: true } });
@@ -169,7 +186,7 @@ await promise(`${count} random programs of seed ${seed}`, async () => {
     const calls = (await mine()).filter(({ type }) => type === 'CALL');
     calls.forEach(tally);
     for (const { error, calls: inner, logs } of calls) if (!error && (inner || logs)) note('busy and successful');
-    // Once more on the state that they left, and with money, which no account of the group has.
+    // Once more on the state that they left, and with money, which the account lacks.
     for (const { to, data, gasLimit } of requests) {
       const call = { from: wallet.address, to, data, gas: toQuantity(gasLimit), value: '0x5' };
       const stateOverrides = { [wallet.address]: { balance: '0x100' } };

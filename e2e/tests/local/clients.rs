@@ -14,7 +14,7 @@ use tokio::sync::Mutex;
 use crate::room;
 
 /// A whole client suite.
-const PATIENCE: Duration = Duration::from_secs(300);
+const PATIENCE: Duration = Duration::from_secs(600);
 
 fn clients(folder: &str) -> PathBuf {
     repository().join("e2e").join("clients").join(folder)
@@ -83,6 +83,7 @@ async fn ethclient_deploys_trades_and_recomputes_every_hash() {
 async fn equals_anvil(programs: &str) {
     let mut command = node_script("anvil.mjs");
     command.env("ALTHING_PROGRAMS", programs);
+    command.env("ALTHING_PROMISE_TIMEOUT_MS", PATIENCE.as_millis().to_string());
     keeps_its_promises(command, "anvil: 3 promises kept").await;
 }
 
