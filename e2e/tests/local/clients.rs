@@ -14,7 +14,7 @@ use tokio::sync::Mutex;
 use crate::room;
 
 /// A whole client suite.
-const PATIENCE: Duration = Duration::from_secs(300);
+const PATIENCE: Duration = Duration::from_secs(600);
 
 fn clients(folder: &str) -> PathBuf {
     repository().join("e2e").join("clients").join(folder)
@@ -78,6 +78,23 @@ async fn ethclient_deploys_trades_and_recomputes_every_hash() {
     let mut command = Command::new(cache().unwrap().join("bin").join("ethclient"));
     command.current_dir(clients("go"));
     keeps_its_promises(command, "ethclient: 9 promises kept").await;
+}
+
+async fn equals_anvil(programs: &str) {
+    let mut command = node_script("anvil.mjs");
+    command.env("ALTHING_PROGRAMS", programs);
+    command.env("ALTHING_PROMISE_TIMEOUT_MS", PATIENCE.as_millis().to_string());
+    keeps_its_promises(command, "anvil: 3 promises kept").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn receipts_and_traces_equal_anvils() {
+    equals_anvil("40").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_thousand_random_programs_run_as_on_anvil() {
+    equals_anvil("1000").await;
 }
 
 /// Accounts of the SM edition sign what Ethereum's clients cannot; everything that needs no signature works as ever.
