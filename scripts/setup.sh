@@ -183,7 +183,7 @@ clients() {
   flock --nonblock 9 || { say 'waiting for the clients, which another run is installing' && flock 9; }
   step 'Debian packages of the clients' debian_packages "${packages_of_clients[@]}"
   step 'tool chains of the clients' toolchains go node npm python3
-  step 'npm packages (ethers, viem, web3.js, cast, contracts)' npm_packages
+  step 'npm packages (ethers, viem, web3.js, cast, forge, contracts)' npm_packages
   step 'Python packages (web3.py)' python_packages
   step "Go modules (go-ethereum's ethclient)" go_client
   exec 9<&-

@@ -2,9 +2,10 @@
 
 import {
   BaseError, ContractFunctionRevertedError, createPublicClient, createWalletClient, defineChain, getContractAddress,
-  http, parseEventLogs, webSocket,
+  http, parseEventLogs, webSocket, zeroAddress,
 } from 'viem';
 import { generatePrivateKey, privateKeyToAccount } from 'viem/accounts';
+import { recoverAuthorizationAddress } from 'viem/utils';
 
 import { rpcUrl, wsUrl } from './lib/chain.mjs';
 import {
@@ -163,6 +164,40 @@ await promise('decodes the reason of a nested revert', async () => {
     })
     .then(() => 'no revert', reasonOf);
   contains(reason, 'UniswapV2Router: EXPIRED', 'reason');
+});
+
+await promise('delegates an account to a contract with a type-4 transaction, and clears it', async () => {
+  const user = privateKeyToAccount(generatePrivateKey());
+  const authorization = await writer.signAuthorization({ account: user, contractAddress: token.address });
+  const atUser = { address: user.address, abi: token.abi };
+  const approve = { ...atUser, functionName: 'approve', args: [friend, 5n], authorizationList: [authorization] };
+  same((await reader.simulateContract({ ...approve, account })).result, true, 'result of the call');
+  const receipt = await mined(await writer.writeContract(approve));
+  same(receipt.type, 'eip7702', 'type of the receipt');
+  same(await reader.getCode(user), `0xef0100${token.address.slice(2).toLowerCase()}`, 'code');
+  same(await read(atUser, 'allowance', account.address, friend), 5n, "allowance in the user's storage");
+  const [shown] = (await reader.getTransaction({ hash: receipt.transactionHash })).authorizationList;
+  same(await recoverAuthorizationAddress({ authorization: shown }), user.address, 'signer of the authorisation');
+
+  const clearing = await writer.signAuthorization({ account: user, contractAddress: zeroAddress, executor: 'self' });
+  await mined(await writer.sendTransaction({ account: user, to: friend, authorizationList: [clearing] }));
+  same(await reader.getCode(user), undefined, 'code after the clearing');
+});
+
+await promise('is told of a transaction whose nonce an authorisation took, and of unsafe authorisations', async () => {
+  const user = privateKeyToAccount(generatePrivateKey());
+  const sign = (nonce, chainId = id) => user.signAuthorization({ address: token.address, chainId, nonce });
+  const carry = (authorizationList) => writer.sendTransaction({ to: friend, authorizationList });
+  const refusal = (request) => request.then(() => 'no error', (error) => error.details);
+  // Both wait for nonce 0.
+  const lost = await writer.sendTransaction({ account: user, to: friend, nonce: 1 });
+  const next = await writer.sendTransaction({ account: user, to: friend, nonce: 2 });
+  await mined(await carry([await sign(0), await sign(1)]));
+  await mined(next);
+  contains(await refusal(reader.getTransactionReceipt({ hash: lost })), 'used by an authorisation', 'the lost one');
+  contains(await refusal(carry([await sign(3, 0)])), 'allow_unprotected_txs', 'for any chain');
+  const blank = { ...(await sign(3)), r: '0x1', s: '0x1' };
+  contains(await refusal(carry(Array(20).fill(blank))), 'too short to be signed', 'without signatures');
 });
 
 await end('viem');

@@ -53,7 +53,7 @@ async fn ethers_deploys_trades_reads_subscribes_and_decodes() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn viem_deploys_trades_reads_subscribes_and_decodes() {
-    keeps_its_promises(node_script("viem.mjs"), "viem: 10 promises kept").await;
+    keeps_its_promises(node_script("viem.mjs"), "viem: 12 promises kept").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -64,6 +64,11 @@ async fn web3js_deploys_trades_reads_subscribes_and_decodes() {
 #[tokio::test(flavor = "multi_thread")]
 async fn cast_deploys_trades_reads_subscribes_and_decodes() {
     keeps_its_promises(node_script("cast.mjs"), "cast: 8 promises kept").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn forge_runs_a_script_and_cast_replays_it() {
+    keeps_its_promises(node_script("forge.mjs"), "forge: 2 promises kept").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

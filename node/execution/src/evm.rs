@@ -5,7 +5,7 @@
 //! - work, not gas, fills a block (`work`), so a transaction is undone when it turns out not to fit;
 //! - execution can be stopped: the flag is checked before a transaction, on every call frame and on every `JUMPDEST`.
 //!   Code without either is bounded by its length, a precompiled contract by its work;
-//! - permissions are checked for each transaction, call frame and `SSTORE` (`rights`);
+//! - permissions are checked for each transaction, call frame and `SSTORE` (`rights`), and for authorisations (`delegation`);
 //! - what it hashes, it hashes as genesis says (`evmHash`): the opcode, addresses of contracts, hashes of their code.
 
 use std::sync::Arc;
@@ -21,9 +21,9 @@ use revm::context_interface::journaled_state::account::JournaledAccountTr;
 use revm::context_interface::{Cfg as _, Transaction as _};
 use revm::handler::instructions::EthInstructions;
 use revm::handler::{EthFrame, EvmTr, FrameResult, Handler, post_execution, pre_execution};
-use revm::interpreter::InitialAndFloorGas;
 use revm::interpreter::interpreter::EthInterpreter;
 use revm::interpreter::interpreter_action::FrameInit;
+use revm::interpreter::{GasTracker, InitialAndFloorGas};
 
 use crate::denial::DenialReason;
 use crate::host::{CANCELLED, Host, HostContext};
@@ -32,7 +32,8 @@ use crate::prices::CODE_BYTES_MAX;
 use crate::receipt::{TransactionResult, status};
 use crate::state::{ReadError, StateCache};
 use crate::system::Contracts;
-use crate::{BlockContext, Rules, frames, system};
+use crate::transaction::intrinsic_work;
+use crate::{BlockContext, Rules, delegation, frames, system};
 
 /// The machine. Its journal spans the transactions of a block: later ones see what earlier ones wrote.
 pub(crate) type Machine<'a> =
@@ -200,7 +201,7 @@ impl<'a> Handler for FeelessHandler<'a> {
         gas: &mut InitialAndFloorGas,
     ) -> Result<(), TransactError> {
         // Before its lists are read: they are work too.
-        let (needed, accepted) = (gas.initial_total_gas(), self.work.own);
+        let (needed, accepted) = (intrinsic_work(gas, &evm.ctx.tx), self.work.own);
         if !evm.ctx.chain.meter.count(needed) {
             return Err(TransactError::IntrinsicWork { needed, accepted });
         }
@@ -210,6 +211,14 @@ impl<'a> Handler for FeelessHandler<'a> {
             Purpose::WithoutNonce => admit_without_nonce(evm),
             Purpose::Call => admit_call(evm),
         }
+    }
+
+    fn apply_eip7702_auth_list(
+        &self,
+        evm: &mut Self::Evm,
+        _gas: &mut GasTracker,
+    ) -> Result<Option<u64>, TransactError> {
+        delegation::apply(evm).map(Some)
     }
 
     fn run_exec_loop(&mut self, evm: &mut Self::Evm, first: FrameInit) -> Result<FrameResult, TransactError> {
@@ -258,7 +267,7 @@ fn admit_call(evm: &mut Machine<'_>) -> Result<(), TransactError> {
     Ok(())
 }
 
-/// Checks that the sender of a transaction without a nonce has no code (EIP-3607) and can cover the value. A call leaves the account's
+/// Checks that the sender of a transaction without a nonce has no code but a delegation (EIP-3607) and can cover the value. A call leaves the account's
 /// nonce unchanged; for a creation, the EVM increments it.
 fn admit_without_nonce(evm: &mut Machine<'_>) -> Result<(), TransactError> {
     let (_, transaction, cfg, journal, _, _) = evm.ctx.all_mut();

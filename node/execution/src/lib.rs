@@ -21,6 +21,7 @@
 mod block;
 mod call;
 mod context;
+mod delegation;
 mod denial;
 mod evm;
 mod evm_hash;

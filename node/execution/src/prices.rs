@@ -44,6 +44,10 @@ const ARGUMENT_BYTES: usize = 256;
 const ARGUMENT_BYTE_GAS: u64 = 16;
 /// Work of a byte of a contract's code, which takes 200 gas: one of full length fits into a transaction.
 pub(crate) const CODE_BYTE_WORK: u64 = 40;
+/// The surcharge on an authorisation (EIP-7702): that of `ecRecover`. Its 25,000 gas stand for writing the account.
+pub(crate) const AUTHORIZATION_WORK: u64 = 21_000;
+/// The surcharge on a call to a delegated account, whose check for freezing hashes its address.
+pub(crate) const DELEGATED_CALL_WORK: u64 = 300;
 /// A receipt keeps the output of a transaction that did this much work for each byte of it. Bytes from storage or from the
 /// transaction's input always cost more; untouched memory costs next to nothing, and would fill the disk of every node.
 pub(crate) const OUTPUT_BYTE_WORK: u64 = 8;

@@ -1,5 +1,5 @@
-//! Permission checks on every transaction, call, creation and storage write. The contracts in `system/` own the lists. Checks have no side
-//! effects, and read only a word or two per block when no rules exist.
+//! Permission checks on every transaction, call, creation and storage write. The contracts in `system/` own the lists. Checks change no
+//! state, and read only a word or two per block when no rules exist.
 
 use althing_types::{Address, Bytes, StateError};
 use revm::context::{Block, Transaction};
@@ -9,10 +9,14 @@ use revm::interpreter::{CallOutcome, CreateOutcome, Gas, InstructionResult, Inte
 
 use crate::denial::DenialReason;
 use crate::host::Host;
-use crate::system;
+use crate::{delegation, prices, system};
 
 /// Returns the reason to deny a call or creation, if any. The signer's permissions apply at every call depth.
 pub(crate) fn check_frame(host: &mut Host<'_>, frame: &FrameInit) -> Result<Option<DenialReason>, StateError> {
+    // The transaction's authorisations were refused.
+    if frame.depth == 0 && host.chain.denied.is_some() {
+        return Ok(host.chain.denied);
+    }
     let account = host.tx.caller();
     // Liveness proofs and recoveries are authorised by the signatures inside them, not by the sender.
     let checks_sender = frame.depth == 0 && !system::is_authorised_by_content(&host.tx);
@@ -21,8 +25,16 @@ pub(crate) fn check_frame(host: &mut Host<'_>, frame: &FrameInit) -> Result<Opti
     }
     match &frame.frame_input {
         FrameInput::Call(inputs) => {
-            let contract = inputs.bytecode_address;
+            let mut contract = inputs.bytecode_address;
             let has_code = !inputs.known_bytecode.1.is_empty() && !system::is_contract(host.chain.version, &contract);
+            // revm names the account here, and has the code of its delegate.
+            if has_code && let Some(delegate) = delegation::delegate_of(host, &contract) {
+                host.chain.meter.count(prices::DELEGATED_CALL_WORK);
+                if system::is_account_frozen(host, contract)? {
+                    return Ok(Some(DenialReason::Account(contract)));
+                }
+                contract = delegate;
+            }
             let is_frozen = has_code && system::is_contract_frozen(host, contract)?;
             Ok(is_frozen.then_some(DenialReason::Contract(contract)))
         }

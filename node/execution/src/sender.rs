@@ -82,11 +82,14 @@ fn of_fisco(signature: &FiscoSignature) -> AccountSignature {
     }
 }
 
-/// Whether a transaction was signed for one chain only. One that was not can be replayed in every group where its sender
-/// has the same nonce.
+/// Whether a transaction and its authorisations were signed for one chain only. One that was not can be replayed in every group where its
+/// signer has the same nonce.
 pub fn is_replay_protected(transaction: &Transaction) -> bool {
+    let mut authorizations = transaction.authorizations().iter();
     match transaction.envelope() {
-        Envelope::Ethereum(envelope) => envelope.is_replay_protected(),
+        Envelope::Ethereum(envelope) => {
+            envelope.is_replay_protected() && authorizations.all(|signed| !signed.chain_id.is_zero())
+        }
         Envelope::Fisco(_) => true,
     }
 }

@@ -162,7 +162,7 @@ impl Database for StateCache<'_> {
         }
         let bytes = self.reader.code(&code_hash)?;
         self.code_bytes += bytes.len() as u64;
-        let code = Bytecode::new_legacy(bytes);
+        let code = crate::delegation::bytecode(bytes);
         self.code.insert(code_hash, (code.clone(), self.code_bytes));
         Ok(code)
     }

@@ -6,9 +6,10 @@ use althing_types::{Address, FiscoTransaction, RecoveredTransaction, Transaction
 use revm::context::TxEnv;
 use revm::context::result::InvalidTransaction;
 use revm::context_interface::cfg::GasParams;
+use revm::context_interface::either::Either;
 use revm::interpreter::InitialAndFloorGas;
 
-use crate::prices::GAS_MAX;
+use crate::prices::{AUTHORIZATION_WORK, GAS_MAX};
 use crate::{BlockLimits, ChainIds, Rules};
 
 /// Why a transaction may not be in a block. The texts begin with the words go-ethereum uses, because tools match them.
@@ -147,7 +148,7 @@ fn of_envelope(transaction: &Transaction, sender: Address, gas: u64) -> TxEnv {
         gas_priority_fee: None,
         blob_hashes: Vec::new(),
         max_fee_per_blob_gas: 0,
-        authorization_list: Vec::new(),
+        authorization_list: transaction.authorizations().iter().cloned().map(Either::Left).collect(),
     }
 }
 
@@ -180,8 +181,8 @@ pub(crate) fn check_group(ids: &ChainIds, transaction: &FiscoTransaction) -> Res
     }
 }
 
-/// The gas a transaction costs before it does anything: the base, its bytes, its access list, a creation (EIP-2028,
-/// EIP-2930, EIP-3860), and at least EIP-7623's floor.
+/// The gas a transaction costs before it does anything: the base, its bytes, its lists, a creation (EIP-2028,
+/// EIP-2930, EIP-3860, EIP-7702), and at least EIP-7623's floor.
 pub fn intrinsic_gas(rules: &Rules, transaction: &Transaction) -> u64 {
     intrinsic_gas_of(rules, &of_envelope(transaction, Address::ZERO, u64::MAX))
 }
@@ -189,6 +190,11 @@ pub fn intrinsic_gas(rules: &Rules, transaction: &Transaction) -> u64 {
 pub(crate) fn intrinsic_gas_of(rules: &Rules, transaction: &TxEnv) -> u64 {
     let gas = initial_gas(rules, transaction);
     gas.initial_total_gas().max(gas.floor_gas())
+}
+
+/// The work of a transaction before it does anything.
+pub(crate) fn intrinsic_work(gas: &InitialAndFloorGas, transaction: &TxEnv) -> u64 {
+    gas.initial_total_gas() + AUTHORIZATION_WORK * transaction.authorization_list.len() as u64
 }
 
 fn initial_gas(rules: &Rules, transaction: &TxEnv) -> InitialAndFloorGas {
@@ -244,7 +250,7 @@ pub fn check_stateless(
         return Err(InvalidReason::IntrinsicGas { found, needed });
     }
     let (needed, accepted) = (
-        initial_gas(rules, &environment).initial_total_gas(),
+        intrinsic_work(&initial_gas(rules, &environment), &environment),
         limits.transaction_work_max(),
     );
     if needed > accepted {

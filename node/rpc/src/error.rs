@@ -3,7 +3,7 @@
 use althing_types::transaction::DUPLICATE;
 use jsonrpsee::types::ErrorObjectOwned;
 
-use crate::backend::{BackendError, CallFailure, GroupUnavailable, SubmitError};
+use crate::backend::{BackendError, CallFailure, Dropped, GroupUnavailable, SubmitError};
 
 /// The request is no JSON-RPC request.
 pub(crate) const INVALID_REQUEST: i32 = -32600;
@@ -75,9 +75,8 @@ impl RpcError {
     }
 
     /// A receipt that will not come.
-    pub(crate) fn expired() -> Self {
-        let message = "the transaction waited too long and was dropped from this node's pool; another node may still include it, so check the account's nonce, and send the same bytes again";
-        Self::new(SERVER, message)
+    pub(crate) fn dropped(reason: Dropped) -> Self {
+        Self::new(SERVER, reason.to_string())
     }
 
     /// No block for what the client named.

@@ -160,6 +160,7 @@ fn request(asked: &CallRequest) -> evm::CallRequest {
         value: asked.value,
         input: asked.input.clone(),
         access_list: AccessList(asked.access_list.iter().map(item).collect()),
+        authorizations: asked.authorizations.clone(),
     }
 }
 

@@ -6,7 +6,7 @@ use althing_execution::governance;
 use althing_network::NetworkHandle;
 use althing_rpc::backend::{
     AccessListOutcome, AccountProof, BackendError, BlockView, CallContext, CallOutcome, CallRequest, Cancel,
-    ConsensusStatus, EstimateOutcome, GroupBackend, GroupEvent, GroupInfo, GroupUnavailable, Head, HeaderView,
+    ConsensusStatus, Dropped, EstimateOutcome, GroupBackend, GroupEvent, GroupInfo, GroupUnavailable, Head, HeaderView,
     LogCursor, LogEntry, LogFilter, LogPage, LogSearch, MinedReceipt, MinedTransaction, PeerHead, PoolContent,
     PoolStatus, SubmitError, SyncStatus, Totals,
 };
@@ -166,8 +166,8 @@ impl GroupBackend for GroupRpc {
         self.group.pool().get(hash)
     }
 
-    fn has_expired(&self, hash: &B256) -> bool {
-        self.group.pool().with(|pool| pool.has_expired(hash))
+    fn dropped(&self, hash: &B256) -> Option<Dropped> {
+        self.group.pool().with(|pool| pool.dropped(hash))
     }
 
     fn pending_nonce(&self, address: &Address) -> Result<u64, BackendError> {

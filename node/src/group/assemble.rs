@@ -426,8 +426,8 @@ fn fill(
         match pushed {
             PushOutcome::Included { .. } => {}
             PushOutcome::Skipped(InvalidReason::NonceTooHigh { .. }) => {}
-            // An earlier FISCO-format deployment in this block used the nonce. The pool drops the transaction only if the block is
-            // committed.
+            // A FISCO-format deployment, an authorisation or delegated code in this block used the nonce. The pool drops the transaction
+            // only if the block is committed.
             PushOutcome::Skipped(InvalidReason::NonceTooLow { transaction, .. })
                 if is_nonce_unused(state, &recovered.sender, transaction)? => {}
             PushOutcome::Skipped(_) => exclusions.unusable.push(hash),

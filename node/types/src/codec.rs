@@ -36,7 +36,7 @@ pub enum DecodeError {
         why: String,
     },
     /// A transaction type this ledger does not take.
-    #[error("transaction type {0} is not accepted; 0 (legacy), 1 (EIP-2930) and 2 (EIP-1559) are")]
+    #[error("transaction type {0} is not accepted; 0 (legacy), 1 (EIP-2930), 2 (EIP-1559) and 4 (EIP-7702) are")]
     TransactionType(u8),
 }
 

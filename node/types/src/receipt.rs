@@ -52,6 +52,7 @@ impl Receipt {
         let envelope = match self.transaction_type {
             1 => ReceiptEnvelope::Eip2930(with_bloom),
             2 => ReceiptEnvelope::Eip1559(with_bloom),
+            4 => ReceiptEnvelope::Eip7702(with_bloom),
             _ => ReceiptEnvelope::Legacy(with_bloom),
         };
         envelope.encoded_2718()

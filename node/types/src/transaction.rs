@@ -1,11 +1,12 @@
 //! Transactions: what a client signed, decoded once, with its hash.
 //!
-//! Ethereum's legacy, EIP-2930 and EIP-1559 envelopes, and FISCO's list of 13 items ([`crate::fisco`]). The bytes say which one it is.
+//! Ethereum's legacy, EIP-2930, EIP-1559 and EIP-7702 envelopes, and FISCO's list of 13 items ([`crate::fisco`]). The bytes say which one it is.
 
 use std::sync::Arc;
 
 use alloy_consensus::{Transaction as _, TxEnvelope, Typed2718};
 use alloy_eips::eip2718::Decodable2718;
+use alloy_eips::eip7702::SignedAuthorization;
 
 use crate::codec::{TRANSACTION_BYTES_MAX, bounded};
 use crate::fisco::{FiscoTransaction, is_fisco};
@@ -18,7 +19,7 @@ pub const DUPLICATE: &str = "Duplicate";
 /// The formats a client may sign.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Envelope {
-    /// An Ethereum transaction: legacy, EIP-2930 or EIP-1559.
+    /// An Ethereum transaction: legacy, EIP-2930, EIP-1559 or EIP-7702.
     Ethereum(TxEnvelope),
     /// A FISCO BCOS 2.x transaction.
     Fisco(FiscoTransaction),
@@ -106,6 +107,12 @@ impl Transaction {
         }
     }
 
+    /// Its authorisations (EIP-7702); only type 4 has any.
+    pub fn authorizations(&self) -> &[SignedAuthorization] {
+        let list = self.ethereum().and_then(|envelope| envelope.authorization_list());
+        list.unwrap_or_default()
+    }
+
     /// Its input, or the initialisation code.
     pub fn input(&self) -> &Bytes {
         match &self.envelope {
@@ -125,7 +132,11 @@ fn ethereum(raw: &[u8]) -> Result<TxEnvelope, DecodeError> {
         ));
     }
     match envelope.ty() {
-        0..=2 => Ok(envelope),
+        4 if envelope.authorization_list().is_none_or(<[_]>::is_empty) => Err(DecodeError::malformed(
+            "a transaction",
+            "type 4 (EIP-7702) needs at least one authorisation; use type 2 without any",
+        )),
+        0..=2 | 4 => Ok(envelope),
         unknown => Err(DecodeError::TransactionType(unknown)),
     }
 }

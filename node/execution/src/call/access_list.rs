@@ -1,6 +1,6 @@
 //! Which accounts and slots a call touches (`eth_createAccessList`).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_eips::eip2930::{AccessList, AccessListItem};
 use althing_types::{Address, B256};
@@ -9,6 +9,7 @@ use revm::primitives::Address as EvmAddress;
 use revm::state::EvmState;
 
 use super::{CallContext, CallError, CallRequest, Halt, allowance, block_env, run};
+use crate::delegation::authority;
 
 /// A list may change what a call does (gas left is visible to contracts); after this many rounds the last one stands.
 const ROUNDS_MAX: usize = 8;
@@ -26,14 +27,16 @@ pub struct AccessListOutcome {
 
 /// Finds the access list of a call: what it loads is given to it as warm, until it loads nothing else.
 ///
-/// Sender, recipient, beneficiary and precompiled contracts are warm anyway and are listed only for their slots; accounts
+/// Sender, recipient, signers of authorisations, beneficiary and precompiled contracts are warm anyway and are listed only for their slots; accounts
 /// the call itself creates are left out.
 pub fn create_access_list(context: &CallContext<'_>, request: &CallRequest) -> Result<AccessListOutcome, CallError> {
     let gas = allowance(context, request);
     let mut access_list = request.access_list.clone();
     let (mut outcome, mut state) = run(context, request, access_list.clone(), gas)?;
+    let signer = |signed| authority(&**context.rules.suite(), context.block.ids.evm, signed);
+    let authorities = request.authorizations.iter().filter_map(signer).collect();
     for _ in 0..ROUNDS_MAX {
-        let touched = touched(context, request, &state);
+        let touched = touched(context, request, &authorities, &state);
         if touched == access_list {
             break;
         }
@@ -55,12 +58,18 @@ pub fn create_access_list(context: &CallContext<'_>, request: &CallRequest) -> R
     })
 }
 
-fn touched(context: &CallContext<'_>, request: &CallRequest, state: &EvmState) -> AccessList {
+fn touched(
+    context: &CallContext<'_>,
+    request: &CallRequest,
+    authorities: &BTreeSet<Address>,
+    state: &EvmState,
+) -> AccessList {
     let beneficiary = block_env(context).beneficiary;
     let warm_anyway = |address: &EvmAddress| {
         *address == request.from
             || Some(*address) == request.to
             || *address == beneficiary
+            || authorities.contains(address)
             || context.rules.is_precompile(address)
     };
     let mut items: BTreeMap<Address, Vec<B256>> = BTreeMap::new();

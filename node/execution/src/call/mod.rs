@@ -7,9 +7,11 @@ mod overrides;
 use std::sync::atomic::AtomicBool;
 
 use alloy_eips::eip2930::AccessList;
+use alloy_eips::eip7702::SignedAuthorization;
 use althing_types::{Address, Bytes, Log, StateError, StateReader, U256};
 use revm::context::result::{ExecutionResult, HaltReason, InvalidTransaction};
 use revm::context::{BlockEnv, JournalTr, TxEnv};
+use revm::context_interface::either::Either;
 use revm::primitives::TxKind;
 use revm::state::EvmState;
 
@@ -41,6 +43,8 @@ pub struct CallRequest {
     pub input: Bytes,
     /// Addresses and slots that are warm from the start (EIP-2930).
     pub access_list: AccessList,
+    /// Delegations that are set before it runs (EIP-7702).
+    pub authorizations: Vec<SignedAuthorization>,
 }
 
 /// The state, block and bounds of a call.
@@ -222,7 +226,7 @@ fn run_within(
 
 fn environment(context: &CallContext<'_>, request: &CallRequest, access_list: AccessList, gas: u64) -> TxEnv {
     TxEnv {
-        tx_type: 1,
+        tx_type: if request.authorizations.is_empty() { 1 } else { 4 },
         caller: request.from,
         gas_limit: gas,
         gas_price: 0,
@@ -235,7 +239,7 @@ fn environment(context: &CallContext<'_>, request: &CallRequest, access_list: Ac
         gas_priority_fee: None,
         blob_hashes: Vec::new(),
         max_fee_per_blob_gas: 0,
-        authorization_list: Vec::new(),
+        authorization_list: request.authorizations.iter().cloned().map(Either::Left).collect(),
     }
 }
 

@@ -21,7 +21,7 @@ use crate::{precompiles, prices};
 pub(crate) struct Contracts {
     ethereum: EthPrecompiles,
     addresses: AddressSet,
-    suite: Arc<dyn Suite>,
+    pub(crate) suite: Arc<dyn Suite>,
     in_force: SystemConfig,
     /// Whether the first transaction of a block is running.
     pub(crate) is_first_transaction: bool,

@@ -18,7 +18,7 @@ pub(super) const READ_GAS: u64 = 200;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum AddressKind {
     Empty,
-    /// Without code.
+    /// Without code, or with a delegation (EIP-7702).
     Account,
     /// Deployed by a transaction or by genesis.
     Contract,
@@ -30,8 +30,16 @@ pub(super) fn address_kind(context: &mut Host<'_>, address: Address) -> Result<A
     if context.chain.system_addresses.contains(&address) {
         return Ok(AddressKind::System);
     }
-    let account = context.journal_mut().load_account(address).map_err(|error| error.0)?;
-    Ok(match (account.info.is_empty(), account.info.is_empty_code_hash()) {
+    let account = context
+        .journal_mut()
+        .load_account_with_code(address)
+        .map_err(|error| error.0)?;
+    let has_key = account
+        .info
+        .code
+        .as_ref()
+        .is_none_or(|code| code.is_empty() || code.is_eip7702());
+    Ok(match (account.info.is_empty(), has_key) {
         (true, _) => AddressKind::Empty,
         (false, true) => AddressKind::Account,
         (false, false) => AddressKind::Contract,

@@ -5,6 +5,7 @@
 #![allow(clippy::unwrap_used)] // In the helpers too, not only in test functions.
 #![allow(clippy::duplicate_mod)] // The suite, on purpose.
 
+mod delegation;
 mod kind;
 mod sender;
 mod sm;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use alloy_eips::eip7702::SignedAuthorization;
 use althing_types::{Address, B256, Bytes, U256};
 
 /// Signals to a running call that its result is no longer needed.
@@ -46,6 +47,8 @@ pub struct CallRequest {
     pub nonce: Option<u64>,
     /// The EIP-2930 access list: contracts and their slots.
     pub access_list: Vec<(Address, Vec<B256>)>,
+    /// The EIP-7702 authorisations.
+    pub authorizations: Vec<SignedAuthorization>,
 }
 
 /// Where and how a call runs.

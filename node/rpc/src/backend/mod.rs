@@ -27,7 +27,7 @@ pub use chain::{
     MinedTransaction, PageEnd, SlotProof, TransactionLocation,
 };
 pub use lifecycle::{GroupLifecycle, Lifecycle, LifecycleAnswer, LifecycleCode};
-pub use pool::{PoolContent, PoolStatus, SubmitError};
+pub use pool::{Dropped, PoolContent, PoolStatus, SubmitError};
 pub use status::{
     CertificateStatus, ClientVersion, ConsensusStatus, GroupEvent, GroupInfo, GroupRole, GroupStatus, NodeStatus,
     PeerHead, PeerInfo, SyncStatus, Totals,
@@ -158,9 +158,9 @@ pub trait GroupBackend: Send + Sync {
     fn submit(&self, client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>>;
     /// A transaction of the pool; visible as soon as [`Self::submit`] returned its hash. Cheap.
     fn pending_transaction(&self, hash: &B256) -> Option<RecoveredTransaction>;
-    /// Whether the pool dropped this transaction lately because it had waited too long. Cheap.
-    fn has_expired(&self, _hash: &B256) -> bool {
-        false
+    /// The reason, if the pool dropped this transaction lately. Cheap.
+    fn dropped(&self, _hash: &B256) -> Option<Dropped> {
+        None
     }
     /// The nonce after an account's transactions in the pool, its state nonce without any. Cheap.
     fn pending_nonce(&self, address: &Address) -> Result<u64, BackendError>;

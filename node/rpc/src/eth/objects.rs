@@ -2,6 +2,7 @@
 //! without is here, in the form that client takes.
 
 use alloy_consensus::{EMPTY_OMMER_ROOT_HASH, Header, Transaction as _, TxEnvelope, Typed2718};
+use alloy_eips::eip7702::SignedAuthorization;
 use alloy_rlp::Encodable;
 use althing_types::transaction::Envelope;
 use althing_types::{Address, B256, Bloom, Bytes, FiscoTransaction, Log, Receipt, RecoveredTransaction, U256};
@@ -166,6 +167,8 @@ pub(crate) struct TransactionObject<'a> {
     chain_id: Option<Quantity>,
     #[serde(skip_serializing_if = "Option::is_none")]
     access_list: Option<Vec<AccessListItem>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    authorization_list: Option<&'a [SignedAuthorization]>,
     v: Quantity,
     #[serde(skip_serializing_if = "Option::is_none")]
     y_parity: Option<Quantity>,
@@ -223,6 +226,7 @@ impl<'a> TransactionObject<'a> {
                     .collect();
                 access_list_object(items)
             }),
+            authorization_list: envelope.authorization_list(),
             v: Quantity(match (typed, envelope.chain_id()) {
                 (true, _) => parity,
                 (false, None) => parity + 27,
@@ -255,6 +259,7 @@ impl<'a> TransactionObject<'a> {
             input: &request.input,
             chain_id: None,
             access_list: None,
+            authorization_list: None,
             v: Quantity(0),
             y_parity: None,
             r: U256::ZERO,
@@ -263,7 +268,7 @@ impl<'a> TransactionObject<'a> {
     }
 }
 
-/// `gasPrice`: what was signed where clients hash it (types 0 and 1), for type 2 the cap, and 0 once mined.
+/// `gasPrice`: what was signed where clients hash it (types 0 and 1), for types 2 and 4 the cap, and 0 once mined.
 fn shown_price(envelope: &TxEnvelope, mined: bool) -> U256 {
     match envelope.gas_price() {
         Some(signed) => U256::from(signed),

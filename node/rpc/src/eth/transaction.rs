@@ -62,13 +62,15 @@ pub(super) fn raw_by_index(call: &Call<'_>) -> Answer {
     call.answer(&raw)
 }
 
-/// `eth_getTransactionReceipt`: null until mined; an error only when it has expired. Runs after [`wait_for_receipts`].
+/// `eth_getTransactionReceipt`: null until mined; an error only when the pool has dropped it. Runs after [`wait_for_receipts`].
 pub(super) fn receipt(call: &Call<'_>) -> Answer {
     let hash: B256 = call.arguments.required(0, "transaction hash")?;
     let group = call.group()?;
     let found = group.receipt(&hash)?;
-    if found.is_none() && group.has_expired(&hash) {
-        return Err(RpcError::expired());
+    if found.is_none()
+        && let Some(reason) = group.dropped(&hash)
+    {
+        return Err(RpcError::dropped(reason));
     }
     call.answer(&found.as_ref().map(ReceiptObject::new))
 }

@@ -56,10 +56,9 @@ pub(super) fn receipt(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     let hash: B256 = call.arguments.required(1, "transactionHash")?;
     let Some(mined) = group.receipt(&hash).map_err(error::backend)? else {
-        return if group.has_expired(&hash) {
-            Err(RpcError::expired())
-        } else {
-            call.answer(&())
+        return match group.dropped(&hash) {
+            Some(reason) => Err(RpcError::dropped(reason)),
+            None => call.answer(&()),
         };
     };
     let height = mined.mined.location.height;

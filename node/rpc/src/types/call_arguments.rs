@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use alloy_eips::eip7702::SignedAuthorization;
 use althing_types::{Address, B256, Bytes, U256};
 use serde::{Deserialize, Serialize};
 
@@ -23,6 +24,7 @@ pub(crate) struct CallArguments {
     data: Option<Bytes>,
     nonce: Option<Quantity>,
     access_list: Option<Vec<AccessListItem>>,
+    authorization_list: Option<Vec<SignedAuthorization>>,
     chain_id: Option<Quantity>,
 }
 
@@ -51,6 +53,12 @@ impl CallArguments {
             }
             (input, data) => input.or(data).unwrap_or_default(),
         };
+        let authorizations = self.authorization_list.unwrap_or_default();
+        if self.to.is_none() && !authorizations.is_empty() {
+            return Err(RpcError::invalid(
+                "a call with \"authorizationList\" cannot create a contract; set \"to\"",
+            ));
+        }
         let access_list = self.access_list.unwrap_or_default();
         Ok(CallRequest {
             from: self.from,
@@ -64,6 +72,7 @@ impl CallArguments {
                 .into_iter()
                 .map(|item| (item.address, item.storage_keys))
                 .collect(),
+            authorizations,
         })
     }
 }
@@ -207,6 +216,18 @@ mod tests {
                 .message
                 .contains("have=18, want=17")
         );
+    }
+
+    #[test]
+    fn authorisations_are_read_and_need_a_recipient() {
+        let to = Address::repeat_byte(1);
+        let list = format!(
+            r#""authorizationList":[{{"chainId":"0x11","address":"{to}","nonce":"0x2","yParity":"0x1","r":"0x3","s":"0x4"}}]"#
+        );
+        let found = read(&format!(r#"{{"to":"{to}",{list}}}"#)).unwrap().authorizations;
+        assert_eq!((found[0].address, found[0].nonce, found[0].y_parity()), (to, 2, 1));
+        let refused = read(&format!("{{{list}}}")).unwrap_err();
+        assert!(refused.message.contains("cannot create a contract"));
     }
 
     #[test]

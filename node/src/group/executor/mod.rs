@@ -129,7 +129,7 @@ impl Executor {
                             warn!(%hash, "a transaction takes more time than a block may, and is dropped");
                         }
                     }
-                    exclusions.unusable.iter().for_each(|hash| pool.remove(hash));
+                    exclusions.unusable.iter().for_each(|hash| pool.drop_unusable(hash));
                 });
                 self.record(times);
                 let built = (may_be_empty || !sealed.block.transactions.is_empty()).then(|| self.keep(sealed));
@@ -325,7 +325,7 @@ impl Executor {
         if less_gas {
             context.pool.with(|pool| pool.drop_above_gas(next_config.gas));
         }
-        context.pool.included(height, consumed.into_iter(), costs.into_iter());
+        context.pool.included(height, consumed, costs.into_iter());
         let seconds = started.elapsed().as_secs_f64();
         context.metrics.committed(height, transactions, seconds);
         context.metrics.stage("commit", cpu.seconds());

@@ -14,6 +14,10 @@ use super::scheduler::Origin;
 use super::senders::Senders;
 use crate::group::{ActiveConfig, UsedIds};
 
+/// Bytes that a transaction needs for each of its authorisations. A signed one has about 92. One without a signature has 27, and would take
+/// five times that in memory, which the pool does not count.
+const AUTHORIZATION_BYTES_MIN: usize = 64;
+
 /// The reason why the pool refuses a transaction. Ethereum tools match the beginnings of these texts.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PoolError {
@@ -34,9 +38,9 @@ pub enum PoolError {
     /// The sender has another pending transaction with this randomid.
     #[error("randomid already used: another transaction of the account with randomid {0} waits here")]
     RandomIdWaits(U256),
-    /// Signed for any chain (before EIP-155), so that it could be replayed in another group.
+    /// Signed for any chain (before EIP-155, or an authorisation for chain id 0), so that it could be replayed in another group.
     #[error(
-        "only replay-protected (EIP-155) transactions are accepted; sign for chain id {accepted}, or set [tx_pool] allow_unprotected_txs on this node"
+        "only replay-protected (EIP-155) transactions are accepted; sign the transaction and its authorisations for chain id {accepted}, or set [tx_pool] allow_unprotected_txs on this node"
     )]
     Unprotected {
         /// The group's chain id.
@@ -118,6 +122,11 @@ impl Admission {
         check_stateless(&self.rules, &self.active_config.limits(), &self.ids, &transaction)?;
         if origin.is_ours() && !self.allow_unprotected && !is_replay_protected(&transaction) {
             return Err(PoolError::Unprotected { accepted: self.ids.evm });
+        }
+        if transaction.raw().len() < transaction.authorizations().len() * AUTHORIZATION_BYTES_MIN {
+            return Err(
+                InvalidReason::Other("its authorisations are too short to be signed; sign them".to_owned()).into(),
+            );
         }
         if calls_recover(&transaction) {
             return Err(PoolError::Recovery);

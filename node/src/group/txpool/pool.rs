@@ -5,6 +5,7 @@ use std::num::NonZeroUsize;
 
 use alloy_consensus::Transaction as _;
 use althing_execution::InvalidReason;
+use althing_rpc::backend::Dropped;
 use althing_types::{Address, B256, RecoveredTransaction, Transaction, U256};
 use lru::LruCache;
 
@@ -52,8 +53,8 @@ pub struct Pool {
     block_limits: BTreeSet<(u64, Address, U256)>,
     /// The number of times that a transaction timed out alone in a block. Kept after it is dropped, because peers gossip it again.
     too_long: LruCache<B256, u8>,
-    /// Recently expired transactions, for clients that request their receipts.
-    expired: LruCache<B256, ()>,
+    /// Recently dropped transactions, for clients that request their receipts.
+    dropped: LruCache<B256, Dropped>,
     standstill: Standstill,
     next_sequence: u64,
     next_arrival: u64,
@@ -72,7 +73,7 @@ impl Pool {
             carried: ClientQuotas::new(),
             block_limits: BTreeSet::new(),
             too_long: LruCache::sparse(DROPPED_KEPT),
-            expired: LruCache::sparse(DROPPED_KEPT),
+            dropped: LruCache::sparse(DROPPED_KEPT),
             standstill: Standstill::default(),
             next_sequence: 0,
             next_arrival: 0,
@@ -151,7 +152,7 @@ impl Pool {
     ) -> Result<(), PoolError> {
         let hash = recovered.transaction.hash();
         // Pools expire a transaction at slightly different times, and would otherwise gossip it back to each other indefinitely.
-        let is_echo = origin.is_relayed() && self.expired.contains(&hash);
+        let is_echo = origin.is_relayed() && self.dropped.peek(&hash) == Some(&Dropped::Expired);
         if self.contains(&hash) || is_echo {
             return Err(PoolError::AlreadyKnown);
         }
@@ -380,7 +381,7 @@ impl Pool {
     pub fn included(&mut self, height: u64, taken: impl Iterator<Item = (Address, Slot)>) {
         for (sender, slot) in taken {
             match slot {
-                Slot::Nonce(nonce) => self.advance(sender, nonce + 1),
+                Slot::Nonce(nonce) => self.advance(sender, nonce + 1, Some(nonce)),
                 Slot::RandomId(id) => self.remove_by_random_id(sender, id),
             }
         }
@@ -391,8 +392,21 @@ impl Pool {
         }
     }
 
-    /// Sets the account nonce to `next`, drops lower nonces and schedules the transactions that have become executable.
-    fn advance(&mut self, sender: Address, next: u64) {
+    /// Follows an account that a block has changed; to be called after [`Self::included`]. Only its next transaction is held to the balance,
+    /// since that one may bring what the others spend.
+    pub fn follow(&mut self, sender: Address, nonce: u64, balance: U256) {
+        self.advance(sender, nonce, None);
+        let next = self
+            .waiting(&(sender, Slot::Nonce(nonce)))
+            .map(|next| &next.recovered.transaction);
+        if let Some(hash) = next.filter(|next| next.value() > balance).map(|next| next.hash()) {
+            self.drop_unusable(&hash);
+        }
+    }
+
+    /// Sets the account nonce to `next`, drops lower nonces and schedules the transactions that have become executable. `signed` is the
+    /// nonce that a transaction used. Its loser gets no error, because clients look for their replacements while there is no receipt.
+    fn advance(&mut self, sender: Address, next: u64, signed: Option<u64>) {
         let Some(queue) = self.senders.get_mut(&sender) else {
             return;
         };
@@ -405,8 +419,12 @@ impl Pool {
         let origin = queue.origin;
         self.promote(sender);
         self.forget_if_empty(sender);
-        for waiting in gone.into_values() {
+        for (nonce, waiting) in gone {
             self.forget(origin, &waiting);
+            if Some(nonce) != signed {
+                self.dropped
+                    .put(waiting.recovered.transaction.hash(), Dropped::NonceUsed);
+            }
         }
     }
 
@@ -451,6 +469,20 @@ impl Pool {
         }
     }
 
+    /// The same, and remembers them for their clients.
+    pub fn drop_unusable(&mut self, hash: &B256) {
+        let Some((sender, slot)) = self.by_hash.get(hash).copied() else {
+            return;
+        };
+        if let (Slot::Nonce(nonce), Some(queue)) = (slot, self.senders.get(&sender)) {
+            for (_, later) in queue.waiting.range(nonce..) {
+                self.dropped.put(later.recovered.transaction.hash(), Dropped::Unusable);
+            }
+        }
+        self.dropped.put(*hash, Dropped::Unusable);
+        self.remove_at(sender, slot);
+    }
+
     /// Records that a transaction timed out alone in a block, and returns whether it was dropped. The first timeouts are tolerated, because
     /// the machine may have been overloaded.
     pub fn was_too_long(&mut self, hash: B256) -> bool {
@@ -484,7 +516,7 @@ impl Pool {
         let expired: Vec<B256> = expired.map(|waiting| waiting.recovered.transaction.hash()).collect();
         for hash in &expired {
             self.remove(hash);
-            self.expired.put(*hash, ());
+            self.dropped.put(*hash, Dropped::Expired);
         }
         expired.len()
     }
@@ -494,9 +526,9 @@ impl Pool {
         self.standstill
     }
 
-    /// Whether [`Self::expire`] recently dropped a transaction that has not been resubmitted.
-    pub fn has_expired(&self, hash: &B256) -> bool {
-        self.expired.contains(hash) && !self.contains(hash)
+    /// The reason, if a transaction was dropped recently and has not been resubmitted.
+    pub fn dropped(&self, hash: &B256) -> Option<Dropped> {
+        self.dropped.peek(hash).copied().filter(|_| !self.contains(hash))
     }
 
     /// Drops transactions whose gas limit exceeds `limit`, and their senders' higher nonces.

@@ -4,6 +4,7 @@ use alloy_consensus::{SignableTransaction, TxEip1559, TxEnvelope};
 use alloy_eips::eip2718::Encodable2718;
 use alloy_primitives::{Signature, TxKind, keccak256};
 use althing_execution::InvalidReason;
+use althing_rpc::backend::Dropped;
 use althing_types::{Address, B256, FiscoRequest, FiscoSignature, RecoveredTransaction, Transaction, U256};
 
 use super::{Origin, Pool, PoolError, PoolLimits, PoolSize, Slot};
@@ -23,7 +24,12 @@ fn sender(byte: u8) -> Address {
 }
 
 fn transaction(from: u8, nonce: u64, tip: u128) -> RecoveredTransaction {
+    with_value(from, nonce, tip, 0)
+}
+
+fn with_value(from: u8, nonce: u64, tip: u128, value: u64) -> RecoveredTransaction {
     let unsigned = TxEip1559 {
+        value: U256::from(value),
         chain_id: 1,
         nonce,
         gas_limit: 21_000,
@@ -89,6 +95,31 @@ fn pool_of(transactions: &[(u8, u64)]) -> Pool {
         pool.insert(transaction(*from, *nonce, 0), Origin::OWN, 0, 0).unwrap();
     }
     pool
+}
+
+#[test]
+fn nonces_that_no_transaction_used_are_reported_and_skipped() {
+    let mut pool = pool_of(&[(1, 0), (1, 1), (1, 2), (1, 4)]);
+    // Authorisations took 0, 2 and 3, and a replacement took 1.
+    included(&mut pool, 1, &[(1, Slot::Nonce(1))]);
+    pool.follow(sender(1), 4, U256::ZERO);
+    assert_eq!(executable(&pool), [(1, 4)]);
+    let used = Some(Dropped::NonceUsed);
+    let reasons = [0, 1, 2, 4].map(|nonce| pool.dropped(&hash(1, nonce, 0)));
+    assert_eq!(reasons, [used, None, used, None]);
+}
+
+#[test]
+fn transactions_are_dropped_when_the_balance_is_drained() {
+    let mut pool = pool_of(&[(1, 1)]);
+    let paying = with_value(1, 0, 0, 5);
+    let hashes = [paying.transaction.hash(), hash(1, 1, 0)];
+    pool.insert(paying, Origin::OWN, 0, 0).unwrap();
+    pool.follow(sender(1), 0, U256::from(5));
+    assert_eq!(executable(&pool), [(1, 0), (1, 1)]);
+    pool.follow(sender(1), 0, U256::from(4));
+    assert_eq!(pool.size(), PoolSize::default());
+    assert_eq!(hashes.map(|hash| pool.dropped(&hash)), [Some(Dropped::Unusable); 2]);
 }
 
 #[test]
@@ -199,11 +230,11 @@ fn wait_begins_anew_when_the_group_stands_still() {
         ),
         (0, 0, 0)
     );
-    assert!(!pool.has_expired(&hash(1, 0, 0)));
+    assert_eq!(pool.dropped(&hash(1, 0, 0)), None);
     assert_eq!(pool.expire(6_001, 3, false), 1);
-    assert!(pool.has_expired(&hash(1, 0, 0)));
+    assert_eq!(pool.dropped(&hash(1, 0, 0)), Some(Dropped::Expired));
     pool.insert(transaction(1, 0, 0), Origin::OWN, 0, 7_000).unwrap();
-    assert!(!pool.has_expired(&hash(1, 0, 0)), "it was sent again");
+    assert_eq!(pool.dropped(&hash(1, 0, 0)), None, "it was sent again");
 }
 
 #[test]

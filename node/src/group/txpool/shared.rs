@@ -8,13 +8,13 @@ use althing_types::{Address, B256, Bytes, RecoveredTransaction, StateReader, Tra
 use parking_lot::{Mutex, MutexGuard};
 use rayon::prelude::*;
 
-use super::account::Slot;
 use super::admission::{Admission, PoolError};
 use super::cost::Cost;
 use super::limits::PoolLimits;
 use super::offer::Offer;
 use super::pool::{Pool, PoolSize};
 use super::scheduler::Origin;
+use super::taken::Taken;
 use crate::clock::Clock;
 use crate::cpu::CpuTimer;
 use crate::metrics::Metrics;
@@ -164,15 +164,13 @@ impl TxPool {
     }
 
     /// Charges the costs of the block at `height` to the clients, then removes the transactions that it included or made invalid.
-    pub fn included(
-        &self,
-        height: u64,
-        taken: impl Iterator<Item = (Address, Slot)>,
-        costs: impl Iterator<Item = (Address, Cost)>,
-    ) {
+    pub fn included(&self, height: u64, taken: Taken, costs: impl Iterator<Item = (Address, Cost)>) {
         let mut pool = self.lock();
         pool.charge(costs);
-        pool.included(height, taken);
+        pool.included(height, taken.slots.into_iter());
+        for (address, nonce, balance) in taken.accounts {
+            pool.follow(address, nonce, balance);
+        }
     }
 
     pub fn expire(&self, height: u64, has_quorum: bool) {

@@ -1,18 +1,26 @@
-//! The sender slots that a block's transactions consume.
+//! The effects of a block on waiting transactions.
 
-use althing_types::{Address, Block, ChangeSet};
+use althing_types::{Address, Block, ChangeSet, U256};
 
 use super::account::Slot;
 
-/// Returns the nonces and randomids. A FISCO-format deployment also advances its account's nonce, so the last used nonce is included.
-pub fn taken_by(block: &Block, senders: &[Address], changes: &ChangeSet) -> Vec<(Address, Slot)> {
-    let mut taken = Vec::with_capacity(senders.len());
-    for (transaction, sender) in block.transactions.iter().zip(senders) {
-        taken.push((*sender, Slot::of(transaction)));
-        let account = changes.accounts.get(sender).copied().flatten();
-        if let (Some(account), true) = (account, transaction.fisco().is_some()) {
-            taken.extend(account.nonce.checked_sub(1).map(|last| (*sender, Slot::Nonce(last))));
-        }
+#[derive(Debug)]
+pub struct Taken {
+    /// The nonces and randomids of its transactions, in their order.
+    pub(super) slots: Vec<(Address, Slot)>,
+    /// The accounts that it changed, with nonce and balance. A nonce also advances by a FISCO-format deployment, an authorisation (EIP-7702)
+    /// or a creation by delegated code, and such code spends the balance in transactions of others.
+    pub(super) accounts: Vec<(Address, u64, U256)>,
+}
+
+pub fn taken_by(block: &Block, senders: &[Address], changes: &ChangeSet) -> Taken {
+    let slots = block.transactions.iter().map(|transaction| Slot::of(transaction));
+    let accounts = changes.accounts.iter().map(|(address, account)| match account {
+        Some(account) => (*address, account.nonce, account.balance),
+        None => (*address, 0, U256::ZERO),
+    });
+    Taken {
+        slots: senders.iter().copied().zip(slots).collect(),
+        accounts: accounts.collect(),
     }
-    taken
 }

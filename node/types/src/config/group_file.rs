@@ -68,7 +68,7 @@ fn tx_pool(s: &mut SectionVisitor<'_>, c: &mut TxPoolConfig) -> Rows {
     s.value("limit", &mut c.limit, number(1..=10_000_000), "Waiting transactions.")?;
     s.value("memory_limit", &mut c.memory_mb, number(1..=65_536), "MiB of waiting transactions.")?;
     s.value("txs_expiration_time", &mut c.expiration_seconds, number(1..=604_800), "Seconds until a waiting transaction is dropped.")?;
-    s.value("allow_unprotected_txs", &mut c.allow_unprotected, boolean(), "Accept transactions without a chain id from clients.")?;
+    s.value("allow_unprotected_txs", &mut c.allow_unprotected, boolean(), "Accept transactions and EIP-7702 authorisations without a chain id from clients.")?;
     s.ignored(&["notify_worker_num"])
 }
 

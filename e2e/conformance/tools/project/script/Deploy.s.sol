@@ -11,6 +11,10 @@ interface Cheats {
 contract Deploy {
     function run() external {
         Cheats(address(uint160(uint256(keccak256("hevm cheat code"))))).startBroadcast();
-        new Tally().add(7);
+        Tally tally = new Tally();
+        tally.add(7);
+        tally.transfer(address(0x5e11), 1);
+        // Between two holders. It only overwrites words, so forge gives it little gas: any price above Ethereum's fails it.
+        tally.transfer(address(0x5e11), 1);
     }
 }

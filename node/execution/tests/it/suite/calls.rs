@@ -363,19 +363,21 @@ fn hostile_requests_get_an_answer() {
         ..to(place(1), Vec::new())
     };
     assert!(question.call(&rich).is_ok());
-    // A delegation designator is no code here (EIP-7702 transactions are not accepted).
-    let designator = Some([&hex!("ef0100")[..], place(1).as_slice()].concat().into());
-    question.accounts.insert(
-        place(2),
-        AccountOverride {
-            code: designator,
+    // A delegation (EIP-7702), and code that only begins like one.
+    let designator = [&hex!("ef0100")[..], place(1).as_slice()].concat();
+    for (code, is_delegation) in [(&designator[..], true), (&designator[..22], false)] {
+        let account = AccountOverride {
+            code: Some(code.to_vec().into()),
             ..AccountOverride::default()
-        },
-    );
-    assert!(matches!(
-        question.call(&to(place(2), Vec::new())),
-        Ok(CallOutcome::Halt(_))
-    ));
+        };
+        question.accounts.insert(place(2), account);
+        let outcome = question.call(&to(place(2), Vec::new())).unwrap();
+        assert_eq!(
+            matches!(outcome, CallOutcome::Success { .. }),
+            is_delegation,
+            "{outcome:?}"
+        );
+    }
 }
 
 #[test]

@@ -79,6 +79,20 @@ fn precompiled_contract_takes_ethereum_s_gas() {
 }
 
 #[test]
+fn contract_calls_precompiled_ones_with_fixed_gas() {
+    // ecrecover, ecAdd and ecMul, with the gas that older contracts and libraries give them, and with less than their price.
+    for (address, usual, price) in [(1, 3_000_u16, 3_000), (6, 500, 150), (7, 40_000, 6_000)] {
+        for (gas, succeeds) in [(usual, 1), (price, 1), (price - 1, 0)] {
+            let [high, low] = gas.to_be_bytes();
+            let target = [0x60, address, 0x61, high, low];
+            let code = [&hex!("5f5f60805f")[..], &target, &hex!("fa5f5260205ff3")].concat();
+            let output = &run(&code, place(1), 100_000).receipts[0].output;
+            assert_eq!(output[..], word(succeeds), "{address} with {gas}");
+        }
+    }
+}
+
+#[test]
 fn invalid_point_can_be_caught_with_all_gas_handed_on() {
     // The point (1, 0) for ecAdd, with all gas.
     let executed = run(&hex!("60015f525f5f60805f60065afa"), place(1), GAS - 21_000);

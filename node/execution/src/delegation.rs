@@ -1,0 +1,123 @@
+//! EIP-7702: an account signs an *authorisation*, and from then on calls to it run the code of a contract, its *delegate* (ADR 0061).
+//!
+//! revm has a loop for this too. It knows no rights, no edition and no `evmHash`, and it takes an empty account for an existing one if an
+//! earlier transaction of the block has touched it.
+
+use std::sync::atomic::Ordering;
+
+use alloy_eips::eip7702::SignedAuthorization;
+use althing_crypto::{AccountSignature, Signer, Suite};
+use althing_types::{Address, Bytes, StateError, U256};
+use revm::bytecode::Bytecode;
+use revm::context::{Block as _, ContextTr, JournalTr};
+use revm::context_interface::either::Either;
+use revm::context_interface::journaled_state::account::JournaledAccountTr;
+
+use crate::denial::DenialReason;
+use crate::evm::{Machine, TransactError};
+use crate::evm_hash::code_hash;
+use crate::host::Host;
+use crate::system;
+
+/// Stored code as the EVM runs it. Only a genesis or a call's overrides can hold other code that begins like a delegation.
+pub(crate) fn bytecode(bytes: Bytes) -> Bytecode {
+    Bytecode::new_raw_checked(bytes.clone()).unwrap_or_else(|_| Bytecode::new_legacy(bytes))
+}
+
+/// The delegate of an account whose code is loaded, as that of a frame's callee is.
+pub(crate) fn delegate_of(host: &Host<'_>, account: &Address) -> Option<Address> {
+    let account = host.journaled_state.inner.state.get(account)?;
+    account.info.code.as_ref()?.eip7702_address()
+}
+
+/// The account that signed an authorisation for this chain. An SM signature does not fit into one, so that edition finds none.
+pub(crate) fn authority(suite: &dyn Suite, evm_chain_id: u64, signed: &SignedAuthorization) -> Option<Address> {
+    let is_for_this_chain = signed.chain_id.is_zero() || signed.chain_id == U256::from(evm_chain_id);
+    if !is_for_this_chain || signed.nonce == u64::MAX {
+        return None;
+    }
+    let signature = AccountSignature {
+        r: signed.r(),
+        s: signed.s(),
+        signer: Signer::OddY(signed.signature().ok()?.v()),
+    };
+    suite.recover_account(&signed.signature_hash(), &signature).ok()
+}
+
+/// An authorisation whose signature is valid.
+struct Request {
+    authority: Address,
+    nonce: u64,
+    /// Zero clears the delegation.
+    delegate: Address,
+}
+
+/// Applies the transaction's authorisations, and returns the gas to refund. Invalid ones are skipped. If a right is missing, none is applied,
+/// and the first frame will be refused. Their work is part of the intrinsic work, which is counted by now.
+pub(crate) fn apply(evm: &mut Machine<'_>) -> Result<u64, TransactError> {
+    let (host, suite) = (&mut evm.ctx, &*evm.precompiles.suite);
+    if host.tx.authorization_list.is_empty() {
+        return Ok(0);
+    }
+    let mut requests = vec![];
+    for signed in host
+        .tx
+        .authorization_list
+        .iter()
+        .map(Either::as_ref)
+        .filter_map(Either::left)
+    {
+        if host.chain.cancel.load(Ordering::Relaxed) {
+            return Err(TransactError::Cancelled);
+        }
+        requests.extend(authority(suite, host.cfg.chain_id, signed).map(|authority| Request {
+            authority,
+            nonce: signed.nonce,
+            delegate: signed.address,
+        }));
+    }
+    host.chain.denied = check(host, &requests).map_err(TransactError::State)?;
+    if host.chain.denied.is_some() {
+        return Ok(0);
+    }
+    let (hash, mut existing) = (host.chain.hash, 0);
+    for request in requests {
+        let mut account = host.journal_mut().load_account_with_code_mut(request.authority)?.data;
+        let info = &account.account().info;
+        let is_contract = info
+            .code
+            .as_ref()
+            .is_some_and(|code| !code.is_empty() && !code.is_eip7702());
+        if is_contract || info.nonce != request.nonce {
+            continue;
+        }
+        existing += u64::from(!info.is_empty());
+        let code = match request.delegate {
+            Address::ZERO => Bytecode::default(),
+            delegate => Bytecode::new_eip7702(delegate),
+        };
+        account.set_code(code_hash(hash, code.original_byte_slice()), code);
+        account.bump_nonce();
+    }
+    Ok(existing * host.cfg.gas_params.tx_eip7702_auth_refund_regular())
+}
+
+/// Returns the reason to deny these authorisations, if any. Clearing needs no right: an account must be able to get rid of harmful code
+/// before it is unfrozen.
+fn check(host: &mut Host<'_>, requests: &[Request]) -> Result<Option<DenialReason>, StateError> {
+    let (signer, height) = (host.tx.caller, host.block.number().saturating_to());
+    // Also for a proof of life, which a frozen account may bring: its signatures do not cover this list.
+    if system::is_account_frozen(host, signer)? {
+        return Ok(Some(DenialReason::Account(signer)));
+    }
+    let may_deploy = system::may_deploy(host, signer, height)?;
+    for request in requests.iter().filter(|request| !request.delegate.is_zero()) {
+        if !may_deploy {
+            return Ok(Some(DenialReason::Deployment(signer)));
+        }
+        if system::is_account_frozen(host, request.authority)? {
+            return Ok(Some(DenialReason::Account(request.authority)));
+        }
+    }
+    Ok(None)
+}
