@@ -29,30 +29,45 @@ const cast = (...args) => foundry('cast', ...args);
 const json = async (...args) => JSON.parse(await cast(...args, '--json'));
 const [{ private_key: key }] = await json('wallet', 'new');
 
-const receipts = await promise('runs a script that deploys an ERC-20 and transfers between two holders', async () => {
+/** Runs the script, and returns the receipts of its transactions in their order. */
+async function harvest(...options) {
   await foundry(
     'forge', 'script', 'script/Harvest.s.sol:Harvest', '--broadcast', '--rpc-url', rpcUrl, '--private-key', key,
-    '--use', file('forge/solc.cjs'), '--offline',
+    '--use', file('forge/solc.cjs'), '--offline', ...options,
   );
   const log = join(folder, 'broadcast/Harvest.s.sol', await cast('chain-id'), 'run-latest.json');
-  const found = [];
-  for (const { hash } of JSON.parse(readFileSync(log, 'utf8')).transactions) found.push(await json('receipt', hash));
-  same(found.map(({ status }) => Number(status)).join(), '1,1,1,1,1,1', 'statuses');
+  const { receipts } = JSON.parse(readFileSync(log, 'utf8'));
+  receipts.sort((a, b) => a.blockNumber - b.blockNumber || a.transactionIndex - b.transactionIndex);
+  same(receipts.map(({ status }) => Number(status)).join(), '1,1,1,1,1,1', 'statuses');
   const buyer = '0x0000000000000000000000000000000000005e11';
-  same(await cast('call', found[0].contractAddress, 'balanceOf(address)(uint256)', buyer), '30', "the buyer's balance");
-  return found;
+  same(await cast('call', receipts[0].contractAddress, 'balanceOf(address)(uint256)', buyer), '30', "the buyer's balance");
+  return receipts;
+}
+
+const replay = ({ transactionHash }) => cast('run', transactionHash).catch((error) => error.stdout + error.stderr);
+
+function agrees(said, { status, gasUsed }) {
+  same(said.match(/Gas used: (\d+)/)?.[1], String(Number(gasUsed)), `gas in ${said}`);
+  same(said.includes('Transaction successfully executed'), status === '0x1', `success in ${said}`);
+}
+
+const byDefault = await promise('runs a script that deploys an ERC-20 and transfers between two holders', () => harvest());
+
+await promise('replays its transactions, but for those whose fee cap cast holds against the balance', async () => {
+  // forge offers 1 wei for each gas. cast wants the account to own that much if the transaction is the first of its block.
+  for (const receipt of byDefault) {
+    if (Number(receipt.transactionIndex) === 0) contains(await replay(receipt), 'lack of funds', 'the first of a block');
+    else agrees(await replay(receipt), receipt);
+  }
 });
 
-await promise('replays every transaction with the status and the gas of its receipt', async () => {
+await promise('replays every transaction with the status and the gas of its receipt when the price is 0', async () => {
+  const receipts = await harvest('--legacy');
   // The script has handed the token over, so this one reverts.
   const mint = [receipts[0].contractAddress, 'mint(address,uint256)', receipts[0].from, '1', '--gas-limit', '100000'];
-  const failed = await json('receipt', await cast('send', '--async', '--private-key', key, ...mint));
+  const failed = await json('receipt', await cast('send', '--async', '--legacy', '--private-key', key, ...mint));
   same(failed.status, '0x0', 'status of the last receipt');
-  for (const { transactionHash, status, gasUsed } of [...receipts, failed]) {
-    const said = await cast('run', transactionHash).catch((error) => error.stdout + error.stderr);
-    contains(said, `Gas used: ${Number(gasUsed)}`, 'gas');
-    same(said.includes('Transaction successfully executed'), status === '0x1', `success in ${said}`);
-  }
+  for (const receipt of [...receipts, failed]) agrees(await replay(receipt), receipt);
 });
 
 await end('forge');

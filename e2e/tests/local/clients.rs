@@ -68,7 +68,7 @@ async fn cast_deploys_trades_reads_subscribes_and_decodes() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn forge_runs_a_script_and_cast_replays_it() {
-    keeps_its_promises(node_script("forge.mjs"), "forge: 2 promises kept").await;
+    keeps_its_promises(node_script("forge.mjs"), "forge: 3 promises kept").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 
 use alloy_eips::eip7702::SignedAuthorization;
 use althing_crypto::{AccountSignature, Signer, Suite};
-use althing_types::{Address, Bytes, StateError, U256};
+use althing_types::{Address, StateError, U256};
 use revm::bytecode::Bytecode;
 use revm::context::{Block as _, ContextTr, JournalTr};
 use revm::context_interface::either::Either;
@@ -18,17 +18,6 @@ use crate::evm::{Machine, TransactError};
 use crate::evm_hash::code_hash;
 use crate::host::Host;
 use crate::system;
-
-/// Stored code as the EVM runs it. Only a genesis or a call's overrides can hold other code that begins like a delegation.
-pub(crate) fn bytecode(bytes: Bytes) -> Bytecode {
-    Bytecode::new_raw_checked(bytes.clone()).unwrap_or_else(|_| Bytecode::new_legacy(bytes))
-}
-
-/// The delegate of an account whose code is loaded, as that of a frame's callee is.
-pub(crate) fn delegate_of(host: &Host<'_>, account: &Address) -> Option<Address> {
-    let account = host.journaled_state.inner.state.get(account)?;
-    account.info.code.as_ref()?.eip7702_address()
-}
 
 /// The account that signed an authorisation for this chain. An SM signature does not fit into one, so that edition finds none.
 pub(crate) fn authority(suite: &dyn Suite, evm_chain_id: u64, signed: &SignedAuthorization) -> Option<Address> {

@@ -9,7 +9,7 @@ use revm::interpreter::{CallOutcome, CreateOutcome, Gas, InstructionResult, Inte
 
 use crate::denial::DenialReason;
 use crate::host::Host;
-use crate::{delegation, prices, system};
+use crate::{prices, system};
 
 /// Returns the reason to deny a call or creation, if any. The signer's permissions apply at every call depth.
 pub(crate) fn check_frame(host: &mut Host<'_>, frame: &FrameInit) -> Result<Option<DenialReason>, StateError> {
@@ -28,7 +28,7 @@ pub(crate) fn check_frame(host: &mut Host<'_>, frame: &FrameInit) -> Result<Opti
             let mut contract = inputs.bytecode_address;
             let has_code = !inputs.known_bytecode.1.is_empty() && !system::is_contract(host.chain.version, &contract);
             // revm names the account here, and has the code of its delegate.
-            if has_code && let Some(delegate) = delegation::delegate_of(host, &contract) {
+            if has_code && let Some(delegate) = delegate_of(host, &contract) {
                 host.chain.meter.count(prices::DELEGATED_CALL_WORK);
                 if system::is_account_frozen(host, contract)? {
                     return Ok(Some(DenialReason::Account(contract)));
@@ -45,6 +45,12 @@ pub(crate) fn check_frame(host: &mut Host<'_>, frame: &FrameInit) -> Result<Opti
         }
         FrameInput::Empty => Ok(None),
     }
+}
+
+/// The delegate of an account whose code is loaded, as that of a frame's callee is.
+fn delegate_of(host: &Host<'_>, account: &Address) -> Option<Address> {
+    let account = host.journaled_state.inner.state.get(account)?;
+    account.info.code.as_ref()?.eip7702_address()
 }
 
 /// Returns the reason to deny the signer a write to `contract`, if any.

@@ -162,7 +162,8 @@ impl Database for StateCache<'_> {
         }
         let bytes = self.reader.code(&code_hash)?;
         self.code_bytes += bytes.len() as u64;
-        let code = crate::delegation::bytecode(bytes);
+        // A delegation (EIP-7702) or a contract. Only a genesis or a call's overrides can hold code that merely begins like a delegation.
+        let code = Bytecode::new_raw_checked(bytes.clone()).unwrap_or_else(|_| Bytecode::new_legacy(bytes));
         self.code.insert(code_hash, (code.clone(), self.code_bytes));
         Ok(code)
     }

@@ -100,18 +100,24 @@ def world():
 
 
 @pytest.fixture
-def w3(world):
-    return with_account(Web3(HTTPProvider(RPC_URL, request_kwargs={"timeout": 10})), world.key)
+def keyfile_account_pkey(world, request):
+    """The tests of EIP-7702 expect an account with empty storage, and leave a counter in it."""
+    return Account.create().key.hex() if "set_code" in request.node.name else world.key
+
+
+@pytest.fixture
+def w3(keyfile_account_pkey):
+    return with_account(Web3(HTTPProvider(RPC_URL, request_kwargs={"timeout": 10})), keyfile_account_pkey)
 
 
 @pytest_asyncio.fixture
-async def async_w3(world, request):
+async def async_w3(keyfile_account_pkey, request):
     if request.cls.TRANSPORT == "websocket":
         async with AsyncWeb3(WebSocketProvider(WS_URL, request_timeout=10)) as w3:
             w3.provider._request_processor.clear_caches()
-            yield with_account(w3, world.key)
+            yield with_account(w3, keyfile_account_pkey)
         return
-    w3 = with_account(AsyncWeb3(AsyncHTTPProvider(RPC_URL)), world.key)
+    w3 = with_account(AsyncWeb3(AsyncHTTPProvider(RPC_URL)), keyfile_account_pkey)
     yield w3
     await w3.provider.disconnect()
 
@@ -190,11 +196,6 @@ def skip_if_testrpc():
 @pytest.fixture
 def async_skip_if_testrpc():
     return lambda w3: None
-
-
-@pytest.fixture
-def keyfile_account_pkey(world):
-    return world.key
 
 
 @pytest.fixture
