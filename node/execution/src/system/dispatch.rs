@@ -18,7 +18,7 @@ use crate::{Rules, precompiles, prices};
 pub(crate) struct Contracts {
     ethereum: EthPrecompiles,
     addresses: AddressSet,
-    rules: Rules,
+    pub(crate) rules: Rules,
     in_force: SystemConfig,
     /// Whether the first transaction of a block is running.
     pub(crate) is_first_transaction: bool,
