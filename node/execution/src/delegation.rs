@@ -44,7 +44,7 @@ struct Request {
 /// Applies the transaction's authorisations, and returns the gas to refund. Invalid ones are skipped. If a right is missing, none is applied,
 /// and the first frame will be refused. Their work is part of the intrinsic work, which is counted by now.
 pub(crate) fn apply(evm: &mut Machine<'_>) -> Result<u64, TransactError> {
-    let (host, suite) = (&mut evm.ctx, &*evm.precompiles.rules.suite());
+    let (host, suite) = (&mut evm.ctx, &**evm.precompiles.rules.suite());
     if host.tx.authorization_list.is_empty() {
         return Ok(0);
     }
