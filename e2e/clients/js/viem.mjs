@@ -101,6 +101,42 @@ await promise('decodes a revert reason of a call, an estimate and a mined transa
   same((await reader.waitForTransactionReceipt({ hash })).status, 'reverted', 'status of the failed receipt');
 });
 
+await promise('simulates calls that build on each other, with the changes of assets', async () => {
+  const before = await read(token, 'balanceOf', account.address);
+  const send = (amount) => ({ to: token.address, abi: token.abi, functionName: 'transfer', args: [friend, amount] });
+  const { results, assetChanges } = await reader.simulateCalls({
+    account, calls: [send(before - 1n), send(2n)], traceAssetChanges: true,
+  });
+  same(results.map((it) => it.status).join(), 'success,failure', 'statuses');
+  contains(results[1].error.message, tooLittle, 'reason');
+  same(assetChanges.find((it) => it.token.symbol === 'TRD').value.post, 1n, 'simulated balance');
+  same(await read(token, 'balanceOf', account.address), before, 'real balance');
+});
+
+await promise('simulates blocks with overrides, and gets the codes of the specification', async () => {
+  const pay = { account, to: friend, value: 5n };
+  const stateOverrides = [{ address: account.address, balance: 5n }];
+  const [first, second] = await reader.simulateBlocks({
+    blocks: [{ calls: [], stateOverrides }, { calls: [pay], blockOverrides: { time: farDeadline } }],
+    traceTransfers: true, returnFullTransactions: true, validation: true,
+  });
+  same(second.parentHash, first.hash, 'parent');
+  same(second.timestamp, farDeadline, 'time');
+  same(second.transactions[0].nonce, await reader.getTransactionCount(account), 'nonce');
+  same(parseEventLogs({ abi: token.abi, logs: second.calls[0].logs })[0].args.value, 5n, 'traced value');
+  for (const [call, code] of [[{ nonce: '0x0' }, -38010], [{ gas: '0x1' }, -38013], [{ value: '0x1' }, -38014]]) {
+    const params = [{ validation: true, blockStateCalls: [{ calls: [{ from: account.address, to: friend, ...call }] }] }];
+    same(await reader.request({ method: 'eth_simulateV1', params }).catch((error) => error.code), code, 'code');
+  }
+});
+
+await promise("reads the chain's configuration", async () => {
+  const { current } = await reader.request({ method: 'eth_config' });
+  same(Number(current.chainId), id, 'chain id');
+  same(Number(current.precompiles.P256VERIFY), 0x100, 'address of P256VERIFY');
+  same(await reader.getBlobBaseFee(), 1n, 'blob base fee');
+});
+
 await promise('polls events with a filter', async () => {
   const filter = await reader.createContractEventFilter({ ...token, eventName: 'Transfer', args: { to: friend } });
   await write(token, 'transfer', friend, 3n);

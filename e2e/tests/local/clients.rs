@@ -52,8 +52,21 @@ async fn ethers_deploys_trades_reads_subscribes_and_decodes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn ethers_works_behind_a_round_robin_load_balancer() {
+    let _room = room::enter().await;
+    let consortium = Consortium::start(&Manifests::uniform(4, 1)).await.unwrap();
+    let members = consortium.members().unwrap();
+    let urls: Vec<_> = members.iter().map(|it| it.rpc(1).unwrap().url().to_owned()).collect();
+    let mut script = node_script("balancer.mjs");
+    let said = run(script.env("ALTHING_RPC_URLS", urls.join(",")), PATIENCE)
+        .await
+        .unwrap();
+    assert!(said.contains("balancer: 1 promises kept"), "{said}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn viem_deploys_trades_reads_subscribes_and_decodes() {
-    keeps_its_promises(node_script("viem.mjs"), "viem: 10 promises kept").await;
+    keeps_its_promises(node_script("viem.mjs"), "viem: 13 promises kept").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -17,7 +17,7 @@ use crate::evm::{Machine, TransactError};
 use crate::evm_hash::{code_hash, create_address, create2_address};
 use crate::host::{Host, check_code};
 use crate::work::Excess;
-use crate::{prices, rights, system};
+use crate::{prices, rights, system, transfers};
 
 /// Runs the first frame and all that it calls.
 pub(crate) fn run(evm: &mut Machine<'_>, first: FrameInit) -> Result<FrameResult, TransactError> {
@@ -51,10 +51,13 @@ fn begin(evm: &mut Machine<'_>, mut frame: FrameInit) -> Result<Option<FrameResu
         if let FrameInput::Create(inputs) = &mut frame.frame_input {
             set_create_address(&mut evm.ctx, inputs)?;
         }
-        return Ok(match evm.frame_init(frame)? {
+        let transfer = transfers::of_frame(&evm.ctx, &frame.frame_input);
+        let result = match evm.frame_init(frame)? {
             ItemOrResult::Result(result) => Some(result),
             ItemOrResult::Item(_) => None,
-        });
+        };
+        transfers::record(&mut evm.ctx, transfer, result.as_ref());
+        return Ok(result);
     };
     if is_first {
         evm.ctx.chain.denied = Some(denied);

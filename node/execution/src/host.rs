@@ -34,6 +34,8 @@ pub(crate) struct HostContext<'a> {
     /// The form of the group's state, on which the work of a write depends.
     pub(crate) state: StateKind,
     pub(crate) meter: Meter,
+    /// Whether transfers of value appear among the events, as only a simulation asks (`transfers`).
+    pub(crate) traces_transfers: bool,
     /// The bytes of loaded code, those of the block's earlier transactions included, at which this one has loaded too much.
     pub(crate) code_bytes_max: u64,
     /// This cache and the next are bounded by work: each entry needs a contract that was cold.
@@ -58,6 +60,7 @@ impl<'a> HostContext<'a> {
             has_write_rules: false,
             state,
             meter: Meter::default(),
+            traces_transfers: false,
             code_bytes_max: 0,
             slots: SlotCache::default(),
             outputs: HashMap::default(),

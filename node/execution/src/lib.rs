@@ -40,9 +40,11 @@ mod sender;
 mod state;
 mod system;
 mod transaction;
+mod transfers;
 mod work;
 
 pub use block::{BlockBuilder, ExecutedBlock, ExecutionError, PushOutcome, execute_block};
+pub use call::simulate;
 pub use call::{
     AccessListOutcome, AccountOverride, BlockOverrides, CallContext, CallError, CallOutcome, CallRequest, GasEstimate,
     Halt, StateOverrides, StorageOverride, call, create_access_list, estimate_gas,

@@ -133,6 +133,12 @@ impl Rules {
         }
     }
 
+    /// Ethereum's precompiled contracts, by the names of EIP-7910.
+    pub fn precompiles(&self) -> impl Iterator<Item = (String, Address)> {
+        let all = EthPrecompiles::new(self.spec).precompiles.inner();
+        all.iter().map(|(address, it)| (it.id().name().to_owned(), *address))
+    }
+
     /// Whether an address answers without code under these rules.
     pub(crate) fn is_precompile(&self, address: &Address) -> bool {
         crate::system::is_contract(self.version, address) || EthPrecompiles::new(self.spec).contains(address)

@@ -129,10 +129,11 @@ async fn run_batch_handlers(
     deadline: Instant,
 ) -> BTreeMap<&'static str, VecDeque<Answer>> {
     let mut batched = BTreeMap::new();
+    let methods: Vec<&str> = calls.keys().copied().collect();
     for (name, (work, params)) in &calls {
         if let Work::Batched(handler) = work {
             let began = Instant::now();
-            let answers = handler(session, params, deadline).await;
+            let answers = handler(session, params, &methods, deadline).await;
             for answer in &answers {
                 observe(session, name, answer, began.elapsed());
             }

@@ -138,7 +138,7 @@ where
         Work::Compute(handler) => run(session, &session.context.computations, handler, params, deadline).await,
         Work::Async(handler) => handler(session, params, deadline).await,
         Work::Batched(handler) => {
-            let answer = handler(session, &[params], deadline).await.pop();
+            let answer = handler(session, &[params], &[name], deadline).await.pop();
             answer.unwrap_or_else(|| Err(RpcError::new(INTERNAL, "the handler gave no answer")))
         }
         Work::Transport => match transport_refusal(session, params) {

@@ -3,7 +3,7 @@
 use althing_types::{Address, B256, Bytes};
 
 use crate::path::Path;
-use crate::types::{Arguments, BlockSelector, CallArguments, LogQuery, check_shape};
+use crate::types::{Arguments, BlockSelector, CallArguments, LogQuery, SimulationArguments, check_shape};
 
 /// The parameters of a request, as each of the types that methods take; and a path.
 pub fn parameters(text: &str) {
@@ -17,6 +17,8 @@ pub fn parameters(text: &str) {
     for index in 0..3 {
         let _ = arguments.required::<BlockSelector>(index, "block");
         let _ = arguments.required::<CallArguments>(index, "call");
+        let simulation = arguments.required::<SimulationArguments>(index, "simulation");
+        let _ = simulation.and_then(|arguments| arguments.simulation(1, 100));
         let _ = arguments.required::<LogQuery>(index, "filter");
         let _ = arguments.required::<Address>(index, "address");
         let _ = arguments.required::<B256>(index, "hash");

@@ -66,9 +66,9 @@ pub struct Limits {
     pub pool_transactions: usize,
     /// Blocks of one `eth_feeHistory`; more are cut to this, as Ethereum's nodes do. Default 1024.
     pub fee_history_blocks: u64,
-    /// Slots of one `eth_getProof`. Default 1024.
+    /// Slots of one `eth_getProof` or `eth_getStorageValues`. Default 1024.
     pub proof_slots: usize,
-    /// Accounts and slots that the overrides of one call may name. Default 10,000.
+    /// Accounts and slots that the overrides of one call or simulation may name. Default 10,000.
     pub override_values: usize,
 }
 

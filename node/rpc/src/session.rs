@@ -72,7 +72,7 @@ pub(crate) struct Session {
     pub(crate) connection: u64,
     /// Whether notifications can be sent.
     pub(crate) websocket: bool,
-    /// Whether the client may be ethers, which caches answers.
+    /// Whether the client may be ethers, by its headers.
     pub(crate) may_cache: bool,
     /// The client whose share is charged.
     pub(crate) client_id: ClientId,

@@ -16,7 +16,10 @@ pub(crate) type Handler = fn(&Call<'_>) -> Answer;
 type AsyncHandler = for<'a> fn(&'a Arc<Session>, Params<'a>, Instant) -> BoxFuture<'a, Answer>;
 
 /// As [`AsyncHandler`], for all calls of its method in a batch. A single request is a batch of one.
-type BatchHandler<T> = for<'a> fn(&'a Arc<Session>, &'a [Params<'a>], Instant) -> BoxFuture<'a, T>;
+type BatchWait = for<'a> fn(&'a Arc<Session>, &'a [Params<'a>], Instant) -> BoxFuture<'a, ()>;
+
+/// As [`BatchWait`], with answers. It is also given the names of all methods in the batch.
+type BatchHandler = for<'a> fn(&'a Arc<Session>, &'a [Params<'a>], &[&str], Instant) -> BoxFuture<'a, Vec<Answer>>;
 
 /// How a method is answered.
 #[derive(Clone, Copy)]
@@ -30,9 +33,9 @@ pub(crate) enum Work {
     /// On the runtime, by a handler that waits.
     Async(AsyncHandler),
     /// Before everything else in a batch. The handler returns one answer for each call, in order.
-    Batched(BatchHandler<Vec<Answer>>),
+    Batched(BatchHandler),
     /// As `Read`, after a wait that the calls of a batch share, and after everything else in that batch.
-    ReadAfter(BatchHandler<()>, Handler),
+    ReadAfter(BatchWait, Handler),
     /// By the transport: subscriptions.
     Transport,
 }

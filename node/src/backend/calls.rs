@@ -12,7 +12,7 @@ use super::reads;
 use crate::group::Group;
 
 /// Runs `query` with the state, block environment and overrides of `context`.
-fn with_state<T>(
+pub(super) fn with_state<T>(
     group: &Group,
     context: &CallContext,
     query: impl FnOnce(&evm::CallContext<'_>) -> Result<T, evm::CallError>,
@@ -131,7 +131,7 @@ pub(super) fn access_list(
     )
 }
 
-fn reverted(output: Bytes, gas_used: u64, status: u32) -> CallFailure {
+pub(super) fn reverted(output: Bytes, gas_used: u64, status: u32) -> CallFailure {
     CallFailure::Reverted {
         reason: evm::decode_revert_reason(&output),
         output,
@@ -140,7 +140,7 @@ fn reverted(output: Bytes, gas_used: u64, status: u32) -> CallFailure {
     }
 }
 
-fn halted(halt: evm::Halt) -> CallFailure {
+pub(super) fn halted(halt: evm::Halt) -> CallFailure {
     CallFailure::Halted {
         reason: halt.reason,
         status: halt.status,
@@ -148,7 +148,7 @@ fn halted(halt: evm::Halt) -> CallFailure {
     }
 }
 
-fn request(asked: &CallRequest) -> evm::CallRequest {
+pub(super) fn request(asked: &CallRequest) -> evm::CallRequest {
     let item = |(address, storage_keys): &(Address, Vec<_>)| AccessListItem {
         address: *address,
         storage_keys: storage_keys.clone(),
@@ -163,7 +163,7 @@ fn request(asked: &CallRequest) -> evm::CallRequest {
     }
 }
 
-fn account_override(over: &AccountOverride) -> evm::AccountOverride {
+pub(super) fn account_override(over: &AccountOverride) -> evm::AccountOverride {
     let storage = match (&over.state, over.state_diff.is_empty()) {
         (Some(state), _) => evm::StorageOverride::Replace(state.clone()),
         (None, false) => evm::StorageOverride::Patch(over.state_diff.clone()),
@@ -178,7 +178,7 @@ fn account_override(over: &AccountOverride) -> evm::AccountOverride {
 }
 
 /// Refuses overrides that would otherwise be silently ignored.
-fn check(over: &BlockOverrides) -> Result<(), BackendError> {
+pub(super) fn check(over: &BlockOverrides) -> Result<(), BackendError> {
     if let Some(found) = over.base_fee.filter(|fee| !fee.is_zero()) {
         let why = format!("block override baseFee: found {found}, the base fee of this ledger is always 0");
         return Err(BackendError::Unsupported(why));
@@ -192,7 +192,7 @@ fn check(over: &BlockOverrides) -> Result<(), BackendError> {
     }
 }
 
-fn block_override(over: &BlockOverrides) -> evm::BlockOverrides {
+pub(super) fn block_override(over: &BlockOverrides) -> evm::BlockOverrides {
     evm::BlockOverrides {
         number: over.number,
         timestamp: over.timestamp,

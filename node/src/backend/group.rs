@@ -2,20 +2,21 @@
 
 use std::sync::Arc;
 
+use alloy_eips::eip2124::ForkHash;
 use althing_execution::governance;
 use althing_network::NetworkHandle;
 use althing_rpc::backend::{
     AccessListOutcome, AccountProof, BackendError, BlockView, CallContext, CallOutcome, CallRequest, Cancel,
-    ConsensusStatus, EstimateOutcome, GroupBackend, GroupEvent, GroupInfo, GroupUnavailable, Head, HeaderView,
+    ConsensusStatus, EstimateOutcome, Fork, GroupBackend, GroupEvent, GroupInfo, GroupUnavailable, Head, HeaderView,
     LogCursor, LogEntry, LogFilter, LogPage, LogSearch, MinedReceipt, MinedTransaction, PeerHead, PoolContent,
-    PoolStatus, SubmitError, SyncStatus, Totals,
+    PoolStatus, Simulation, SimulationOutcome, SubmitError, SyncStatus, Totals,
 };
 use althing_types::{
     Account, Address, B256, Bytes, CommitCertificate, NodeId, Receipt, RecoveredTransaction, StateReader, U256,
 };
 use tokio::sync::broadcast;
 
-use super::{calls, reads, submit};
+use super::{calls, reads, simulation, submit};
 use crate::group::Group;
 
 #[derive(Debug)]
@@ -60,6 +61,13 @@ impl GroupRpc {
 impl GroupBackend for GroupRpc {
     fn info(&self) -> &GroupInfo {
         &self.info
+    }
+
+    fn fork(&self) -> Fork {
+        Fork {
+            id: ForkHash::from(self.info.genesis_hash).0,
+            precompiles: self.group.assembler().rules().precompiles().collect(),
+        }
     }
 
     fn is_member(&self) -> bool {
@@ -153,6 +161,10 @@ impl GroupBackend for GroupRpc {
 
     fn access_list(&self, request: &CallRequest, context: &CallContext) -> Result<AccessListOutcome, BackendError> {
         calls::access_list(&self.group, request, context)
+    }
+
+    fn simulate(&self, asked: &Simulation, context: &CallContext) -> Result<SimulationOutcome, BackendError> {
+        simulation::simulate(&self.group, asked, context)
     }
 
     fn submit(&self, client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>> {

@@ -4,6 +4,7 @@ mod calls;
 mod group;
 mod node;
 mod reads;
+mod simulation;
 mod submit;
 
 pub use group::GroupRpc;

@@ -3,6 +3,7 @@
 mod access_list;
 mod estimate;
 mod overrides;
+pub mod simulate;
 
 use std::sync::atomic::AtomicBool;
 
@@ -154,7 +155,11 @@ pub enum CallError {
 pub fn call(context: &CallContext<'_>, request: &CallRequest) -> Result<CallOutcome, CallError> {
     let (gas, work) = (allowance(context, request), context.block.limits.call_work_max());
     let (outcome, _) = run_within(context, request, request.access_list.clone(), gas, work)?;
-    Ok(match outcome.result {
+    Ok(self::outcome(context, outcome))
+}
+
+fn outcome(context: &CallContext<'_>, outcome: TransactionResult) -> CallOutcome {
+    match outcome.result {
         ExecutionResult::Success { gas, logs, output, .. } => CallOutcome::Success {
             output: output.into_data(),
             gas_used: gas.tx_gas_used(),
@@ -173,7 +178,7 @@ pub fn call(context: &CallContext<'_>, request: &CallRequest) -> Result<CallOutc
             }
             CallOutcome::Halt(halt)
         }
-    })
+    }
 }
 
 /// The gas a request may use: what it asks for, within a block's gas and the node's cap.

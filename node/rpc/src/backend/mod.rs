@@ -9,6 +9,7 @@ mod call;
 mod chain;
 mod lifecycle;
 mod pool;
+mod simulation;
 mod status;
 
 use std::sync::Arc;
@@ -28,8 +29,9 @@ pub use chain::{
 };
 pub use lifecycle::{GroupLifecycle, Lifecycle, LifecycleAnswer, LifecycleCode};
 pub use pool::{PoolContent, PoolStatus, SubmitError};
+pub use simulation::{BlockPlan, Offer, SimulatedBlock, SimulatedCall, Simulation, SimulationFault, SimulationOutcome};
 pub use status::{
-    CertificateStatus, ClientVersion, ConsensusStatus, GroupEvent, GroupInfo, GroupRole, GroupStatus, NodeStatus,
+    CertificateStatus, ClientVersion, ConsensusStatus, Fork, GroupEvent, GroupInfo, GroupRole, GroupStatus, NodeStatus,
     PeerHead, PeerInfo, SyncStatus, Totals,
 };
 
@@ -101,6 +103,8 @@ pub trait NodeBackend: Send + Sync {
 pub trait GroupBackend: Send + Sync {
     /// The group's immutable properties. Cheap.
     fn info(&self) -> &GroupInfo;
+    /// The rules of its EVM. Cheap.
+    fn fork(&self) -> Fork;
     /// Whether this node gets the group's blocks: as a sealer, as an observer, or where free nodes are allowed. Cheap.
     fn is_member(&self) -> bool {
         true
@@ -151,6 +155,8 @@ pub trait GroupBackend: Send + Sync {
     fn estimate(&self, request: &CallRequest, context: &CallContext) -> Result<EstimateOutcome, BackendError>;
     /// The accounts and slots a call touches, and its outcome with that list.
     fn access_list(&self, request: &CallRequest, context: &CallContext) -> Result<AccessListOutcome, BackendError>;
+    /// Runs blocks of calls after the block of `context`, whose overrides are not used, and forgets their changes.
+    fn simulate(&self, asked: &Simulation, context: &CallContext) -> Result<SimulationOutcome, BackendError>;
 
     /// Hands raw transactions to the pool, all of one request body at once.
     /// Answers in the order given, once each is in the pool or refused. A hash promises nothing about inclusion. Clients with different

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use althing_types::genesis::{ConsensusKind, StateKind};
-use althing_types::{B256, GroupId, NodeId};
+use althing_types::{Address, B256, GroupId, NodeId};
 use serde::Serialize;
 
 use super::Head;
@@ -39,6 +39,15 @@ pub struct PeerInfo {
     pub agency: String,
     /// The name in its certificate (common name).
     pub name: String,
+}
+
+/// The rules of a group's EVM, as far as `eth_config` tells them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Fork {
+    /// The fork hash of EIP-6122.
+    pub id: [u8; 4],
+    /// Ethereum's precompiled contracts, by the names of EIP-7910.
+    pub precompiles: BTreeMap<String, Address>,
 }
 
 /// Properties that do not change while the group runs.

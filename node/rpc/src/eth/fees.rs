@@ -9,9 +9,14 @@ use crate::types::{BlockSelector, Quantity};
 /// Percentiles one request may ask for, as in go-ethereum.
 const PERCENTILES_MAX: usize = 100;
 
-/// `eth_gasPrice`, `eth_maxPriorityFeePerGas`.
+/// `eth_gasPrice`, `eth_maxPriorityFeePerGas`, `eth_baseFee`.
 pub(super) fn zero(call: &Call<'_>) -> Answer {
     call.answer(&Quantity(0))
+}
+
+/// `eth_blobBaseFee`: EIP-4844's minimum, which `BLOBBASEFEE` gives too.
+pub(super) fn blob_base_fee(call: &Call<'_>) -> Answer {
+    call.answer(&Quantity(1))
 }
 
 #[derive(Serialize)]

@@ -2,22 +2,26 @@
 
 mod block;
 mod call;
+mod configuration;
+mod ethers;
 mod fees;
+mod fill;
 mod filter_store;
 mod filters;
 mod logs;
 mod node;
-mod nonce_queries;
 mod objects;
 mod pool;
+mod raw;
 mod receipt_wait;
+mod simulate;
 mod state;
 mod submit;
 mod subscribe;
 mod transaction;
 
+pub(crate) use ethers::{NonceQueries, may_cache};
 pub(crate) use filter_store::FilterStore;
-pub(crate) use nonce_queries::{NonceQueries, may_cache};
 pub(crate) use receipt_wait::{MissedHeads, ReceiptWaits};
 pub(crate) use subscribe::{HexIds, subscriptions};
 
@@ -37,6 +41,8 @@ pub(crate) static METHODS: &[(&str, Work)] = &[
     ("eth_coinbase", Now(node::coinbase)),
     ("eth_mining", Now(node::mining)),
     ("eth_hashrate", Now(node::hashrate)),
+    ("eth_config", Now(configuration::config)),
+    ("eth_capabilities", Now(configuration::capabilities)),
     ("eth_blockNumber", Now(block::number)),
     ("eth_getBlockByNumber", Read(block::by_selector)),
     ("eth_getBlockByHash", Read(block::by_selector)),
@@ -49,6 +55,11 @@ pub(crate) static METHODS: &[(&str, Work)] = &[
     ("eth_getUncleByBlockNumberAndIndex", Now(block::uncle)),
     ("eth_getUncleByBlockHashAndIndex", Now(block::uncle)),
     ("eth_getBlockReceipts", Read(block::receipts)),
+    ("debug_getRawHeader", Read(raw::header)),
+    ("debug_getRawBlock", Read(raw::block)),
+    ("debug_getRawReceipts", Read(raw::receipts)),
+    ("debug_getRawTransaction", Read(transaction::raw_by_hash)),
+    ("eth_fillTransaction", Compute(fill::fill)),
     ("eth_sendRawTransaction", Batched(submit::send_raw)),
     ("eth_getTransactionByHash", Read(transaction::by_hash)),
     ("eth_getTransactionByBlockHashAndIndex", Read(transaction::by_index)),
@@ -70,12 +81,16 @@ pub(crate) static METHODS: &[(&str, Work)] = &[
     ("eth_getTransactionCount", Now(state::transaction_count)),
     ("eth_getCode", Read(state::code)),
     ("eth_getStorageAt", Now(state::storage_at)),
+    ("eth_getStorageValues", Read(state::storage_values)),
     ("eth_getProof", Compute(state::proof)),
     ("eth_call", Compute(call::call)),
+    ("eth_simulateV1", Compute(simulate::simulate)),
     ("eth_estimateGas", Compute(call::estimate)),
     ("eth_createAccessList", Compute(call::create_access_list)),
     ("eth_gasPrice", Now(fees::zero)),
     ("eth_maxPriorityFeePerGas", Now(fees::zero)),
+    ("eth_baseFee", Now(fees::zero)),
+    ("eth_blobBaseFee", Now(fees::blob_base_fee)),
     ("eth_feeHistory", Read(fees::history)),
     ("eth_getLogs", Compute(logs::logs)),
     ("eth_newFilter", Now(filters::new_filter)),

@@ -150,6 +150,7 @@ pub(crate) struct TransactionObject<'a> {
     hash: B256,
     block_hash: Option<B256>,
     block_number: Option<Quantity>,
+    block_timestamp: Option<Quantity>,
     transaction_index: Option<Quantity>,
     from: Address,
     to: Option<Address>,
@@ -204,6 +205,7 @@ impl<'a> TransactionObject<'a> {
             hash: transaction.hash(),
             block_hash: location.map(|l| l.block_hash),
             block_number: location.map(|l| Quantity(l.height)),
+            block_timestamp: location.map(|l| Quantity(l.timestamp)),
             transaction_index: location.map(|l| Quantity(l.index)),
             from,
             to: envelope.to(),
@@ -243,6 +245,7 @@ impl<'a> TransactionObject<'a> {
             hash,
             block_hash: location.map(|l| l.block_hash),
             block_number: location.map(|l| Quantity(l.height)),
+            block_timestamp: location.map(|l| Quantity(l.timestamp)),
             transaction_index: location.map(|l| Quantity(l.index)),
             from,
             to: fisco.to(),
@@ -397,7 +400,7 @@ impl<'a> LogObject<'a> {
         Self::build(&entry.log, entry.transaction, entry.location, entry.log_index)
     }
 
-    fn build(log: &'a Log, transaction_hash: B256, location: TransactionLocation, log_index: u64) -> Self {
+    pub(crate) fn build(log: &'a Log, transaction_hash: B256, location: TransactionLocation, log_index: u64) -> Self {
         Self {
             address: log.address,
             topics: log.data.topics(),

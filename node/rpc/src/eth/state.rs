@@ -1,5 +1,7 @@
 //! Accounts, storage, proofs.
 
+use std::collections::BTreeMap;
+
 use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::{Address, B256, Bytes, U256};
 use serde::{Deserialize, Serialize};
@@ -59,6 +61,28 @@ pub(super) fn storage_at(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     let value = group.storage(&address, &slot, height(call, 2, &*group)?)?;
     call.answer(&B256::from(value))
+}
+
+/// `eth_getStorageValues`: the words of several accounts, all after one block.
+pub(super) fn storage_values(call: &Call<'_>) -> Answer {
+    let asked: BTreeMap<Address, Vec<Slot>> = call.arguments.required(0, "slots by account")?;
+    let (found, limit) = (asked.values().map(Vec::len).sum::<usize>(), call.limits().proof_slots);
+    if found == 0 {
+        return Err(RpcError::invalid("empty request: no slot is named"));
+    }
+    if found > limit {
+        return Err(RpcError::limit(format!("{found} slots are asked for, at most {limit}")));
+    }
+    let group = call.group()?;
+    let height = height(call, 1, &*group)?;
+    let mut values = BTreeMap::new();
+    for (address, slots) in asked {
+        let words = slots
+            .iter()
+            .map(|slot| group.storage(&address, &slot.1, height).map(B256::from));
+        values.insert(address, words.collect::<Result<Vec<_>, _>>()?);
+    }
+    call.answer(&values)
 }
 
 /// A slot with the text that named it.

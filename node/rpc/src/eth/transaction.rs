@@ -44,7 +44,7 @@ pub(super) fn by_index(call: &Call<'_>) -> Answer {
     call.answer(&view.as_ref().and_then(|view| TransactionObject::of_block(view, index)))
 }
 
-/// `eth_getRawTransactionByHash`.
+/// `eth_getRawTransactionByHash`, `debug_getRawTransaction`.
 pub(super) fn raw_by_hash(call: &Call<'_>) -> Answer {
     let found = find(call)?;
     call.answer(&found.as_ref().map(|(recovered, _)| recovered.transaction.raw()))

@@ -86,15 +86,19 @@ pub(crate) struct AccountOverrideObject {
     move_precompile_to_address: Option<Address>,
 }
 
+impl AccountOverrideObject {
+    /// The account and the slots that it names.
+    pub(crate) fn values(&self) -> usize {
+        1 + self.state.as_ref().map_or(0, BTreeMap::len) + self.state_diff.as_ref().map_or(0, BTreeMap::len)
+    }
+}
+
 /// Reads state overrides, at most `limit` accounts and slots together.
 pub(crate) fn state_overrides(
     objects: BTreeMap<Address, AccountOverrideObject>,
     limit: usize,
 ) -> Result<StateOverrides, RpcError> {
-    let count = |object: &AccountOverrideObject| {
-        1 + object.state.as_ref().map_or(0, BTreeMap::len) + object.state_diff.as_ref().map_or(0, BTreeMap::len)
-    };
-    let found: usize = objects.values().map(count).sum();
+    let found: usize = objects.values().map(AccountOverrideObject::values).sum();
     if found > limit {
         return Err(RpcError::limit(format!(
             "the state overrides name {found} accounts and slots, at most {limit}"

@@ -4,7 +4,9 @@ mod arguments;
 mod block_selector;
 mod call_arguments;
 mod log_query;
+mod offer;
 mod quantity;
+mod simulation;
 
 pub(crate) use arguments::{Arguments, check_shape};
 pub(crate) use block_selector::BlockSelector;
@@ -13,4 +15,6 @@ pub(crate) use call_arguments::{
     state_overrides,
 };
 pub(crate) use log_query::{LogQuery, RangeQuery};
+pub(crate) use offer::OfferArguments;
 pub(crate) use quantity::{Quantity, slot};
+pub(crate) use simulation::SimulationArguments;

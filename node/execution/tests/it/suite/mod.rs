@@ -18,6 +18,7 @@ mod permission;
 mod recovery;
 mod rights;
 mod selectors;
+mod simulation;
 pub(crate) mod support;
 pub(crate) mod system;
 mod token;

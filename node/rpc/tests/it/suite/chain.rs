@@ -1,5 +1,6 @@
 //! A small chain in memory: real blocks, transactions and receipts, and answers instead of an EVM.
 
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, RwLock};
 use std::time::Duration;
 
@@ -46,6 +47,8 @@ pub(crate) struct MemoryGroup {
     info: GroupInfo,
     chain: RwLock<Chain>,
     events: broadcast::Sender<GroupEvent>,
+    /// The blocks that its peer lacks.
+    pub(crate) peer_lag: AtomicU64,
 }
 
 impl MemoryGroup {
@@ -76,6 +79,7 @@ impl MemoryGroup {
             info,
             chain: RwLock::new(chain),
             events: broadcast::channel(16).0,
+            peer_lag: AtomicU64::new(0),
         }
     }
 
@@ -391,6 +395,14 @@ impl GroupBackend for MemoryGroup {
         })
     }
 
+    fn simulate(&self, _: &Simulation, _: &CallContext) -> Result<SimulationOutcome, BackendError> {
+        Ok(Err((SimulationFault::Limit, "there is no EVM".to_owned())))
+    }
+
+    fn fork(&self) -> Fork {
+        Fork::default()
+    }
+
     fn submit(&self, _client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>> {
         transactions.into_iter().map(|raw| self.submit_one(raw)).collect()
     }
@@ -449,7 +461,10 @@ impl GroupBackend for MemoryGroup {
             },
             peers: vec![PeerHead {
                 node_id: node_id(2),
-                head,
+                head: Head {
+                    height: head.height - self.peer_lag.load(Ordering::Relaxed),
+                    ..head
+                },
                 genesis_hash,
             }],
         }

@@ -248,7 +248,6 @@ async fn parameters_may_be_missing_null_or_empty() {
 async fn methods_that_would_mislead_tools_do_not_exist() {
     let server = server().await;
     for method in [
-        "eth_fillTransaction",
         "hardhat_metadata",
         "hardhat_getAutomine",
         "eth_sendTransaction",

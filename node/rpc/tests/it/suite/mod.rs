@@ -13,6 +13,7 @@ mod node;
 mod receipts;
 mod scan;
 pub(crate) mod server;
+mod specification;
 pub(crate) mod transactions;
 mod transport;
 mod websocket;

@@ -1,5 +1,6 @@
 //! The receipt of a pending transaction is waited for: `docs/adr/0005`.
 
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use althing_rpc::Limits;
@@ -169,6 +170,27 @@ async fn send_waits_for_its_block_when_the_client_may_be_ethers() {
         let (hash, ()) = tokio::join!(sending, committing);
         assert_eq!(hash, json!(sent.transaction.hash()));
         assert!(began.elapsed() >= Duration::from_millis(250), "{:?}", began.elapsed());
+    }
+}
+
+/// Behind a load balancer another node got the query of the nonce, and any node may get the next request.
+#[tokio::test]
+async fn batch_of_ethers_waits_for_its_block_and_for_a_lagging_peer() {
+    for (beside, lag, waits) in [("eth_blockNumber", 0, 1), ("eth_chainId", 1, 2)] {
+        let client_cache = Duration::from_millis(100);
+        let server = start(Limits { client_cache, ..long() }).await;
+        server.group.peer_lag.store(lag, Ordering::Relaxed);
+        let sent = dynamic_fee(7, Some(TOKEN));
+        let send = request(2, "eth_sendRawTransaction", json!([sent.transaction.raw()]));
+        let batch = json!([request(1, beside, json!([])), send]).to_string();
+        let began = Instant::now();
+        let committing = async {
+            server.until(WAITING, 1).await;
+            server.group.commit(vec![sent.clone()]);
+        };
+        let ((_, answers), ()) = tokio::join!(soon(server.post("/", batch)), committing);
+        assert_eq!(answers[1]["result"], json!(sent.transaction.hash()));
+        assert!(began.elapsed() >= waits * client_cache, "{:?}", began.elapsed());
     }
 }
 

@@ -1,0 +1,155 @@
+//! Transactions and headers for calls that nobody signed, so that a simulated block has hashes like a real one.
+
+use std::sync::Arc;
+
+use alloy_consensus::{
+    EMPTY_OMMER_ROOT_HASH, SignableTransaction as _, TxEip1559, TxEip2930, TxEip7702, TxEnvelope, TxLegacy, Typed2718,
+};
+use alloy_eips::eip2718::Encodable2718;
+use alloy_primitives::{Signature, logs_bloom};
+use althing_types::block::header_hash;
+use althing_types::{B256, Bloom, Bytes, Header, Receipt, RecoveredTransaction, Transaction, U256};
+use revm::context::{BlockEnv, TxEnv};
+
+use super::{PlannedCall, SimulatedBlock, SimulatedCall};
+use crate::{CallOutcome, InvalidReason, Rules, status, transfers};
+
+const NO_SIGNATURE: Signature = Signature::new(U256::ZERO, U256::ZERO, false);
+
+/// The transaction that the EVM is given as `asked`.
+pub(super) fn transaction(
+    rules: &Rules,
+    call: &PlannedCall,
+    nonce: u64,
+    asked: &TxEnv,
+) -> Result<RecoveredTransaction, InvalidReason> {
+    let raw = envelope(call, nonce, asked).encoded_2718().into();
+    let transaction = Transaction::decode(raw, rules.suite().hash_fn());
+    Ok(RecoveredTransaction {
+        transaction: Arc::new(transaction.map_err(|error| InvalidReason::Other(error.to_string()))?),
+        sender: asked.caller,
+    })
+}
+
+fn envelope(call: &PlannedCall, nonce: u64, asked: &TxEnv) -> TxEnvelope {
+    let (chain_id, gas_limit, to, value) = (
+        asked.chain_id.unwrap_or_default(),
+        asked.gas_limit,
+        asked.kind,
+        asked.value,
+    );
+    let (input, access_list) = (asked.data.clone(), asked.access_list.clone());
+    let (gas_price, max_priority_fee_per_gas) = (call.max_fee, call.tip);
+    match (call.kind, to.to().filter(|_| !asked.authorization_list.is_empty())) {
+        (_, Some(&to)) => {
+            let authorizations = asked.authorization_list.iter().cloned();
+            let signed = authorizations.map(|it| it.left_or_else(|it| it.into_parts().0.into_signed(NO_SIGNATURE)));
+            let transaction = TxEip7702 {
+                chain_id,
+                nonce,
+                gas_limit,
+                max_fee_per_gas: gas_price,
+                max_priority_fee_per_gas,
+                to,
+                value,
+                access_list,
+                authorization_list: signed.collect(),
+                input,
+            };
+            transaction.into_signed(NO_SIGNATURE).into()
+        }
+        (0, _) => {
+            let transaction = TxLegacy {
+                chain_id: Some(chain_id),
+                nonce,
+                gas_price,
+                gas_limit,
+                to,
+                value,
+                input,
+            };
+            transaction.into_signed(NO_SIGNATURE).into()
+        }
+        (1, _) => {
+            let transaction = TxEip2930 {
+                chain_id,
+                nonce,
+                gas_price,
+                gas_limit,
+                to,
+                value,
+                access_list,
+                input,
+            };
+            transaction.into_signed(NO_SIGNATURE).into()
+        }
+        _ => {
+            let transaction = TxEip1559 {
+                chain_id,
+                nonce,
+                gas_limit,
+                max_fee_per_gas: gas_price,
+                max_priority_fee_per_gas,
+                to,
+                value,
+                access_list,
+                input,
+            };
+            transaction.into_signed(NO_SIGNATURE).into()
+        }
+    }
+}
+
+/// The block of these calls. Its state root stays zero: computing it could take longer than all of them.
+pub(super) fn block(rules: &Rules, parent_hash: B256, block: &BlockEnv, calls: Vec<SimulatedCall>) -> SimulatedBlock {
+    let (mut gas_used, mut logs_bloom) = (0, Bloom::ZERO);
+    let (mut transactions, mut receipts) = (Vec::new(), Vec::new());
+    for call in &calls {
+        let receipt = receipt(call, gas_used);
+        gas_used = receipt.cumulative_gas_used;
+        logs_bloom.accrue_bloom(&receipt.logs_bloom);
+        receipts.push(receipt.consensus_bytes());
+        transactions.push(call.transaction.transaction.raw().to_vec());
+    }
+    let header = Header {
+        parent_hash,
+        ommers_hash: EMPTY_OMMER_ROOT_HASH,
+        beneficiary: block.beneficiary,
+        transactions_root: rules.suite().ordered_root(&transactions),
+        receipts_root: rules.suite().ordered_root(&receipts),
+        logs_bloom,
+        number: block.number.saturating_to(),
+        gas_limit: block.gas_limit,
+        gas_used,
+        timestamp: block.timestamp.saturating_to(),
+        mix_hash: block.prevrandao.unwrap_or_default(),
+        base_fee_per_gas: Some(block.basefee),
+        ..Header::default()
+    };
+    let hash = header_hash(&header, rules.suite().hash_fn());
+    SimulatedBlock { hash, header, calls }
+}
+
+/// The part of a receipt that a header commits to. Traced transfers are none of it.
+fn receipt(call: &SimulatedCall, gas_before: u64) -> Receipt {
+    let (status, gas_used, logs) = match &call.outcome {
+        CallOutcome::Success { gas_used, logs, .. } => (status::OK, *gas_used, &logs[..]),
+        CallOutcome::Revert { gas_used, status, .. } => (*status, *gas_used, &[][..]),
+        CallOutcome::Halt(halt) => (halt.status, halt.gas_used, &[][..]),
+    };
+    let logs: Vec<_> = logs
+        .iter()
+        .filter(|log| log.address != transfers::EMITTER)
+        .cloned()
+        .collect();
+    Receipt {
+        transaction_type: call.transaction.transaction.ethereum().map_or(0, Typed2718::ty),
+        status,
+        gas_used,
+        cumulative_gas_used: gas_before + gas_used,
+        logs_bloom: logs_bloom(&logs),
+        logs,
+        contract: Bytes::new(),
+        output: Bytes::new(),
+    }
+}

@@ -1,0 +1,366 @@
+//! Blocks of calls, each on the state that those before it left (`eth_simulateV1`). All of them together get the work of one call.
+
+mod assembly;
+mod state;
+
+use std::cmp::Ordering;
+
+use althing_types::{Address, B256, Header, RecoveredTransaction, StateError};
+use revm::context::result::ExecutionResult;
+use revm::context::{BlockEnv, JournalTr, TxEnv};
+use revm::context_interface::block::BlobExcessGasAndPrice;
+
+use self::state::SimulatedState;
+use super::{
+    BlockOverrides, CallContext, CallError, CallOutcome, CallRequest, StateOverrides, allowance, block_env, call_error,
+    environment, outcome,
+};
+use crate::evm::{Machine, Purpose, TransactError, WorkBounds, machine, transact};
+use crate::prices::CODE_BYTES_MAX;
+use crate::state::{AncestorPolicy, StateCache};
+use crate::work::Excess;
+use crate::{BlockContext, InvalidReason, transfers};
+
+/// Blocks of a simulation, with those that fill gaps between numbers. The specification suggests this many.
+const BLOCKS_MAX: u64 = 256;
+const CALLS_MAX: usize = 1_000;
+/// Bytes of all outputs and events. Work does not bound them enough: untouched memory costs next to nothing.
+const RESULT_BYTES_MAX: usize = 12 << 20;
+/// An event beside its data, roughly as JSON has it.
+const EVENT_BYTES: usize = 256;
+
+/// A request to simulate.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Simulation {
+    /// The height of the block whose state it begins with.
+    pub parent: u64,
+    pub blocks: Vec<BlockPlan>,
+    /// Whether calls are held to the rules of transactions: nonce, offered fee and work. A contract may still be the sender.
+    pub validation: bool,
+    /// Whether each transfer of value appears among the events.
+    pub trace_transfers: bool,
+}
+
+/// One block of it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct BlockPlan {
+    /// Applied before its first call, and kept for later blocks.
+    pub state: StateOverrides,
+    /// For this block alone. With a `gas_limit` its calls share that gas, as on Ethereum; otherwise each has a transaction's.
+    pub block: BlockOverrides,
+    /// The value of `BASEFEE` and `GASPRICE`. It is not charged.
+    pub base_fee: u64,
+    /// The value of `BLOBBASEFEE`.
+    pub blob_base_fee: Option<u64>,
+    pub calls: Vec<PlannedCall>,
+}
+
+/// A call with the fields that make a transaction of it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PlannedCall {
+    pub request: CallRequest,
+    /// None is the sender's next.
+    pub nonce: Option<u64>,
+    /// Its EIP-2718 type.
+    pub kind: u8,
+    /// The most that it offers for gas, wei.
+    pub max_fee: u128,
+    /// The part of that for the proposer.
+    pub tip: u128,
+}
+
+/// A block that was simulated. Its header has no state root.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SimulatedBlock {
+    pub hash: B256,
+    pub header: Header,
+    pub calls: Vec<SimulatedCall>,
+}
+
+/// A call that was simulated.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SimulatedCall {
+    /// With a signature of zeros.
+    pub transaction: RecoveredTransaction,
+    /// Its events include the traced transfers.
+    pub outcome: CallOutcome,
+    /// Its gas before refunds.
+    pub gas_spent: u64,
+}
+
+/// Why a simulation has no result. A call that reverts or halts is part of a result.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum SimulationError {
+    #[error("block numbers must be in order: {found} <= {previous}")]
+    NumberOrder { found: u64, previous: u64 },
+    #[error("block timestamps must be in order: {found} <= {previous}")]
+    TimeOrder { found: u64, previous: u64 },
+    /// The call at this index of the block with this number could be in no block.
+    #[error("{reason} (call {index} of block {block})")]
+    Refused {
+        block: u64,
+        index: usize,
+        reason: CallRefusal,
+    },
+    /// It is more than one request may ask for.
+    #[error("the simulation is too large: {0}")]
+    Limit(String),
+    /// The state could not be read, or the caller's flag was raised.
+    #[error(transparent)]
+    Call(#[from] CallError),
+}
+
+/// Why a call could be in no block.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum CallRefusal {
+    #[error(transparent)]
+    Invalid(InvalidReason),
+    #[error("max fee per gas less than block base fee: maxFeePerGas {found}, baseFee {base_fee}")]
+    Fee { found: u128, base_fee: u64 },
+    #[error("block gas limit reached: gas {found}, left {left}")]
+    BlockGas { found: u64, left: u64 },
+}
+
+/// Runs a simulation over the state of `context`, whose overrides are not used. No block is earlier than that of `context`, unless its plan
+/// says so.
+pub fn simulate(context: &CallContext<'_>, simulation: &Simulation) -> Result<Vec<SimulatedBlock>, SimulationError> {
+    let calls: usize = simulation.blocks.iter().map(|plan| plan.calls.len()).sum();
+    if calls > CALLS_MAX {
+        return Err(SimulationError::Limit(format!("{calls} calls, at most {CALLS_MAX}")));
+    }
+    let mut state = SimulatedState::new(context.state);
+    let mut parent = Parent::of(context, simulation.parent).map_err(CallError::State)?;
+    let mut budget = Budget {
+        work: context.block.limits.call_work_max(),
+        code_bytes: 0,
+        result_bytes: 0,
+    };
+    let empty = BlockPlan::default();
+    let mut blocks = Vec::new();
+    for plan in with_gaps(simulation, &empty)? {
+        let block = parent.child(context.block, plan)?;
+        state
+            .pretend(&plan.state, context.rules.evm_hash())
+            .map_err(CallError::State)?;
+        let context = CallContext {
+            state: &state,
+            block: &block,
+            block_overrides: &plan.block,
+            ..*context
+        };
+        let mut run = BlockRun::new(context, simulation, plan, &mut budget);
+        let calls = plan.calls.iter().enumerate().map(|(index, call)| run.call(index, call));
+        let calls = calls.collect::<Result<Vec<_>, _>>()?;
+        let journal = &mut run.machine.ctx.journaled_state;
+        let touched = journal.finalize();
+        let changes = journal.database.changes(touched);
+        let done = assembly::block(context.rules, parent.hash, &run.machine.ctx.block, calls);
+        drop(run);
+        state.apply(changes, block.number, done.hash, block.unix_ms);
+        parent = Parent {
+            number: block.number,
+            hash: done.hash,
+            timestamp: block.timestamp(),
+        };
+        blocks.push(done);
+    }
+    Ok(blocks)
+}
+
+/// A plan for each number: `empty` for those that were left out.
+fn with_gaps<'a>(simulation: &'a Simulation, empty: &'a BlockPlan) -> Result<Vec<&'a BlockPlan>, SimulationError> {
+    let (mut plans, mut previous) = (Vec::new(), simulation.parent);
+    for plan in &simulation.blocks {
+        let found = plan.block.number.unwrap_or(previous + 1);
+        if found <= previous {
+            return Err(SimulationError::NumberOrder { found, previous });
+        }
+        if found - simulation.parent > BLOCKS_MAX {
+            return Err(SimulationError::Limit(format!(
+                "block {found} is more than {BLOCKS_MAX} blocks after block {}",
+                simulation.parent
+            )));
+        }
+        plans.extend((previous + 1..found).map(|_| empty));
+        plans.push(plan);
+        previous = found;
+    }
+    Ok(plans)
+}
+
+/// The block before the next one.
+struct Parent {
+    number: u64,
+    hash: B256,
+    timestamp: u64,
+}
+
+impl Parent {
+    fn of(context: &CallContext<'_>, number: u64) -> Result<Self, StateError> {
+        let known = context.state.block_hash(number)?.zip(context.state.block_ms(number)?);
+        let (hash, unix_ms) = known.ok_or_else(|| StateError(format!("block {number} is missing")))?;
+        let timestamp = unix_ms / 1000;
+        Ok(Self {
+            number,
+            hash,
+            timestamp,
+        })
+    }
+
+    fn child(&self, base: &BlockContext, plan: &BlockPlan) -> Result<BlockContext, SimulationError> {
+        let previous = self.timestamp;
+        let found = plan
+            .block
+            .timestamp
+            .unwrap_or_else(|| base.timestamp().max(previous + 1));
+        if found <= previous {
+            return Err(SimulationError::TimeOrder { found, previous });
+        }
+        let too_late = || SimulationError::Limit(format!("the time {found}, at most {}", u64::MAX / 1000));
+        Ok(BlockContext {
+            number: self.number + 1,
+            unix_ms: found.checked_mul(1000).ok_or_else(too_late)?,
+            beneficiary: Address::ZERO,
+            ..base.clone()
+        })
+    }
+}
+
+/// The work that is left to a simulation, and the bytes that it has taken.
+struct Budget {
+    work: u64,
+    /// A contract counts again in each block that loads it.
+    code_bytes: u64,
+    result_bytes: usize,
+}
+
+/// A block under way.
+struct BlockRun<'a> {
+    context: CallContext<'a>,
+    plan: &'a BlockPlan,
+    validation: bool,
+    budget: &'a mut Budget,
+    machine: Machine<'a>,
+    gas_used: u64,
+}
+
+impl<'a> BlockRun<'a> {
+    fn new(context: CallContext<'a>, simulation: &Simulation, plan: &'a BlockPlan, budget: &'a mut Budget) -> Self {
+        let mut cache = StateCache::new(context.state, AncestorPolicy::MayBeMissing);
+        cache.code_bytes = budget.code_bytes;
+        let ordinary = block_env(&context);
+        let blob_price = plan.blob_base_fee.map(|fee| BlobExcessGasAndPrice {
+            excess_blob_gas: 0,
+            blob_gasprice: fee.into(),
+        });
+        let block = BlockEnv {
+            basefee: plan.base_fee,
+            blob_excess_gas_and_price: blob_price.or(ordinary.blob_excess_gas_and_price),
+            ..ordinary
+        };
+        let mut machine = machine(context.rules, context.block, block, cache, context.cancel);
+        if simulation.trace_transfers {
+            transfers::trace(&mut machine.ctx, &mut machine.instruction);
+        }
+        Self {
+            context,
+            plan,
+            validation: simulation.validation,
+            budget,
+            machine,
+            gas_used: 0,
+        }
+    }
+
+    fn call(&mut self, index: usize, call: &PlannedCall) -> Result<SimulatedCall, SimulationError> {
+        let (block, limits) = (self.context.block.number, self.context.block.limits);
+        let refused = |reason| SimulationError::Refused { block, index, reason };
+        let sender = self.machine.ctx.journaled_state.load_account(call.request.from);
+        let next_nonce = sender.map_err(|error| CallError::State(error.0))?.info.nonce;
+        let asked = self.admit(call, next_nonce).map_err(refused)?;
+        let transaction = assembly::transaction(self.context.rules, call, call.nonce.unwrap_or(next_nonce), &asked);
+        let transaction = transaction.map_err(|reason| refused(CallRefusal::Invalid(reason)))?;
+
+        let own = limits.transaction_work_max();
+        let is_held = self.validation && own < self.budget.work;
+        let work = WorkBounds::alone(if is_held { own } else { self.budget.work });
+        let too_much = |what: &str, most| SimulationError::Limit(format!("more than {most} {what}"));
+        let out_of_work = || too_much("units of work, which are those of a call", limits.call_work_max());
+        let result = match transact(&mut self.machine, asked, Purpose::Call, work) {
+            Ok(result) => result,
+            Err(TransactError::IntrinsicWork { .. }) if !is_held => return Err(out_of_work()),
+            Err(TransactError::BlockCode { .. }) => return Err(too_much("bytes of loaded code", CODE_BYTES_MAX)),
+            Err(error) => {
+                return Err(match call_error(error, &self.context, &self.machine.ctx.tx) {
+                    CallError::Invalid(reason) => refused(CallRefusal::Invalid(reason)),
+                    other => other.into(),
+                });
+            }
+        };
+        match result.excess {
+            Some(_) if is_held => {}
+            Some(Excess::Work(_)) => return Err(out_of_work()),
+            // It counts with all the work that was left.
+            Some(excess) => return Err(SimulationError::Limit(excess.to_string())),
+            None => {}
+        }
+
+        let (gas_used, gas) = (result.result.tx_gas_used(), result.result.gas());
+        let gas_spent = gas.total_gas_spent().max(gas_used);
+        self.gas_used += gas_used;
+        self.budget.work -= result.work;
+        self.budget.code_bytes = self.machine.ctx.journaled_state.database.code_bytes;
+        self.budget.result_bytes += result_bytes(&result.result);
+        if self.budget.result_bytes > RESULT_BYTES_MAX {
+            return Err(too_much("bytes of outputs and events", RESULT_BYTES_MAX as u64));
+        }
+        Ok(SimulatedCall {
+            transaction,
+            outcome: outcome(&self.context, result),
+            gas_spent,
+        })
+    }
+
+    /// The checks that the EVM leaves out for a call.
+    fn admit(&self, call: &PlannedCall, account: u64) -> Result<TxEnv, CallRefusal> {
+        let (request, base_fee) = (&call.request, self.plan.base_fee);
+        let transaction = call.nonce.unwrap_or(account);
+        if self.validation {
+            check_nonce(transaction, account).map_err(CallRefusal::Invalid)?;
+            if call.max_fee < base_fee.into() {
+                let found = call.max_fee;
+                return Err(CallRefusal::Fee { found, base_fee });
+            }
+        }
+        let shared = self.plan.block.gas_limit;
+        let left = shared.map_or(u64::MAX, |limit| limit.saturating_sub(self.gas_used));
+        let found = request.gas.unwrap_or(left);
+        if found > left || left == 0 {
+            return Err(CallRefusal::BlockGas { found, left });
+        }
+        let accepted = self.context.gas_cap;
+        if self.validation && request.gas.is_some() && found > accepted {
+            return Err(CallRefusal::Invalid(InvalidReason::GasLimit { found, accepted }));
+        }
+        let gas = allowance(&self.context, request).min(left);
+        Ok(TxEnv {
+            // The EVM refuses a lower price, and the handler of calls deducts nothing.
+            gas_price: base_fee.into(),
+            ..environment(&self.context, request, request.access_list.clone(), gas)
+        })
+    }
+}
+
+fn check_nonce(transaction: u64, account: u64) -> Result<(), InvalidReason> {
+    match transaction.cmp(&account) {
+        Ordering::Less => Err(InvalidReason::NonceTooLow { transaction, account }),
+        Ordering::Greater => Err(InvalidReason::NonceTooHigh { transaction, account }),
+        Ordering::Equal if account == u64::MAX => Err(InvalidReason::NonceExhausted),
+        Ordering::Equal => Ok(()),
+    }
+}
+
+fn result_bytes(result: &ExecutionResult) -> usize {
+    let events: usize = result.logs().iter().map(|log| EVENT_BYTES + log.data.data.len()).sum();
+    events + result.output().map_or(0, |output| output.len())
+}

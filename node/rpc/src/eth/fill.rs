@@ -1,0 +1,81 @@
+//! `eth_fillTransaction`. viem asks it first, in place of nonce, estimate and fees.
+
+use althing_types::{Address, Bytes, U256};
+use serde::Serialize;
+use serde_json::value::RawValue;
+
+use crate::backend::{CallContext, EstimateOutcome};
+use crate::session::{Answer, Call};
+use crate::types::{AccessListItem, CallArguments, OfferArguments, Quantity, access_list_object};
+
+#[derive(Serialize)]
+struct Filled {
+    tx: UnsignedObject,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct UnsignedObject {
+    #[serde(rename = "type")]
+    kind: Quantity,
+    chain_id: Quantity,
+    nonce: Quantity,
+    to: Option<Address>,
+    gas: Quantity,
+    value: U256,
+    input: Bytes,
+    gas_price: U256,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    max_fee_per_gas: Option<U256>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    max_priority_fee_per_gas: Option<U256>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    access_list: Option<Vec<AccessListItem>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    authorization_list: Option<Box<RawValue>>,
+}
+
+/// Keeps the fields that are given. The nonce counts the pool's transactions, and a call that fails is the error of its estimate.
+pub(super) fn fill(call: &Call<'_>) -> Answer {
+    let group = call.group()?;
+    let chain_id = group.info().evm_chain_id;
+    let request = call
+        .arguments
+        .required::<CallArguments>(0, "transaction")?
+        .request(chain_id)?;
+    let offered: OfferArguments = call.arguments.required(0, "transaction")?;
+    let offer = offered.offer()?;
+    let context = CallContext {
+        height: group.head().height,
+        in_next_block: true,
+        cancel: call.cancel.clone(),
+        ..CallContext::default()
+    };
+    let gas = match request.gas {
+        Some(gas) => gas,
+        None => match group.estimate(&request, &context)? {
+            EstimateOutcome::Gas(gas) => gas,
+            EstimateOutcome::Failed(failure) => return Err(failure.into()),
+        },
+    };
+    let nonce = match request.nonce {
+        Some(nonce) => nonce,
+        None => group.pending_nonce(&request.from.unwrap_or_default())?,
+    };
+    let has_tip = offer.kind >= 2;
+    let tx = UnsignedObject {
+        kind: Quantity(offer.kind.into()),
+        chain_id: Quantity(chain_id),
+        nonce: Quantity(nonce),
+        to: request.to,
+        gas: Quantity(gas),
+        value: request.value,
+        input: request.input,
+        gas_price: U256::from(offer.max_fee),
+        max_fee_per_gas: has_tip.then(|| U256::from(offer.max_fee)),
+        max_priority_fee_per_gas: has_tip.then(|| U256::from(offer.tip)),
+        access_list: (offer.kind >= 1).then(|| access_list_object(request.access_list)),
+        authorization_list: offered.authorization_list,
+    };
+    call.answer(&Filled { tx })
+}
