@@ -1,5 +1,6 @@
 //! Ethereum's precompiled contracts under both meters.
 
+use althing_types::Address;
 use revm::handler::{EthPrecompiles, PrecompileProvider};
 use revm::interpreter::{CallInputs, Gas, InstructionResult, InterpreterResult};
 
@@ -55,4 +56,24 @@ pub(crate) fn run(
         result.gas.spend_all();
     }
     Ok(Some(result))
+}
+
+/// Runs the contract whose real address is `original`; none without one.
+pub(crate) fn run_moved(
+    ethereum: &mut EthPrecompiles,
+    host: &mut Host<'_>,
+    inputs: &CallInputs,
+    original: Option<Address>,
+) -> Result<Option<InterpreterResult>, String> {
+    match original {
+        Some(bytecode_address) => run(
+            ethereum,
+            host,
+            &CallInputs {
+                bytecode_address,
+                ..inputs.clone()
+            },
+        ),
+        None => Ok(None),
+    }
 }

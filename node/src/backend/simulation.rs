@@ -57,6 +57,7 @@ fn plan(asked: &BlockPlan) -> Result<evm::BlockPlan, BackendError> {
         block: calls::block_override(&asked.block),
         base_fee: asked.block.base_fee.unwrap_or_default().saturating_to(),
         blob_base_fee: asked.blob_base_fee,
+        moves: asked.moves.clone(),
         calls: asked.calls.iter().map(call).collect(),
     })
 }
@@ -110,7 +111,9 @@ fn fault(error: &SimulationError) -> SimulationFault {
         SimulationError::NumberOrder { .. } => SimulationFault::NumberOrder,
         SimulationError::TimeOrder { .. } => SimulationFault::TimeOrder,
         SimulationError::Limit(_) => SimulationFault::Limit,
-        SimulationError::Call(_) => SimulationFault::Other,
+        SimulationError::MoveToItself(_) => SimulationFault::MoveToItself,
+        SimulationError::MovesCollide(_) => SimulationFault::MovesCollide,
+        SimulationError::NoPrecompile(_) | SimulationError::Call(_) => SimulationFault::Other,
         SimulationError::Refused { reason, .. } => match reason {
             CallRefusal::Fee { .. } => SimulationFault::BaseFee,
             CallRefusal::BlockGas { .. } | CallRefusal::Invalid(InvalidReason::GasLimit { .. }) => {

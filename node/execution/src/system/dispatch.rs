@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use alloy_primitives::map::AddressSet;
+use alloy_primitives::map::{AddressMap, AddressSet};
 use althing_crypto::Suite;
 use althing_governance::SystemConfig;
-use althing_types::Bytes;
+use althing_types::{Address, Bytes};
 use revm::handler::{EthPrecompiles, PrecompileProvider};
 use revm::interpreter::{CallInputs, Gas, InstructionResult, InterpreterResult};
 use revm::primitives::hardfork::SpecId;
@@ -25,6 +25,8 @@ pub(crate) struct Contracts {
     in_force: SystemConfig,
     /// Whether the first transaction of a block is running.
     pub(crate) is_first_transaction: bool,
+    /// Only in a simulation: addresses at which another of Ethereum's contracts answers, or the account's code.
+    pub(crate) moved: AddressMap<Option<Address>>,
 }
 
 impl Contracts {
@@ -38,6 +40,7 @@ impl Contracts {
             suite,
             in_force,
             is_first_transaction: false,
+            moved: AddressMap::default(),
         }
     }
 
@@ -81,6 +84,9 @@ impl<'a> PrecompileProvider<Host<'a>> for Contracts {
     }
 
     fn run(&mut self, context: &mut Host<'a>, inputs: &CallInputs) -> Result<Option<InterpreterResult>, String> {
+        if let Some(original) = self.moved.get(&inputs.bytecode_address) {
+            return precompiles::run_moved(&mut self.ethereum, context, inputs, *original);
+        }
         let Some(contract) = contracts::find(context.chain.version, &inputs.bytecode_address) else {
             return precompiles::run(&mut self.ethereum, context, inputs);
         };

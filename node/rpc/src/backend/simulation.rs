@@ -1,6 +1,8 @@
 //! Blocks of calls that build on each other (`eth_simulateV1`).
 
-use althing_types::Log;
+use std::collections::BTreeMap;
+
+use althing_types::{Address, Log};
 
 use super::{BlockOverrides, BlockView, CallOutcome, CallRequest, StateOverrides};
 
@@ -23,6 +25,8 @@ pub struct BlockPlan {
     pub block: BlockOverrides,
     /// `BLOBBASEFEE`.
     pub blob_base_fee: Option<u64>,
+    /// New addresses for precompiled contracts, in this block alone.
+    pub moves: BTreeMap<Address, Address>,
     pub calls: Vec<(CallRequest, Offer)>,
 }
 
@@ -69,6 +73,8 @@ pub enum SimulationFault {
     BlockGas = -38015,
     NumberOrder = -38020,
     TimeOrder = -38021,
+    MoveToItself = -38022,
+    MovesCollide = -38023,
     InitCode = -38025,
     Limit = -38026,
 }

@@ -83,7 +83,7 @@ pub(crate) struct AccountOverrideObject {
     code: Option<Bytes>,
     state: Option<BTreeMap<String, B256>>,
     state_diff: Option<BTreeMap<String, B256>>,
-    move_precompile_to_address: Option<Address>,
+    pub(super) move_precompile_to_address: Option<Address>,
 }
 
 impl AccountOverrideObject {
@@ -113,7 +113,7 @@ pub(crate) fn state_overrides(
 fn account_override(address: Address, object: AccountOverrideObject) -> Result<AccountOverride, RpcError> {
     if object.move_precompile_to_address.is_some() {
         return Err(RpcError::invalid(format!(
-            "account {address}: movePrecompileToAddress is not supported"
+            "account {address}: movePrecompileToAddress is supported only by eth_simulateV1"
         )));
     }
     if object.state.is_some() && object.state_diff.is_some() {

@@ -88,8 +88,13 @@ impl BlockArguments {
         }
         let calls = self.calls.into_iter().flatten();
         let calls = calls.map(|Both(call, offer)| Ok((call.request(chain_id)?, offer.offer()?)));
+        let mut accounts = self.state_overrides.unwrap_or_default();
+        let moves = accounts
+            .iter_mut()
+            .filter_map(|(from, it)| Some((*from, it.move_precompile_to_address.take()?)));
         Ok(BlockPlan {
-            state: state_overrides(self.state_overrides.unwrap_or_default(), limit)?,
+            moves: moves.collect(),
+            state: state_overrides(accounts, limit)?,
             block: block_overrides(block, limit)?,
             blob_base_fee: more.blob_base_fee.map(|fee| fee.0),
             calls: calls.collect::<Result<_, RpcError>>()?,

@@ -4,11 +4,14 @@ mod assembly;
 mod state;
 
 use std::cmp::Ordering;
+use std::collections::BTreeMap;
 
+use alloy_primitives::map::AddressMap;
 use althing_types::{Address, B256, Header, RecoveredTransaction, StateError};
 use revm::context::result::ExecutionResult;
 use revm::context::{BlockEnv, JournalTr, TxEnv};
 use revm::context_interface::block::BlobExcessGasAndPrice;
+use revm::handler::EthPrecompiles;
 
 use self::state::SimulatedState;
 use super::{
@@ -19,7 +22,7 @@ use crate::evm::{Machine, Purpose, TransactError, WorkBounds, machine, transact}
 use crate::prices::CODE_BYTES_MAX;
 use crate::state::{AncestorPolicy, StateCache};
 use crate::work::Excess;
-use crate::{BlockContext, InvalidReason, transfers};
+use crate::{BlockContext, InvalidReason, Rules, transfers};
 
 /// Blocks of a simulation, with those that fill gaps between numbers. The specification suggests this many.
 const BLOCKS_MAX: u64 = 256;
@@ -52,6 +55,8 @@ pub struct BlockPlan {
     pub base_fee: u64,
     /// The value of `BLOBBASEFEE`.
     pub blob_base_fee: Option<u64>,
+    /// New addresses for Ethereum's precompiled contracts, in this block alone.
+    pub moves: BTreeMap<Address, Address>,
     pub calls: Vec<PlannedCall>,
 }
 
@@ -95,6 +100,12 @@ pub enum SimulationError {
     NumberOrder { found: u64, previous: u64 },
     #[error("block timestamps must be in order: {found} <= {previous}")]
     TimeOrder { found: u64, previous: u64 },
+    #[error("account {0} is not a precompile of Ethereum, and cannot be moved")]
+    NoPrecompile(Address),
+    #[error("movePrecompileToAddress of {0} names that address itself")]
+    MoveToItself(Address),
+    #[error("movePrecompileToAddress names {0} for more than one precompile")]
+    MovesCollide(Address),
     /// The call at this index of the block with this number could be in no block.
     #[error("{reason} (call {index} of block {block})")]
     Refused {
@@ -149,6 +160,7 @@ pub fn simulate(context: &CallContext<'_>, simulation: &Simulation) -> Result<Ve
             ..*context
         };
         let mut run = BlockRun::new(context, simulation, plan, &mut budget);
+        run.machine.precompiles.moved = moved(context.rules, plan)?;
         let calls = plan.calls.iter().enumerate().map(|(index, call)| run.call(index, call));
         let calls = calls.collect::<Result<Vec<_>, _>>()?;
         let journal = &mut run.machine.ctx.journaled_state;
@@ -186,6 +198,29 @@ fn with_gaps<'a>(simulation: &'a Simulation, empty: &'a BlockPlan) -> Result<Vec
         previous = found;
     }
     Ok(plans)
+}
+
+/// The precompiled contract that answers at each address that a plan changes. None does where it has moved away, or was given code.
+fn moved(rules: &Rules, plan: &BlockPlan) -> Result<AddressMap<Option<Address>>, SimulationError> {
+    let ethereum = EthPrecompiles::new(rules.spec());
+    let with_code = plan
+        .state
+        .iter()
+        .filter(|(address, it)| it.code.is_some() && ethereum.contains(address));
+    let vacated = with_code.map(|(address, _)| address).chain(plan.moves.keys());
+    let mut moved: AddressMap<_> = vacated.map(|address| (*address, None)).collect();
+    for (&from, &to) in &plan.moves {
+        if from == to {
+            return Err(SimulationError::MoveToItself(from));
+        }
+        if !ethereum.contains(&from) {
+            return Err(SimulationError::NoPrecompile(from));
+        }
+        if moved.insert(to, Some(from)).flatten().is_some() {
+            return Err(SimulationError::MovesCollide(to));
+        }
+    }
+    Ok(moved)
 }
 
 /// The block before the next one.

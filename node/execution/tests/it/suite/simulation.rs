@@ -272,6 +272,36 @@ fn transfers_are_traced_in_order_unless_they_are_undone() {
 }
 
 #[test]
+fn a_precompile_moves_and_gives_way_to_code_for_one_block() {
+    let (identity, other, new) = (Address::with_last_byte(4), Address::with_last_byte(2), place(1));
+    let calls = || block(vec![call(identity, &[9]), call(new, &[9])]);
+    let code = Some(hex!("60075f5260205ff3").into());
+    let moving = |moves: &[(Address, Address)]| BlockPlan {
+        state: [(
+            identity,
+            AccountOverride {
+                code: code.clone(),
+                ..Default::default()
+            },
+        )]
+        .into(),
+        moves: moves.iter().copied().collect(),
+        ..calls()
+    };
+    let blocks = run(MemoryState::default(), of(vec![moving(&[(identity, new)]), calls()])).unwrap();
+    let seen: Vec<_> = blocks
+        .iter()
+        .map(|it| [0, 1].map(|index| output(it, index).to::<u64>()))
+        .collect();
+    assert_eq!(seen, [[7, 9], [9, 0]]);
+    let error = |moves| run(MemoryState::default(), of(vec![moving(moves)])).unwrap_err();
+    let (twice, itself, none) = ([(identity, new), (other, new)], [(other, other)], [(new, other)]);
+    assert_eq!(error(&twice), SimulationError::MovesCollide(new));
+    assert_eq!(error(&itself), SimulationError::MoveToItself(other));
+    assert_eq!(error(&none), SimulationError::NoPrecompile(new));
+}
+
+#[test]
 fn all_blocks_share_the_work_of_one_call() {
     let state = || state_with(&[(place(1), WORKER)]);
     // A little over half of it.

@@ -1,7 +1,6 @@
 //! The rarer methods of ethereum/execution-apis. Simulations need an EVM: see the tests of `althing-execution`, and viem's case.
 
-use alloy_consensus::{Block, TxEnvelope};
-use alloy_eips::eip2718::Encodable2718;
+use alloy_rlp::{Header, PayloadView};
 use althing_rpc::Limits;
 use althing_types::Bytes;
 use serde_json::{Value, json};
@@ -14,24 +13,36 @@ fn bytes(json: &Value) -> Bytes {
     serde_json::from_value(json.clone()).unwrap()
 }
 
+fn items(mut list: &[u8]) -> Vec<&[u8]> {
+    match Header::decode_raw(&mut list).unwrap() {
+        PayloadView::List(items) => items,
+        PayloadView::String(_) => panic!("no list"),
+    }
+}
+
 #[tokio::test]
 async fn raw_block_header_and_receipts_are_those_of_the_block() {
     let server = start(Limits::default()).await;
     let object = server.result("eth_getBlockByNumber", json!(["0x1", true])).await;
     let raw = bytes(&server.result("debug_getRawBlock", json!(["0x1"])).await);
     assert_eq!(object["size"], format!("{:#x}", raw.len()));
-    let block: Block<TxEnvelope> = alloy_rlp::decode_exact(&raw).unwrap();
+    let parts = items(&raw);
+    let transactions = items(parts[1]);
     let header = bytes(&server.result("debug_getRawHeader", json!(["0x1"])).await);
-    assert_eq!(header, alloy_rlp::encode(&block.header));
+    assert_eq!((parts[0], transactions.len(), parts[2]), (&header[..], 3, &[0xc0][..]));
     assert_eq!(object["hash"], json!(suite().hash_fn()(&header)));
-    for (index, transaction) in block.body.transactions.iter().enumerate() {
+    for (index, transaction) in transactions.iter().enumerate() {
         let shown = &object["transactions"][index];
         assert_eq!(shown["blockTimestamp"], object["timestamp"]);
         let raw = server.result("debug_getRawTransaction", json!([shown["hash"]])).await;
-        assert_eq!(bytes(&raw), transaction.encoded_2718());
+        let (raw, is_typed) = (bytes(&raw), shown["type"] != "0x0");
+        assert_eq!(
+            *transaction,
+            if is_typed { alloy_rlp::encode(raw) } else { raw.to_vec() }
+        );
     }
     let receipts = server.result("debug_getRawReceipts", json!(["0x1"])).await;
-    assert_eq!(receipts.as_array().unwrap().len(), block.body.transactions.len());
+    assert_eq!(receipts.as_array().unwrap().len(), transactions.len());
     assert_eq!(server.error("debug_getRawBlock", json!(["0x99"])).await.0, -32000);
 }
 
