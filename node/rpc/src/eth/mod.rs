@@ -10,6 +10,7 @@ mod filter_store;
 mod filters;
 mod logs;
 mod node;
+mod nonce_queries;
 mod objects;
 mod pool;
 mod raw;
@@ -20,8 +21,8 @@ mod submit;
 mod subscribe;
 mod transaction;
 
-pub(crate) use ethers::{NonceQueries, may_cache};
 pub(crate) use filter_store::FilterStore;
+pub(crate) use nonce_queries::{NonceQueries, may_cache};
 pub(crate) use receipt_wait::{MissedHeads, ReceiptWaits};
 pub(crate) use subscribe::{HexIds, subscriptions};
 
