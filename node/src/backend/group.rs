@@ -2,20 +2,21 @@
 
 use std::sync::Arc;
 
+use alloy_eips::eip2124::ForkHash;
 use althing_execution::governance;
 use althing_network::NetworkHandle;
 use althing_rpc::backend::{
     AccessListOutcome, AccountProof, BackendError, BlockView, CallContext, CallOutcome, CallRequest, Cancel,
-    ConsensusStatus, Dropped, EstimateOutcome, GethTrace, GroupBackend, GroupEvent, GroupInfo, GroupUnavailable, Head,
+    ConsensusStatus, Dropped, EstimateOutcome, Fork, GethTrace, GroupBackend, GroupEvent, GroupInfo, GroupUnavailable, Head,
     HeaderView, LogCursor, LogEntry, LogFilter, LogPage, LogSearch, MinedReceipt, MinedTransaction, PeerHead,
-    PoolContent, PoolStatus, SubmitError, SyncStatus, Totals, TraceError, TraceOptions,
+    PoolContent, PoolStatus, Simulation, SimulationOutcome, SubmitError, SyncStatus, Totals, TraceError, TraceOptions,
 };
 use althing_types::{
     Account, Address, B256, Bytes, CommitCertificate, NodeId, Receipt, RecoveredTransaction, StateReader, U256,
 };
 use tokio::sync::broadcast;
 
-use super::{calls, reads, submit, traces};
+use super::{calls, reads, simulation, submit, traces};
 use crate::group::Group;
 
 #[derive(Debug)]
@@ -60,6 +61,13 @@ impl GroupRpc {
 impl GroupBackend for GroupRpc {
     fn info(&self) -> &GroupInfo {
         &self.info
+    }
+
+    fn fork(&self) -> Fork {
+        Fork {
+            id: ForkHash::from(self.info.genesis_hash).0,
+            precompiles: self.group.assembler().rules().precompiles().collect(),
+        }
     }
 
     fn is_member(&self) -> bool {
@@ -172,6 +180,10 @@ impl GroupBackend for GroupRpc {
         options: &TraceOptions,
     ) -> Result<GethTrace, TraceError> {
         traces::call(&self.group, request, context, options)
+    }
+
+    fn simulate(&self, asked: &Simulation, context: &CallContext) -> Result<SimulationOutcome, BackendError> {
+        simulation::simulate(&self.group, asked, context)
     }
 
     fn submit(&self, client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>> {

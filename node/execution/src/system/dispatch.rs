@@ -1,8 +1,8 @@
 //! Connects the list of system contracts to revm.
 
-use alloy_primitives::map::AddressSet;
+use alloy_primitives::map::{AddressMap, AddressSet};
 use althing_governance::SystemConfig;
-use althing_types::Bytes;
+use althing_types::{Address, Bytes};
 use revm::handler::{EthPrecompiles, PrecompileProvider};
 use revm::interpreter::{CallInputs, Gas, InstructionResult, InterpreterResult};
 use revm::primitives::hardfork::SpecId;
@@ -22,6 +22,8 @@ pub(crate) struct Contracts {
     in_force: SystemConfig,
     /// Whether the first transaction of a block is running.
     pub(crate) is_first_transaction: bool,
+    /// Only in a simulation: addresses at which another of Ethereum's contracts answers, or the account's code.
+    pub(crate) moved: AddressMap<Option<Address>>,
 }
 
 impl Contracts {
@@ -36,6 +38,7 @@ impl Contracts {
             rules: rules.clone(),
             in_force,
             is_first_transaction: false,
+            moved: AddressMap::default(),
         }
     }
 
@@ -80,6 +83,9 @@ impl<'a> PrecompileProvider<Host<'a>> for Contracts {
     }
 
     fn run(&mut self, context: &mut Host<'a>, inputs: &CallInputs) -> Result<Option<InterpreterResult>, String> {
+        if let Some(original) = self.moved.get(&inputs.bytecode_address) {
+            return precompiles::run_moved(&mut self.ethereum, context, inputs, *original);
+        }
         let Some(contract) = contracts::find(context.chain.version, &inputs.bytecode_address) else {
             return precompiles::run(&mut self.ethereum, context, inputs);
         };

@@ -9,6 +9,7 @@ mod call;
 mod chain;
 mod lifecycle;
 mod pool;
+mod simulation;
 mod status;
 mod trace;
 
@@ -29,8 +30,9 @@ pub use chain::{
 };
 pub use lifecycle::{GroupLifecycle, Lifecycle, LifecycleAnswer, LifecycleCode};
 pub use pool::{Dropped, PoolContent, PoolStatus, SubmitError};
+pub use simulation::{BlockPlan, Offer, SimulatedBlock, SimulatedCall, Simulation, SimulationFault, SimulationOutcome};
 pub use status::{
-    CertificateStatus, ClientVersion, ConsensusStatus, GroupEvent, GroupInfo, GroupRole, GroupStatus, NodeStatus,
+    CertificateStatus, ClientVersion, ConsensusStatus, Fork, GroupEvent, GroupInfo, GroupRole, GroupStatus, NodeStatus,
     PeerHead, PeerInfo, SyncStatus, Totals,
 };
 pub use trace::{GethDebugTracingOptions, GethTrace, TraceError, TraceOptions};
@@ -103,6 +105,8 @@ pub trait NodeBackend: Send + Sync {
 pub trait GroupBackend: Send + Sync {
     /// The group's immutable properties. Cheap.
     fn info(&self) -> &GroupInfo;
+    /// The rules of its EVM. Cheap.
+    fn fork(&self) -> Fork;
     /// Whether this node gets the group's blocks: as a sealer, as an observer, or where free nodes are allowed. Cheap.
     fn is_member(&self) -> bool {
         true
@@ -153,6 +157,8 @@ pub trait GroupBackend: Send + Sync {
     fn estimate(&self, request: &CallRequest, context: &CallContext) -> Result<EstimateOutcome, BackendError>;
     /// The accounts and slots a call touches, and its outcome with that list.
     fn access_list(&self, request: &CallRequest, context: &CallContext) -> Result<AccessListOutcome, BackendError>;
+    /// Runs blocks of calls after the block of `context`, whose overrides are not used, and forgets their changes.
+    fn simulate(&self, asked: &Simulation, context: &CallContext) -> Result<SimulationOutcome, BackendError>;
 
     /// Runs a block again and traces its transactions, or only the one with this index. Each trace is beside its transaction's hash.
     fn trace_block(

@@ -1,7 +1,4 @@
-//! The answer to a transaction of ethers is held until the transaction is in a block and ethers has forgotten what it read before (ADR 0005).
-//!
-//! ethers 6 caches every answer for 250 ms, which is longer than a block takes here. Its next transaction would have the same nonce, and
-//! `waitForTransaction` would compare the receipt with an old block number and wait for another block.
+//! Recognises ethers where it sends no batches: by its headers, and by its query of the nonce ([`super::ethers`]).
 
 use std::num::NonZeroUsize;
 use std::time::Duration;

@@ -92,7 +92,14 @@ pub(crate) struct AccountOverrideObject {
     code: Option<Bytes>,
     state: Option<BTreeMap<String, B256>>,
     state_diff: Option<BTreeMap<String, B256>>,
-    move_precompile_to_address: Option<Address>,
+    pub(super) move_precompile_to_address: Option<Address>,
+}
+
+impl AccountOverrideObject {
+    /// The account and the slots that it names.
+    pub(crate) fn values(&self) -> usize {
+        1 + self.state.as_ref().map_or(0, BTreeMap::len) + self.state_diff.as_ref().map_or(0, BTreeMap::len)
+    }
 }
 
 /// Reads state overrides, at most `limit` accounts and slots together.
@@ -100,10 +107,7 @@ pub(crate) fn state_overrides(
     objects: BTreeMap<Address, AccountOverrideObject>,
     limit: usize,
 ) -> Result<StateOverrides, RpcError> {
-    let count = |object: &AccountOverrideObject| {
-        1 + object.state.as_ref().map_or(0, BTreeMap::len) + object.state_diff.as_ref().map_or(0, BTreeMap::len)
-    };
-    let found: usize = objects.values().map(count).sum();
+    let found: usize = objects.values().map(AccountOverrideObject::values).sum();
     if found > limit {
         return Err(RpcError::limit(format!(
             "the state overrides name {found} accounts and slots, at most {limit}"
@@ -118,7 +122,7 @@ pub(crate) fn state_overrides(
 fn account_override(address: Address, object: AccountOverrideObject) -> Result<AccountOverride, RpcError> {
     if object.move_precompile_to_address.is_some() {
         return Err(RpcError::invalid(format!(
-            "account {address}: movePrecompileToAddress is not supported"
+            "account {address}: movePrecompileToAddress is supported only by eth_simulateV1"
         )));
     }
     if object.state.is_some() && object.state_diff.is_some() {

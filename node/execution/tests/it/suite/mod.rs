@@ -19,6 +19,7 @@ pub(crate) mod permission;
 mod recovery;
 mod rights;
 mod selectors;
+mod simulation;
 pub(crate) mod support;
 pub(crate) mod system;
 mod token;

@@ -1,6 +1,6 @@
 //! A small chain in memory: real blocks, transactions and receipts, and answers instead of an EVM.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, RwLock};
 use std::time::Duration;
 
@@ -49,6 +49,8 @@ pub(crate) struct MemoryGroup {
     info: GroupInfo,
     chain: RwLock<Chain>,
     events: broadcast::Sender<GroupEvent>,
+    /// The blocks that its peer lacks.
+    pub(crate) peer_lag: AtomicU64,
 }
 
 impl MemoryGroup {
@@ -80,6 +82,7 @@ impl MemoryGroup {
             info,
             chain: RwLock::new(chain),
             events: broadcast::channel(16).0,
+            peer_lag: AtomicU64::new(0),
         }
     }
 
@@ -416,6 +419,14 @@ impl GroupBackend for MemoryGroup {
         Ok(GethTrace::default())
     }
 
+    fn simulate(&self, _: &Simulation, _: &CallContext) -> Result<SimulationOutcome, BackendError> {
+        Ok(Err((SimulationFault::Limit, "there is no EVM".to_owned())))
+    }
+
+    fn fork(&self) -> Fork {
+        Fork::default()
+    }
+
     fn submit(&self, _client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>> {
         transactions.into_iter().map(|raw| self.submit_one(raw)).collect()
     }
@@ -474,7 +485,10 @@ impl GroupBackend for MemoryGroup {
             },
             peers: vec![PeerHead {
                 node_id: node_id(2),
-                head,
+                head: Head {
+                    height: head.height - self.peer_lag.load(Ordering::Relaxed),
+                    ..head
+                },
                 genesis_hash,
             }],
         }

@@ -14,6 +14,7 @@ mod receipts;
 mod scan;
 pub(crate) mod server;
 mod shares;
+mod specification;
 pub(crate) mod transactions;
 mod transport;
 mod websocket;
