@@ -61,6 +61,8 @@ pub struct Manifests {
     /// Transactions a block may have.
     pub max_transactions: u32,
     pub edition: Edition,
+    /// An account that owns one ether in every group.
+    pub funded: Option<alloy_primitives::Address>,
 }
 
 impl Manifests {
@@ -76,6 +78,7 @@ impl Manifests {
             groups: (1..=groups).map(group).collect(),
             max_transactions: 1000,
             edition: Edition::Standard,
+            funded: None,
         }
     }
 
@@ -91,6 +94,7 @@ impl Manifests {
             groups,
             max_transactions: 1000,
             edition: Edition::Standard,
+            funded: None,
         }
     }
 
@@ -117,6 +121,12 @@ impl Manifests {
                  consensus: {{type: PBFT, maxTransactions: {limit}, timeout: 3s}}\n    state: {state}\n    \
                  committee: {{seats: [{{agency: agency-a, weight: 1}}], threshold: 50}}\n    predeploys: [multicall3, create2]\n"
             );
+            if let Some(address) = self.funded {
+                let _ = writeln!(
+                    text,
+                    "    accounts: [{{address: \"{address}\", balance: \"1000000000000000000\"}}]"
+                );
+            }
         }
         text
     }

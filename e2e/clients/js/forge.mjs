@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 import { rpcUrl } from './lib/chain.mjs';
-import { contains, end, promise, same } from './lib/promises.mjs';
+import { end, promise, same } from './lib/promises.mjs';
 
 const file = (path) => fileURLToPath(new URL(path, import.meta.url));
 
@@ -27,10 +27,12 @@ async function foundry(tool, ...args) {
 
 const cast = (...args) => foundry('cast', ...args);
 const json = async (...args) => JSON.parse(await cast(...args, '--json'));
-const [{ private_key: key }] = await json('wallet', 'new');
+const [{ private_key: penniless }] = await json('wallet', 'new');
+// The genesis gives it one ether.
+const funded = `0x${'11'.repeat(32)}`;
 
 /** Runs the script, and returns the receipts of its transactions in their order. */
-async function harvest(...options) {
+async function harvest(key, ...options) {
   await foundry(
     'forge', 'script', 'script/Harvest.s.sol:Harvest', '--broadcast', '--rpc-url', rpcUrl, '--private-key', key,
     '--use', file('forge/solc.cjs'), '--offline', ...options,
@@ -51,21 +53,18 @@ function agrees(said, { status, gasUsed }) {
   same(said.includes('Transaction successfully executed'), status === '0x1', `success in ${said}`);
 }
 
-const byDefault = await promise('runs a script that deploys an ERC-20 and transfers between two holders', () => harvest());
+await promise('runs a script that deploys an ERC-20 and transfers between two holders', () => harvest(penniless));
 
-await promise('replays its transactions, but for those whose fee cap cast holds against the balance', async () => {
-  // forge offers 1 wei for each gas. cast wants the account to own that much if the transaction is the first of its block.
-  for (const receipt of byDefault) {
-    if (Number(receipt.transactionIndex) === 0) contains(await replay(receipt), 'lack of funds', 'the first of a block');
-    else agrees(await replay(receipt), receipt);
-  }
+await promise('replays each of its transactions with the status and the gas of its receipt', async () => {
+  // forge offers 1 wei for each gas, and cast wants the account to own that much.
+  for (const receipt of await harvest(funded)) agrees(await replay(receipt), receipt);
 });
 
-await promise('replays every transaction with the status and the gas of its receipt when the price is 0', async () => {
-  const receipts = await harvest('--legacy');
+await promise('replays those of an account without coins when the price is 0, also one that failed', async () => {
+  const receipts = await harvest(penniless, '--legacy');
   // The script has handed the token over, so this one reverts.
   const mint = [receipts[0].contractAddress, 'mint(address,uint256)', receipts[0].from, '1', '--gas-limit', '100000'];
-  const failed = await json('receipt', await cast('send', '--async', '--legacy', '--private-key', key, ...mint));
+  const failed = await json('receipt', await cast('send', '--async', '--legacy', '--private-key', penniless, ...mint));
   same(failed.status, '0x0', 'status of the last receipt');
   for (const receipt of [...receipts, failed]) agrees(await replay(receipt), receipt);
 });

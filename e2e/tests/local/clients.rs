@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use alloy_primitives::{Address, U256};
+use alloy_primitives::{Address, U256, address};
 use althing_e2e::{Consortium, Edition, Manifests, cache, repository, run, token};
 use tokio::process::Command;
 use tokio::sync::Mutex;
@@ -26,7 +26,12 @@ async fn keeps_its_promises(mut suite: Command, last_line: &str) {
     static ONE: LazyLock<Mutex<()>> = LazyLock::new(Mutex::default);
     let _one = ONE.lock().await;
     let _room = room::enter().await;
-    let consortium = Consortium::start(&Manifests::like_the_sample()).await.unwrap();
+    let manifests = Manifests {
+        // Its key is in js/forge.mjs.
+        funded: Some(address!("19E7E376E7C213B7E7e7e46cc70A5dD086DAff2A")),
+        ..Manifests::like_the_sample()
+    };
+    let consortium = Consortium::start(&manifests).await.unwrap();
     let node = consortium.member(1).unwrap();
     suite
         .env("ALTHING_RPC_URL", node.rpc(1).unwrap().url())

@@ -7,8 +7,8 @@ use althing_execution::governance;
 use althing_network::NetworkHandle;
 use althing_rpc::backend::{
     AccessListOutcome, AccountProof, BackendError, BlockView, CallContext, CallOutcome, CallRequest, Cancel,
-    ConsensusStatus, Dropped, EstimateOutcome, Fork, GethTrace, GroupBackend, GroupEvent, GroupInfo, GroupUnavailable, Head,
-    HeaderView, LogCursor, LogEntry, LogFilter, LogPage, LogSearch, MinedReceipt, MinedTransaction, PeerHead,
+    ConsensusStatus, Dropped, EstimateOutcome, Fork, GethTrace, GroupBackend, GroupEvent, GroupInfo, GroupUnavailable,
+    Head, HeaderView, LogCursor, LogEntry, LogFilter, LogPage, LogSearch, MinedReceipt, MinedTransaction, PeerHead,
     PoolContent, PoolStatus, Simulation, SimulationOutcome, SubmitError, SyncStatus, Totals, TraceError, TraceOptions,
 };
 use althing_types::{

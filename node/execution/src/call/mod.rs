@@ -3,8 +3,8 @@
 mod access_list;
 mod estimate;
 mod overrides;
-mod trace;
 pub mod simulate;
+mod trace;
 
 use std::sync::atomic::AtomicBool;
 

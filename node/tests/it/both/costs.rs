@@ -49,6 +49,26 @@ fn transaction_writes_less_than_one_mib_of_events() {
 }
 
 #[test]
+fn transaction_stores_128_kib_and_call_reads_100000_words() {
+    // Copies the 128 KiB after its 32 bytes to memory, and stores each word under its offset.
+    let mut store = hex!("620200008060205f395b602090038051815580600957").to_vec();
+    store.resize(32, 0);
+    store.resize(32 + (128 << 10), 7);
+    let receipt = receipt_of(&store);
+    assert_eq!(number(&receipt["status"]), 1, "{receipt}");
+    assert!(number(&receipt["gasUsed"]) > 4096 * 22_100, "{receipt}");
+
+    let folder = Folder::new();
+    let running = Running::start(&folder.file("config.ini"), folder.ports);
+    // SLOAD of the words 100,000 down to 1.
+    let answer = running.ask(
+        "eth_call",
+        json!([{"data": "0x620186a05b805450600190038060045700"}, "latest"]),
+    );
+    assert_eq!(answer["result"], "0x", "{answer}");
+}
+
+#[test]
 fn call_takes_less_than_256_mib_when_it_loops_over_tstore() {
     let folder = Folder::new();
     let running = Running::start(&folder.file("config.ini"), folder.ports);

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::limits::{self, rule};
 use super::{
     AccountText, Accounts, AccountsError, BLOCK_BYTES_DEFAULT, Committee, ConsensusConfig, ConsensusKind, Cryptography,
-    EvmHash, EvmOptions, GAS_LIMIT_DEFAULT, Genesis, PROTOCOL_VERSION_DEFAULT, Predeploy, Seat, StateKind, TIMEOUT_MS_DEFAULT,
-    TRANSACTIONS_DEFAULT, default_evm_chain_id,
+    EvmHash, EvmOptions, GAS_LIMIT_DEFAULT, Genesis, PROTOCOL_VERSION_DEFAULT, Predeploy, Seat, StateKind,
+    TIMEOUT_MS_DEFAULT, TRANSACTIONS_DEFAULT, default_evm_chain_id,
 };
 use crate::ini_file::syntax::{boolean, choice, number, thousandths};
 use crate::ini_file::{IniError, IniFile, SectionReader};
