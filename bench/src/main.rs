@@ -6,6 +6,7 @@
 //! memory      of an idle node, and an empty group      restart  of a node with 100,000 transactions
 //! editions    throughput in each edition, and the ratio
 //! gas         processor time of a block that is full of one operation
+//! select      a select by key in a thousand rows and in a million
 //! crypto      SM2 and SM3 beside OpenSSL 4
 //! peers       the same load on public peers, and our figures by theirs
 //! attacks     what honest clients see while a member or a client attacks the group
@@ -66,6 +67,8 @@ enum Part {
     Editions,
     /// Processor time of a block that is full of one operation, for every operation
     Gas(gas::Settings),
+    /// Time of a select by key in a table of a thousand rows, and of a million
+    Select,
     /// SM2 and SM3 beside OpenSSL 4
     Crypto,
     /// The same client on public peers; runs our throughput first, for the ratios
@@ -76,7 +79,7 @@ enum Part {
     Wan(wan::Settings),
     /// The operator with a thousand Nodes on a cluster of its own; needs root
     Scale(scale::Settings),
-    /// All of them but attacks, gas, scale and wan
+    /// All of them but attacks, gas, scale, select and wan
     All,
 }
 
@@ -92,6 +95,7 @@ async fn main() -> anyhow::Result<()> {
         Part::Restart => restart::run(&options).await,
         Part::Editions => throughput::editions(&options).await,
         Part::Gas(settings) => gas::run(&settings),
+        Part::Select => gas::select::run(options.runs),
         Part::Crypto => crypto::run(&options),
         Part::Peers => peers::run(&options, throughput::run(&options).await?).await,
         Part::Attacks(settings) => attacks::run(&options, &settings).await,

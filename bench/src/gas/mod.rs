@@ -4,6 +4,8 @@
 mod code;
 mod precompiles;
 mod rights;
+pub(crate) mod select;
+mod tables;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -61,6 +63,7 @@ pub(crate) fn run(settings: &Settings) -> anyhow::Result<()> {
         .chain(precompiles::cases()?)
         .chain(precompiles::system_cases(&sealer()?)?)
         .chain(rights::cases())
+        .chain(tables::cases())
         .filter(named)
         .collect();
     ensure!(
@@ -127,6 +130,15 @@ impl BlockTiming {
 
 fn sealer() -> anyhow::Result<NodeId> {
     Ok(NodeId::new(StandardSuite.node_key_of(&[7; 32])?.public_key()))
+}
+
+fn genesis(state: &str) -> anyhow::Result<Genesis> {
+    let sealer = sealer()?;
+    let text = format!(
+        "[consensus]\nconsensus_type=pbft\nmax_trans_num=1000\nconsensus_timeout=3\nnode.0={sealer}\n[state]\ntype={state}\n\
+         [tx]\ngas_limit=300000000\n[group]\nid=1\ntimestamp=1767225600000\n[chain]\nid=20260\nsm_crypto=false\n"
+    );
+    Ok(parse_genesis("group.1.genesis", &text)?)
 }
 
 fn address(case: usize) -> Address {
@@ -204,13 +216,10 @@ impl Fixture {
     fn new(folder: &std::path::Path, state: &str, cases: &[Case]) -> anyhow::Result<Self> {
         let suite: Arc<dyn Suite> = Arc::new(StandardSuite);
         let sealer = sealer()?;
-        let text = format!(
-            "[consensus]\nconsensus_type=pbft\nmax_trans_num=1000\nconsensus_timeout=3\nnode.0={sealer}\n[state]\ntype={state}\n\
-             [tx]\ngas_limit=300000000\n[group]\nid=1\ntimestamp=1767225600000\n[chain]\nid=20260\nsm_crypto=false\n"
-        );
-        let genesis: Genesis = parse_genesis("group.1.genesis", &text)?;
+        let genesis = genesis(state)?;
         let rules = Rules::of_genesis(&genesis, Arc::clone(&suite))?;
         let mut changes = state_with_rights(&genesis, &rules)?;
+        tables::add_rows(&genesis, &rules, &mut changes, tables::ROWS)?;
         for (number, case) in cases.iter().enumerate() {
             let code_hash = keccak256(&case.code);
             let account = Account {

@@ -32,6 +32,9 @@ pub(crate) enum DenialReason {
         /// The owner of the storage.
         contract: Address,
     },
+    /// Only the first frame of FISCO's format is refused for this.
+    #[error("there is no contract at {0:#x}; check the address and the group")]
+    NoContract(Address),
 }
 
 impl DenialReason {
@@ -39,6 +42,7 @@ impl DenialReason {
     pub(crate) const fn status(self) -> u32 {
         match self {
             Self::Account(_) => status::ACCOUNT_FROZEN,
+            Self::NoContract(_) => status::CALL_ADDRESS_ERROR,
             Self::Contract(_) => status::CONTRACT_FROZEN,
             Self::Deployment(_) | Self::Write { .. } => status::PERMISSION_DENIED,
         }

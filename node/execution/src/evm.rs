@@ -29,7 +29,7 @@ use crate::denial::DenialReason;
 use crate::host::{CANCELLED, Host, HostContext};
 use crate::instructions::instructions;
 use crate::prices::CODE_BYTES_MAX;
-use crate::receipt::{TransactionResult, status};
+use crate::receipt::TransactionResult;
 use crate::state::{ReadError, StateCache};
 use crate::system::Contracts;
 use crate::{BlockContext, Rules, frames, system};
@@ -134,6 +134,8 @@ pub(crate) enum Purpose {
     WithoutNonce,
     /// A read-only call: nonce and sender's code are not checked.
     Call,
+    /// The same by FISCO's method.
+    FiscoCall,
 }
 
 /// The work that a transaction may do.
@@ -166,6 +168,7 @@ pub(crate) fn transact(
     host.tx = transaction;
     host.error = Ok(());
     host.chain.reset(work.own, host.journaled_state.database.code_bytes);
+    host.chain.is_fisco = matches!(purpose, Purpose::WithoutNonce | Purpose::FiscoCall);
     host.chain.has_write_rules = system::any_write_rules(host).map_err(TransactError::State)?;
     let mut handler = FeelessHandler {
         purpose,
@@ -176,7 +179,7 @@ pub(crate) fn transact(
     let chain = &machine.ctx.chain;
     Ok(TransactionResult {
         result,
-        revert_status: chain.denied.map_or(status::REVERT, DenialReason::status),
+        revert_status: chain.denied.map_or(chain.revert_status, DenialReason::status),
         work: chain.meter.used(),
         excess: chain.meter.excess(),
     })
@@ -208,7 +211,7 @@ impl<'a> Handler for FeelessHandler<'a> {
             // The price is 0 (see `transaction::environment`), so this asks for the value only and deducts nothing.
             Purpose::Transaction => pre_execution::validate_against_state_and_deduct_caller(evm.ctx()),
             Purpose::WithoutNonce => admit_without_nonce(evm),
-            Purpose::Call => admit_call(evm),
+            Purpose::Call | Purpose::FiscoCall => admit_call(evm),
         }
     }
 

@@ -9,7 +9,9 @@ use revm::context::{BlockEnv, CfgEnv, Context, Journal, TxEnv};
 
 use crate::denial::DenialReason;
 use crate::prices::CODE_BYTES_OF_ONE;
+use crate::receipt::status;
 use crate::state::StateCache;
+use crate::tables::Handles;
 use crate::work::{Excess, Meter};
 
 pub(crate) type Host<'a> = Context<BlockEnv, TxEnv, CfgEnv, StateCache<'a>, Journal<StateCache<'a>>, HostContext<'a>>;
@@ -29,6 +31,11 @@ pub(crate) struct HostContext<'a> {
     pub(crate) hash: HashFn,
     /// Why the transaction as a whole is refused.
     pub(crate) denied: Option<DenialReason>,
+    /// FISCO's status number for a revert that is no refusal.
+    pub(crate) revert_status: u32,
+    /// Whether the transaction or call is in FISCO's format.
+    pub(crate) is_fisco: bool,
+    pub(crate) handles: Handles,
     /// Whether any contract restricts its writers. A new rule counts from the next block, so one read for each transaction is enough.
     pub(crate) has_write_rules: bool,
     /// The form of the group's state, on which the work of a write depends.
@@ -55,6 +62,9 @@ impl<'a> HostContext<'a> {
             cancel,
             hash,
             denied: None,
+            revert_status: status::REVERT,
+            is_fisco: false,
+            handles: Handles::default(),
             has_write_rules: false,
             state,
             meter: Meter::default(),
@@ -67,6 +77,8 @@ impl<'a> HostContext<'a> {
     /// Begins a transaction that may do so much work, in a block that has loaded so much code.
     pub(crate) fn reset(&mut self, work: u64, code_bytes: u64) {
         self.denied = None;
+        self.revert_status = status::REVERT;
+        self.handles = Handles::default();
         self.meter = Meter::new(work);
         self.code_bytes_max = code_bytes + CODE_BYTES_OF_ONE;
         self.slots = SlotCache::default();

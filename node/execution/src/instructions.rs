@@ -4,7 +4,7 @@
 use std::sync::atomic::Ordering;
 
 use althing_types::state::EMPTY_CODE_HASH;
-use althing_types::{B256, U256};
+use althing_types::{Address, B256, U256};
 use revm::bytecode::opcode::{
     EXTCODECOPY, EXTCODEHASH, EXTCODESIZE, JUMPDEST, KECCAK256, LOG0, LOG1, LOG2, LOG3, LOG4, SSTORE, TSTORE,
 };
@@ -111,8 +111,20 @@ fn event<'a, const TOPICS: usize>(context: Context<'_, 'a>) -> InstructionExecRe
     Ok(())
 }
 
+/// `EXTCODESIZE`. That of a handle is 1, because Solidity checks it before each call.
 fn code_size<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
-    loading_code(context, ethereum::host::extcodesize)
+    let (interpreter, host) = (context.interpreter, context.host);
+    let address = Address::from_word(interpreter.stack.peek(0).unwrap_or_default().into());
+    let is_handle = host.chain.handles.get(&address).is_some();
+    let context = InstructionContext {
+        interpreter: &mut *interpreter,
+        host,
+    };
+    loading_code(context, ethereum::host::extcodesize)?;
+    if is_handle && let Some(size) = interpreter.stack.top() {
+        *size = U256::ONE;
+    }
+    Ok(())
 }
 
 fn code_copy<'a>(context: Context<'_, 'a>) -> InstructionExecResult {

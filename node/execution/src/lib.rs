@@ -39,7 +39,9 @@ mod rights;
 mod sender;
 mod state;
 mod system;
+mod tables;
 mod transaction;
+mod values;
 mod work;
 
 pub use block::{BlockBuilder, ExecutedBlock, ExecutionError, PushOutcome, execute_block};

@@ -36,6 +36,8 @@ pub mod status {
     pub const ADDRESS_ALREADY_USED: u32 = 24;
     /// Its account may not deploy contracts, or not write to that one.
     pub const PERMISSION_DENIED: u32 = 25;
+    /// It is in FISCO's format, and has input for an address without code.
+    pub const CALL_ADDRESS_ERROR: u32 = 26;
     /// The contract that it calls is frozen.
     pub const CONTRACT_FROZEN: u32 = 30;
     /// Its account is frozen.

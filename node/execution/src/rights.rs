@@ -2,7 +2,7 @@
 //! effects, and read only a word or two per block when no rules exist.
 
 use althing_types::{Address, Bytes, StateError};
-use revm::context::{Block, Transaction};
+use revm::context::{Block, JournalTr, Transaction};
 use revm::handler::FrameResult;
 use revm::interpreter::interpreter_action::{FrameInit, FrameInput};
 use revm::interpreter::{CallOutcome, CreateOutcome, Gas, InstructionResult, InterpreterResult};
@@ -22,6 +22,12 @@ pub(crate) fn check_frame(host: &mut Host<'_>, frame: &FrameInit) -> Result<Opti
     match &frame.frame_input {
         FrameInput::Call(inputs) => {
             let contract = inputs.bytecode_address;
+            // Without input it is a plain transfer, for which the SM edition has no other format.
+            let needs_code = frame.depth == 0 && host.chain.is_fisco && !inputs.input.is_empty();
+            let is_native = || host.journaled_state.precompile_addresses().contains(&contract);
+            if needs_code && inputs.known_bytecode.1.is_empty() && !is_native() {
+                return Ok(Some(DenialReason::NoContract(contract)));
+            }
             let has_code = !inputs.known_bytecode.1.is_empty() && !system::is_contract(host.chain.version, &contract);
             let is_frozen = has_code && system::is_contract_frozen(host, contract)?;
             Ok(is_frozen.then_some(DenialReason::Contract(contract)))

@@ -2,11 +2,13 @@
 
 use alloy_primitives::map::{AddressMap, HashMap};
 use althing_types::state::EMPTY_CODE_HASH;
-use althing_types::{Account, Address, B256, ChangeSet, StateError, StateReader, U256};
+use althing_types::{Account, Address, B256, Bytes, ChangeSet, StateError, StateReader, U256};
 use revm::Database;
 use revm::bytecode::Bytecode;
 use revm::database_interface::DBErrorMarker;
 use revm::state::{AccountInfo, EvmState};
+
+use crate::values::VALUE_ACCOUNTS;
 
 /// A [`StateError`] as revm's database error.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -33,6 +35,8 @@ pub(crate) struct StateCache<'a> {
     slots: HashMap<(Address, U256), U256>,
     /// Each with `code_bytes` after it was loaded.
     code: HashMap<B256, (Bytecode, u64)>,
+    /// The byte values that this block has written, by hash, also those that were reverted or replaced. Only words say which of them count.
+    pub(crate) values: HashMap<B256, Bytes>,
     /// `BLOCKHASH` costs 20 gas, less than a read of the ledger. It reaches 256 blocks.
     block_hashes: HashMap<u64, B256>,
     /// Bytes of all code that was loaded.
@@ -47,6 +51,7 @@ impl<'a> StateCache<'a> {
             accounts: AddressMap::default(),
             slots: HashMap::default(),
             code: HashMap::default(),
+            values: HashMap::default(),
             block_hashes: HashMap::default(),
             code_bytes: 0,
         }
@@ -83,6 +88,16 @@ impl<'a> StateCache<'a> {
                 changes.code.insert(code_hash, code);
             }
             self.storage_changes(address, &account.storage, gone, &mut storage);
+        }
+        for (_, word) in storage
+            .iter()
+            .filter(|((address, _), _)| VALUE_ACCOUNTS.contains(address))
+        {
+            changes.code.extend(
+                self.values
+                    .get(&B256::from(*word))
+                    .map(|value| (B256::from(*word), value.clone())),
+            );
         }
         // Sorted and built at once, which is faster than key by key.
         changes.storage = storage.into_iter().collect();
@@ -133,6 +148,13 @@ impl StateCache<'_> {
         let word = self.reader.storage(&address, &slot)?;
         self.slots.insert((address, slot), word);
         Ok(word)
+    }
+
+    /// A byte value by its hash. It is paid for by its length, and so is no loaded code.
+    pub(crate) fn value(&self, hash: &B256) -> Result<Bytes, StateError> {
+        self.values
+            .get(hash)
+            .map_or_else(|| self.reader.code(hash), |value| Ok(value.clone()))
     }
 
     /// Hash and time, in milliseconds since 1970, of an older block; none when there is no such one.

@@ -25,6 +25,10 @@ pub(crate) enum Excess {
         "memory limit exceeded: its call frames hold more than {MEMORY_BYTES_MAX} bytes; divide it, since no vote raises this limit"
     )]
     Memory,
+    #[error(
+        "memory limit exceeded: its handles and selected rows take more than {MEMORY_BYTES_MAX} bytes; divide it, since no vote raises this limit"
+    )]
+    Handles,
 }
 
 impl Excess {

@@ -1,11 +1,19 @@
-//! Addresses and interfaces of FISCO's contracts for governance and permissions (FISCO BCOS 2.x). The node serves them, and the console
-//! calls them without linking the EVM.
+//! Addresses and interfaces of FISCO's contracts for governance, permissions and tables (FISCO BCOS 2.x). The node serves them, and the
+//! console calls them without linking the EVM.
 
 use alloy_primitives::{Address, address};
 use alloy_sol_types::sol;
 
 /// FISCO's system configuration.
 pub const SYSTEM_CONFIG: Address = address!("0000000000000000000000000000000000001000");
+/// FISCO's tables for contracts.
+pub const TABLE_FACTORY: Address = address!("0000000000000000000000000000000000001001");
+/// The same tables for clients, in JSON.
+pub const CRUD: Address = address!("0000000000000000000000000000000000001002");
+/// FISCO's contract name service.
+pub const CNS: Address = address!("0000000000000000000000000000000000001004");
+/// The same tables with one row for each key.
+pub const KV_TABLE_FACTORY: Address = address!("0000000000000000000000000000000000001010");
 /// FISCO's list of sealers and observers.
 pub const CONSENSUS: Address = address!("0000000000000000000000000000000000001003");
 /// FISCO's write permissions.
@@ -15,13 +23,85 @@ pub const LIFE_CYCLE: Address = address!("00000000000000000000000000000000000010
 /// FISCO's committee.
 pub const CHAIN_GOVERNANCE: Address = address!("0000000000000000000000000000000000001008");
 
-/// The table of accounts that may deploy contracts.
+/// The table of accounts that may deploy contracts and create tables.
 pub const DEPLOY_TABLE: &str = "_sys_tables_";
 /// The table of accounts that may write to the name service.
 pub const CNS_TABLE: &str = "_sys_cns_";
 
 /// The weight of a seat that `grantCommitteeMember` creates.
 pub const FIRST_WEIGHT: u32 = 1;
+
+// docs/tables.md has the JSON, the codes and the exceptions. All addresses but those of `Cns` and of fields are handles.
+sol! {
+    /// At 0x1001 and 0x1010.
+    interface TableFactory {
+        function createTable(string table, string keyField, string valueFields) returns (int256);
+        function openTable(string table) view returns (address);
+    }
+
+    /// A failed `select` returns a code of 32 bytes in place of its string. `options` is ignored.
+    interface Crud {
+        function insert(string table, string key, string entry, string options) returns (int256);
+        function update(string table, string key, string entry, string condition, string options) returns (int256);
+        function remove(string table, string key, string condition, string options) returns (int256);
+        function select(string table, string key, string condition, string options) view returns (string);
+        function desc(string table) view returns (string keyField, string valueFields);
+    }
+
+    interface Cns {
+        function insert(string name, string version, string target, string abiJson) returns (int256);
+        function selectByName(string name) view returns (string);
+        function selectByNameAndVersion(string name, string version) view returns (string);
+        function getContractAddress(string name, string version) view returns (address);
+    }
+
+    interface Table {
+        function select(string key, address condition) view returns (address);
+        function insert(string key, address entry) returns (int256);
+        function update(string key, address entry, address condition) returns (int256);
+        function remove(string key, address condition) returns (int256);
+        function newEntry() view returns (address);
+        function newCondition() view returns (address);
+    }
+
+    interface KvTable {
+        function get(string key) view returns (bool found, address entry);
+        function set(string key, address entry) returns (int256);
+        function newEntry() view returns (address);
+    }
+
+    interface Entry {
+        function getInt(string field) view returns (int256);
+        function getUInt(string field) view returns (uint256);
+        function getAddress(string field) view returns (address);
+        function getBytes32(string field) view returns (bytes32);
+        function getBytes64(string field) view returns (bytes32[2]);
+        function getString(string field) view returns (string);
+        function set(string field, int256 value);
+        function set(string field, uint256 value);
+        function set(string field, string value);
+        function set(string field, address value);
+    }
+
+    interface Entries {
+        function get(int256 index) view returns (address);
+        function size() view returns (int256);
+    }
+
+    interface Condition {
+        function EQ(string field, int256 value) view;
+        function EQ(string field, string value) view;
+        function EQ(string field, address value) view;
+        function NE(string field, int256 value) view;
+        function NE(string field, string value) view;
+        function GT(string field, int256 value) view;
+        function GE(string field, int256 value) view;
+        function LT(string field, int256 value) view;
+        function LE(string field, int256 value) view;
+        function limit(int256 count) view;
+        function limit(int256 offset, int256 count) view;
+    }
+}
 
 sol! {
     interface Configuration {

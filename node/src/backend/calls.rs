@@ -159,6 +159,7 @@ fn request(asked: &CallRequest) -> evm::CallRequest {
         gas: asked.gas,
         value: asked.value,
         input: asked.input.clone(),
+        is_fisco: asked.is_fisco,
         access_list: AccessList(asked.access_list.iter().map(item).collect()),
     }
 }

@@ -29,7 +29,7 @@ pub trait StateReader: Send + Sync {
     fn account(&self, address: &Address) -> Result<Option<Account>, StateError>;
     /// A storage slot; zero when it was never set.
     fn storage(&self, address: &Address, slot: &U256) -> Result<U256, StateError>;
-    /// Code by its hash; an unknown hash other than [`EMPTY_CODE_HASH`] is an error.
+    /// Code or a byte value (ADR 0064) by its hash; an unknown hash other than [`EMPTY_CODE_HASH`] is an error.
     fn code(&self, code_hash: &B256) -> Result<Bytes, StateError>;
     /// The hash of an older block of this chain; none when it is not an ancestor.
     fn block_hash(&self, height: u64) -> Result<Option<B256>, StateError>;
@@ -45,7 +45,7 @@ pub struct ChangeSet {
     pub accounts: BTreeMap<Address, Option<Account>>,
     /// New storage values; zero is a deletion.
     pub storage: BTreeMap<(Address, U256), U256>,
-    /// Code that was not there before.
+    /// Code that was not there before, and the byte values that changed words name (ADR 0064).
     pub code: BTreeMap<B256, Bytes>,
 }
 

@@ -39,6 +39,8 @@ pub struct CallRequest {
     pub value: U256,
     /// The input, or the initialisation code.
     pub input: Bytes,
+    /// Whether it came by FISCO's method, where input for an address without code is a failure.
+    pub is_fisco: bool,
     /// Addresses and slots that are warm from the start (EIP-2930).
     pub access_list: AccessList,
 }
@@ -213,7 +215,11 @@ fn run_within(
     let outcome = transact(
         &mut machine,
         environment(context, request, access_list, gas),
-        Purpose::Call,
+        if request.is_fisco {
+            Purpose::FiscoCall
+        } else {
+            Purpose::Call
+        },
         WorkBounds::alone(work),
     )
     .map_err(|error| call_error(error, context, &machine.ctx.tx))?;

@@ -37,7 +37,7 @@ struct Head {
 }
 
 impl Table {
-    /// One of FISCO's own.
+    /// One of FISCO's own, or a user's by its stored name.
     pub(super) fn system(name: &str) -> Self {
         Self {
             head: slot_of(&[name.as_bytes()]),

@@ -9,14 +9,9 @@ pub const CRYPTO: Address = address!("0000000000000000000000000000000000005006")
 /// The contract of our own, whose storage holds the governance of the group.
 pub const GOVERNANCE: Address = abi::ADDRESS;
 
-/// FISCO's table factory, CRUD, name service, parallel config, gas charging, key-value tables and working sealers. Block 0 has their stubs in
-/// every protocol version, so this list never changes.
-pub(super) const RESERVED: [Address; 7] = [
-    address!("0000000000000000000000000000000000001001"),
-    address!("0000000000000000000000000000000000001002"),
-    address!("0000000000000000000000000000000000001004"),
+/// FISCO's parallel config, gas charging and working sealers. Block 0 has their stubs in every protocol version, so this list never changes.
+pub(super) const RESERVED: [Address; 3] = [
     address!("0000000000000000000000000000000000001006"),
     address!("0000000000000000000000000000000000001009"),
-    address!("0000000000000000000000000000000000001010"),
     address!("0000000000000000000000000000000000001011"),
 ];

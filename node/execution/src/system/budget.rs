@@ -3,10 +3,14 @@
 use althing_types::StateError;
 use revm::interpreter::InstructionResult;
 
+use crate::tables::Exception;
+
 /// Why a call has no answer.
 pub(super) enum ContractError {
     /// Its frame ends as an exception.
     Halt(InstructionResult),
+    /// Its frame reverts with this message, which is then part of the protocol. A transaction's status is that of an exception.
+    Exception(String),
     /// The state cannot be read: this node's fault.
     State(StateError),
 }
@@ -17,7 +21,13 @@ impl From<StateError> for ContractError {
     }
 }
 
-/// Everything is charged before it is done.
+impl From<Exception> for ContractError {
+    fn from(exception: Exception) -> Self {
+        Self::Exception(exception.to_string())
+    }
+}
+
+/// Everything is charged before it is done, unless only doing it tells its price.
 pub(super) struct Budget {
     pub(super) gas_left: u64,
     /// More than `work_max` once the transaction has exceeded its work.
@@ -37,6 +47,12 @@ impl Budget {
     /// Charges the same on both meters.
     pub(super) fn charge(&mut self, cost: u64) -> Result<(), ContractError> {
         self.charge_apart(cost, cost)
+    }
+
+    /// For work that is done already. It counts even if the gas does not suffice, so a caller that catches that cannot repeat it for free.
+    pub(super) fn charge_done(&mut self, cost: u64) -> Result<(), ContractError> {
+        self.charge_apart(0, cost)?;
+        self.charge_apart(cost, 0)
     }
 
     /// Gas comes first: a caller may catch its end, and then no work was done.

@@ -34,8 +34,9 @@ pub(super) struct Call<'b, 'a> {
     pub budget: &'b mut Budget,
     pub is_static: bool,
     /// `msg.sender`: the account or contract that calls.
-    #[cfg_attr(not(test), allow(dead_code, reason = "the contracts of FISCO use the signer"))]
     pub(super) caller: Address,
+    /// The address that is called, for a contract that answers at several.
+    pub(super) address: Address,
     pub suite: &'b dyn Suite,
     /// The limits of the current block.
     pub in_force: &'b SystemConfig,

@@ -73,5 +73,6 @@ pub(crate) fn record_creation(host: &mut Host<'_>, contract: Address) -> Result<
         Ok(()) => Ok(()),
         Err(ContractError::State(error)) => Err(error),
         Err(ContractError::Halt(result)) => Err(StateError(format!("a creation cannot be recorded: {result:?}"))),
+        Err(ContractError::Exception(why)) => Err(StateError(format!("a creation cannot be recorded: {why}"))),
     }
 }

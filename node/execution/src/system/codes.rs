@@ -10,6 +10,8 @@ use super::call::Reply;
 pub(super) const DONE: i32 = 1;
 /// Also for refusals that FISCO has no code for.
 pub(super) const NO_PERMISSION: i32 = -50_000;
+pub(super) const NO_TABLE: i32 = -50_100;
+pub(super) const NO_ADDRESS: i32 = -50_102;
 pub(super) const BAD_NODE_ID: i32 = -51_100;
 pub(super) const NO_ACCOUNT: i32 = -52_009;
 

@@ -14,7 +14,9 @@ use super::budget::{Budget, ContractError};
 use super::call::{Call, Contract, Reply};
 use super::contracts;
 use super::selectors::canonical;
+use crate::evm_hash::error_output;
 use crate::host::Host;
+use crate::receipt::status;
 use crate::{precompiles, prices};
 
 /// Ethereum's precompiled contracts and ours.
@@ -62,6 +64,7 @@ impl Contracts {
             budget,
             is_static: inputs.is_static,
             caller: inputs.caller,
+            address: inputs.bytecode_address,
             suite: &*self.suite,
             in_force: &self.in_force,
             is_first_transaction: self.is_first_transaction,
@@ -81,7 +84,9 @@ impl<'a> PrecompileProvider<Host<'a>> for Contracts {
     }
 
     fn run(&mut self, context: &mut Host<'a>, inputs: &CallInputs) -> Result<Option<InterpreterResult>, String> {
-        let Some(contract) = contracts::find(context.chain.version, &inputs.bytecode_address) else {
+        let handle = context.chain.handles.get(&inputs.bytecode_address);
+        let of_handle = handle.map(|_| &contracts::handles::CONTRACT);
+        let Some(contract) = contracts::find(context.chain.version, &inputs.bytecode_address).or(of_handle) else {
             return precompiles::run(&mut self.ethereum, context, inputs);
         };
         let mut budget = Budget::new(inputs.gas_limit, context.chain.meter.left());
@@ -94,6 +99,13 @@ impl<'a> PrecompileProvider<Host<'a>> for Contracts {
             Err(ContractError::Halt(result)) => {
                 gas.spend_all();
                 (result, Bytes::new())
+            }
+            Err(ContractError::Exception(message)) => {
+                // A system contract makes no calls, so a transaction to it has no other frame.
+                if context.tx.kind.to() == Some(&inputs.bytecode_address) {
+                    context.chain.revert_status = status::PRECOMPILED_ERROR;
+                }
+                (InstructionResult::Revert, error_output(&message, context.chain.hash))
             }
             Err(ContractError::State(error)) => return Err(error.to_string()),
         };

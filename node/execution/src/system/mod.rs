@@ -3,15 +3,18 @@
 //!
 //! ```text
 //! revm ─▶ dispatch ─▶ contracts/ ─▶ call: block, signer, storage words
-//!                                └▶ governance_state: the governance value
+//!                                ├▶ governance_state: the governance value
+//!                                └▶ user_table ─▶ rows: byte values
 //! rights ─▶ checks ─▶ single words that those contracts wrote
 //! ```
 //!
-//! A refused call changes nothing and returns FISCO's code. A call of an unknown function ends as an exception.
+//! A refused call changes nothing and returns FISCO's code. A call of an unknown function ends as an exception, except at the table
+//! contracts, which follow FISCO.
 
 mod access_table;
 mod account_index;
 mod addresses;
+mod arguments;
 mod budget;
 mod call;
 mod checks;
@@ -24,10 +27,12 @@ mod governance_state;
 mod reasons;
 mod recovery;
 mod recovery_transaction;
+mod rows;
 mod selectors;
 mod storage;
 #[cfg(test)]
 mod tests;
+mod user_table;
 
 pub(crate) use checks::{
     any_write_rules, is_account_frozen, is_authorised_by_content, is_contract_frozen, may_deploy, may_write,

@@ -1,13 +1,15 @@
 //! The storage of system contracts: metered for calls, unmetered for permission checks.
 
 use alloy_primitives::keccak256;
-use althing_types::{Address, StateError, U256};
+use althing_types::{Address, Bytes, StateError, U256};
 use revm::context::{Block, ContextTr, JournalTr, Transaction};
 use revm::interpreter::InstructionResult;
 
 use super::budget::{Budget, ContractError};
 use crate::host::Host;
-use crate::prices::WordChange;
+use crate::prices::{MEMORY_BYTES_MAX, WordChange};
+use crate::values::{READ_BYTE_GAS, VALUE_ACCOUNTS, VALUE_GAS, WRITTEN_BYTE_GAS};
+use crate::work::Excess;
 
 /// Gas beside that of a read for a word that the transaction has not read before: 2,100 in all, as for `SLOAD`.
 const COLD_READ_GAS: u64 = 1_900;
@@ -69,8 +71,47 @@ pub(super) struct Storage<'b, 'a> {
 }
 
 impl Storage<'_, '_> {
-    fn charge(&mut self, cost: u64) -> Result<(), ContractError> {
+    pub(super) fn charge(&mut self, cost: u64) -> Result<(), ContractError> {
         self.budget.as_mut().map_or(Ok(()), |budget| budget.charge(cost))
+    }
+
+    /// See [`Budget::charge_done`].
+    pub(super) fn charge_done(&mut self, cost: u64) -> Result<(), ContractError> {
+        self.budget.as_mut().map_or(Ok(()), |budget| budget.charge_done(cost))
+    }
+
+    /// Counts memory that may stay taken until the transaction ends. Beyond the limit, the transaction fails as a whole.
+    pub(super) fn hold(&mut self, bytes: usize) -> Result<(), ContractError> {
+        let chain = &mut self.context.chain;
+        chain.handles.bytes = chain.handles.bytes.saturating_add(bytes);
+        if chain.handles.bytes > MEMORY_BYTES_MAX {
+            chain.meter.exceed(Excess::Handles);
+            return Err(ContractError::Halt(InstructionResult::PrecompileOOG));
+        }
+        Ok(())
+    }
+
+    /// The byte value in a slot of one of the [`VALUE_ACCOUNTS`].
+    pub(super) fn read_bytes(&mut self, contract: Address, slot: U256) -> Result<Option<Bytes>, ContractError> {
+        let hash = self.read(contract, slot)?;
+        if hash.is_zero() {
+            return Ok(None);
+        }
+        self.charge(VALUE_GAS)?;
+        let value = self.context.journaled_state.database.value(&hash.into())?;
+        self.charge_done(value.len() as u64 * READ_BYTE_GAS)?;
+        Ok(Some(value))
+    }
+
+    /// Writes such a value. Writing the word 0 removes it.
+    pub(super) fn write_bytes(&mut self, contract: Address, slot: U256, value: Bytes) -> Result<(), ContractError> {
+        debug_assert!(VALUE_ACCOUNTS.contains(&contract));
+        // The caller has put these bytes together already.
+        self.charge_done(VALUE_GAS + value.len() as u64 * WRITTEN_BYTE_GAS)?;
+        let hash = (self.context.chain.hash)(&value);
+        self.write(contract, slot, hash.into())?;
+        self.context.journaled_state.database.values.insert(hash, value);
+        Ok(())
     }
 
     /// Writes a word.

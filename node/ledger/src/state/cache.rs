@@ -114,19 +114,22 @@ impl StateCache {
         self.code.lock().code.get(hash).cloned()
     }
 
-    /// Code never changes under its hash, so it has no height.
+    /// Code never changes under its hash, so it has no height. The rows of tables are here too, and are often smaller than their entries.
     pub(crate) fn insert_code(&self, hash: B256, code: &Bytes) {
         if code.len() > self.code_bytes_max {
             return;
         }
         let mut cache = self.code.lock();
-        let replaced = cache.code.put(hash, code.clone()).map_or(0, |old| old.len());
-        cache.bytes = cache.bytes + code.len() - replaced;
+        let replaced = cache
+            .code
+            .put(hash, code.clone())
+            .map_or(0, |old| ENTRY_BYTES + old.len());
+        cache.bytes = cache.bytes + ENTRY_BYTES + code.len() - replaced;
         while cache.bytes > self.code_bytes_max {
             let Some((_, dropped)) = cache.code.pop_lru() else {
                 break;
             };
-            cache.bytes -= dropped.len();
+            cache.bytes -= ENTRY_BYTES + dropped.len();
         }
     }
 
@@ -219,5 +222,9 @@ mod tests {
             cache.insert_code(B256::repeat_byte(byte), &code);
         }
         assert!(cache.code.lock().bytes <= cache.code_bytes_max);
+        for byte in 0..200 {
+            cache.insert_code(B256::with_last_byte(byte), &Bytes::from_static(&[1]));
+        }
+        assert!(cache.code.lock().code.len() * ENTRY_BYTES <= cache.code_bytes_max);
     }
 }

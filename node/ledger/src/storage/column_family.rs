@@ -21,7 +21,7 @@ pub enum Column {
     Accounts,
     /// Address and slot to value, latest.
     Slots,
-    /// Code hash to code.
+    /// Hash to code, or to a byte value such as a row of a table (ADR 0064).
     Code,
     /// Account or slot and height to the value before that height.
     History,

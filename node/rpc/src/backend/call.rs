@@ -42,6 +42,8 @@ pub struct CallRequest {
     pub value: U256,
     /// The call data or the init code.
     pub input: Bytes,
+    /// Whether it came by FISCO's method, where input for an address without code is a failure.
+    pub is_fisco: bool,
     /// The nonce, unchecked.
     pub nonce: Option<u64>,
     /// The EIP-2930 access list: contracts and their slots.

@@ -133,6 +133,7 @@ pub(super) fn call(call: &Call<'_>) -> Answer {
         to: Some(to),
         value: parameters.value.unwrap_or_default(),
         input: parameters.data.unwrap_or_default(),
+        is_fisco: true,
         ..CallRequest::default()
     };
     let height = group.head().height;

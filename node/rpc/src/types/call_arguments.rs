@@ -59,6 +59,7 @@ impl CallArguments {
             gas_price: self.gas_price.or(self.max_fee_per_gas),
             value: self.value.unwrap_or_default(),
             input,
+            is_fisco: false,
             nonce: self.nonce.map(|nonce| nonce.0),
             access_list: access_list
                 .into_iter()

@@ -26,6 +26,7 @@ mod pool;
 mod rights;
 mod status;
 mod surroundings;
+mod tables;
 
 /// The edition under test: the name under which this room was included.
 pub(crate) fn edition() -> pki::Edition {

@@ -1,15 +1,19 @@
 //! The system contracts of each protocol version. Dispatch, warm addresses, selectors and the stubs of block 0 follow from this one list.
 
 mod accounts;
+mod cns;
 mod committee;
 mod configuration;
 mod consensus;
+mod crud;
 mod crypto;
 #[cfg(test)]
 pub(super) mod example;
 pub(super) mod governance;
+pub(super) mod handles;
 pub(super) mod lifecycle;
 mod permission;
+mod table_factory;
 
 use althing_types::Address;
 
@@ -19,10 +23,14 @@ use super::call::Contract;
 /// Each with the first protocol version that has it. A row in a released version would change the blocks of existing groups.
 const CONTRACTS: &[(u32, Contract)] = &[
     (1, configuration::CONTRACT),
+    (1, table_factory::CONTRACT),
+    (1, crud::CONTRACT),
     (1, consensus::CONTRACT),
+    (1, cns::CONTRACT),
     (1, permission::CONTRACT),
     (1, lifecycle::CONTRACT),
     (1, committee::CONTRACT),
+    (1, table_factory::KV_CONTRACT),
     (1, crypto::CONTRACT),
     (1, governance::CONTRACT),
     #[cfg(test)]
@@ -66,6 +74,7 @@ pub fn system_addresses(version: u32) -> impl Iterator<Item = Address> {
 /// The signatures of all versions.
 pub(super) fn functions() -> impl Iterator<Item = &'static str> {
     contracts(PROTOCOL_VERSION_MAX)
+        .chain([&handles::CONTRACT])
         .flat_map(|contract| contract.interfaces)
         .copied()
         .flatten()

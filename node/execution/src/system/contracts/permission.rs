@@ -1,5 +1,5 @@
 //! 0x1005: FISCO's lists of who may write where (FISCO BCOS 2.x, `PermissionPrecompiled`): who may deploy contracts, who may write to
-//! the name service, and who may write to a contract. Where a list is empty, everybody may.
+//! the name service, to a table or to a contract. Where a list is empty, everybody may.
 
 use alloy_sol_types::{SolCall, SolValue};
 use althing_governance::fisco_abi::Permission::*;
@@ -12,9 +12,10 @@ use crate::system::access_table::{Row, Table};
 use crate::system::addresses::PERMISSION;
 use crate::system::budget::ContractError;
 use crate::system::call::{Contract, Reply, selector};
-use crate::system::codes::{DONE, NO_PERMISSION, encode_code};
+use crate::system::codes::{DONE, NO_ADDRESS, NO_PERMISSION, NO_TABLE, encode_code};
 use crate::system::governance_state;
 use crate::system::storage::{AddressKind, Storage};
+use crate::tables::stored_name;
 
 pub(super) const CONTRACT: Contract = Contract {
     address: PERMISSION,
@@ -26,8 +27,6 @@ pub(super) const CONTRACT: Contract = Contract {
 /// Tables for matters that only votes decide.
 const VOTED: [&str; 3] = ["_sys_table_access_", "_sys_consensus_", "_sys_config_"];
 
-const NO_TABLE: i32 = -50_100;
-const NO_ADDRESS: i32 = -50_102;
 const ROW_EXISTS: i32 = -51_000;
 const ROW_MISSING: i32 = -51_001;
 const NAME_TOO_LONG: i32 = -51_002;
@@ -35,10 +34,12 @@ const NO_CONTRACT: i32 = -51_003;
 const ONLY_BY_VOTE: i32 = -51_004;
 const SEAT_IS_NO_OPERATOR: i32 = -52_005;
 
-/// The longest name of a table, with the prefix that FISCO gives a user's.
-const NAME_BYTES: usize = 64;
-const USER_PREFIX: &str = "u_";
-/// Rows of one of FISCO's own tables that are there because a seat said so; beside them every operator has one.
+/// Tables in which every operator has a row, and no seat.
+const OF_OPERATORS: [&str; 2] = [DEPLOY_TABLE, CNS_TABLE];
+
+/// The longest name that FISCO takes here. It is more than a table can have.
+const NAME_BYTES: usize = 62;
+/// Rows of a table that are there because a seat said so.
 const ROWS_BY_SEATS: u64 = 768;
 /// Rows of a contract.
 const ROWS_OF_A_CONTRACT: u64 = 64;
@@ -82,13 +83,22 @@ fn parse_row(table: &str, account: &str) -> Result<(Table, Address), i32> {
     if VOTED.contains(&table) {
         return Err(ONLY_BY_VOTE);
     }
-    if ![DEPLOY_TABLE, CNS_TABLE].contains(&table) {
-        // This ledger has no tables of users, and keeps no rows for what is not there.
-        let is_too_long = USER_PREFIX.len() + table.len() > NAME_BYTES;
-        return Err(if is_too_long { NAME_TOO_LONG } else { NO_TABLE });
-    }
+    let name = full_name(table).ok_or(if table.len() > NAME_BYTES {
+        NAME_TOO_LONG
+    } else {
+        NO_TABLE
+    })?;
     let account = account.parse().map_err(|_| NO_ADDRESS)?;
-    Ok((Table::system(table), account))
+    Ok((Table::system(&name), account))
+}
+
+/// None for a name that no table can have. A user's table need not exist yet, so that it can be closed from its first block on.
+fn full_name(table: &str) -> Option<String> {
+    if OF_OPERATORS.contains(&table) {
+        Some(table.to_owned())
+    } else {
+        stored_name(table.as_bytes()).ok()
+    }
 }
 
 fn insert(
@@ -97,11 +107,12 @@ fn insert(
     table: &str,
     account: &str,
 ) -> Result<i32, ContractError> {
+    let is_of_operators = OF_OPERATORS.contains(&table);
     let (table, account) = match parse_row(table, account) {
         Ok(row) => row,
         Err(code) => return Ok(code),
     };
-    if governance.seats().contains_key(&account) {
+    if is_of_operators && governance.seats().contains_key(&account) {
         return Ok(SEAT_IS_NO_OPERATOR);
     }
     if table.has(storage, account)? {
@@ -121,6 +132,7 @@ fn remove(
     table: &str,
     account: &str,
 ) -> Result<i32, ContractError> {
+    let is_of_operators = OF_OPERATORS.contains(&table);
     let (table, account) = match parse_row(table, account) {
         Ok(row) => row,
         Err(NO_TABLE | NAME_TOO_LONG) => return Ok(ROW_MISSING),
@@ -133,7 +145,7 @@ fn remove(
         return Ok(NO_PERMISSION);
     }
     // A single seat cannot undo the result of a vote.
-    if governance.operators().contains_key(&account) {
+    if is_of_operators && governance.operators().contains_key(&account) {
         return Ok(ONLY_BY_VOTE);
     }
     table.remove(storage, account)?;
@@ -151,10 +163,9 @@ fn by_name(governance: &Governance, storage: &mut Storage<'_, '_>, name: &str) -
             .collect();
         return Ok(json(name, &rows));
     }
-    if [DEPLOY_TABLE, CNS_TABLE].contains(&name) {
-        Ok(json(name, &Table::system(name).rows(storage)?))
-    } else {
-        Ok(json("", &[]))
+    match full_name(name) {
+        Some(name) => Ok(json(&name, &Table::system(&name).rows(storage)?)),
+        None => Ok(json("", &[])),
     }
 }
 

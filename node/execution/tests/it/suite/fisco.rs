@@ -261,6 +261,34 @@ fn calls_leave_the_accounts_nonce_alone_and_creations_count_it() {
 }
 
 #[test]
+fn input_for_an_address_without_code_fails_with_0x1a() {
+    let mut state = state_with(&[(place(1), &proxy(place(2)))]);
+    fund(&mut state, sender(1), 5);
+    let send = |to, input: &[u8]| {
+        let request = FiscoRequest {
+            input: input.to_vec().into(),
+            value: U256::from(5),
+            ..request(1, Some(to))
+        };
+        let executed = execute(&state, &[with_sender(request, sender(1))]).unwrap();
+        (executed.receipts[0].status, executed.changes.accounts.contains_key(&to))
+    };
+    assert_eq!(send(place(2), &[1]), (0x1a, false));
+    assert_eq!(send(place(2), &[]), (status::OK, true), "a plain transfer");
+    assert_eq!(send(place(1), &[1]), (status::OK, true), "a call by a contract");
+    assert_eq!(
+        send(Address::with_last_byte(4), &[1]),
+        (status::OK, true),
+        "a precompiled contract"
+    );
+    assert_eq!(
+        run_one(&state, &Tx::call(sender(1), 0, place(2), vec![1])).0,
+        status::OK,
+        "Ethereum's format"
+    );
+}
+
+#[test]
 fn both_formats_of_one_account_go_into_one_block() {
     let state = state_with(&[(place(1), READ)]);
     let ethereum = |nonce| Tx::call(sender(1), nonce, place(1), words(&[1])).make();

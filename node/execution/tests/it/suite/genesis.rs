@@ -6,6 +6,7 @@ use althing_execution::{
     CHAIN_GOVERNANCE, CONSENSUS, CREATE2_DEPLOYER, CRYPTO, GOVERNANCE, LIFE_CYCLE, MULTICALL3, PERMISSION,
     SYSTEM_CONFIG, genesis_changes, status, system_addresses,
 };
+use althing_governance::fisco_abi::{CNS, CRUD, KV_TABLE_FACTORY, TABLE_FACTORY};
 use althing_types::genesis::Predeploy;
 use althing_types::{Address, B256, ChangeSet, Genesis, GroupId, NodeId, SealerSet, StateReader, U256};
 
@@ -80,6 +81,9 @@ fn system_contracts_have_stub_code_that_never_succeeds() {
         let (status, _) = run_one(&state, &Tx::call(sender(1), 0, address, words(&[1])));
         let expected = if is_there {
             status::PRECOMPILED_ERROR
+        } else if [TABLE_FACTORY, CRUD, CNS, KV_TABLE_FACTORY].contains(&address) {
+            // As in FISCO, they take an unknown function.
+            status::OK
         } else {
             status::BAD_INSTRUCTION
         };

@@ -20,5 +20,6 @@ mod rights;
 mod selectors;
 pub(crate) mod support;
 pub(crate) mod system;
+mod tables;
 mod token;
 mod work;

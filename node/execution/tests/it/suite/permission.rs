@@ -81,7 +81,7 @@ fn permission_change_returns_fisco_code_when_row_is_invalid() {
         (9, remove(DEPLOY, &account), -50_000),
         (1, remove(DEPLOY, &hex(sender(8))), -51_001),
         (1, remove(DEPLOY, "nobody"), -50_102),
-        (1, insert("t_goods", &account), -50_100),
+        (1, insert("t goods", &account), -50_100),
         (1, remove("t_goods", &account), -51_001),
         (1, insert(&"t".repeat(63), &account), -51_002),
         (1, insert("_sys_table_access_", &account), -51_004),

@@ -1,0 +1,11 @@
+//! The arguments of a call as slices of its input.
+
+use alloy_sol_types::SolCall;
+use alloy_sol_types::abi::decode_sequence;
+
+use crate::tables::Exception;
+
+/// Unlike `abi_decode`, it keeps strings that are no UTF-8, and copies nothing however their offsets overlap.
+pub(super) fn arguments<'i, C: SolCall>(input: &'i [u8]) -> Result<C::Token<'i>, Exception> {
+    decode_sequence(input.get(4..).unwrap_or_default()).map_err(|_| Exception::Arguments)
+}

@@ -1,0 +1,138 @@
+//! The rows of one key of a table, in the order of their insertion (ADR 0064).
+//!
+//! ```text
+//! B = hash of table, "/", key     at 0x1002   B + n      the hash of the row at place n
+//!                                 at 0x1001   B          the place after the last row
+//!                                             B + 1 + n  where place n begins a run of removed rows: the place after that run
+//! ```
+//!
+//! No word belongs to two keys, so the size of a table does not matter, and writes under different keys do not conflict.
+
+use std::collections::BTreeMap;
+
+use althing_governance::fisco_abi::{CRUD, TABLE_FACTORY};
+use althing_types::{StateError, U256};
+
+use super::budget::ContractError;
+use super::storage::{Storage, StorageReader, number_in, slot_of};
+use crate::tables::prices::{HANDLE_BYTES, fields_gas, held_bytes};
+use crate::tables::{Condition, Fields, row};
+
+pub(super) struct Rows<'k> {
+    table: &'k str,
+    key: &'k [u8],
+    base: U256,
+}
+
+/// The result of a search.
+#[derive(Default)]
+pub(super) struct Selection {
+    /// By place.
+    pub(super) rows: BTreeMap<u64, Fields>,
+    /// The places of all rows up to the first one that the limit left unread.
+    visited: Vec<u64>,
+}
+
+impl<'k> Rows<'k> {
+    pub(super) fn new(table: &'k str, key: &'k [u8]) -> Self {
+        let base = slot_of(&[table.as_bytes(), b"/", key]);
+        Self { table, key, base }
+    }
+
+    fn slot(&self, offset: u64) -> U256 {
+        self.base.wrapping_add(U256::from(offset))
+    }
+
+    /// The number in a word at 0x1001.
+    fn index(&self, storage: &mut Storage<'_, '_>, offset: u64) -> Result<u64, ContractError> {
+        Ok(number_in(storage.read(TABLE_FACTORY, self.slot(offset))?, 0))
+    }
+
+    pub(super) fn at(&self, storage: &mut Storage<'_, '_>, place: u64) -> Result<Option<Fields>, ContractError> {
+        let Some(value) = storage.read_bytes(CRUD, self.slot(place))? else {
+            return Ok(None);
+        };
+        let malformed = || StateError(format!("a row of the table {} is malformed", self.table));
+        let fields = row::decode(&value).ok_or_else(malformed)?;
+        storage.charge_done(fields_gas(fields.len()))?;
+        Ok(Some(fields))
+    }
+
+    pub(super) fn put(&self, storage: &mut Storage<'_, '_>, place: u64, fields: &Fields) -> Result<(), ContractError> {
+        storage.charge_done(fields_gas(fields.len()))?;
+        storage.write_bytes(CRUD, self.slot(place), row::encode(self.table, self.key, place, fields))
+    }
+
+    /// Returns the place of the new row.
+    pub(super) fn append(&self, storage: &mut Storage<'_, '_>, fields: &Fields) -> Result<u64, ContractError> {
+        let end = self.index(storage, 0)?;
+        self.put(storage, end, fields)?;
+        storage.write(TABLE_FACTORY, self.base, U256::from(end.saturating_add(1)))?;
+        Ok(end)
+    }
+
+    /// Reads rows until the condition's limit is reached.
+    pub(super) fn select(
+        &self,
+        storage: &mut Storage<'_, '_>,
+        condition: &Condition,
+        key_field: &[u8],
+    ) -> Result<Selection, ContractError> {
+        let end = self.index(storage, 0)?;
+        let (mut selection, mut place, mut skipped) = (Selection::default(), 0, 0);
+        while place < end {
+            let is_full = selection.rows.len() as u64 >= condition.count;
+            if is_full && !storage.read(CRUD, self.slot(place))?.is_zero() {
+                selection.visited.push(place);
+                break;
+            }
+            let Some(fields) = self.at(storage, place)? else {
+                place = self.index(storage, place + 1)?.max(place + 1);
+                continue;
+            };
+            selection.visited.push(place);
+            if condition.matches(&fields, key_field) {
+                if skipped < condition.offset {
+                    skipped += 1;
+                } else {
+                    storage.hold(HANDLE_BYTES + held_bytes(&fields))?;
+                    selection.rows.insert(place, fields);
+                }
+            }
+            place += 1;
+        }
+        Ok(selection)
+    }
+
+    /// Neighbouring runs of removed rows merge, so a key's past does not slow its searches.
+    pub(super) fn remove(&self, storage: &mut Storage<'_, '_>, selection: &Selection) -> Result<(), ContractError> {
+        for place in selection.rows.keys() {
+            storage.write(CRUD, self.slot(*place), U256::ZERO)?;
+        }
+        let visited = || selection.visited.iter().copied();
+        let before = index_of(visited());
+        let after = index_of(visited().filter(|place| !selection.rows.contains_key(place)));
+        let cleared = before.keys().filter(|offset| !after.contains_key(offset));
+        let changed = after
+            .iter()
+            .filter(|(offset, number)| before.get(offset) != Some(number));
+        for (offset, number) in cleared.map(|offset| (offset, &0)).chain(changed) {
+            storage.write(TABLE_FACTORY, self.slot(*offset), U256::from(*number))?;
+        }
+        Ok(())
+    }
+}
+
+/// The words at 0x1001, by their offset from the base, for rows at these places. A search that stopped early keeps its last place, so the
+/// end that is wrong here is the same before and after a removal, and is not written.
+fn index_of(places: impl Iterator<Item = u64>) -> BTreeMap<u64, u64> {
+    let (mut words, mut end) = (BTreeMap::new(), 0);
+    for place in places {
+        if place > end {
+            words.insert(end + 1, place);
+        }
+        end = place + 1;
+    }
+    words.insert(0, end);
+    words
+}

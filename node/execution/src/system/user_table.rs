@@ -1,0 +1,145 @@
+//! The operations on a user's table that its handles and 0x1002 share. A write returns a number of rows, or FISCO's code for a missing right.
+
+use althing_governance::fisco_abi::DEPLOY_TABLE;
+use althing_types::Bytes;
+
+use super::access_table::Table;
+use super::budget::ContractError;
+use super::codes::{DONE, NO_PERMISSION};
+use super::rows::Rows;
+use super::storage::Storage;
+use crate::tables::prices::{CREATION_GAS, PRINTED_BYTE_GAS, fields_gas};
+use crate::tables::{Condition, Fields, Schema, check_key, json, stored_name};
+
+const TABLE_EXISTS: i32 = -50_001;
+
+/// Whether the signer may write to the table of this stored name.
+pub(super) fn is_writable(storage: &mut Storage<'_, '_>, table: &str) -> Result<bool, ContractError> {
+    let (signer, height) = (storage.signer(), storage.height());
+    Table::system(table).admits(storage, signer, height)
+}
+
+/// Returns 0 for a new table.
+pub(super) fn create(
+    storage: &mut Storage<'_, '_>,
+    name: &[u8],
+    key_field: &[u8],
+    value_fields: &[u8],
+) -> Result<i32, ContractError> {
+    storage.charge(CREATION_GAS)?;
+    let name = stored_name(name)?;
+    let row = Schema::row_of(&name, key_field, value_fields)?;
+    let rows = Rows::new(DEPLOY_TABLE, name.as_bytes());
+    if rows.at(storage, 0)?.is_some() {
+        return Ok(TABLE_EXISTS);
+    }
+    if !is_writable(storage, DEPLOY_TABLE)? {
+        return Ok(NO_PERMISSION);
+    }
+    rows.append(storage, &row)?;
+    Ok(0)
+}
+
+pub(super) fn open(storage: &mut Storage<'_, '_>, name: &[u8]) -> Result<Option<Schema>, ContractError> {
+    let Ok(name) = stored_name(name) else {
+        return Ok(None);
+    };
+    let Some(row) = Rows::new(DEPLOY_TABLE, name.as_bytes()).at(storage, 0)? else {
+        return Ok(None);
+    };
+    let table = Schema::of_row(name, &row);
+    storage.charge_done(fields_gas(table.all_fields.len()))?;
+    Ok(Some(table))
+}
+
+pub(super) fn select(
+    storage: &mut Storage<'_, '_>,
+    table: &Schema,
+    key: &[u8],
+    condition: &Condition,
+) -> Result<Vec<Fields>, ContractError> {
+    let selection = Rows::new(&table.name, key).select(storage, condition, &table.key_field)?;
+    Ok(selection.rows.into_values().collect())
+}
+
+pub(super) fn insert(
+    storage: &mut Storage<'_, '_>,
+    table: &Schema,
+    key: &[u8],
+    entry: &Fields,
+) -> Result<i32, ContractError> {
+    check_key(key)?;
+    if !may_write_entry(storage, table, entry)? {
+        return Ok(NO_PERMISSION);
+    }
+    let mut row = entry.clone();
+    row.insert(table.key_field.clone(), Bytes::copy_from_slice(key));
+    Rows::new(&table.name, key).append(storage, &row)?;
+    Ok(DONE)
+}
+
+/// Sets the entry's fields in each matching row, except that of the key.
+pub(super) fn update(
+    storage: &mut Storage<'_, '_>,
+    table: &Schema,
+    key: &[u8],
+    entry: &Fields,
+    condition: &Condition,
+) -> Result<i32, ContractError> {
+    if !may_write_entry(storage, table, entry)? {
+        return Ok(NO_PERMISSION);
+    }
+    let rows = Rows::new(&table.name, key);
+    let found = rows.select(storage, condition, &table.key_field)?.rows;
+    let updated = count(found.len());
+    for (place, mut row) in found {
+        let fields = entry.iter().filter(|(name, _)| **name != table.key_field);
+        row.extend(fields.map(|(name, value)| (name.clone(), value.clone())));
+        rows.put(storage, place, &row)?;
+    }
+    Ok(updated)
+}
+
+pub(super) fn remove(
+    storage: &mut Storage<'_, '_>,
+    table: &Schema,
+    key: &[u8],
+    condition: &Condition,
+) -> Result<i32, ContractError> {
+    if !is_writable(storage, &table.name)? {
+        return Ok(NO_PERMISSION);
+    }
+    let rows = Rows::new(&table.name, key);
+    let selection = rows.select(storage, condition, &table.key_field)?;
+    rows.remove(storage, &selection)?;
+    Ok(count(selection.rows.len()))
+}
+
+/// Rows as a JSON array.
+pub(super) fn print(
+    storage: &mut Storage<'_, '_>,
+    rows: impl IntoIterator<Item = Fields>,
+) -> Result<String, ContractError> {
+    let mut objects = Vec::new();
+    for row in rows {
+        let object = json::object(&row);
+        storage.charge_done(fields_gas(row.len()) + object.len() as u64 * PRINTED_BYTE_GAS)?;
+        objects.push(object);
+    }
+    Ok(format!("[{}]", objects.join(",")))
+}
+
+/// A missing right comes before an unknown field, as in FISCO.
+fn may_write_entry(storage: &mut Storage<'_, '_>, table: &Schema, entry: &Fields) -> Result<bool, ContractError> {
+    if !is_writable(storage, &table.name)? {
+        return Ok(false);
+    }
+    storage.charge(fields_gas(entry.len()))?;
+    table.check(entry)?;
+    Ok(true)
+}
+
+/// The limit on memory keeps it far below the largest number.
+fn count(rows: usize) -> i32 {
+    i32::try_from(rows).unwrap_or(i32::MAX)
+}

@@ -1,0 +1,105 @@
+//! FISCO's conditions: one range for each field, and a limit.
+
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
+
+use althing_types::Bytes;
+
+use super::row::Fields;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Comparison {
+    Eq,
+    Ne,
+    Gt,
+    Ge,
+    Lt,
+    Le,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Condition {
+    ranges: BTreeMap<Bytes, Range>,
+    /// Matching rows that are skipped.
+    pub(crate) offset: u64,
+    /// The most rows after those.
+    pub(crate) count: u64,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Range {
+    low: Option<Bound>,
+    high: Option<Bound>,
+    /// Whether both bounds are the same. FISCO then compares text: for equality if they are inclusive, and otherwise for inequality.
+    is_point: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Bound {
+    text: Bytes,
+    /// Parsed once, because a long text is paid for once.
+    number: Option<i64>,
+    is_inclusive: bool,
+}
+
+impl Condition {
+    pub(crate) const ALL: Self = Self::first(u64::MAX);
+
+    pub(crate) const fn first(count: u64) -> Self {
+        Self {
+            ranges: BTreeMap::new(),
+            offset: 0,
+            count,
+        }
+    }
+
+    /// `Eq` and `Ne` replace both bounds of the field's range, and the others one.
+    pub(crate) fn compare(&mut self, field: &[u8], comparison: Comparison, text: &[u8]) {
+        use Comparison::*;
+        let bound = Bound {
+            text: Bytes::copy_from_slice(text),
+            number: number(text),
+            is_inclusive: matches!(comparison, Eq | Ge | Le),
+        };
+        let range = self.ranges.entry(Bytes::copy_from_slice(field)).or_default();
+        match comparison {
+            Eq | Ne => (range.low, range.high) = (Some(bound.clone()), Some(bound)),
+            Gt | Ge => range.low = Some(bound),
+            Lt | Le => range.high = Some(bound),
+        }
+        range.is_point = range.low == range.high;
+    }
+
+    /// None stands for a negative number, which lifts the limit.
+    pub(crate) fn limit(&mut self, offset: Option<u64>, count: Option<u64>) {
+        (self.offset, self.count) = offset.zip(count).unwrap_or((0, u64::MAX));
+    }
+
+    /// The key of a call replaces a range of the key's field. The first field that the row lacks ends the check, so its time depends on the
+    /// row alone.
+    pub(crate) fn matches(&self, row: &Fields, key_field: &[u8]) -> bool {
+        self.ranges
+            .iter()
+            .all(|(name, range)| name[..] == *key_field || row.get(name).is_some_and(|value| range.contains(value)))
+    }
+}
+
+impl Range {
+    fn contains(&self, value: &[u8]) -> bool {
+        if let (Some(bound), true) = (&self.low, self.is_point) {
+            return (bound.text[..] == *value) == bound.is_inclusive;
+        }
+        let value = if value.is_empty() { Some(0) } else { number(value) };
+        let is_on = |side: Ordering, bound: &Option<Bound>| {
+            bound.as_ref().is_none_or(|bound| {
+                let order = value.zip(bound.number).map(|(value, bound)| value.cmp(&bound));
+                order == Some(side) || (bound.is_inclusive && order == Some(Ordering::Equal))
+            })
+        };
+        is_on(Ordering::Greater, &self.low) && is_on(Ordering::Less, &self.high)
+    }
+}
+
+fn number(text: &[u8]) -> Option<i64> {
+    std::str::from_utf8(text).ok()?.parse().ok()
+}

@@ -1,0 +1,72 @@
+//! The cases in which FISCO's table contracts raise an exception and return no code.
+
+/// Contracts can read the message as revert data, so its wording is part of the protocol. The numbers are FISCO's codes.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum Exception {
+    #[error("-50002: the name of a table may have 48 bytes")]
+    LongTableName,
+    #[error("-50003: the name of a field may have 64 bytes")]
+    LongFieldName,
+    #[error("-50004: the list of a table's fields may have 1024 bytes")]
+    LongFieldList,
+    /// With the limit.
+    #[error("-50005: the key may have {0} bytes")]
+    LongKey(usize),
+    #[error("-50006: a value may have 16777215 bytes")]
+    LongValue,
+    #[error("-50007: the field \"{0}\" is named twice")]
+    DuplicateField(Name),
+    #[error("-50008: the table name \"{0}\" may contain only letters, digits, $, _ and @")]
+    InvalidTableName(Name),
+    #[error("-50008: the field name \"{0}\" must consist of letters, digits, $, _ and @, and not begin with _")]
+    InvalidFieldName(Name),
+    #[error("-50100: there is no table \"{0}\"; createTable makes one")]
+    NoTable(Name),
+    #[error(
+        "-50000: the signer may not write to the table \"{0}\"; a seat of the committee can permit it (insert of 0x1005)"
+    )]
+    TableNotWritable(Name),
+    #[error(
+        "-50000: the signer may not write to the calling contract; one of its managers can permit it (grantWrite of 0x1005)"
+    )]
+    CallerNotWritable,
+    #[error("the table has no field \"{0}\"; desc of 0x1002 lists its fields")]
+    UnknownField(Name),
+    #[error("the field \"{0}\" is missing or holds no decimal integer of 256 bits")]
+    NoInteger(Name),
+    #[error("the field \"{0}\" holds no address")]
+    NoAddress(Name),
+    /// With the number of entries.
+    #[error("the index is out of range: there are {0} entries")]
+    NoEntry(usize),
+    /// With the kind that is expected.
+    #[error("an argument is no {0} of this transaction; a handle ends with the transaction that made it")]
+    NoHandle(&'static str),
+    #[error("no contract is registered under this name and version")]
+    NotRegistered,
+    #[error("the arguments do not fit the function's signature")]
+    Arguments,
+}
+
+/// A caller's text in a message: its beginning, in printable characters.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Name(String);
+
+impl From<&[u8]> for Name {
+    fn from(text: &[u8]) -> Self {
+        let printable = |byte: &u8| {
+            if byte.is_ascii_graphic() {
+                char::from(*byte)
+            } else {
+                '?'
+            }
+        };
+        Self(text.iter().take(64).map(printable).collect())
+    }
+}
+
+impl std::fmt::Display for Name {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.0)
+    }
+}

@@ -1,0 +1,138 @@
+//! Rows as state: reverts, the changes of a block, and prices.
+
+use std::collections::BTreeSet;
+
+use althing_execution::execute_block;
+use althing_types::genesis::StateKind;
+use proptest::prelude::*;
+
+use super::*;
+
+#[test]
+fn revert_takes_rows_back_and_stores_no_value() {
+    let mut tables = Tables::new();
+    let steps = [
+        insert("k", r#"{"a":"1"}"#),
+        create(TABLE_FACTORY, "u", "id", "a"),
+        (place(2), vec![]),
+    ];
+    let (status, _, executed) = tables.chain.call(sender(9), tables.script, script(&steps));
+    assert_eq!(status, status::REVERT);
+    assert!(executed.changes.storage.is_empty() && executed.changes.code.is_empty());
+    // The proxy ignores the failure of the script.
+    let catcher = tables.chain.deploy(
+        sender(8),
+        &[&hex!("365f5f375f5f365f5f73")[..], &tables.script[..], &hex!("5af1")].concat(),
+    );
+    assert_eq!(
+        tables.code(&[(catcher, script(&steps)), insert("k", r#"{"a":"2"}"#)]),
+        1
+    );
+    assert_eq!(tables.column("k", "{}"), ["2"]);
+}
+
+#[test]
+fn block_stores_only_the_values_that_its_words_name() {
+    let mut tables = Tables::new();
+    let steps = [
+        insert("k", r#"{"a":"1"}"#),
+        update("k", r#"{"a":"2"}"#, "{}"),
+        insert("gone", "{}"),
+        remove("gone", "{}"),
+    ];
+    let block = steps.map(|(to, input)| (sender(9), Some(to), input));
+    let executed = tables.chain.block(&block);
+    assert!(executed.receipts.iter().all(|receipt| receipt.output[..] == word(1)));
+    let changes = executed.changes;
+    let values: Vec<_> = changes.code.iter().collect();
+    let [(hash, value)] = values[..] else {
+        panic!("{values:?}")
+    };
+    assert_eq!(*hash, evm_hash(value));
+    let words = changes.storage.iter().filter(|((address, _), _)| *address == CRUD);
+    assert_eq!(
+        words.map(|(_, word)| *word).collect::<Vec<_>>(),
+        [U256::from_be_bytes(hash.0)]
+    );
+    assert_eq!(executed.code_bytes, [0; 4], "rows are no loaded code");
+}
+
+#[test]
+fn inserts_under_different_keys_write_no_common_word() {
+    let mut tables = Tables::new();
+    let [one, other]: [BTreeSet<_>; 2] = ["one", "other"].map(|key| {
+        let (to, input) = insert(key, "{}");
+        tables
+            .chain
+            .call(sender(9), to, input)
+            .2
+            .changes
+            .storage
+            .into_keys()
+            .collect()
+    });
+    assert!(one.len() == 2 && one.is_disjoint(&other));
+}
+
+#[test]
+fn value_of_100_kib_is_stored_with_either_form_of_state() {
+    let value = "v".repeat(100 << 10);
+    for state in [StateKind::Storage, StateKind::Mpt] {
+        let mut tables = Tables::new();
+        let input = script(&with_handles([set("a", &value), insert_entry("k")]));
+        let block = [Tx::call(sender(8), 0, tables.script, input).gas(GAS).make()];
+        let rules = rules().with_state(state);
+        let executed = execute_block(&rules, &tables.chain.state, &NONE_USED, &context(2_000), &block, &NEVER).unwrap();
+        assert_eq!(executed.changes.storage.len(), 2);
+        tables.chain.state.apply(&executed.changes);
+        assert_eq!(tables.column("k", "{}"), [&*value]);
+    }
+}
+
+#[test]
+fn select_pays_for_its_rows_and_bytes_and_for_no_others() {
+    let mut tables = Tables::new();
+    tables.fill("k", &[1]);
+    let unmatched = r#"{"a":{"eq":"x"}}"#;
+    let alone = tables.work(select("k", unmatched));
+    tables.fill("m", &[1; 101]);
+    tables.fill("l", &["1".repeat(10_001)]);
+    assert_eq!(tables.work(select("k", unmatched)), alone);
+    // A word, a value of 22 bytes, and two fields.
+    assert_eq!(
+        tables.work(select("m", unmatched)),
+        alone + 100 * (2_100 + 2_000 + 22 * 4 + 2 * 64)
+    );
+    assert!(tables.work(select("l", unmatched)) >= alone + 40_000);
+    assert!(tables.work(select("m", r#"{"limit":{"limit":"0,1"}}"#)) < alone + 5_000);
+    assert_eq!(tables.code(&[remove("m", r#"{"limit":{"limit":"0,100"}}"#)]), 100);
+    assert_eq!(
+        tables.work(select("m", unmatched)),
+        alone + 2 * 2_100,
+        "removed rows are skipped at once"
+    );
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(24))]
+
+    #[test]
+    fn rows_of_a_key_behave_as_a_list(removals in prop::collection::vec((0..6_usize, 0..8_usize, 0..4_usize), 1..16)) {
+        let mut tables = Tables::new();
+        let empty = tables.chain.state.clone();
+        let mut model = vec![];
+        for (round, (added, offset, count)) in removals.into_iter().enumerate() {
+            let rows: Vec<_> = (0..added).map(|row| format!("{round}.{row}")).collect();
+            tables.fill("k", &rows);
+            model.extend(rows);
+            let removed = model.drain(offset.min(model.len())..(offset + count).min(model.len())).count();
+            let limit = format!(r#"{{"limit":{{"limit":"{offset},{count}"}}}}"#);
+            prop_assert_eq!(tables.code(&[remove("k", &limit)]), removed as i64);
+            prop_assert_eq!(&tables.column("k", "{}"), &model);
+        }
+        tables.code(&[remove("k", "{}")]);
+        for account in [TABLE_FACTORY, CRUD] {
+            prop_assert_eq!(tables.chain.state.slots(&account), empty.slots(&account), "no word is left behind");
+        }
+    }
+}
