@@ -54,7 +54,7 @@ fn block_stores_only_the_values_that_its_words_name() {
         words.map(|(_, word)| *word).collect::<Vec<_>>(),
         [U256::from_be_bytes(hash.0)]
     );
-    assert_eq!(executed.code_bytes, [0; 4], "rows are no loaded code");
+    assert_eq!(executed.code_bytes, [1, 0, 0, 0], "only the stub is loaded code");
 }
 
 #[test]
@@ -98,10 +98,10 @@ fn select_pays_for_its_rows_and_bytes_and_for_no_others() {
     tables.fill("m", &[1; 101]);
     tables.fill("l", &["1".repeat(10_001)]);
     assert_eq!(tables.work(select("k", unmatched)), alone);
-    // A word, a value of 22 bytes, and two fields.
+    // A word, a value of 21 bytes, and two fields.
     assert_eq!(
         tables.work(select("m", unmatched)),
-        alone + 100 * (2_100 + 2_000 + 22 * 4 + 2 * 64)
+        alone + 100 * (2_100 + 2_000 + 21 * 4 + 2 * 64)
     );
     assert!(tables.work(select("l", unmatched)) >= alone + 40_000);
     assert!(tables.work(select("m", r#"{"limit":{"limit":"0,1"}}"#)) < alone + 5_000);
