@@ -7,7 +7,7 @@ use althing_types::Address;
 pub(crate) const VALUE_ACCOUNTS: [Address; 1] = [CRUD];
 
 /// Gas and work of reading or writing a value, beside its word and its bytes: one more access to the ledger.
-pub(crate) const VALUE_GAS: u64 = 2_000;
+pub(crate) const VALUE_GAS: u64 = 3_000;
 pub(crate) const READ_BYTE_GAS: u64 = 4;
 /// As for a byte of an event: it stays on the disk of every node.
 pub(crate) const WRITTEN_BYTE_GAS: u64 = 32;

@@ -19,6 +19,9 @@ use crate::host::Host;
 use crate::receipt::status;
 use crate::{precompiles, prices};
 
+/// The work of wording and encoding an exception's message.
+const EXCEPTION_WORK: u64 = 600;
+
 /// Ethereum's precompiled contracts and ours.
 pub(crate) struct Contracts {
     ethereum: EthPrecompiles,
@@ -101,6 +104,7 @@ impl<'a> PrecompileProvider<Host<'a>> for Contracts {
                 (result, Bytes::new())
             }
             Err(ContractError::Exception(message)) => {
+                context.chain.meter.count(EXCEPTION_WORK);
                 // A system contract makes no calls, so a transaction to it has no other frame.
                 if context.tx.kind.to() == Some(&inputs.bytecode_address) {
                     context.chain.revert_status = status::PRECOMPILED_ERROR;

@@ -6,8 +6,8 @@ pub(crate) const CALL_GAS: u64 = 400;
 pub(crate) const HANDLE_GAS: u64 = 300;
 /// For each field of a row, an entry or a schema that is decoded, checked or copied.
 pub(crate) const FIELD_GAS: u64 = 64;
-/// FISCO's price. It also pays for checking the longest list of fields.
-pub(crate) const CREATION_GAS: u64 = 16_000;
+/// It pays for checking the longest list of fields.
+pub(crate) const CREATION_GAS: u64 = 24_000;
 pub(crate) const PARSED_BYTE_GAS: u64 = 24;
 /// Enough for a receipt to keep the output.
 pub(crate) const PRINTED_BYTE_GAS: u64 = crate::prices::OUTPUT_BYTE_WORK;

@@ -101,7 +101,7 @@ fn select_pays_for_its_rows_and_bytes_and_for_no_others() {
     // A word, a value of 21 bytes, and two fields.
     assert_eq!(
         tables.work(select("m", unmatched)),
-        alone + 100 * (2_100 + 2_000 + 21 * 4 + 2 * 64)
+        alone + 100 * (2_100 + 3_000 + 21 * 4 + 2 * 64)
     );
     assert!(tables.work(select("l", unmatched)) >= alone + 40_000);
     assert!(tables.work(select("m", r#"{"limit":{"limit":"0,1"}}"#)) < alone + 5_000);
