@@ -42,8 +42,10 @@ mod rights;
 mod sender;
 mod state;
 mod system;
+mod tables;
 mod transaction;
 mod transfers;
+mod values;
 mod work;
 
 pub use block::{BlockBuilder, ExecutedBlock, ExecutionError, PushOutcome, execute_block};

@@ -11,8 +11,13 @@ use super::budget::{Budget, ContractError};
 use super::call::{Call, Contract, Reply};
 use super::contracts::{self, privacy};
 use super::selectors::canonical;
+use crate::evm_hash::error_output;
 use crate::host::Host;
+use crate::receipt::status;
 use crate::{Rules, precompiles, prices};
+
+/// The work of wording and encoding an exception's message.
+const EXCEPTION_WORK: u64 = 600;
 
 /// Ethereum's precompiled contracts and ours.
 pub(crate) struct Contracts {
@@ -63,6 +68,7 @@ impl Contracts {
             budget,
             is_static: inputs.is_static,
             caller: inputs.caller,
+            address: inputs.bytecode_address,
             suite: &**self.rules.suite(),
             ticks_per_second: self.rules.ticks_per_second(),
             in_force: &self.in_force,
@@ -86,7 +92,9 @@ impl<'a> PrecompileProvider<Host<'a>> for Contracts {
         if let Some(original) = self.moved.get(&inputs.bytecode_address) {
             return precompiles::run_moved(&mut self.ethereum, context, inputs, *original);
         }
-        let Some(contract) = contracts::find(context.chain.version, &inputs.bytecode_address) else {
+        let handle = context.chain.handles.get(&inputs.bytecode_address);
+        let of_handle = handle.map(|_| &contracts::handles::CONTRACT);
+        let Some(contract) = contracts::find(context.chain.version, &inputs.bytecode_address).or(of_handle) else {
             return precompiles::run(&mut self.ethereum, context, inputs);
         };
         if privacy::is_off(self.rules.options(), &inputs.bytecode_address) {
@@ -102,6 +110,14 @@ impl<'a> PrecompileProvider<Host<'a>> for Contracts {
             Err(ContractError::Halt(result)) => {
                 gas.spend_all();
                 (result, Bytes::new())
+            }
+            Err(ContractError::Exception(message)) => {
+                context.chain.meter.count(EXCEPTION_WORK);
+                // A system contract makes no calls, so a transaction to it has no other frame.
+                if context.tx.kind.to() == Some(&inputs.bytecode_address) {
+                    context.chain.revert_status = status::PRECOMPILED_ERROR;
+                }
+                (InstructionResult::Revert, error_output(&message, context.chain.hash))
             }
             Err(ContractError::State(error)) => return Err(error.to_string()),
         };

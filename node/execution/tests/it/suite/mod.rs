@@ -22,6 +22,7 @@ mod selectors;
 mod simulation;
 pub(crate) mod support;
 pub(crate) mod system;
+mod tables;
 mod token;
 mod traces;
 mod work;
