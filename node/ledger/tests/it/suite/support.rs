@@ -68,6 +68,7 @@ pub(crate) fn genesis(state: StateKind) -> Genesis {
         evm_options: Default::default(),
         gas_limit: 300_000_000,
         block_bytes: 4 << 20,
+        accounts: Default::default(),
         committee: Committee {
             seats: vec![seat],
             threshold: 50,
