@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::escape::plain;
 
 /// Bytes of an input or output that are shown whole.
-const DATA_BYTES_MAX: usize = 36;
+const DATA_BYTES_MAX: usize = 260;
 
 /// One line for each call, and then whether the transaction failed and why.
 pub(super) fn call_tree(top: &Value) -> String {

@@ -27,7 +27,7 @@ pub(super) fn examine(view: &LocalView) -> anyhow::Result<Vec<Finding>> {
             }));
             findings.extend(status.condition(ConditionType::WellKnownKey).map(|found| {
                 let advice =
-                    "use the group for tests only, or move the coins and have the committee freeze the accounts";
+                    "use the group for tests only, or move the coins; a committee, if it has one, can freeze the accounts";
                 Finding::warning(&status.object, "it has a well-known key", &found.message, advice)
             }));
             let in_sync = status.condition(ConditionType::InSync);

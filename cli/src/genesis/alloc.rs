@@ -42,7 +42,10 @@ pub(super) fn import(text: &str) -> anyhow::Result<Imported> {
             )
         })?;
         let account = account(address, entry, dialect, &mut warnings);
-        texts.extend(account.with_context(|| format!("account {address:#x}"))?);
+        let account = account.with_context(|| format!("account {address:#x}"))?;
+        // As the file spells it, since its case may be a checksum.
+        let address = format!("0x{}", &name[name.len() - 40..]);
+        texts.extend(account.map(|text| AccountText { address, ..text }));
     }
     ensure!(
         !texts.is_empty(),

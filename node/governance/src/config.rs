@@ -9,7 +9,7 @@ use crate::{Governance, GovernanceRefusal, Setting};
 
 /// Transactions that a block may hold.
 const TX_COUNT_LIMIT: &str = "tx_count_limit";
-/// Gas that a transaction may be given, and that those of a block may use together.
+/// Gas that a transaction may be given.
 const TX_GAS_LIMIT: &str = "tx_gas_limit";
 /// Seconds that view 0 may last.
 const CONSENSUS_TIMEOUT: &str = "consensus_timeout";
@@ -85,7 +85,7 @@ fn shortened(text: &str) -> String {
 pub struct SystemConfig {
     /// Transactions of the block.
     pub transactions: u32,
-    /// Gas of one transaction, and of all of them together.
+    /// Gas of one transaction.
     pub gas: u64,
     /// How long view 0 may last, milliseconds.
     pub timeout_ms: u64,

@@ -71,7 +71,7 @@ impl PoolReport {
         let new = pool.first.iter().filter(|hash| !self.reported.contains(hash));
         let mut inputs: Vec<Input> = gone.map(|hash| work(WorkReason::Waiting(*hash), false)).collect();
         inputs.extend(new.map(|hash| work(WorkReason::Waiting(*hash), true)));
-        // Five transactions can use all gas of a block in no time. A pool full of those must not make blocks without pause.
+        // Five transactions can be charged all work of a block in no time. A pool full of those must not make blocks without pause.
         let full = pool.executable >= pool.block_limit && self.last_block_len >= pool.block_limit / 2;
         if std::mem::replace(&mut self.full, full) != full {
             inputs.push(work(WorkReason::Full, full));

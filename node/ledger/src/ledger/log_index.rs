@@ -8,7 +8,7 @@ use crate::error::StorageResultExt;
 use crate::storage::{Batch, Column, Storage};
 use crate::{LedgerError, keys};
 
-/// Topics of one block that get entries. Gas pays for several times as many, and writing those would take longer than executing them.
+/// Topics of one block that get entries. Work pays for several times as many, and writing those would take longer than executing them.
 const TOPICS_MAX: usize = 32_768;
 
 /// A property by which transactions are found.

@@ -17,7 +17,12 @@ use crate::types::{
 pub(super) fn transaction(call: &Call<'_>) -> Answer {
     let (options, group) = (options(call, 1)?, call.group()?);
     let hash: B256 = call.arguments.required(0, "hash")?;
-    let unknown = || RpcError::new(SERVER, format!("transaction not found: no block has {hash}"));
+    let unknown = || {
+        RpcError::new(
+            SERVER,
+            format!("transaction not found: no block of this group has {hash}"),
+        )
+    };
     let at = group.transaction(&hash)?.ok_or_else(unknown)?.location;
     let only = Some(at.index as usize);
     let traces = bounded(call, &options, || {
@@ -81,7 +86,7 @@ pub(super) fn call(call: &Call<'_>) -> Answer {
 fn options(call: &Call<'_>, index: usize) -> Result<TraceOptions, RpcError> {
     let bytes_max = call.limits().trace_bytes as usize;
     if bytes_max == 0 {
-        let message = "this node serves no traces: its setting rpc.max_trace_bytes is 0; ask another node";
+        let message = "this node serves no traces: its setting rpc.max_trace_bytes is 0; ask another node (in the console, with --node)";
         return Err(RpcError::new(METHOD_NOT_FOUND, message));
     }
     let geth: GethDebugTracingOptions = call.arguments.optional(index, "options")?.unwrap_or_default();

@@ -100,6 +100,7 @@ impl TryFrom<Vec<AccountText>> for Accounts {
             let address = hex_bytes(&text.address).and_then(|bytes| Address::try_from(bytes.as_slice()).ok());
             let address = address.ok_or(AccountsError::Address(index + 1))?;
             let refused = |why| AccountsError::Account(address, why);
+            check_spelling(&text.address, &address).map_err(refused)?;
             let account = GenesisAccount::read(text).map_err(refused)?;
             account.check(&address).map_err(refused)?;
             // Coins are never minted, so no later balance can overflow.
@@ -188,6 +189,17 @@ impl GenesisAccount {
         }
         summary.to_string()
     }
+}
+
+/// Mixed case is a checksum (EIP-55). Coins at a mistyped address would be lost for good.
+fn check_spelling(text: &str, address: &Address) -> Result<(), &'static str> {
+    let has = |case: fn(&u8) -> bool| text.bytes().skip(2).any(|digit| case(&digit));
+    if has(u8::is_ascii_lowercase) && has(u8::is_ascii_uppercase) && text != address.to_checksum(None) {
+        return Err(
+            "the upper and lower case of its address are not its checksum (EIP-55), so a digit is probably wrong; copy it again",
+        );
+    }
+    Ok(())
 }
 
 /// Whether Ethereum has a precompiled contract at this address, or keeps it for one.

@@ -30,7 +30,7 @@ use crate::{Address, FaultModel, GroupId, SealerSet};
 pub const FORMAT_VERSION: u32 = 1;
 /// The protocol version of a genesis that names none. It never changes, or a new release would compute another block 0 from the same file.
 pub const PROTOCOL_VERSION_DEFAULT: u32 = 1;
-/// FISCO's default gas limit, of a transaction and of a block's gas used.
+/// FISCO's default gas limit of a transaction.
 pub const GAS_LIMIT_DEFAULT: u64 = 300_000_000;
 /// FISCO's default transactions in a block.
 pub const TRANSACTIONS_DEFAULT: u32 = 1000;

@@ -94,6 +94,14 @@ fn account_is_refused_with_the_rule_that_it_breaks() {
 }
 
 #[test]
+fn mistyped_address_is_refused_by_its_checksum() {
+    let funded = |address: &str| accounts(json!([{"address": address, "balance": "1"}]));
+    funded("0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266").unwrap();
+    let error = funded("0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92267").unwrap_err();
+    assert!(error.to_string().contains("checksum"), "{error}");
+}
+
+#[test]
 fn account_may_replace_no_predeploy_and_disable_no_seat() {
     let address = Predeploy::Create2.address();
     let free = genesis(json!([{"address": address, "code": "0x00"}]));

@@ -96,7 +96,7 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
         (false, Ok(manifest)) => genesis.difference(manifest).map(|difference| {
             Obstacle::new(
                 Reason::GenesisRecordDiffers,
-                format!("spec.genesis: the recorded genesis applies: {difference}"),
+                format!("spec.genesis: the recorded genesis applies: {difference}. A genesis never changes: undo the edit, or declare a new Group"),
             )
         }),
         _ => None,
