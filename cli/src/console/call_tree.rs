@@ -6,7 +6,9 @@ use serde_json::Value;
 use super::escape::plain;
 
 /// Bytes of an input or output that are shown whole.
-const DATA_BYTES_MAX: usize = 260;
+const DATA_BYTES_MAX: usize = 36;
+/// Bytes of revert data that are shown: a custom error of eight words, which the reader will want to decode.
+const ERROR_BYTES_MAX: usize = 260;
 
 /// One line for each call, and then whether the transaction failed and why.
 pub(super) fn call_tree(top: &Value) -> String {
@@ -71,7 +73,7 @@ fn failure(frame: &Value) -> Option<String> {
     let error = plain(frame["error"].as_str()?);
     Some(match (frame["revertReason"].as_str(), frame["output"].as_str()) {
         (Some(reason), _) => format!("{error}: {}", plain(reason)),
-        (None, Some(data)) => format!("{error}: {}", abridged(data, DATA_BYTES_MAX)),
+        (None, Some(data)) => format!("{error}: {}", abridged(data, ERROR_BYTES_MAX)),
         (None, None) => error,
     })
 }
