@@ -260,7 +260,7 @@ impl Obstacle {
 }
 
 /// Keeps the first entries of a list for a status. Its length would otherwise be a product of several manifests' lists.
-pub(crate) fn abridge_list(entries: impl ExactSizeIterator<Item = impl ToString>) -> Vec<String> {
+pub fn abridge_list(entries: impl ExactSizeIterator<Item = impl ToString>) -> Vec<String> {
     const ENTRIES_MAX: usize = 8;
     let rest = (entries.len() > ENTRIES_MAX).then(|| format!("and {} more", entries.len() - ENTRIES_MAX));
     entries

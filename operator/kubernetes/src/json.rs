@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::marker::PhantomData;
 
 use alloy_primitives::{B256, keccak256};
+pub(crate) use althing_operator::plan::cost::parsed as cost;
 use kube::Resource;
 use kube::core::ObjectMeta;
 use serde::de::{DeserializeOwned, Error as _};
@@ -18,16 +19,6 @@ use crate::events::truncate;
 pub(crate) const COST_MAX: usize = 8 << 20;
 /// Texts of a higher cost are parsed without blocking other tasks.
 const INLINE_COST_MAX: usize = 512 << 10;
-
-/// Estimates the bytes that a text takes as a `serde_json::Value`. Marks inside strings count too: records hold JSON there.
-pub(crate) fn cost(text: &str) -> usize {
-    let marks = [('{', 512), ('[', 128), (',', 64)];
-    text.len()
-        + marks
-            .map(|(mark, bytes)| text.matches(mark).count() * bytes)
-            .iter()
-            .sum::<usize>()
-}
 
 /// The bytes of a value's strings and keys, and a quarter of what [`cost`] adds for its structure.
 pub(crate) fn weight(value: &Value) -> usize {

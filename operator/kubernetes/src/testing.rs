@@ -142,7 +142,12 @@ impl Fixture {
 
     /// The children of the plan.
     pub(crate) fn children(&self) -> Vec<Child> {
-        lower(&self.lowering(), crate::cache::MemoryBudget::default()).unwrap()
+        lower(
+            &self.lowering(),
+            crate::cache::MemoryBudget::default(),
+            &crate::cache::NamespaceObjects::new(),
+        )
+        .unwrap()
     }
 
     pub(crate) fn lowering(&self) -> LoweringContext<'_> {

@@ -3,7 +3,7 @@
 //! | step | result |
 //! | --- | --- |
 //! | `accepted` | the manifests in force: a spec that does not work is replaced by the accepted one |
-//! | `outcomes` | the outcome of every object; `membership` derives the groups of a node from it, and `conflicts` and `places` hold those whose settings cannot work together |
+//! | `outcomes` | the outcome of every object; `membership` derives the groups of a node from it, and `conflicts` and `places` hold those whose settings cannot work together, `room` a new Group whose accounts do not fit |
 //! | `signing` | the public facts that are signed for other agencies |
 //! | `cut_off` | the revoked identities that nodes refuse |
 //! | `runtimes` | the files, groups and peers of each own node |
@@ -21,6 +21,7 @@ mod outcomes;
 mod places;
 mod processes;
 mod report;
+mod room;
 mod runtimes;
 mod signing;
 mod votes;

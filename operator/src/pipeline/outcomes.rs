@@ -61,6 +61,7 @@ impl Outcomes {
         };
         outcomes.refuse_conflicts(ctx);
         outcomes.refuse_lack_of_places(ctx);
+        outcomes.refuse_lack_of_room(ctx);
         outcomes
     }
 }

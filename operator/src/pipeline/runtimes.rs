@@ -17,6 +17,7 @@ use crate::pipeline::cut_off::{self, CutOffs};
 use crate::pipeline::membership;
 use crate::pipeline::outcomes::Outcomes;
 use crate::pipeline::places::{GroupSealers, lack_of_places};
+use crate::pipeline::room::NODE_KIB_MAX;
 use crate::pipeline::signing::internal_address;
 use crate::plan::{FileContent, NodeNetwork, Peer, Process, ProcessGroup, ProcessState};
 use crate::status::{Obstacle, Reason};
@@ -64,21 +65,19 @@ fn check_size(bytes: usize) -> Outcome<()> {
 }
 
 /// Removes the groups whose accounts do not fit beside the others. A node's files share a ConfigMap of 1 MiB, and one that is refused
-/// would stop every change to the node.
+/// would stop every change to the node. This is for later joins: `room` has refused a new Group already.
 fn beyond_config_map(groups: &mut Vec<&GroupFacts>, is_run: impl Fn(&GroupFacts) -> bool) -> Vec<Obstacle> {
-    // The operator parses an object within 8 MiB, and counts a list of small accounts at eleven times its text.
-    const KIB_MAX: usize = 600;
     let stays = |group: &GroupFacts| is_run(group) || group.genesis.genesis.accounts.is_empty();
     groups.sort_by_key(|group| (!stays(group), group.is_new, group.group.id));
     let (mut bytes, mut refused) = (0, vec![]);
     groups.retain(|group| {
         let with_it = bytes + group.genesis.document.len();
-        let fits = stays(group) || with_it <= KIB_MAX << 10;
+        let fits = stays(group) || with_it <= NODE_KIB_MAX << 10;
         if fits {
             bytes = with_it;
         } else {
             let text = format!(
-                "Group {}: with its spec.genesis.accounts, the node's genesis files would exceed {KIB_MAX} KiB; give the group to another node",
+                "Group {}: with its spec.genesis.accounts, the node's genesis files would exceed {NODE_KIB_MAX} KiB; give the group to another node",
                 group.group.name
             );
             refused.push(Obstacle::new(Reason::InvalidSpec, text));

@@ -12,6 +12,7 @@
 //! An edge applies the steps, observes again and plans again; a plan without steps is the fix point.
 
 pub mod attestation;
+pub mod cost;
 pub mod disruption;
 pub mod file;
 pub mod identity;

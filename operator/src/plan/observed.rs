@@ -25,6 +25,8 @@ pub struct Observed {
     pub ended: BTreeSet<GroupName>,
     /// Whether a node keeps the files of a group that its plan no longer names, and runs it on: true of folders, false of ConfigMaps.
     pub keeps_group_files: bool,
+    /// The bytes that all copies of genesis documents may take, as [`cached`](crate::plan::cost::cached) counts them. None without a budget.
+    pub genesis_room: Option<usize>,
     /// Ledgers whose genesis file is gone. Only the local edge can see them.
     pub orphaned_ledgers: BTreeSet<(NodeName, GroupId)>,
     /// The files of all node folders.

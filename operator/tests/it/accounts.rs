@@ -6,7 +6,7 @@ use althing_operator::plan::NamespacePlan;
 use althing_operator::status::{ConditionType, ObjectStatus, Reason};
 use serde_json::{Value, json};
 
-use crate::support::{changed, node, now, running, running_in_cluster};
+use crate::support::{MemoryEdge, changed, node, now, running, running_in_cluster};
 
 /// Adds a group like group 2 with one account.
 fn with_group(all: &Manifests, id: i32, account: &Value) -> Manifests {
@@ -50,17 +50,66 @@ fn refused_account_stalls_its_group_before_any_record() {
     }
 }
 
-#[test]
-fn node_leaves_out_a_group_that_would_overfill_its_files() {
+fn large() -> Value {
+    json!({"address": format!("0x{}", "c0de".repeat(10)), "code": format!("0x{}", "00".repeat(98_000))})
+}
+
+/// Groups 4 to 6 fill the files of group 2's nodes.
+fn with_full_nodes() -> (Manifests, MemoryEdge) {
     let (all, mut edge) = running_in_cluster();
-    let large = json!({"address": format!("0x{}", "c0de".repeat(10)), "code": format!("0x{}", "00".repeat(98_000))});
-    let three = (4..7).fold(all, |all, id| with_group(&all, id, &large));
+    let three = (4..7).fold(all, |all, id| with_group(&all, id, &large()));
     edge.converge(&three, "trade", now());
     edge.report_healthy(&three);
-    let (_, plan) = edge.converge(&with_group(&three, 3, &large), "trade", now());
+    (three, edge)
+}
+
+#[test]
+fn new_group_that_would_overfill_a_node_is_not_recorded() {
+    let (three, mut edge) = with_full_nodes();
+    let (_, plan) = edge.converge(&with_group(&three, 3, &large()), "trade", now());
+    let stalled = status(&plan, "group-3").condition(ConditionType::Stalled).unwrap();
+    assert!(
+        stalled.message.contains("would exceed 600 KiB; list fewer accounts"),
+        "{}",
+        stalled.message
+    );
+    assert!(!edge.observed.genesis.contains_key("group-3"));
+
+    let small = json!({"address": large()["address"], "balance": "1"});
+    edge.converge(&with_group(&three, 3, &small), "trade", now());
+    assert!(edge.observed.genesis.contains_key("group-3"));
+}
+
+#[test]
+fn lost_record_is_written_again_although_there_is_no_room() {
+    let (three, mut edge) = with_full_nodes();
+    edge.observed.genesis.remove("group-4");
+    edge.observed.statuses.clear();
+    edge.observed.genesis_room = Some(0);
+    edge.converge(&three, "trade", now());
+    assert!(edge.observed.genesis.contains_key("group-4"));
+}
+
+#[test]
+fn node_does_not_join_a_group_that_would_overfill_it() {
+    let (three, mut edge) = with_full_nodes();
+    let elsewhere = changed(&with_group(&three, 3, &large()), "trade", |it| {
+        it.nodes.insert(node("spare"), it.nodes["node-0"].clone());
+        it.groups.get_mut("group-3").unwrap().spec.genesis.sealers = vec!["spare".to_owned()];
+    });
+    edge.converge(&elsewhere, "trade", now());
+    let joining = changed(&elsewhere, "trade", |it| {
+        let agreed = json!({"members": [{"node": "node-4", "role": "Observer", "change": 1}]});
+        it.groups.get_mut("group-3").unwrap().spec.agreed = serde_json::from_value(agreed).unwrap();
+    });
+    let (_, plan) = edge.converge(&joining, "trade", now());
     let process = plan.desired.processes.iter().find(|it| it.node == node("node-4"));
     let groups: Vec<_> = process.unwrap().groups.iter().map(|it| it.id.get()).collect();
     assert_eq!(groups, [2, 4, 5, 6]);
     let ready = status(&plan, "node-4").condition(ConditionType::Ready).unwrap();
-    assert!(ready.message.contains("without Group group-3"), "{}", ready.message);
+    assert!(
+        ready.message.contains("give the group to another node"),
+        "{}",
+        ready.message
+    );
 }

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::{ConsortiumSpec, Template};
 use althing_operator::manifest::NamespaceManifests;
+use althing_operator::plan::cost;
 use serde::Serialize;
 
 use super::{Item, Kind, Manifest, NamespaceObjects};
-use crate::child::Child;
-use crate::json;
+use crate::child::{Child, ChildKind};
 
 /// The least that an object counts, so that the budget bounds their number too.
 const OBJECT_BYTES: usize = 1 << 10;
@@ -51,10 +51,20 @@ impl MemoryBudget {
     }
 
     /// Stops rendering at the limit. Children repeat templates, trusted certificates and files, so small manifests can ask for gigabytes.
-    pub(crate) fn collect(self, children: impl Iterator<Item = Child>) -> Result<Vec<Child>, String> {
-        let (mut collected, mut bytes) = (Vec::new(), 0);
+    ///
+    /// Counts as the cache will after the writes: a namespace beyond its budget is not planned, so nothing would shrink the children again.
+    pub(crate) fn collect(
+        self,
+        cached: &NamespaceObjects,
+        children: impl Iterator<Item = Child>,
+    ) -> Result<Vec<Child>, String> {
+        let mut collected = Vec::new();
+        let mut bytes: usize = cached.values().map(|entry| entry.bytes).sum();
         for child in children {
-            bytes += json::weight(&child.body);
+            let known = cached.get(&(child.kind.into(), child.name.clone()));
+            let wanted = cost::cached(&child.body.to_string()).max(OBJECT_BYTES);
+            // A child that shrinks frees nothing yet: its write may come last, or fail.
+            bytes += wanted.saturating_sub(known.map_or(0, |entry| entry.bytes));
             if bytes > self.0 {
                 return Err(format!(
                     "the namespace is not reconciled: the objects for its manifests would exceed {} MiB. Undo the last change to the \
@@ -65,6 +75,15 @@ impl MemoryBudget {
             collected.push(child);
         }
         Ok(collected)
+    }
+
+    /// The bytes for all copies of genesis documents, which are in ConfigMaps. A quarter of the budget is kept for the rest of those,
+    /// and for objects that are not written yet.
+    pub(crate) fn genesis_room(self, cached: &NamespaceObjects) -> usize {
+        let others = cached
+            .values()
+            .filter(|entry| entry.kind() != ChildKind::ConfigMap.into());
+        (self.0 - self.0 / 4).saturating_sub(others.map(|entry| entry.bytes).sum())
     }
 
     /// Checks manifests with specs from records. A tenant can write those, and the cache has counted only their text.
@@ -142,14 +161,9 @@ fn template_copies<'a>(templates: impl Iterator<Item = (Kind, &'a Option<Templat
             &it.image_pull_secrets,
         ));
         let of_kind: &mut usize = largest.entry(kind).or_default();
-        *of_kind = (CHILDREN * metadata + placement.map_or(0, |text| of_text(&text))).max(*of_kind);
+        *of_kind = (CHILDREN * metadata + placement.map_or(0, |text| cost::cached(&text))).max(*of_kind);
     }
     largest.values().sum::<usize>() * owners
-}
-
-/// Children are kept as text and parsed only for a reconciliation, so a part of that cost counts.
-fn of_text(text: &str) -> usize {
-    text.len().max(json::cost(text) / 4)
 }
 
 /// Every key below the newest number is looked up at each reconciliation, so each counts as a manifest.
@@ -163,7 +177,7 @@ fn older_chain_keys(spec: &ConsortiumSpec) -> usize {
 pub(super) fn bytes_of(item: &Item) -> usize {
     fn of(manifest: &Manifest<impl Serialize>) -> usize {
         serde_json::to_string(manifest)
-            .map_or(0, |text| of_text(&text))
+            .map_or(0, |text| cost::cached(&text))
             .max(MANIFEST_BYTES)
     }
     let bytes = match item {
@@ -173,9 +187,9 @@ pub(super) fn bytes_of(item: &Item) -> usize {
         Item::Agency(manifest) => of(manifest),
         Item::Group(manifest) => of(manifest),
         Item::Node(manifest) => of(manifest),
-        Item::Child(_, text, _) => of_text(text),
+        Item::Child(_, text, _) => cost::cached(text),
         Item::Secret(_) | Item::Pod(_) | Item::Warning(..) | Item::Dropped(_) | Item::Unreadable(..) => {
-            of_text(&format!("{item:?}"))
+            cost::cached(&format!("{item:?}"))
         }
     };
     bytes.max(OBJECT_BYTES)
@@ -183,20 +197,103 @@ pub(super) fn bytes_of(item: &Item) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use althing_operator::name::{ConsortiumName, Namespace};
+    use std::sync::Arc;
+
+    use althing_operator::name::{ConsortiumName, GroupName, Namespace};
+    use kube::core::ObjectMeta;
+    use serde_json::json;
 
     use super::*;
+    use crate::cache::Entry;
+    use crate::testing::{Fixture, node};
+
+    const BUDGET: MemoryBudget = MemoryBudget(2 << 20);
+
+    /// Declares groups 3 to 5 on eight nodes, each with many small accounts.
+    fn with_long_lists() -> Fixture {
+        let mut fixture = Fixture::four_agencies();
+        for name in ["more-0", "more-1"] {
+            let model = fixture.manifests.nodes["node-0"].clone();
+            fixture.manifests.nodes.insert(node(name), model);
+        }
+        let account = |number: u32| json!({"address": format!("0xc0de{number:036x}"), "balance": "1"});
+        let mut group = fixture.manifests.groups["group-2"].clone();
+        group.metadata.uid = None;
+        group.spec.genesis.sealers = fixture.manifests.nodes.keys().map(ToString::to_string).collect();
+        group.spec.genesis.accounts = serde_json::from_value((0..300).map(account).collect()).unwrap();
+        for id in 3..6 {
+            group.spec.group_id = id;
+            let name = GroupName::new(format!("group-{id}")).unwrap();
+            fixture.manifests.groups.insert(name, group.clone());
+        }
+        fixture.admit();
+        fixture
+    }
+
+    /// The Groups, and the children of the last plan.
+    fn cached(fixture: &Fixture) -> NamespaceObjects {
+        let groups = fixture.manifests.groups.iter();
+        let groups = groups.map(|(name, it)| (name.to_string(), Item::Group(Ok(Box::new(it.clone())))));
+        let children = fixture.children().into_iter().filter(|it| it.kind != ChildKind::Secret);
+        let children = children.map(|it| (it.name, Item::Child(it.kind, it.body.to_string().into(), None)));
+        let entries = groups.chain(children).map(|(name, item)| {
+            let entry = Entry::of(&ObjectMeta::default(), item);
+            ((entry.kind(), name), Arc::new(entry))
+        });
+        entries.collect()
+    }
+
+    fn total(objects: &NamespaceObjects) -> usize {
+        objects.values().map(|entry| entry.bytes).sum()
+    }
+
+    #[test]
+    fn children_that_the_cache_would_drop_are_not_written() {
+        let mut fixture = with_long_lists();
+        let before = cached(&fixture);
+        fixture.converge();
+        let after = cached(&fixture);
+        let fits = |bytes, objects| crate::lower::lower(&fixture.lowering(), MemoryBudget(bytes), objects).is_ok();
+        assert!(total(&after) > BUDGET.0, "{}", total(&after));
+        assert!(!fits(total(&after) - 1, &before));
+        // Secrets count with their content, and nothing counts twice.
+        assert!(fits(total(&after) + (256 << 10), &before) && fits(total(&after) + (256 << 10), &after));
+    }
+
+    #[test]
+    fn group_beyond_the_budget_is_stalled_and_not_recorded() {
+        let mut fixture = with_long_lists();
+        // The second time, the copies of the first are cached.
+        for _ in 0..2 {
+            let before = cached(&fixture);
+            fixture.observed.genesis_room = Some(BUDGET.genesis_room(&before));
+            fixture.converge();
+            assert!(crate::lower::lower(&fixture.lowering(), BUDGET, &before).is_ok());
+            assert!(total(&cached(&fixture)) < BUDGET.0);
+            let is_recorded = |name: &str| fixture.observed.genesis.contains_key(name);
+            assert_eq!(["group-3", "group-4", "group-5"].map(is_recorded), [true, true, false]);
+        }
+        let status = fixture
+            .observed
+            .statuses
+            .iter()
+            .find(|it| it.object.name() == "group-5");
+        let stalled = status
+            .unwrap()
+            .condition(althing_operator::status::ConditionType::Stalled);
+        assert!(stalled.unwrap().message.contains("ALTHING_NAMESPACE_MIB"));
+    }
 
     #[test]
     fn rendering_stops_when_trusted_certificates_multiply() {
-        let fixture = crate::testing::Fixture::four_agencies();
+        let fixture = Fixture::four_agencies();
         let (mut lowering, budget) = (fixture.lowering(), MemoryBudget(1 << 20));
-        assert!(crate::lower::lower(&lowering, budget).is_ok());
+        assert!(crate::lower::lower(&lowering, budget, &NamespaceObjects::new()).is_ok());
         let mut desired = lowering.desired.clone();
         desired.trust.values_mut().for_each(|it| it.push("x".repeat(100_000)));
         lowering.desired = &desired;
         assert!(
-            crate::lower::lower(&lowering, budget)
+            crate::lower::lower(&lowering, budget, &NamespaceObjects::new())
                 .unwrap_err()
                 .contains("would exceed 1 MiB")
         );

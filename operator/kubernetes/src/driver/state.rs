@@ -111,7 +111,7 @@ impl Reconciliation<'_> {
             .secrets
             .read(&context.writer, namespace, objects, &locations)
             .await?;
-        let observed = observe(&ObservationInput {
+        let mut observed = observe(&ObservationInput {
             objects,
             manifests,
             contents: &contents,
@@ -121,6 +121,7 @@ impl Reconciliation<'_> {
             refused: &self.dry_runs.refusals(),
             now,
         });
+        observed.genesis_room = Some(context.cache.budget.genesis_room(objects));
         let live = live_children(objects, &contents);
         let mut facts = LiveFacts::of(&live);
         let proven = proven_images(objects, &facts.images, now);

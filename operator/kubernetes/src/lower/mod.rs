@@ -48,7 +48,7 @@ pub(crate) use network::admitted_operator;
 pub use pod::{CONTAINER, default_resources};
 pub use process::PodProcess;
 
-use crate::cache::MemoryBudget;
+use crate::cache::{MemoryBudget, NamespaceObjects};
 use crate::child::Child;
 use node::NodeContext;
 
@@ -59,8 +59,12 @@ use node::NodeContext;
 ///
 /// # Errors
 ///
-/// A text for people, as soon as the children exceed the budget.
-pub fn lower(lowering: &LoweringContext<'_>, budget: MemoryBudget) -> Result<Vec<Child>, String> {
+/// A text for people, as soon as the children exceed the budget, together with the `cached` objects.
+pub fn lower(
+    lowering: &LoweringContext<'_>,
+    budget: MemoryBudget,
+    cached: &NamespaceObjects,
+) -> Result<Vec<Child>, String> {
     let desired = lowering.desired;
     let genesis = desired
         .genesis
@@ -90,7 +94,7 @@ pub fn lower(lowering: &LoweringContext<'_>, budget: MemoryBudget) -> Result<Vec
         .chain(groups)
         .chain(nodes.flat_map(|node| node_children(&node)))
         .chain(held);
-    let mut children = budget.collect(all)?;
+    let mut children = budget.collect(cached, all)?;
     children.sort_by(|one, other| one.at().cmp(&other.at()));
     Ok(children)
 }

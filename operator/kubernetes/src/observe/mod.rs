@@ -60,6 +60,8 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         unconfirmed: pods.unconfirmed(),
         ended: ended(input.objects),
         keeps_group_files: false,
+        // The driver knows the budget.
+        genesis_room: None,
         orphaned_ledgers: BTreeSet::new(),
         accepted: accepted(input),
         problems: pods.troubles(),

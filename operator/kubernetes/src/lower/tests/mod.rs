@@ -346,7 +346,12 @@ fn object_has_no_children_when_external_or_without_uid() {
     };
     desired.processes.push(stranger);
     lowering.desired = &desired;
-    let children = lower(&lowering, crate::cache::MemoryBudget::default()).unwrap();
+    let children = lower(
+        &lowering,
+        crate::cache::MemoryBudget::default(),
+        &crate::cache::NamespaceObjects::new(),
+    )
+    .unwrap();
     assert!(
         children
             .iter()
