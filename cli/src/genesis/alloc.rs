@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use althing_operator::status::abridge_list;
 use althing_types::genesis::{AccountText, Accounts, is_precompile, parse_quantity};
 use althing_types::{Address, U256};
 use anyhow::{Context, bail, ensure};
@@ -34,6 +35,7 @@ pub(super) fn import(text: &str) -> anyhow::Result<Imported> {
     let file: &RawValue = serde_json::from_str(text.trim_start_matches('\u{feff}')).context("the file is not JSON")?;
     let (dialect, entries) = find_accounts(file)?;
     let (mut texts, mut warnings) = (vec![], BTreeSet::new());
+    let (mut listed, mut empty) = (BTreeSet::new(), BTreeSet::new());
     for (index, (name, entry)) in entries.iter().enumerate() {
         let address: Address = (name.parse().ok()).with_context(|| {
             format!(
@@ -41,8 +43,22 @@ pub(super) fn import(text: &str) -> anyhow::Result<Imported> {
                 index + 1
             )
         })?;
+        // Here, because an empty entry that is left out would hide the repeat.
+        ensure!(
+            listed.insert(address),
+            "account {address:#x} is listed twice; remove one"
+        );
         let account = account(address, entry, dialect, &mut warnings);
-        texts.extend(account.with_context(|| format!("account {address:#x}"))?);
+        match account.with_context(|| format!("account {address:#x}"))? {
+            Some(text) if is_empty(&text) => drop(empty.insert(text.address)),
+            text => texts.extend(text),
+        }
+    }
+    if !empty.is_empty() {
+        let empty = abridge_list(empty.iter()).join(", ");
+        warnings.insert(format!(
+            "accounts without balance, nonce, code and storage are left out: {empty}"
+        ));
     }
     ensure!(
         !texts.is_empty(),
@@ -124,9 +140,12 @@ fn account(
             ));
         }
     }
-    let is_empty = text.balance.is_none() && text.nonce.is_none() && text.code.is_none() && text.storage.is_empty();
-    let is_placeholder = is_empty && (is_builtin || is_precompile(&address) || address.is_zero());
+    let is_placeholder = is_empty(&text) && (is_builtin || is_precompile(&address) || address.is_zero());
     Ok((!is_placeholder).then_some(text))
+}
+
+fn is_empty(text: &AccountText) -> bool {
+    text.balance.is_none() && text.nonce.is_none() && text.code.is_none() && text.storage.is_empty()
 }
 
 fn storage(value: &RawValue, dialect: Dialect) -> anyhow::Result<BTreeMap<String, String>> {

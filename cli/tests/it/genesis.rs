@@ -57,6 +57,22 @@ fn the_three_formats_give_the_same_accounts() {
 }
 
 #[test]
+fn empty_accounts_are_left_out_with_a_warning() {
+    let (bob, carol) = ("b0".repeat(20), "ca".repeat(20));
+    let file = json!({"alloc": {"ALICE": {"balance": "1"}, &bob: {"balance": "0x0"}, &carol: {}}});
+    let outcome = import(&file.to_string());
+    assert_eq!(
+        accounts(&outcome),
+        json!([{"address": format!("0x{ALICE}"), "balance": "1"}])
+    );
+    assert!(
+        outcome.err.contains(&format!("left out: 0x{bob}, 0x{carol}")),
+        "{}",
+        outcome.err
+    );
+}
+
+#[test]
 fn well_known_keys_get_a_warning() {
     // The first of Hardhat, the first of Ganache, Parity's, and that of the key 1.
     for address in [
@@ -85,7 +101,8 @@ fn malformed_file_is_refused_without_repeating_a_key() {
         (r#"{"alloc": {"KEY": {}}}"#.to_owned(), "entry 1: the address"),
         (alice(r#"{"nonce": 1}, "ALICE": {"nonce": 1}"#), "listed twice"),
         (alice(r#""KEY""#), "not a JSON object"),
-        (alice("{}"), "is empty"),
+        (alice("{}"), "gives no account"),
+        (alice(r#"{"nonce": 1}, "ALICE": {}"#), "listed twice"),
         (alice(r#"{"balance": "KEY"}"#), "its balance"),
         (alice(r#"{"balance": 1e18}"#), "its balance"),
         (alice(r#"{"balance": "1", "balance": "2"}"#), "a field twice"),

@@ -5,6 +5,7 @@ mod fields;
 
 use std::collections::BTreeMap;
 
+use althing_operator::accounts;
 use althing_operator::manifest::{Manifests, NamespaceManifests};
 use jiff::Timestamp;
 use serde::Serialize;
@@ -18,6 +19,10 @@ use crate::wrap::{WIDTH, wrap};
 
 /// Columns a value has at least, however long its field's name is.
 const VALUE_WIDTH_MIN: usize = 40;
+/// The start of the paths of a Group's accounts, which may be thousands.
+const ACCOUNTS: &str = "spec.genesis.accounts[";
+/// The fields of accounts that the text shows.
+const ACCOUNT_FIELDS_MAX: usize = 30;
 
 /// The outcome of an import for one object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -54,6 +59,9 @@ pub(super) struct Change {
     pub(super) fields: Vec<FieldChange>,
     /// Each names the object, the field, the value found and the accepted values.
     pub(super) refusals: Vec<String>,
+    /// Dangers that do not keep it from being imported.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) warnings: Vec<String>,
 }
 
 /// The context against which a bundle is validated.
@@ -116,6 +124,8 @@ fn of(context: ImportContext<'_>, bundle: &NamespaceManifests) -> Vec<Change> {
         let before = here.map(|_| of_spec(&object.spec));
         let mut change = Change::between(format!("Group/{name}"), before.as_ref(), &of_spec(&object.spec));
         change.refuse(checks.group(name, object));
+        let found = accounts::of_spec(&object.spec.genesis.accounts).ok();
+        change.warnings.extend(found.as_ref().and_then(accounts::key_warning));
         changes.push(change);
     }
     changes
@@ -138,6 +148,7 @@ impl Change {
             outcome,
             fields: changed,
             refusals: vec![],
+            warnings: vec![],
         }
     }
 
@@ -167,7 +178,10 @@ pub(super) fn text(changes: &[Change]) -> String {
         all += &format!("{}: {outcome}\n", change.object);
         // A refused object shows only its refusals.
         let fields = change.fields.iter().filter(|_| change.outcome != Outcome::Refused);
-        let width = fields.clone().map(|one| label(&one.field).chars().count());
+        let (of_accounts, mut fields): (Vec<&FieldChange>, Vec<&FieldChange>) =
+            fields.partition(|one| one.field.starts_with(ACCOUNTS));
+        fields.extend(of_accounts.iter().take(ACCOUNT_FIELDS_MAX));
+        let width = fields.iter().map(|one| label(&one.field).chars().count());
         let width = width.max().unwrap_or(0);
         for one in fields {
             for (sign, value) in [('-', &one.before), ('+', &one.after)] {
@@ -183,8 +197,13 @@ pub(super) fn text(changes: &[Change]) -> String {
                 }
             }
         }
-        for refusal in &change.refusals {
-            for (number, line) in wrap(refusal, WIDTH - 4).iter().enumerate() {
+        if of_accounts.len() > ACCOUNT_FIELDS_MAX {
+            let more = of_accounts.len() - ACCOUNT_FIELDS_MAX;
+            all += &format!("    and {more} more fields of genesis.accounts; -o json lists all\n");
+        }
+        let warnings = change.warnings.iter().map(|text| format!("warning: {text}"));
+        for remark in warnings.chain(change.refusals.iter().cloned()) {
+            for (number, line) in wrap(&remark, WIDTH - 4).iter().enumerate() {
                 all += &format!("  {} {line}\n", if number == 0 { "!" } else { " " });
             }
         }

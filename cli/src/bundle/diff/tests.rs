@@ -308,3 +308,23 @@ fn import_refuses_group_with_agreed_changes() {
     let changes = plan_import(&known, &joins, &[given]);
     assert!(refusal(&changes).starts_with("Group/group-1: spec.agreed: found entries; accepted: none"));
 }
+
+#[test]
+fn long_list_of_accounts_is_abridged_and_keeps_its_warning() {
+    let exporter = certified();
+    let mut given = bundle(&exporter, &["group-1"]);
+    let well_known = "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266";
+    let addresses = (0..999).map(|number| format!("0xc0de{number:036x}"));
+    let accounts = addresses
+        .chain([well_known.to_owned()])
+        .map(|it| json!({"address": it, "balance": "1"}));
+    given.last_mut().unwrap()["spec"]["genesis"]["accounts"] = accounts.collect();
+    let changes = plan_import(&namespace(&exporter.certificate), &["group-1".to_owned()], &given);
+    let group = changes.last().unwrap();
+    assert!(group.is_written() && group.fields.len() > 2000);
+    let shown = text(std::slice::from_ref(group));
+    assert!(shown.lines().count() < 100, "{shown}");
+    for words in ["and 1970 more fields", "genesis.sealers", "! warning: ", well_known] {
+        assert!(shown.contains(words), "{words}: {shown}");
+    }
+}
