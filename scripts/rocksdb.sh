@@ -18,12 +18,10 @@ rocksdb_library() {
 
 # rocksdb_download FILE TARGET takes the library FILE out of the artifact.
 rocksdb_download() {
-  local folder python=$cache/maven/bin/python code=0
+  local folder code=0
   folder=$(mktemp -d)
-  { python3 -m venv --clear "$cache/maven" &&
-    "$python" -m pip install --quiet --disable-pip-version-check --only-binary=:all: --require-hashes -r "$root/scripts/maven.txt" &&
-    "$cache/maven/bin/maven-artifact" "$rocksdb_artifact:$rocksdb_version" "$folder/artifact.jar" >/dev/null &&
-    "$python" -m zipfile --extract "$folder/artifact.jar" "$folder" &&
+  { maven_download "$rocksdb_artifact:$rocksdb_version" "$folder" &&
+    python3 -m zipfile --extract "$folder/artifact.jar" "$folder" &&
     mv "$folder/$1" "$2"; } || code=$?
   rm -r "$folder"
   return "$code"

@@ -2,7 +2,7 @@
 # Installs what a fresh Debian 12 machine with Rust, Go, Node.js and Python lacks. Nothing is done twice.
 #
 #   scripts/setup.sh build     what compiling and running needs (make up)
-#   scripts/setup.sh clients   the Ethereum clients of the end-to-end suite, and a clock that it moves
+#   scripts/setup.sh clients   the Ethereum clients of the end-to-end suite, FISCO's compilers, and a clock that it moves
 #   scripts/setup.sh checks    cargo-deny and cargo-audit
 #   scripts/setup.sh cluster   the programs of the Kubernetes cluster that the end-to-end suite starts
 #   scripts/setup.sh kube-checks  what checks charts, manifests and alert rules
@@ -19,6 +19,7 @@
 #   scripts/setup.sh scale     what plays thousands of pods
 #   scripts/setup.sh book      mdBook, for make book
 #   scripts/setup.sh npm       of the clients, only the npm packages: the contract of the benchmarks, and anvil
+#   scripts/setup.sh solc      of the clients, only FISCO's compilers
 #   scripts/setup.sh zk        circom, snarkjs and solc, for the zero-knowledge example
 #   scripts/setup.sh peers     the peer of the benchmarks
 #   scripts/setup.sh conformance  web3.py, and the clock that OpenZeppelin's tests move
@@ -26,6 +27,7 @@ set -euo pipefail
 source "$(dirname "$0")/common.sh"
 source "$(dirname "$0")/conda.sh"
 source "$(dirname "$0")/go_tools.sh"
+source "$(dirname "$0")/maven.sh"
 source "$(dirname "$0")/rocksdb.sh"
 source "$(dirname "$0")/sm_peers.sh"
 
@@ -179,6 +181,11 @@ build() {
   checkout
 }
 
+fisco_compilers() {
+  step "FISCO's Solidity 0.4.25" fisco_compiler 0.4.25.1 6fd9cf44295083024cead550bfc1b8254953af5292745f08a74d5ab1fa75bb8c
+  step "FISCO's Solidity 0.5.2" fisco_compiler 0.5.2.0 83fadc9f5c221fa42995d19bd74d8ff22f9310bce0e9d93df06e85b11daea357
+}
+
 # `make test` begins this part in the background and asks for it again before the first case, so the second call waits for the first.
 clients() {
   exec 9<"$root/e2e/clients"
@@ -188,6 +195,7 @@ clients() {
   step 'npm packages (ethers, viem, web3.js, cast, forge, contracts)' npm_packages
   step 'Python packages (web3.py)' python_packages
   step "Go modules (go-ethereum's ethclient)" go_client
+  fisco_compilers
   exec 9<&-
 }
 
@@ -260,6 +268,7 @@ for part in "$@"; do
     build) build ;;
     clients) clients ;;
     npm) npm_only ;;
+    solc) fisco_compilers ;;
     zk) step 'npm packages (circom, snarkjs, solc)' npm_packages zk ;;
     checks) checks ;;
     cluster) cluster ;;

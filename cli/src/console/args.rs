@@ -1,5 +1,7 @@
 //! The command line of `console`, in both programs.
 
+use std::path::PathBuf;
+
 use clap::Args;
 
 /// Arguments of `console`.
@@ -14,8 +16,14 @@ pub struct ConsoleArgs {
     /// The agency that signs, with its governance account [default: the only one with a key here]
     #[arg(long = "as", value_name = "AGENCY")]
     pub(super) agency: Option<String>,
+    /// The key file of the account that signs, in place of an agency's
+    #[arg(long, value_name = "FILE", conflicts_with = "agency")]
+    pub(super) pem: Option<PathBuf>,
+    /// The folder of compiled contracts
+    #[arg(long, value_name = "DIR", default_value = ".")]
+    pub(super) contracts: PathBuf,
     /// A single command with its parameters; if omitted, commands are read from a prompt or a pipe
-    #[arg(value_name = "COMMAND")]
+    #[arg(value_name = "COMMAND", allow_negative_numbers = true)]
     pub(super) command: Vec<String>,
 }
 

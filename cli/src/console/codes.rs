@@ -91,6 +91,8 @@ pub(super) fn meaning(code: i64) -> String {
     }
 }
 
+/// There is no such table.
+pub(super) const NO_TABLE: i64 = -50_100;
 /// The node is not connected.
 pub(super) const NOT_CONNECTED: i64 = -51_102;
 /// The node is in no list of the group.

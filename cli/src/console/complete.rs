@@ -1,8 +1,12 @@
 //! Tab completion. Pure.
 
+use std::collections::BTreeMap;
+
 use althing_governance::setting_names;
 
-use super::table::{self, Arity, Kind};
+use super::table::{self, Kind};
+
+const SQL_WORDS: &str = "and from into key limit primary set table values varchar where";
 
 /// Completion candidates other than command names.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -19,6 +23,10 @@ pub(super) struct Completions {
     pub groups: Vec<String>,
     /// Candidates for the endPoint parameter.
     pub end_points: Vec<String>,
+    /// The addresses of stored key files.
+    pub stored: Vec<String>,
+    /// The compiled contracts, each with the names of its functions.
+    pub contracts: BTreeMap<String, Vec<String>>,
 }
 
 /// The byte offset of the line's last word, and its completions.
@@ -33,20 +41,19 @@ pub(super) fn complete(line: &str, words: &Completions) -> (usize, Vec<String>) 
         let names = table::rows().map(|row| row.name.to_owned());
         return (start, with_prefix(names, prefix));
     };
+    let contract = before.clone().next().and_then(|word| word.split(':').next());
+    let functions = contract.and_then(|name| words.contracts.get(name));
     let position = before.count();
     let Some(row) = table::find(name) else {
         return (start, vec![]);
     };
-    let last = row
-        .parameters
-        .last()
-        .filter(|parameter| parameter.arity == Arity::Several);
+    let last = row.parameters.last().filter(|parameter| parameter.arity.repeats());
     let parameter = row.parameters.get(position).or(last);
-    let candidates = parameter.map(|parameter| candidates(parameter.kind, prefix, words));
+    let candidates = parameter.map(|parameter| candidates(parameter.kind, prefix, words, functions));
     (start, candidates.unwrap_or_default())
 }
 
-fn candidates(kind: Kind, prefix: &str, words: &Completions) -> Vec<String> {
+fn candidates(kind: Kind, prefix: &str, words: &Completions, functions: Option<&Vec<String>>) -> Vec<String> {
     let known = |lists: &[&Vec<String>]| {
         let all = lists.iter().flat_map(|list| list.iter().cloned());
         with_prefix(all, prefix)
@@ -62,7 +69,22 @@ fn candidates(kind: Kind, prefix: &str, words: &Completions) -> Vec<String> {
         Kind::Key => with_prefix(setting_names().map(str::to_owned), prefix),
         Kind::Boolean => with_prefix(["true", "false"].map(str::to_owned).into_iter(), prefix),
         Kind::Command => with_prefix(table::rows().map(|row| row.name.to_owned()), prefix),
-        Kind::Contract | Kind::Hash | Kind::Number | Kind::Setting | Kind::Weight | Kind::Percent | Kind::Timestamp => {
+        Kind::Artifact | Kind::Registered => with_prefix(words.contracts.keys().cloned(), prefix),
+        Kind::Function => known(functions.as_slice()),
+        Kind::Deployed => with_prefix(std::iter::once("latest".to_owned()), prefix),
+        Kind::Signer => known(&[&words.agencies, &words.stored]),
+        Kind::Sql => with_prefix(SQL_WORDS.split(' ').map(str::to_owned), prefix),
+        Kind::Value
+        | Kind::Version
+        | Kind::Table
+        | Kind::KeyFile
+        | Kind::Contract
+        | Kind::Hash
+        | Kind::Number
+        | Kind::Setting
+        | Kind::Weight
+        | Kind::Percent
+        | Kind::Timestamp => {
             vec![]
         }
     }
@@ -90,6 +112,8 @@ mod tests {
             accounts: own(&["0x22"]),
             groups: own(&["1", "2", "12"]),
             end_points: own(&["127.0.0.1:8545", "node-0"]),
+            stored: own(&["0x33"]),
+            contracts: BTreeMap::from([("Asset".to_owned(), own(&["issue", "transfer"]))]),
         }
     }
 
@@ -110,6 +134,12 @@ mod tests {
             ("grantCommitteeMember 0", 21, &["0x22"]),
             ("getBlockByNumber 1 t", 19, &["true"]),
             ("help addO", 5, &["addObserver"]),
+            ("deploy a", 7, &["Asset"]),
+            ("call Asset l", 11, &["latest"]),
+            ("call Asset latest t", 18, &["transfer"]),
+            ("callByCNS Asset:1 ", 18, &["issue", "transfer"]),
+            ("loadAccount 0", 12, &["0x33"]),
+            ("select * f", 9, &["from"]),
             ("nothing ", 8, &[]),
             ("getBlockByHash 0x", 15, &[]),
         ] {

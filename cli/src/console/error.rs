@@ -37,6 +37,11 @@ pub(super) enum Refusal {
 }
 
 impl Refusal {
+    /// Arguments that do not fit a contract's ABI or a table's fields.
+    pub(super) fn usage(error: anyhow::Error) -> Self {
+        ParseError::Unfit(describe_error(&error)).into()
+    }
+
     /// FISCO's code for it, or the node's.
     pub(super) const fn code(&self) -> Option<i64> {
         match self {

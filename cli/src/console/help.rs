@@ -45,6 +45,7 @@ fn of_one(row: &CommandSpec) -> String {
             Arity::One => "",
             Arity::Optional => "optional; ",
             Arity::Several => "one or more; ",
+            Arity::Any => "any number; ",
         };
         let about = format!("{arity}{}", parameter.kind.accepts());
         let mut name = parameter.name;
@@ -65,6 +66,7 @@ fn value(row: &CommandSpec) -> Value {
             Arity::One => "one",
             Arity::Optional => "optional",
             Arity::Several => "several",
+            Arity::Any => "any",
         };
         json!({"name": parameter.name, "accepts": parameter.kind.accepts(), "need": arity})
     });

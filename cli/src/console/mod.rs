@@ -5,6 +5,8 @@
 //!                            table: the commands as data     backend: access to nodes and keys
 //! ```
 
+mod abi;
+mod account;
 mod answer;
 mod args;
 mod argument;
@@ -18,12 +20,15 @@ mod escape;
 mod help;
 mod history;
 mod local;
+mod outcome;
 mod parse;
 mod prompt;
 mod render;
 mod run;
 mod session;
+mod sql;
 mod table;
+mod words;
 
 pub use args::{ABOUT, ConsoleArgs};
 pub use backend::{Access, ConsoleBackend, RunningNode};

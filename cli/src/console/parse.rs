@@ -3,7 +3,9 @@
 use althing_operator::governance::Names;
 
 use super::argument::Argument;
+use super::sql;
 use super::table::{self, Action, Arity, CommandSpec};
+use super::words::{join_statement, split_keeping_lists};
 
 /// The part of a rejected word that an error quotes.
 const QUOTED_CHARS_MAX: usize = 140;
@@ -21,7 +23,10 @@ pub(super) struct Command {
 impl Command {
     /// Whether there may be other nodes, groups or accounts to name after it.
     pub(super) const fn changes_completions(&self) -> bool {
-        matches!(self.row.action, Action::Switch | Action::Group(_) | Action::Send(_))
+        matches!(
+            self.row.action,
+            Action::Switch | Action::Group(_) | Action::Send(_) | Action::NewAccount
+        )
     }
 }
 
@@ -54,6 +59,9 @@ pub(super) enum ParseError {
         /// How it is typed.
         usage: String,
     },
+    /// A statement outside FISCO's SQL, or arguments that do not fit a contract or table.
+    #[error("{0}")]
+    Unfit(String),
     /// A parameter that is not accepted.
     #[error("{command}: {parameter} is {found:?}; accepted: {accepted}")]
     Parameter {
@@ -73,7 +81,7 @@ impl ParseError {
     pub(super) const fn code(&self) -> Option<i64> {
         match self {
             Self::Parameter { code, .. } => *code,
-            Self::Quotes | Self::Long { .. } | Self::Unknown { .. } | Self::Count { .. } => None,
+            Self::Quotes | Self::Long { .. } | Self::Unknown { .. } | Self::Count { .. } | Self::Unfit(_) => None,
         }
     }
 }
@@ -87,12 +95,24 @@ fn suggestion(nearest: Option<&str>) -> String {
 
 /// Reads a line; none when there is nothing on it, or only a comment after `#`.
 pub(super) fn line(line: &str, names: &Names<'_>) -> Result<Option<Command>, ParseError> {
-    let split = shlex::split(line).ok_or(ParseError::Quotes)?;
-    words(&split, names)
+    let (name, rest) = line.trim().split_once(char::is_whitespace).unwrap_or_default();
+    let split = match table::find(name).map(|row| row.action) {
+        Some(Action::Sql) => Some(vec![name.to_owned(), rest.trim().to_owned()]),
+        Some(Action::Contract(_)) => split_keeping_lists(line),
+        _ => shlex::split(line),
+    };
+    command(&split.ok_or(ParseError::Quotes)?, names)
 }
 
-/// Reads the words of a line.
+/// Reads the program's arguments. A single one is a whole line.
 pub(super) fn words(words: &[String], names: &Names<'_>) -> Result<Option<Command>, ParseError> {
+    match words {
+        [whole] => line(whole, names),
+        words => command(words, names),
+    }
+}
+
+fn command(words: &[String], names: &Names<'_>) -> Result<Option<Command>, ParseError> {
     let Some((name, rest)) = words.split_first() else {
         return Ok(None);
     };
@@ -108,7 +128,14 @@ pub(super) fn words(words: &[String], names: &Names<'_>) -> Result<Option<Comman
         let arguments = vec![Argument::Text(row.name.to_owned())];
         return Ok(Some(Command { row: help, arguments }));
     }
-    let arguments = arguments(row, rest, names)?;
+    let arguments = match row.action {
+        Action::Sql => {
+            let statement = sql::parse(&format!("{name} {}", join_statement(rest)));
+            let unfit = |why: String| ParseError::Unfit(format!("{}; usage: {}", truncated(&why), row.details));
+            vec![Argument::Sql(Box::new(statement.map_err(unfit)?))]
+        }
+        _ => arguments(row, rest, names)?,
+    };
     Ok(Some(Command { row, arguments }))
 }
 
@@ -121,18 +148,14 @@ fn arguments(row: &'static CommandSpec, words: &[String], names: &Names<'_>) -> 
     let mut needed = row
         .parameters
         .iter()
-        .filter(|parameter| parameter.arity != Arity::Optional);
+        .filter(|parameter| matches!(parameter.arity, Arity::One | Arity::Several));
     if let Some(missing) = needed.nth(words.len()) {
         let accepted = missing.kind.accepts();
         return Err(count(format!("{} is missing, accepted: {accepted}", missing.name)));
     }
     let mut read = Vec::with_capacity(words.len());
     for (index, word) in words.iter().enumerate() {
-        let several = || {
-            row.parameters
-                .last()
-                .filter(|parameter| parameter.arity == Arity::Several)
-        };
+        let several = || row.parameters.last().filter(|parameter| parameter.arity.repeats());
         let Some(parameter) = row.parameters.get(index).or_else(several) else {
             let extra = truncated(word);
             return Err(count(format!("{extra:?} is one parameter too many")));
@@ -152,7 +175,8 @@ fn arguments(row: &'static CommandSpec, words: &[String], names: &Names<'_>) -> 
     Ok(read)
 }
 
-fn truncated(word: &str) -> String {
+/// As much of a word as an error quotes.
+pub(super) fn truncated(word: &str) -> String {
     crate::wrap::shortened(word, QUOTED_CHARS_MAX)
 }
 
@@ -201,6 +225,21 @@ mod tests {
     }
 
     #[test]
+    fn sql_keeps_its_quotes_in_a_line_and_as_arguments() {
+        let (nodes, accounts) = (BTreeMap::new(), BTreeMap::new());
+        let names = Names {
+            nodes: &nodes,
+            accounts: &accounts,
+        };
+        let text = "DELETE from t where k = 'a  #b'";
+        let wanted = [Argument::Sql(Box::new(sql::parse(text).unwrap()))];
+        assert_eq!(read(text).unwrap().unwrap().arguments, wanted);
+        for arguments in [vec![text.to_owned()], shlex::split(text).unwrap()] {
+            assert_eq!(words(&arguments, &names).unwrap().unwrap().arguments, wanted);
+        }
+    }
+
+    #[test]
     fn help_is_asked_for_in_every_way_that_fisco_s_console_takes() {
         for text in [
             "addSealer -h",
@@ -220,7 +259,7 @@ mod tests {
         let long = "x".repeat(200);
         let lines = [
             "getblocknumber",
-            "deploy HelloWorld",
+            "compile HelloWorld",
             "addSealer",
             "addSealer abc",
             "addSealer node-0 node-1",
@@ -233,7 +272,10 @@ mod tests {
             "setSystemConfigByKey tx_count_limit",
             "updateThreshold 49",
             "grantCommitteeMember agency-a",
-            "help deploy",
+            "help compile",
+            "call Asset newest f",
+            "newAccount p12",
+            "select * from t where k = 1 order by a",
             "getCode 0x12",
             "getCode \"0x12",
             "getCode \u{1b}[31m",

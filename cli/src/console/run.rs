@@ -17,8 +17,8 @@ use super::table::Action;
 use crate::outcome::ExitStatus;
 use crate::output::{self, Format};
 
-/// Bytes that a line of a pipe may have: the nodeIDs of a hundred sealers and more.
-const LINE_MAX: usize = 64 * 1024;
+/// Bytes that a line of a pipe may have: the largest value that a transaction can store, in hex, and more.
+const LINE_MAX: usize = 1024 * 1024;
 
 /// Opens a console on a namespace.
 pub async fn run<P: ConsoleBackend>(backend: P, options: &ConsoleArgs, format: Format) -> anyhow::Result<ExitStatus> {

@@ -50,6 +50,10 @@ pub(crate) enum Function {
     Grant(&'static str),
     /// An account is not to.
     Revoke(&'static str),
+    /// An account is to write to a user's table.
+    GrantTable,
+    /// An account is not to.
+    RevokeTable,
     /// An account is to write to a contract.
     GrantWrite,
     /// An account is not to.
@@ -89,6 +93,7 @@ impl Function {
                 let call = Committee::updateCommitteeMemberWeightCall { user, weight };
                 Some(Call::new(CHAIN_GOVERNANCE, call.abi_encode()))
             }
+            [Argument::Text(table), Argument::Address(address)] => self.call_about_table(table, *address),
             [Argument::Address(address)] => self.call_with_address(*address),
             [Argument::Address(contract), Argument::Address(user)] => self.call_with_addresses(*contract, *user),
             _ => None,
@@ -114,16 +119,19 @@ impl Function {
             }
             Self::FreezeContract => Call::new(LIFE_CYCLE, LifeCycle::freezeCall { target }.abi_encode()),
             Self::UnfreezeContract => Call::new(LIFE_CYCLE, LifeCycle::unfreezeCall { target }.abi_encode()),
-            Self::Grant(table) => {
-                let (table, account) = (table.to_owned(), format!("{address:#x}"));
-                Call::new(PERMISSION, Permission::insertCall { table, account }.abi_encode())
-            }
-            Self::Revoke(table) => {
-                let (table, account) = (table.to_owned(), format!("{address:#x}"));
-                Call::new(PERMISSION, Permission::removeCall { table, account }.abi_encode())
-            }
+            Self::Grant(table) | Self::Revoke(table) => return self.call_about_table(table, address),
             _ => return None,
         })
+    }
+
+    fn call_about_table(self, table: &str, address: althing_types::Address) -> Option<Call> {
+        let (table, account) = (table.to_owned(), format!("{address:#x}"));
+        let input = match self {
+            Self::Grant(_) | Self::GrantTable => Permission::insertCall { table, account }.abi_encode(),
+            Self::Revoke(_) | Self::RevokeTable => Permission::removeCall { table, account }.abi_encode(),
+            _ => return None,
+        };
+        Some(Call::new(PERMISSION, input))
     }
 
     fn call_with_addresses(self, target: althing_types::Address, account: althing_types::Address) -> Option<Call> {

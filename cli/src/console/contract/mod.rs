@@ -19,7 +19,7 @@ pub(super) struct Call {
 }
 
 impl Call {
-    fn new(to: Address, input: Vec<u8>) -> Self {
+    pub(super) fn new(to: Address, input: Vec<u8>) -> Self {
         let input = input.into();
         Self { to, input }
     }
@@ -40,6 +40,7 @@ mod tests {
             Kind::NodeId => Argument::Node(NodeId::new([0xab; 64])),
             Kind::Account | Kind::Contract => Argument::Address(Address::repeat_byte(0x22)),
             Kind::Key => Argument::Text("tx_count_limit".to_owned()),
+            Kind::Table => Argument::Text("goods".to_owned()),
             Kind::Setting => Argument::Text("2000".to_owned()),
             Kind::Group => Argument::Group(GroupId::try_from(1).unwrap()),
             _ => Argument::Number(60),
@@ -63,7 +64,7 @@ mod tests {
     }
 
     /// Contract and selector of each command, as FISCO BCOS 2.x has them (keccak edition).
-    const SELECTORS: [(&str, &str); 34] = [
+    const SELECTORS: [(&str, &str); 37] = [
         ("setSystemConfigByKey", "1000 bd291aef"),
         ("addSealer", "1003 89152d1f"),
         ("addObserver", "1003 2800efc0"),
@@ -71,6 +72,9 @@ mod tests {
         ("grantDeployAndCreateManager", "1005 06e63ff8"),
         ("revokeDeployAndCreateManager", "1005 44590a7e"),
         ("listDeployAndCreateManager", "1005 20586031"),
+        ("grantUserTableManager", "1005 06e63ff8"),
+        ("revokeUserTableManager", "1005 44590a7e"),
+        ("listUserTableManager", "1005 20586031"),
         ("grantCNSManager", "1005 06e63ff8"),
         ("revokeCNSManager", "1005 44590a7e"),
         ("listCNSManager", "1005 20586031"),

@@ -34,6 +34,8 @@ pub(crate) enum View {
     StatusManagers,
     /// The accounts that may write to a table of the ledger.
     Granted(&'static str),
+    /// The accounts that may write to a user's table.
+    GrantedTable,
     /// The accounts that may write to a contract.
     GrantedWrite,
 }
@@ -74,6 +76,10 @@ impl View {
                 let table = table.to_owned();
                 Call::new(PERMISSION, Permission::queryByNameCall { table }.abi_encode())
             }
+            (Self::GrantedTable, [Argument::Text(table)]) => {
+                let table = table.clone();
+                Call::new(PERMISSION, Permission::queryByNameCall { table }.abi_encode())
+            }
             (_, [Argument::Address(address)]) => return self.call_with_address(*address),
             _ => return None,
         })
@@ -106,7 +112,9 @@ impl View {
         Some(match self {
             Self::Members => grants(&Committee::listCommitteeMembersCall::abi_decode_returns(output).ok()?)?,
             Self::Operators => grants(&Accounts::listOperatorsCall::abi_decode_returns(output).ok()?)?,
-            Self::Granted(_) => grants(&Permission::queryByNameCall::abi_decode_returns(output).ok()?)?,
+            Self::Granted(_) | Self::GrantedTable => {
+                grants(&Permission::queryByNameCall::abi_decode_returns(output).ok()?)?
+            }
             Self::GrantedWrite => grants(&Permission::queryPermissionCall::abi_decode_returns(output).ok()?)?,
             Self::MemberWeight => {
                 let returned = Committee::queryCommitteeMemberWeightCall::abi_decode_returns(output).ok()?;

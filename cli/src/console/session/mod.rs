@@ -4,33 +4,44 @@
 //! line ─▶ parse ─▶ Command ─▶ Session ─┬─ query   a node, over RPC
 //!                                      ├─ group   a node, as its administrator
 //!                                      ├─ read    a contract
-//!                                      └─ send    an account's transaction to a contract
+//!                                      ├─ send    an account's transaction to a contract
+//!                                      └─ contracts, names, sql   users' contracts and tables, through read and send
 //! ```
 
+mod accounts;
+mod contracts;
 mod group;
 mod membership;
+mod names;
 mod query;
 mod read;
 mod send;
+mod sql;
 #[cfg(test)]
 mod tests;
 mod trace;
 
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+
 use althing_operator::governance::Names;
 use althing_operator::name::{AgencyName, NodeName};
+use althing_types::Address;
 use althing_types::genesis::Cryptography;
 use anyhow::{Context, anyhow};
 use serde_json::{Value, json};
 
+use super::account::Account;
 use super::answer::{Answer, Reply};
 use super::args::ConsoleArgs;
-use super::argument::Argument;
+use super::argument::{Argument, texts};
 use super::backend::{ConsoleBackend, RunningNode};
 use super::complete::Completions;
 use super::error::Refusal;
-use super::help;
 use super::parse::Command;
 use super::table::Action;
+use super::{abi, help};
 
 /// The selected node, group and agency, kept between commands.
 #[derive(Debug)]
@@ -40,17 +51,26 @@ pub(super) struct Session<P> {
     node: Option<NodeName>,
     /// The agency that `--as` names.
     agency: Option<AgencyName>,
+    /// The account of `--pem` or `loadAccount`, which signs in place of an agency.
+    loaded: Option<Arc<Account>>,
     group: u32,
+    /// The folder of compiled contracts.
+    contracts: PathBuf,
+    /// The address that `latest` stands for, by group and contract.
+    deployed: BTreeMap<(u32, String), Address>,
 }
 
 impl<P: ConsoleBackend> Session<P> {
-    /// Fails if `--node` names no running node or `--as` no own agency.
+    /// Fails if `--node` names no running node, `--as` no own agency or `--pem` no key.
     pub(super) fn new(backend: P, options: &ConsoleArgs) -> anyhow::Result<Self> {
         let mut session = Self {
             backend,
             node: None,
             agency: None,
+            loaded: options.pem.as_deref().map(Account::load).transpose()?.map(Arc::new),
             group: 1,
+            contracts: options.contracts.clone(),
+            deployed: BTreeMap::new(),
         };
         if let Some(name) = &options.node {
             session.node = Some(session.running(name)?.name);
@@ -86,11 +106,15 @@ impl<P: ConsoleBackend> Session<P> {
             Action::Group(method) => self.administer_group(method, arguments).await,
             Action::Send(function) => self.send(command.row.name, function, arguments).await,
             Action::Read(view) => self.read(command.row.name, view, arguments).await.map(Reply::from),
+            Action::Contract(action) => self.contract(action, arguments).await,
+            Action::Sql => self.sql(arguments).await.map(Reply::from),
             Action::Trace => self.trace(arguments).await,
             Action::Connections => self.connections().map(Reply::from),
             Action::CryptoType => self.crypto_type().await.map(Reply::from),
-            Action::CurrentAccount => self.current_account().map(Reply::from),
-            Action::Accounts => Ok(self.accounts().into()),
+            Action::CurrentAccount => Ok(Answer::Line(json!(self.current_account()?)).into()),
+            Action::Accounts => Ok(self.accounts().await.into()),
+            Action::NewAccount => Ok(self.new_account(texts(arguments).first().copied()).await?),
+            Action::LoadAccount => Ok(self.load_account(&texts(arguments).concat()).await?),
             Action::Switch => self.switch(arguments).await.map(Reply::from),
             Action::Help => {
                 let name = match arguments {
@@ -170,64 +194,6 @@ impl<P: ConsoleBackend> Session<P> {
         Ok(Answer::Text(text, json!({"ledger": kind, "ssl": kind})))
     }
 
-    /// The agency that signs: the one that was chosen, else the only one.
-    fn current_agency(&self) -> anyhow::Result<AgencyName> {
-        let index = self.backend.index();
-        let own: Vec<&AgencyName> = index.own.iter().collect();
-        match (&self.agency, own.as_slice()) {
-            (Some(agency), _) => Ok(agency.clone()),
-            (None, [only]) => Ok((*only).clone()),
-            (None, []) => Err(anyhow!(
-                "no agency's governance key is in {}: this console only reads",
-                index.namespace
-            )),
-            (None, several) => {
-                let names: Vec<_> = several.iter().map(|agency| agency.as_str()).collect();
-                Err(anyhow!(
-                    "which agency? start the console with --as one of {}",
-                    names.join(", ")
-                ))
-            }
-        }
-    }
-
-    fn account_of(&self, agency: &AgencyName) -> anyhow::Result<althing_types::Address> {
-        let account = self.backend.index().accounts.get(agency).copied();
-        account.with_context(|| format!("agency {agency} has no governance account yet"))
-    }
-
-    fn current_account(&self) -> Result<Answer, Refusal> {
-        let agency = self.current_agency()?;
-        Ok(Answer::Line(json!(self.account_of(&agency)?)))
-    }
-
-    fn accounts(&self) -> Answer {
-        let current = self.current_agency().ok();
-        let index = self.backend.index();
-        let mut rows: Vec<_> = index
-            .accounts
-            .iter()
-            .filter(|(agency, _)| index.own.contains(*agency))
-            .collect();
-        rows.sort_by_key(|(agency, _)| current.as_ref() != Some(*agency));
-        let lines = rows.iter().map(|(agency, account)| {
-            if current.as_ref() == Some(*agency) {
-                format!("{account} {agency} (current account) <=")
-            } else {
-                format!("{account} {agency}")
-            }
-        });
-        let value = rows.iter().map(|(agency, account)| {
-            let is_current = current.as_ref() == Some(*agency);
-            json!({"account": account, "agency": agency.as_str(), "current": is_current})
-        });
-        if rows.is_empty() {
-            Answer::Text("Empty set.".to_owned(), json!([]))
-        } else {
-            Answer::Text(lines.collect::<Vec<_>>().join("\n"), value.collect())
-        }
-    }
-
     async fn switch(&mut self, arguments: &[Argument]) -> Result<Answer, Refusal> {
         let [Argument::Group(group)] = arguments else {
             return Err(anyhow!("switch takes a group").into());
@@ -261,7 +227,10 @@ impl<P: ConsoleBackend> Session<P> {
                 .collect()
         };
         let own_ids = index.nodes.values().map(ToString::to_string);
+        let stored = self.stored_accounts().await;
         Completions {
+            stored: stored.iter().map(|account| format!("{account:#x}")).collect(),
+            contracts: abi::functions_by_contract(&self.contracts),
             nodes: index.nodes.keys().map(ToString::to_string).collect(),
             node_ids: own_ids.chain(texts(connected.ok())).collect(),
             agencies: index.accounts.keys().map(ToString::to_string).collect(),

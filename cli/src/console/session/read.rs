@@ -1,7 +1,9 @@
 //! Read-only calls of contracts.
 
+use alloy_sol_types::SolValue;
 use althing_types::Address;
 use anyhow::Context;
+use serde::de::DeserializeOwned;
 use serde_json::json;
 
 use super::Session;
@@ -10,6 +12,7 @@ use crate::console::argument::Argument;
 use crate::console::backend::{ConsoleBackend, RunningNode};
 use crate::console::contract::{Call, View, ViewResult};
 use crate::console::error::Refusal;
+use crate::console::outcome::Outcome;
 
 impl<P: ConsoleBackend> Session<P> {
     pub(super) async fn read(
@@ -21,28 +24,27 @@ impl<P: ConsoleBackend> Session<P> {
         let call = view
             .call(arguments)
             .with_context(|| format!("{command}: the arguments do not match the contract's function"))?;
-        let (node, output) = self.simulate(None, &call, Address::ZERO).await?;
-        let response = output.and_then(|output| view.decode(&output));
+        let (node, outcome) = self.simulate(&call, Address::ZERO).await?;
+        let response = outcome.returned().and_then(|output| view.decode(output));
         let response = response.ok_or_else(|| self.unsupported(&node, command, &call))?;
         self.to_answer(view, arguments, response)
     }
 
-    /// Simulates a contract call. Returns the responding node and the output, which is absent if the call fails.
-    pub(super) async fn simulate(
-        &self,
-        node: Option<&RunningNode>,
-        call: &Call,
-        from: Address,
-    ) -> Result<(RunningNode, Option<Vec<u8>>), Refusal> {
+    /// Simulates a contract call. Also returns the responding node.
+    pub(super) async fn simulate(&self, call: &Call, from: Address) -> Result<(RunningNode, Outcome), Refusal> {
         let params = json!([self.group, {"from": from, "to": call.to, "data": call.input}]);
-        let (node, response) = match node {
-            Some(node) => (node.clone(), self.call_at(node, "call", params).await?),
-            None => self.call_any("call", params).await?,
-        };
-        let is_success = response.get("status").and_then(super::query::quantity) == Some(0);
-        let output = response.get("output").cloned().unwrap_or_default();
-        let output = serde_json::from_value::<alloy_primitives::Bytes>(output).ok();
-        Ok((node, output.filter(|_| is_success).map(|output| output.to_vec())))
+        let (node, response) = self.call_any("call", params).await?;
+        Ok((
+            node,
+            serde_json::from_value(response).context("read the answer to a call")?,
+        ))
+    }
+
+    /// Calls a function of a table contract that returns JSON in a string.
+    pub(super) async fn read_json<T: DeserializeOwned>(&self, call: &Call) -> Result<T, Refusal> {
+        let (_, outcome) = self.simulate(call, Address::ZERO).await?;
+        let text = String::abi_decode(outcome.checked()?).context("read the contract's output")?;
+        Ok(serde_json::from_str(&text).context("read the rows in the contract's output")?)
     }
 
     pub(super) fn unsupported(&self, node: &RunningNode, command: &'static str, call: &Call) -> Refusal {

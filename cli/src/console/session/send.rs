@@ -1,23 +1,24 @@
-//! Transactions of an agency's governance account.
+//! Transactions of the current account.
 
 use std::time::{Duration, Instant};
 
+use alloy_primitives::{B256, Bytes, TxKind};
 use althing_governance::ChangeRequest;
 use althing_operator::governance::{ChainView, rpc, value_text};
-use althing_operator::name::AgencyName;
-use althing_operator::pki::PrivateKey;
-use althing_operator::transaction::{ChainTarget, UnsignedTransaction, sign};
+use althing_operator::transaction::ChainTarget;
 use althing_types::{Address, GroupId};
-use anyhow::{Context, anyhow, bail};
+use anyhow::{Context, anyhow};
 use serde_json::{Value, json};
 
 use super::Session;
 use super::query::quantity;
+use crate::console::account::Account;
 use crate::console::answer::{Answer, Reply, SentTransaction, Tally};
 use crate::console::argument::Argument;
 use crate::console::backend::{Access, ConsoleBackend, RunningNode};
 use crate::console::contract::{Call, Function, code};
 use crate::console::error::Refusal;
+use crate::console::outcome::Outcome;
 
 /// How long a transaction may take into a block.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -25,12 +26,6 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Letters of a change's identity.
 const ID_LETTERS: usize = 14;
-
-struct Signer {
-    agency: AgencyName,
-    account: Address,
-    key: PrivateKey,
-}
 
 impl<P: ConsoleBackend> Session<P> {
     pub(super) async fn send(
@@ -44,12 +39,14 @@ impl<P: ConsoleBackend> Session<P> {
             .with_context(|| format!("{command}: the arguments do not match the contract's function"))?;
         let signer = self.signer().await?;
         // Simulate first, so that a refused or unsupported call sends no transaction.
-        let (node, output) = self.simulate(None, &call, signer.account).await?;
+        let (node, trial) = self.simulate(&call, signer.address).await?;
         self.check_membership(&node, function, arguments).await?;
-        self.result_code(&node, command, &call, output.as_deref())?;
-        let hash = self.submit(&node, &call, &signer).await?;
-        let output = self.output_of(&node, &hash).await?;
-        let code = self.result_code(&node, command, &call, output.as_deref())?;
+        self.result_code(&node, command, &call, trial.returned())?;
+        let outcome = self
+            .transact(&node, call.to.into(), call.input.clone(), &signer)
+            .await?;
+        let hash = outcome.hash.unwrap_or_default().to_string();
+        let code = self.result_code(&node, command, &call, outcome.returned())?;
         let wish = function.change_request(arguments);
         let mut sent = SentTransaction { hash, vote: None };
         let mut note = None;
@@ -66,13 +63,15 @@ impl<P: ConsoleBackend> Session<P> {
         })
     }
 
-    async fn signer(&self) -> anyhow::Result<Signer> {
-        let agency = self.current_agency()?;
-        let key = self.backend.key(&agency).await?;
-        let Some(account) = key.public().account() else {
-            bail!("the governance key of {agency} is not an account key");
-        };
-        Ok(Signer { agency, account, key })
+    /// Sends a call of a table contract unless its simulation is refused. Returns the transaction's hash and the number of rows.
+    pub(super) async fn write(&self, call: Call) -> Result<(String, usize), Refusal> {
+        let signer = self.signer().await?;
+        let (node, trial) = self.simulate(&call, signer.address).await?;
+        trial.checked()?;
+        let outcome = self.transact(&node, call.to.into(), call.input, &signer).await?;
+        let rows = code(outcome.checked()?).and_then(|rows| usize::try_from(rows).ok());
+        let rows = rows.context("the contract's output is no number")?;
+        Ok((outcome.hash.unwrap_or_default().to_string(), rows))
     }
 
     /// The code in an output; an error when it is a refusal, or none.
@@ -90,17 +89,18 @@ impl<P: ConsoleBackend> Session<P> {
         }
     }
 
-    /// Signs and sends a call, and returns the transaction's hash.
-    async fn submit(&self, node: &RunningNode, call: &Call, signer: &Signer) -> Result<String, Refusal> {
-        let message = UnsignedTransaction {
-            chain: self.chain(node).await?,
-            to: call.to,
-            input: call.input.clone(),
-        };
-        let signed = sign(&signer.key, &message).with_context(|| format!("sign as {}", signer.agency))?;
+    /// Signs and sends a transaction, and waits for its receipt.
+    pub(super) async fn transact(
+        &self,
+        node: &RunningNode,
+        to: TxKind,
+        input: Bytes,
+        signer: &Account,
+    ) -> Result<Outcome, Refusal> {
+        let signed = signer.sign(self.chain(node).await?, to, input)?;
         self.call_at(node, "sendRawTransaction", json!([self.group, signed.raw]))
             .await?;
-        Ok(signed.hash.to_string())
+        self.receipt(node, signed.hash).await
     }
 
     /// The chain of the group and how far the node has it.
@@ -118,19 +118,18 @@ impl<P: ConsoleBackend> Session<P> {
         })
     }
 
-    /// Waits for the receipt, and returns the call's output; `None` if the call failed.
-    async fn output_of(&self, node: &RunningNode, hash: &str) -> Result<Option<Vec<u8>>, Refusal> {
+    async fn receipt(&self, node: &RunningNode, hash: B256) -> Result<Outcome, Refusal> {
         let started = Instant::now();
         loop {
             let receipt = self
                 .call_at(node, "getTransactionReceipt", json!([self.group, hash]))
                 .await?;
             if !receipt.is_null() {
-                let is_success = receipt.get("status").and_then(quantity) == Some(0);
-                let output = receipt.get("output").cloned().unwrap_or_default();
-                let output = serde_json::from_value::<alloy_primitives::Bytes>(output);
-                let output = output.context("read the output in a receipt")?;
-                return Ok(is_success.then(|| output.to_vec()));
+                let outcome = serde_json::from_value(receipt).with_context(|| format!("read the receipt of {hash}"))?;
+                return Ok(Outcome {
+                    hash: Some(hash),
+                    ..outcome
+                });
             }
             let elapsed = started.elapsed();
             if elapsed >= TIMEOUT {

@@ -54,6 +54,8 @@ impl FakeBackend {
             node: None,
             group: Some(1),
             agency: None,
+            pem: None,
+            contracts: ".".into(),
             command: vec![],
         };
         Session::new(backend, &options).unwrap()

@@ -8,6 +8,8 @@ use crate::console::contract::{Function, View};
 
 const ACCOUNT: &[Parameter] = &[Parameter::new("account", Kind::Account)];
 const ADDRESS: &[Parameter] = &[Parameter::new("address", Kind::Account)];
+const TABLE: Parameter = Parameter::new("tableName", Kind::Table);
+const TABLE_AND_USER: &[Parameter] = &[TABLE, Parameter::new("address", Kind::Account)];
 const CONTRACT: &[Parameter] = &[Parameter::new("contractAddress", Kind::Contract)];
 const CONTRACT_AND_USER: &[Parameter] = &[
     Parameter::new("contractAddress", Kind::Contract),
@@ -73,6 +75,27 @@ pub(super) const ROWS: &[CommandSpec] = &[
         &[],
         View::Granted(DEPLOY_TABLE),
         "The accounts that may deploy contracts and create tables; none means all may",
+    ),
+    send(
+        PERMISSIONS,
+        "grantUserTableManager",
+        TABLE_AND_USER,
+        Function::GrantTable,
+        "Lets an account write to a table",
+    ),
+    send(
+        PERMISSIONS,
+        "revokeUserTableManager",
+        TABLE_AND_USER,
+        Function::RevokeTable,
+        "Revokes the permission to write to a table",
+    ),
+    read(
+        PERMISSIONS,
+        "listUserTableManager",
+        &[TABLE],
+        View::GrantedTable,
+        "The accounts that may write to a table; none means all may",
     ),
     send(
         PERMISSIONS,

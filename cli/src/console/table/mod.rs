@@ -1,6 +1,7 @@
 //! The commands as data: name, parameters and action. Names and parameters are FISCO's (FISCO BCOS 2.x console).
 
 mod accounts;
+mod applications;
 mod chain;
 mod governance;
 mod groups;
@@ -10,12 +11,13 @@ mod parameter;
 mod spec;
 
 pub(super) use parameter::{Arity, Kind};
-pub(super) use spec::{Action, CommandSpec, ResultFormat, RpcQuery, Section};
+pub(super) use spec::{Action, CommandSpec, ContractAction, ResultFormat, RpcQuery, Section};
 
 /// Every command, by section.
 pub(super) fn rows() -> impl Iterator<Item = &'static CommandSpec> {
     let all = [
         chain::ROWS,
+        applications::ROWS,
         membership::ROWS,
         groups::ROWS,
         governance::ROWS,
@@ -65,7 +67,7 @@ mod tests {
                 .map(|(_, firsts)| firsts)
                 .unwrap_or_default();
             assert!(
-                firsts.iter().all(|parameter| parameter.arity != Arity::Several),
+                firsts.iter().all(|parameter| !parameter.arity.repeats()),
                 "{}",
                 row.name
             );
@@ -92,7 +94,7 @@ mod tests {
             ("getSealrList", Some("getSealerList")),
             ("addSelaer", Some("addSealer")),
             ("quti", Some("quit")),
-            ("deploy", None),
+            ("compile", None),
             ("xyz", None),
             ("", None),
         ] {

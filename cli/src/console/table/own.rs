@@ -9,14 +9,29 @@ pub(super) const ROWS: &[CommandSpec] = &[
         "getCurrentAccount",
         &[],
         Action::CurrentAccount,
-        "The governance account that signs; --as chooses it",
+        "The account that signs; --as, --pem and loadAccount choose it",
     ),
     CommandSpec::new(
         Section::Accounts,
         "listAccount",
         &[],
         Action::Accounts,
-        "The agencies whose governance key is here",
+        "The local agencies' accounts and the stored accounts",
+    ),
+    CommandSpec::new(
+        Section::Accounts,
+        "newAccount",
+        &[Parameter::optional("file", Kind::KeyFile)],
+        Action::NewAccount,
+        "Creates an account and writes its key to a new file",
+    )
+    .details("Without a file, the key is stored beside the console's history. The current account stays."),
+    CommandSpec::new(
+        Section::Accounts,
+        "loadAccount",
+        &[Parameter::new("account", Kind::Signer)],
+        Action::LoadAccount,
+        "Signs with another account until the console ends",
     ),
     CommandSpec::new(
         Section::Console,

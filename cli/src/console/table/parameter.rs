@@ -25,6 +25,14 @@ pub(crate) enum Arity {
     Optional,
     /// Once or more.
     Several,
+    /// Any number of times, or not at all.
+    Any,
+}
+
+impl Arity {
+    pub(crate) const fn repeats(self) -> bool {
+        matches!(self, Self::Several | Self::Any)
+    }
 }
 
 impl Parameter {
@@ -35,6 +43,11 @@ impl Parameter {
 
     pub(super) const fn optional(name: &'static str, kind: Kind) -> Self {
         let arity = Arity::Optional;
+        Self { name, kind, arity }
+    }
+
+    pub(super) const fn any(name: &'static str, kind: Kind) -> Self {
+        let arity = Arity::Any;
         Self { name, kind, arity }
     }
 
@@ -70,6 +83,23 @@ pub(crate) enum Kind {
     /// A node that can be asked.
     EndPoint,
     Command,
+    /// A compiled contract.
+    Artifact,
+    /// A contract's address, or `latest`.
+    Deployed,
+    Function,
+    /// An argument of a function; the ABI decides on its type.
+    Value,
+    /// A name in the name service.
+    Registered,
+    Version,
+    Table,
+    /// The words of a statement after the command.
+    Sql,
+    /// A key file to create.
+    KeyFile,
+    /// An account whose key is at hand.
+    Signer,
 }
 
 /// Why a parameter is not accepted.
@@ -106,6 +136,22 @@ impl Kind {
             Self::Timestamp => "milliseconds since 1970, such as 1767225600000",
             Self::EndPoint => "the name of a Node that runs here, or its IP:Port; getAvailableConnections lists them",
             Self::Command => "the name of a command; help lists them",
+            Self::Artifact => {
+                "the name of a compiled contract in the folder of --contracts, or the path of its .abi, .bin or .json file"
+            }
+            Self::Deployed => "0x and 40 hex digits, or latest for the one that this run of the console deployed last",
+            Self::Function => "the name of a function, or its signature such as set(string,uint256)",
+            Self::Value => {
+                "numbers, true or false, addresses and bytes as 0x..., text, arrays as [1,2], tuples as (1,\"a b\")"
+            }
+            Self::Registered => "the name under which a contract was registered",
+            Self::Version => "text of at most 128 bytes, such as 1.0",
+            Self::Table => "the name of a table",
+            Self::Sql => "the rest of the statement; in a shell, put the whole statement in double quotes",
+            Self::KeyFile => "the path of a new file that ends in .pem",
+            Self::Signer => {
+                "the path of a PEM file, an address that listAccount shows without a name, or the name of a local Agency"
+            }
         }
     }
 
@@ -152,8 +198,15 @@ impl Kind {
                 .map(Argument::Number),
             Self::Timestamp => decimal(word).map(Argument::Number),
             Self::EndPoint => Some(Argument::EndPoint(word.to_owned())),
-            // The parser looks the name up in the table.
-            Self::Command => None,
+            Self::Deployed if word == "latest" => Some(Argument::Latest),
+            Self::Deployed => address().map(Argument::Address),
+            Self::KeyFile => word.ends_with(".pem").then(|| Argument::Text(word.to_owned())),
+            Self::Value => Some(Argument::Text(word.to_owned())),
+            Self::Artifact | Self::Function | Self::Registered | Self::Version | Self::Table | Self::Signer => {
+                (!word.is_empty()).then(|| Argument::Text(word.to_owned()))
+            }
+            // The parser looks the name up in the table, and reads statements whole.
+            Self::Command | Self::Sql => None,
         };
         let is_ranged = matches!(self, Self::Weight | Self::Percent);
         read.ok_or_else(|| invalid(is_ranged.then_some(OUT_OF_RANGE)))
@@ -278,7 +331,7 @@ mod tests {
             (Kind::Percent, "49", Some(-52_003)),
             (Kind::Percent, "100", Some(-52_003)),
             (Kind::Timestamp, "soon", None),
-            (Kind::Command, "deploy", None),
+            (Kind::Command, "compile", None),
         ] {
             let invalid = read(kind, word, &[]).unwrap_err();
             assert_eq!(invalid.code, code, "{kind:?} {word}");

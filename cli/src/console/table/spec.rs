@@ -27,6 +27,10 @@ pub(in crate::console) struct CommandSpec {
 pub(in crate::console) enum Section {
     /// Queries of nodes and ledgers.
     Chain,
+    /// Users' contracts and their names.
+    Contracts,
+    /// SQL.
+    Tables,
     /// Sealers and observers.
     Membership,
     /// Which groups a node runs.
@@ -46,8 +50,10 @@ pub(in crate::console) enum Section {
 
 impl Section {
     /// All of them.
-    pub(in crate::console) const ALL: [Self; 9] = [
+    pub(in crate::console) const ALL: [Self; 11] = [
         Self::Chain,
+        Self::Contracts,
+        Self::Tables,
         Self::Membership,
         Self::Groups,
         Self::Configuration,
@@ -62,6 +68,8 @@ impl Section {
     pub(in crate::console) const fn title(self) -> &'static str {
         match self {
             Self::Chain => "Chain and nodes",
+            Self::Contracts => "Contracts and their names",
+            Self::Tables => "Tables",
             Self::Membership => "Membership of the group",
             Self::Groups => "Groups of one node",
             Self::Configuration => "System configuration",
@@ -85,6 +93,10 @@ pub(in crate::console) enum Action {
     Send(Function),
     /// A contract of the ledger is read.
     Read(View),
+    /// A user's contract is deployed, called or named.
+    Contract(ContractAction),
+    /// The line is an SQL statement.
+    Sql,
     /// The calls of a transaction are shown.
     Trace,
     /// The nodes that can be named as endPoint.
@@ -95,12 +107,28 @@ pub(in crate::console) enum Action {
     CurrentAccount,
     /// All accounts that can sign.
     Accounts,
+    /// Writes a new key file.
+    NewAccount,
+    /// Changes the account that signs.
+    LoadAccount,
     /// Switches to another group.
     Switch,
     /// Explains.
     Help,
     /// Ends the console.
     Quit,
+}
+
+/// The commands about users' contracts. The last four use the name service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::console) enum ContractAction {
+    Deploy,
+    Call,
+    ListAbi,
+    DeployNamed,
+    CallNamed,
+    Register,
+    Query,
 }
 
 /// A method of a node's RPC.
@@ -165,6 +193,7 @@ impl CommandSpec {
                 Arity::One => format!(" {name}"),
                 Arity::Optional => format!(" [{name}]"),
                 Arity::Several => format!(" {name} ..."),
+                Arity::Any => format!(" [{name} ...]"),
             };
         }
         text

@@ -1,0 +1,91 @@
+//! From typed words to the input of a call or a creation. Pure.
+
+use alloy_dyn_abi::{DynSolType, DynSolValue};
+use alloy_json_abi::{Function, JsonAbi, Param};
+use althing_crypto::HashFn;
+use anyhow::{anyhow, bail, ensure};
+
+use super::{hashes, resolve, selector};
+use crate::console::parse::truncated;
+
+/// The creation code with the constructor's arguments. Fails if the code was compiled for the other `evmHash`.
+pub(crate) fn creation(abi: &JsonAbi, code: &[u8], words: &[&str], hash: HashFn) -> anyhow::Result<Vec<u8>> {
+    let has_selectors = |hash: HashFn| {
+        let has = |function: &Function| {
+            let wanted = selector(hash, &function.signature());
+            code.windows(wanted.len()).any(|found| found == wanted)
+        };
+        abi.functions().any(has)
+    };
+    ensure!(
+        has_selectors(hash) || !hashes().into_iter().any(has_selectors),
+        "the contract was compiled for another evmHash than the group's; use FISCO's SM compiler for SM3, and any other for Keccak256"
+    );
+    let inputs = abi.constructor().map_or(&[][..], |constructor| &constructor.inputs);
+    let types: Vec<_> = inputs.iter().map(Param::selector_type).collect();
+    let arguments = encode(inputs, words).map_err(|error| anyhow!("constructor({}): {error}", types.join(",")))?;
+    Ok([code, &arguments].concat())
+}
+
+/// The one function of this name or signature that takes the words, and the input of its call.
+pub(crate) fn invocation<'a>(
+    abi: &'a JsonAbi,
+    name: &str,
+    words: &[&str],
+    hash: HashFn,
+) -> anyhow::Result<(&'a Function, Vec<u8>)> {
+    let (mut fitting, mut errors) = (Vec::new(), Vec::new());
+    for function in abi.functions() {
+        let signature = function.signature();
+        if function.name == name || signature == name {
+            match encode(&function.inputs, words) {
+                Ok(arguments) => fitting.push((function, [&selector(hash, &signature)[..], &arguments].concat())),
+                Err(error) => errors.push(format!("{signature}: {error}")),
+            }
+        }
+    }
+    if fitting.len() > 1 {
+        let signatures: Vec<_> = fitting.iter().map(|(function, _)| function.signature()).collect();
+        bail!(
+            "the arguments fit {}; write one of these in place of {name}",
+            signatures.join(" and ")
+        );
+    }
+    if errors.is_empty() {
+        let names: Vec<_> = abi.functions.keys().map(String::as_str).collect();
+        let known = truncated(&names.join(", "));
+        errors.push(format!(
+            "the ABI has no function {:?}; it has: {known}",
+            truncated(name)
+        ));
+    }
+    fitting.pop().ok_or_else(|| anyhow!(errors.join("; ")))
+}
+
+fn encode(parameters: &[Param], words: &[&str]) -> anyhow::Result<Vec<u8>> {
+    let (wanted, given) = (parameters.len(), words.len());
+    ensure!(wanted == given, "the number of arguments is {given}, not {wanted}");
+    let mut values = Vec::with_capacity(given);
+    for (index, (parameter, word)) in parameters.iter().zip(words).enumerate() {
+        values.push(match resolve(parameter)? {
+            // The library would trim it and remove quotation marks.
+            DynSolType::String => DynSolValue::String((*word).to_owned()),
+            other => other.coerce_str(word).map_err(|_| {
+                let (number, found) = (index + 1, truncated(word));
+                anyhow!("argument {number} is {found:?}; accepted: {}", accepted(&other))
+            })?,
+        });
+    }
+    Ok(DynSolValue::Tuple(values).abi_encode_params())
+}
+
+fn accepted(of: &DynSolType) -> String {
+    match of {
+        DynSolType::Bool => "true or false".to_owned(),
+        DynSolType::Address => "0x and 40 hex digits".to_owned(),
+        DynSolType::Bytes => "0x and pairs of hex digits".to_owned(),
+        DynSolType::FixedBytes(_) | DynSolType::Function => format!("0x and the hex digits of a {of}"),
+        DynSolType::Int(_) | DynSolType::Uint(_) => format!("a whole number in the range of {of}"),
+        _ => format!("a {of}, with arrays as [a,b] and tuples as (a,b)"),
+    }
+}

@@ -1,0 +1,58 @@
+//! Users' contracts, described by a compiler's ABI.
+
+mod artifact;
+mod input;
+mod output;
+#[cfg(test)]
+mod tests;
+
+pub(super) use artifact::{Artifact, functions_by_contract};
+pub(super) use input::{creation, invocation};
+pub(super) use output::{Log, event, reason, returned};
+
+use alloy_dyn_abi::{DynSolType, Specifier};
+use alloy_json_abi::{Function, JsonAbi, StateMutability};
+use althing_crypto::{HashFn, SmSuite, StandardSuite, Suite};
+use anyhow::{Context, ensure};
+
+/// Values that the fixed-size arrays and tuples of one type may have. The decoder allocates them before it reads any data.
+const TYPE_VALUES_MAX: usize = 65_536;
+
+/// Both values of `evmHash`.
+pub(super) fn hashes() -> [HashFn; 2] {
+    [StandardSuite.hash_fn(), SmSuite.hash_fn()]
+}
+
+fn selector(hash: HashFn, signature: &str) -> [u8; 4] {
+    let [a, b, c, d, ..] = hash(signature.as_bytes()).0;
+    [a, b, c, d]
+}
+
+/// Reads an ABI in JSON, which may come from the chain.
+pub(super) fn parse(json: &str) -> anyhow::Result<JsonAbi> {
+    JsonAbi::from_json_str(json).context("it is not an ABI in JSON")
+}
+
+/// Whether the function changes nothing. Old ABIs' `constant` is read as `view`.
+pub(super) const fn is_view(function: &Function) -> bool {
+    matches!(function.state_mutability, StateMutability::View | StateMutability::Pure)
+}
+
+/// The type of a parameter, unless it is too large to decode.
+fn resolve(parameter: &impl Specifier<DynSolType>) -> anyhow::Result<DynSolType> {
+    let resolved = parameter.resolve()?;
+    ensure!(
+        count_values(&resolved) <= TYPE_VALUES_MAX,
+        "the ABI has a type with more than {TYPE_VALUES_MAX} values"
+    );
+    Ok(resolved)
+}
+
+fn count_values(of: &DynSolType) -> usize {
+    match of {
+        DynSolType::Array(item) => count_values(item),
+        DynSolType::FixedArray(item, length) => count_values(item).saturating_mul(*length),
+        DynSolType::Tuple(items) => items.iter().map(count_values).fold(1, usize::saturating_add),
+        _ => 1,
+    }
+}

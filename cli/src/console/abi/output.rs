@@ -1,0 +1,177 @@
+//! Results, events and reasons of reverts, decoded and escaped. Pure.
+
+use alloy_dyn_abi::{DynSolType, DynSolValue};
+use alloy_json_abi::{Event, JsonAbi, Param};
+use alloy_primitives::{Address, B256, Bytes, hex};
+use alloy_sol_types::{Panic, Revert, SolError};
+use althing_crypto::HashFn;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::{hashes, resolve, selector};
+use crate::console::escape::{plain, quoted};
+
+/// A log of a receipt.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Log {
+    pub address: Address,
+    pub topics: Vec<B256>,
+    pub data: Bytes,
+}
+
+/// Something decoded: one escaped line for people, and JSON for scripts.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Shown {
+    pub text: String,
+    pub json: Value,
+}
+
+/// The values in a function's output; `None` if it does not fit the parameters.
+pub(crate) fn returned(parameters: &[Param], output: &[u8]) -> Option<Shown> {
+    let types = parameters.iter().map(|parameter| resolve(parameter).ok());
+    let values = decode(types.collect::<Option<_>>()?, output)?;
+    Some(show(&DynSolValue::Tuple(values)))
+}
+
+/// A log by the event of the ABI that it fits, or else raw. The text names the emitter unless it is `called`.
+pub(crate) fn event(abi: &JsonAbi, log: &Log, called: Address, hash: HashFn) -> Shown {
+    let decoded = abi
+        .events()
+        .find_map(|event| Some((event, event_values(event, log, hash)?)));
+    let mut shown = match decoded {
+        Some((event, values)) => {
+            let names = event.inputs.iter().map(|input| input.name.as_str());
+            let fields = names.zip(&values).map(|(name, value)| match name {
+                "" => value.text.clone(),
+                name => format!("{}: {}", plain(name), value.text),
+            });
+            let text = format!("{}({})", plain(&event.name), fields.collect::<Vec<_>>().join(", "));
+            let values: Value = values.into_iter().map(|value| value.json).collect();
+            let json = json!({"address": log.address, "event": event.name, "values": values});
+            Shown { text, json }
+        }
+        None => Shown {
+            text: format!("topics {:?}, data {}", log.topics, log.data),
+            json: json!(log),
+        },
+    };
+    if log.address != called {
+        shown.text += &format!(" from {:#x}", log.address);
+    }
+    shown
+}
+
+/// In the order of the event's parameters.
+fn event_values(event: &Event, log: &Log, hash: HashFn) -> Option<Vec<Shown>> {
+    let (first, topics) = log.topics.split_first()?;
+    let (indexed, body): (Vec<_>, Vec<_>) = event.inputs.iter().partition(|input| input.indexed);
+    if event.anonymous || indexed.len() != topics.len() || *first != hash(event.signature().as_bytes()) {
+        return None;
+    }
+    let types = body.into_iter().map(|input| resolve(input).ok());
+    let mut body = decode(types.collect::<Option<_>>()?, &log.data)?.into_iter();
+    let mut topics = topics.iter();
+    let values = event.inputs.iter().map(|input| {
+        if !input.indexed {
+            return body.next();
+        }
+        let topic = topics.next()?;
+        match resolve(input).ok()? {
+            // A topic holds only the hash of these.
+            DynSolType::String
+            | DynSolType::Bytes
+            | DynSolType::Array(_)
+            | DynSolType::FixedArray(..)
+            | DynSolType::Tuple(_) => Some(DynSolValue::FixedBytes(*topic, 32)),
+            word => word.abi_decode(topic.as_slice()).ok(),
+        }
+    });
+    values.map(|value| value.as_ref().map(show)).collect()
+}
+
+/// Explains the output of a failed call, on one escaped line; `None` if it is empty.
+pub(crate) fn reason(abi: &JsonAbi, output: &[u8]) -> Option<String> {
+    let decoded = output.split_first_chunk::<4>().and_then(|(found, data)| {
+        let is = |signature: &str| hashes().into_iter().any(|hash| selector(hash, signature) == *found);
+        if is(Revert::SIGNATURE) {
+            return Some(plain(&Revert::abi_decode_raw(data).ok()?.reason));
+        }
+        if is(Panic::SIGNATURE) {
+            return Some(Panic::abi_decode_raw(data).ok()?.to_string());
+        }
+        let error = abi.errors().find(|error| is(&error.signature()))?;
+        Some(plain(&error.name) + &returned(&error.inputs, data)?.text)
+    });
+    decoded.or_else(|| (!output.is_empty()).then(|| hex::encode_prefixed(output)))
+}
+
+fn decode(types: Vec<DynSolType>, data: &[u8]) -> Option<Vec<DynSolValue>> {
+    let mut words_left = data.len().div_ceil(32);
+    has_room(types.iter(), data, &mut words_left)?;
+    match DynSolType::Tuple(types).abi_decode_params(data).ok()? {
+        DynSolValue::Tuple(values) => Some(values),
+        _ => None,
+    }
+}
+
+/// Walks a sequence, and fails once it has read more words than the data has. Offsets that point to the same bytes could otherwise make
+/// the decoder unfold some kilobytes into gigabytes. Returns the size of the sequence's head.
+fn has_room<'a>(types: impl Iterator<Item = &'a DynSolType>, data: &[u8], words_left: &mut usize) -> Option<usize> {
+    let mut head = 0;
+    for of in types {
+        let here = data.get(head..)?;
+        head += if of.is_dynamic() {
+            *words_left = words_left.checked_sub(1)?;
+            value_has_room(of, data.get(length(here)?..)?, words_left)?;
+            32
+        } else {
+            // No compiler emits types of size zero, and any number of them would fit.
+            value_has_room(of, here, words_left).filter(|size| *size > 0)?
+        };
+    }
+    Some(head)
+}
+
+fn value_has_room(of: &DynSolType, data: &[u8], words_left: &mut usize) -> Option<usize> {
+    let words = match of {
+        DynSolType::Tuple(items) => return has_room(items.iter(), data, words_left),
+        DynSolType::FixedArray(item, count) => return has_room(std::iter::repeat_n(&**item, *count), data, words_left),
+        DynSolType::Array(item) => {
+            has_room(std::iter::repeat_n(&**item, length(data)?), data.get(32..)?, words_left)?;
+            1
+        }
+        DynSolType::String | DynSolType::Bytes => 1 + length(data)?.div_ceil(32),
+        _ => 1,
+    };
+    *words_left = words_left.checked_sub(words)?;
+    Some(32)
+}
+
+/// The first word, as an offset or a length.
+fn length(data: &[u8]) -> Option<usize> {
+    alloy_primitives::U256::from_be_bytes(*data.first_chunk::<32>()?)
+        .try_into()
+        .ok()
+}
+
+/// Integers are strings in JSON, whose readers round large numbers.
+fn show(value: &DynSolValue) -> Shown {
+    let word = |text: String| (text.clone(), json!(text));
+    let list = |open: char, items: &[DynSolValue], close: char| {
+        let (texts, values): (Vec<_>, Vec<_>) = items.iter().map(show).map(|item| (item.text, item.json)).unzip();
+        (format!("{open}{}{close}", texts.join(", ")), Value::Array(values))
+    };
+    let (text, json) = match value {
+        DynSolValue::Bool(boolean) => (boolean.to_string(), json!(boolean)),
+        DynSolValue::Int(number, _) => word(number.to_string()),
+        DynSolValue::Uint(number, _) => word(number.to_string()),
+        DynSolValue::Address(address) => word(format!("{address:#x}")),
+        DynSolValue::Function(function) => word(hex::encode_prefixed(function)),
+        DynSolValue::FixedBytes(bytes, size) => word(hex::encode_prefixed(&bytes[..*size])),
+        DynSolValue::Bytes(bytes) => word(hex::encode_prefixed(bytes)),
+        DynSolValue::String(text) => (quoted(text), json!(text)),
+        DynSolValue::Array(items) | DynSolValue::FixedArray(items) => list('[', items, ']'),
+        tuple => list('(', tuple.as_fixed_seq().unwrap_or_default(), ')'),
+    };
+    Shown { text, json }
+}

@@ -1,0 +1,162 @@
+//! Accounts that sign, and their key files. No error repeats a file's content.
+
+use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::io::{Read, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+
+use alloy_primitives::{Bytes, TxKind, U256, hex};
+use althing_crypto::{AccountSignature, Signer};
+use althing_operator::pki::PrivateKey;
+use althing_operator::plan::{KeyKind, KeyPurpose};
+use althing_operator::suite;
+use althing_operator::transaction::{ChainTarget, SignedTransaction, VALID_BLOCKS};
+use althing_types::genesis::Cryptography;
+use althing_types::{Address, FiscoRequest, FiscoSignature};
+use anyhow::Context;
+
+use crate::state;
+
+/// Beside the state of `althing up`, so that `althing down --delete` keeps the keys.
+const FOLDER: &str = "althing-console/accounts";
+const KEY_FILE_BYTES_MAX: u64 = 64 * 1024;
+/// Nominal: the group's limit for each transaction applies.
+const GAS: u64 = 30_000_000;
+
+#[derive(Debug)]
+pub(super) struct Account {
+    pub address: Address,
+    key: PrivateKey,
+}
+
+impl Account {
+    pub(super) fn new(key: PrivateKey) -> anyhow::Result<Self> {
+        let address = key.public().account().context("it is not the key of an account")?;
+        Ok(Self { address, key })
+    }
+
+    pub(super) fn generate(cryptography: Cryptography) -> anyhow::Result<Self> {
+        let mut drawn = Ok(());
+        let mut entropy = |bytes: &mut [u8]| drawn = drawn.and_then(|()| getrandom::fill(bytes));
+        let key = PrivateKey::generate(KeyKind::new(KeyPurpose::Account, cryptography), &mut entropy);
+        drawn.context("get random bytes from the operating system")?;
+        Self::new(key?)
+    }
+
+    /// Reads an unencrypted PEM file of either edition.
+    pub(super) fn load(file: &Path) -> anyhow::Result<Self> {
+        let read = || {
+            let mut text = String::new();
+            File::open(file)?.take(KEY_FILE_BYTES_MAX).read_to_string(&mut text)?;
+            Self::new(PrivateKey::from_pem(KeyPurpose::Account, &text)?)
+        };
+        read().with_context(|| format!("read the account's key in {}", file.display()))
+    }
+
+    /// Writes a new file that only its owner can read: `file`, or else one among the stored accounts.
+    pub(super) fn save(&self, file: Option<&Path>) -> anyhow::Result<PathBuf> {
+        let file = match file {
+            Some(file) => file.to_owned(),
+            None => {
+                let folder = folder(self.cryptography())?;
+                let built = DirBuilder::new().recursive(true).mode(0o700).create(&folder);
+                built.with_context(|| format!("make {}", folder.display()))?;
+                stored_file(self.cryptography(), self.address)?
+            }
+        };
+        let created = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&file);
+        let mut created = created.with_context(|| format!("create {}, which must be a new file", file.display()))?;
+        let written = created.write_all(self.key.to_pem().as_bytes());
+        written
+            .and_then(|()| created.sync_all())
+            .with_context(|| format!("write {}", file.display()))?;
+        Ok(file)
+    }
+
+    pub(super) const fn cryptography(&self) -> Cryptography {
+        self.key.kind().cryptography()
+    }
+
+    /// Signs in FISCO's format. Unlike the operator's, the id is random: two equal payments at one height are two transactions.
+    pub(super) fn sign(&self, chain: ChainTarget, to: TxKind, input: Bytes) -> anyhow::Result<SignedTransaction> {
+        let mut id = [0; 32];
+        getrandom::fill(&mut id).context("get random bytes from the operating system")?;
+        let hash = suite::of(self.cryptography()).hash_fn();
+        let request = FiscoRequest {
+            random_id: U256::from_be_bytes(id),
+            gas: U256::from(GAS),
+            block_limit: chain.height.saturating_add(VALID_BLOCKS),
+            to,
+            input,
+            chain_id: chain.chain_id,
+            group_id: chain.group.get().into(),
+            ..FiscoRequest::default()
+        };
+        let signature = self.key.sign_account(&request.signing_hash(hash));
+        let AccountSignature { r, s, signer } = signature.context("it is not the key of an account")?;
+        let signature = match signer {
+            Signer::OddY(odd) => FiscoSignature::recoverable(r, s, odd),
+            Signer::PublicKey(public_key) => FiscoSignature::with_key(r, s, &public_key),
+        };
+        let raw = request.signed(signature).encode();
+        Ok(SignedTransaction {
+            hash: hash(&raw),
+            raw: hex::encode_prefixed(raw),
+        })
+    }
+}
+
+fn folder(cryptography: Cryptography) -> anyhow::Result<PathBuf> {
+    let base = state::base().context("neither XDG_STATE_HOME nor HOME is set; name a file")?;
+    Ok(base.join(FOLDER).join(match cryptography {
+        Cryptography::Standard => "ecdsa",
+        Cryptography::Sm => "sm",
+    }))
+}
+
+/// The place of an account that `newAccount` made without a file's name.
+pub(super) fn stored_file(cryptography: Cryptography, address: Address) -> anyhow::Result<PathBuf> {
+    Ok(folder(cryptography)?.join(format!("{address:#x}.pem")))
+}
+
+/// The stored accounts of an edition, ascending. No key is read.
+pub(super) fn stored(cryptography: Cryptography) -> Vec<Address> {
+    let files = folder(cryptography).ok().and_then(|folder| fs::read_dir(folder).ok());
+    let address = |file: fs::DirEntry| file.file_name().to_str()?.strip_suffix(".pem")?.parse().ok();
+    let mut addresses: Vec<Address> = files.into_iter().flatten().flatten().filter_map(address).collect();
+    addresses.sort_unstable();
+    addresses
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
+    use super::*;
+
+    #[test]
+    fn key_files_are_private_and_never_overwritten() {
+        for cryptography in [Cryptography::Standard, Cryptography::Sm] {
+            let folder = tempfile::tempdir().unwrap();
+            let file = folder.path().join("a.pem");
+            let account = Account::generate(cryptography).unwrap();
+            account.save(Some(&file)).unwrap();
+            assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
+            assert!(Account::generate(cryptography).unwrap().save(Some(&file)).is_err());
+            let loaded = Account::load(&file).unwrap();
+            assert_eq!((loaded.address, loaded.cryptography()), (account.address, cryptography));
+        }
+    }
+
+    #[test]
+    fn equal_calls_are_different_transactions() {
+        let account = Account::generate(Cryptography::Standard).unwrap();
+        let chain = ChainTarget {
+            chain_id: 1,
+            group: 1.try_into().unwrap(),
+            height: 0,
+        };
+        let hash = || account.sign(chain, TxKind::Create, Bytes::new()).unwrap().hash;
+        assert_ne!(hash(), hash());
+    }
+}

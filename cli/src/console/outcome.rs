@@ -1,0 +1,68 @@
+//! How a call or a transaction ended. Pure.
+
+use alloy_json_abi::JsonAbi;
+use alloy_primitives::{Address, B256, Bytes, U64};
+use anyhow::anyhow;
+use serde::Deserialize;
+
+use super::abi::{self, Log};
+use super::error::Refusal;
+
+/// FISCO's receipt, or its answer to `call`, which has only status and output.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Outcome {
+    /// Of a transaction, as the console computed it.
+    #[serde(skip)]
+    pub hash: Option<B256>,
+    pub status: U64,
+    pub output: Bytes,
+    #[serde(default)]
+    pub logs: Vec<Log>,
+    #[serde(default)]
+    pub contract_address: Address,
+}
+
+impl Outcome {
+    /// The output, unless it failed.
+    pub(super) fn returned(&self) -> Option<&[u8]> {
+        self.status.is_zero().then_some(&self.output)
+    }
+
+    /// Why it failed, on one escaped line; `None` if it succeeded.
+    pub(super) fn failure(&self, abi: &JsonAbi) -> Option<String> {
+        let status = match self.status.to::<u64>() {
+            0 => return None,
+            10 => "bad instruction, as after a failed assert",
+            12 => "out of gas",
+            21 => "refused by a system contract",
+            22 => "reverted",
+            25 => "permission denied",
+            26 => "there is no contract at the address",
+            30 => "the contract is frozen",
+            31 => "the account is frozen",
+            _ => "the EVM stopped",
+        };
+        Some(match abi::reason(abi, &self.output) {
+            Some(reason) => format!("{status}: {reason}"),
+            None => status.to_owned(),
+        })
+    }
+
+    /// The output of a table contract. Its negative results and its exceptions become refusals with FISCO's codes.
+    pub(super) fn checked(&self) -> Result<&[u8], Refusal> {
+        let none = JsonAbi::new();
+        if let Some(message) = self.failure(&none) {
+            let reason = abi::reason(&none, &self.output).unwrap_or_default();
+            let code = reason.split([' ', ':']).next().and_then(|word| word.parse().ok());
+            return Err(match code {
+                Some(code) => Refusal::Node { code, message },
+                None => anyhow!(message).into(),
+            });
+        }
+        match super::contract::code(&self.output) {
+            Some(code) if code < 0 => Err(Refusal::Code(code)),
+            _ => Ok(&self.output),
+        }
+    }
+}

@@ -1,0 +1,131 @@
+//! Chooses the account that signs: an agency's governance account, or one from a key file.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use althing_operator::name::AgencyName;
+use althing_types::Address;
+use anyhow::{Context, anyhow, ensure};
+use serde_json::json;
+
+use super::Session;
+use crate::console::account::{self, Account};
+use crate::console::answer::{Answer, Reply};
+use crate::console::backend::ConsoleBackend;
+
+impl<P: ConsoleBackend> Session<P> {
+    /// The agency that signs unless a key file was loaded: the one that was chosen, else the only one.
+    fn current_agency(&self) -> anyhow::Result<AgencyName> {
+        let index = self.backend.index();
+        let own: Vec<&AgencyName> = index.own.iter().collect();
+        match (&self.agency, own.as_slice()) {
+            (Some(agency), _) => Ok(agency.clone()),
+            (None, [only]) => Ok((*only).clone()),
+            (None, []) => Err(anyhow!(
+                "no agency's governance key is in {}; sign with a key file, by --pem or loadAccount (newAccount makes one)",
+                index.namespace
+            )),
+            (None, several) => {
+                let names: Vec<_> = several.iter().map(|agency| agency.as_str()).collect();
+                Err(anyhow!(
+                    "which agency? start the console with --as one of {}, or with --pem and a key file of newAccount",
+                    names.join(", ")
+                ))
+            }
+        }
+    }
+
+    /// The address that signs. No governance key is read for it.
+    pub(super) fn current_account(&self) -> anyhow::Result<Address> {
+        if let Some(loaded) = &self.loaded {
+            return Ok(loaded.address);
+        }
+        let agency = self.current_agency()?;
+        let account = self.backend.index().accounts.get(&agency).copied();
+        account.with_context(|| format!("agency {agency} has no governance account yet"))
+    }
+
+    pub(super) async fn signer(&self) -> anyhow::Result<Arc<Account>> {
+        if let Some(loaded) = &self.loaded {
+            self.check_edition(loaded).await?;
+            return Ok(Arc::clone(loaded));
+        }
+        let agency = self.current_agency()?;
+        let account = Account::new(self.backend.key(&agency).await?);
+        Ok(Arc::new(
+            account.with_context(|| format!("the governance key of {agency}"))?,
+        ))
+    }
+
+    async fn check_edition(&self, account: &Account) -> anyhow::Result<()> {
+        ensure!(
+            account.cryptography() == self.backend.cryptography().await?,
+            "the key of {:#x} is of the other edition than the consortium (getCryptoType); newAccount makes one that fits",
+            account.address
+        );
+        Ok(())
+    }
+
+    pub(super) async fn new_account(&self, file: Option<&str>) -> anyhow::Result<Reply> {
+        let account = Account::generate(self.backend.cryptography().await?)?;
+        let (address, file) = (account.address, account.save(file.map(Path::new))?);
+        let file = file.display().to_string();
+        let text = format!("newAccount: {address:#x}\nAccountPath: {file}");
+        Ok(Reply {
+            note: Some(format!("loadAccount {file}, or --pem {file}, signs with it")),
+            ..Answer::Text(text, json!({"account": address, "file": file})).into()
+        })
+    }
+
+    /// `word` is a local agency, a stored account's address, or a file.
+    pub(super) async fn load_account(&mut self, word: &str) -> anyhow::Result<Reply> {
+        if let Ok(agency) = self.own_agency(word) {
+            (self.agency, self.loaded) = (Some(agency), None);
+        } else {
+            let file = match word.parse() {
+                Ok(address) => account::stored_file(self.backend.cryptography().await?, address)?,
+                Err(_) => word.into(),
+            };
+            let account = Account::load(&file)?;
+            self.check_edition(&account).await?;
+            self.loaded = Some(Arc::new(account));
+        }
+        let address = self.current_account()?;
+        Ok(Answer::Text(format!("signing as {address:#x}"), json!({ "account": address })).into())
+    }
+
+    /// The accounts that `newAccount` has stored for this edition.
+    pub(super) async fn stored_accounts(&self) -> Vec<Address> {
+        self.backend
+            .cryptography()
+            .await
+            .map(account::stored)
+            .unwrap_or_default()
+    }
+
+    pub(super) async fn accounts(&self) -> Answer {
+        let (index, current) = (self.backend.index(), self.current_account().ok());
+        let own = index.accounts.iter().filter(|(agency, _)| index.own.contains(*agency));
+        let mut rows: Vec<_> = own.map(|(agency, account)| (*account, Some(agency.as_str()))).collect();
+        for account in self.stored_accounts().await.into_iter().chain(current) {
+            if rows.iter().all(|(known, _)| *known != account) {
+                rows.push((account, None));
+            }
+        }
+        if rows.is_empty() {
+            return Answer::Text("Empty set.".to_owned(), json!([]));
+        }
+        rows.sort_by_key(|(account, _)| current != Some(*account));
+        let (lines, values): (Vec<_>, Vec<_>) = rows
+            .into_iter()
+            .map(|(account, agency)| {
+                let is_current = current == Some(account);
+                let name = agency.map(|agency| format!(" {agency}")).unwrap_or_default();
+                let mark = if is_current { " (current account) <=" } else { "" };
+                let value = json!({"account": account, "agency": agency, "current": is_current});
+                (format!("{account}{name}{mark}"), value)
+            })
+            .unzip();
+        Answer::Text(lines.join("\n"), values.into())
+    }
+}

@@ -1,0 +1,109 @@
+//! FISCO's contract name service.
+
+use alloy_sol_types::SolCall;
+use althing_governance::fisco_abi::{CNS, Cns};
+use althing_types::Address;
+use anyhow::{Context, anyhow};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::Session;
+use crate::console::abi::{self, Artifact};
+use crate::console::answer::{Answer, Reply, SentTransaction};
+use crate::console::backend::ConsoleBackend;
+use crate::console::contract::Call;
+use crate::console::error::Refusal;
+use crate::console::escape::plain;
+use crate::table::Table;
+
+/// One version of a name.
+#[derive(Debug, Serialize, Deserialize)]
+struct Registration {
+    name: String,
+    version: String,
+    address: String,
+    abi: String,
+}
+
+fn insertion(artifact: &Artifact, address: Address, version: &str) -> Call {
+    let call = Cns::insertCall {
+        name: artifact.name.clone(),
+        version: version.to_owned(),
+        target: format!("{address:#x}"),
+        abiJson: artifact.abi_text.clone(),
+    };
+    Call::new(CNS, call.abi_encode())
+}
+
+impl<P: ConsoleBackend> Session<P> {
+    pub(super) async fn register(
+        &self,
+        artifact: &Artifact,
+        address: Address,
+        version: &str,
+    ) -> Result<Reply, Refusal> {
+        // A registered version never changes, so a mistyped address would stay.
+        let code = self.call("getCode", json!([self.group, address])).await?;
+        if code.is_null() || code == "0x" {
+            return Err(anyhow!("there is no contract at {address:#x} in group {}", self.group).into());
+        }
+        let (hash, _) = self.write(insertion(artifact, address, version)).await?;
+        Ok(Answer::Sent(SentTransaction { hash, vote: None }).into())
+    }
+
+    pub(super) async fn deploy_named(
+        &mut self,
+        artifact: &Artifact,
+        version: &str,
+        words: &[&str],
+    ) -> Result<Reply, Refusal> {
+        // Nothing is deployed for a version that is taken, or by an account that may not register it.
+        let trial = insertion(artifact, Address::ZERO, version);
+        self.simulate(&trial, self.current_account()?).await?.1.checked()?;
+        let (reply, address) = self.deploy(artifact, words).await?;
+        if let Some(address) = address {
+            let registered = self.write(insertion(artifact, address, version)).await;
+            registered.map_err(|why| anyhow!("deployed at {address:#x}, but registerCNS remains to be done: {why}"))?;
+        }
+        Ok(reply)
+    }
+
+    /// `target` is `name:version`, or a name for its newest version.
+    pub(super) async fn call_named(&self, target: &str, function: &str, words: &[&str]) -> Result<Reply, Refusal> {
+        let (name, version) = target
+            .split_once(':')
+            .map_or((target, None), |(name, version)| (name, Some(version)));
+        let found = self.registrations(name, version).await?.pop();
+        let found = found.with_context(|| format!("{target} is not registered; queryCNS {name} lists the versions"))?;
+        let abi = abi::parse(&found.abi).with_context(|| format!("read the registered ABI of {target}"))?;
+        let address = found
+            .address
+            .parse()
+            .with_context(|| format!("read the registered address of {target}"))?;
+        self.invoke(&abi, address, function, words).await
+    }
+
+    pub(super) async fn query_names(&self, name: &str, version: Option<&str>) -> Result<Reply, Refusal> {
+        let found = self.registrations(name, version).await?;
+        let mut table = Table::new(&["version", "address"]);
+        for registration in &found {
+            table.row(vec![plain(&registration.version), plain(&registration.address)]);
+        }
+        let text = if found.is_empty() {
+            "Empty set.".to_owned()
+        } else {
+            table.to_string()
+        };
+        Ok(Answer::Text(text, json!(found)).into())
+    }
+
+    /// Oldest first.
+    async fn registrations(&self, name: &str, version: Option<&str>) -> Result<Vec<Registration>, Refusal> {
+        let name = name.to_owned();
+        let input = match version.map(str::to_owned) {
+            Some(version) => Cns::selectByNameAndVersionCall { name, version }.abi_encode(),
+            None => Cns::selectByNameCall { name }.abi_encode(),
+        };
+        self.read_json(&Call::new(CNS, input)).await
+    }
+}

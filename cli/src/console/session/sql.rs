@@ -1,0 +1,88 @@
+//! Carries out SQL statements through the table contracts.
+
+use std::collections::BTreeMap;
+
+use alloy_sol_types::SolCall;
+use althing_governance::fisco_abi::Crud;
+use althing_types::Address;
+use anyhow::{Context, anyhow};
+use serde_json::{Value, json};
+
+use super::Session;
+use crate::console::answer::Answer;
+use crate::console::argument::Argument;
+use crate::console::backend::ConsoleBackend;
+use crate::console::codes::NO_TABLE;
+use crate::console::error::Refusal;
+use crate::console::escape::{plain, quoted};
+use crate::console::sql::{Operation, Schema, Statement};
+
+impl<P: ConsoleBackend> Session<P> {
+    pub(super) async fn sql(&self, arguments: &[Argument]) -> Result<Answer, Refusal> {
+        let [Argument::Sql(statement)] = arguments else {
+            return Err(anyhow!("the command takes a statement").into());
+        };
+        let schema = match &statement.operation {
+            Operation::Create(schema) => schema.clone(),
+            _ => self.schema(statement).await?,
+        };
+        let call = statement.call(&schema).map_err(Refusal::usage)?;
+        let verb = match &statement.operation {
+            Operation::Describe => {
+                let fields = json!({"key_field": schema.key, "value_field": schema.fields.join(",")});
+                return Ok(Answer::Json(json!([fields])));
+            }
+            Operation::Select { fields, .. } => {
+                let rows: Vec<_> = self.read_json(&call).await?;
+                return Ok(selected(&rows, &schema.or_all(fields)));
+            }
+            Operation::Create(_) => None,
+            Operation::Insert { .. } => Some("Insert"),
+            Operation::Update { .. } => Some("Update"),
+            Operation::Delete(_) => Some("Remove"),
+        };
+        let (hash, count) = self.write(call).await?;
+        let text = match verb {
+            Some(verb) => format!("{verb} OK, {} affected.", rows(count)),
+            None => format!("Create '{}' Ok.", plain(&statement.table)),
+        };
+        let json = json!({"code": 0, "msg": "success", "rows": count, "transactionHash": hash});
+        Ok(Answer::Text(text, json))
+    }
+
+    async fn schema(&self, statement: &Statement) -> Result<Schema, Refusal> {
+        let (_, outcome) = self.simulate(&statement.describe(), Address::ZERO).await?;
+        let found = Crud::descCall::abi_decode_returns(outcome.checked()?).context("read the table's description")?;
+        if found.keyField.is_empty() {
+            return Err(Refusal::Code(NO_TABLE));
+        }
+        Ok(Schema {
+            key: found.keyField,
+            fields: found.valueFields.split_terminator(',').map(str::to_owned).collect(),
+        })
+    }
+}
+
+/// Values are quoted, so that none can pose as a further field. A missing field is empty, as for contracts.
+fn selected(found: &[BTreeMap<String, String>], fields: &[&str]) -> Answer {
+    let (mut lines, mut values) = (Vec::new(), Vec::new());
+    for row in found {
+        let cells = fields
+            .iter()
+            .map(|field| (*field, row.get(*field).map_or("", String::as_str)));
+        let texts = cells
+            .clone()
+            .map(|(field, value)| format!("{}={}", plain(field), quoted(value)));
+        lines.push(format!("{{{}}}", texts.collect::<Vec<_>>().join(", ")));
+        values.push(cells.collect::<Value>());
+    }
+    lines.push(match found.len() {
+        0 => "Empty set.".to_owned(),
+        count => format!("{} in set.", rows(count)),
+    });
+    Answer::Text(lines.join("\n"), values.into())
+}
+
+fn rows(count: usize) -> String {
+    format!("{count} {}", if count == 1 { "row" } else { "rows" })
+}

@@ -1,0 +1,176 @@
+//! FISCO's subset of SQL, from sqlparser's tokens, keywords and lists.
+//!
+//! Its rules for whole statements are not used. They accept hundreds of clauses, and ignoring one would change the wrong rows. They also
+//! build trees as deep as the input is long. No rule here recurses.
+
+use sqlparser::dialect::MySqlDialect;
+use sqlparser::keywords::Keyword;
+use sqlparser::parser::{Parser, ParserError};
+use sqlparser::tokenizer::Token;
+
+use super::{Comparison, Filter, Operation, Schema, Statement};
+
+type Parsed<T> = Result<T, ParserError>;
+
+/// Reads one statement. The error says what was expected where.
+pub(crate) fn parse(text: &str) -> Result<Statement, String> {
+    let parsed = Parser::new(&MySqlDialect {}).try_with_sql(text).and_then(|mut parser| {
+        let statement = statement(&mut parser)?;
+        let _ = parser.consume_token(&Token::SemiColon);
+        match parser.next_token() {
+            end if end.token == Token::EOF => Ok(statement),
+            more => parser.expected("the end (there is no or, order by, group by or second row)", more),
+        }
+    });
+    parsed.map_err(|error| match error {
+        ParserError::TokenizerError(message) | ParserError::ParserError(message) => message,
+        other => other.to_string(),
+    })
+}
+
+fn statement(parser: &mut Parser<'_>) -> Parsed<Statement> {
+    use Keyword::{CREATE, DELETE, DESC, INSERT, SELECT, UPDATE};
+    let (table, operation) = match parser.expect_one_of_keywords(&[CREATE, INSERT, SELECT, UPDATE, DELETE, DESC])? {
+        CREATE => (name_after(parser, Keyword::TABLE)?, Operation::Create(schema(parser)?)),
+        INSERT => {
+            let table = name_after(parser, Keyword::INTO)?;
+            let has_fields = parser.peek_token().token == Token::LParen;
+            let fields = if has_fields { list(parser, name)? } else { vec![] };
+            parser.expect_keyword_is(Keyword::VALUES)?;
+            let values = list(parser, value)?;
+            (table, Operation::Insert { fields, values })
+        }
+        SELECT => {
+            let is_all = parser.consume_token(&Token::Mul);
+            let fields = if is_all {
+                vec![]
+            } else {
+                parser.parse_comma_separated(name)?
+            };
+            let (table, filter) = (name_after(parser, Keyword::FROM)?, filter(parser)?);
+            (table, Operation::Select { fields, filter })
+        }
+        UPDATE => {
+            let table = name(parser)?;
+            parser.expect_keyword_is(Keyword::SET)?;
+            let (values, filter) = (parser.parse_comma_separated(assignment)?, filter(parser)?);
+            (table, Operation::Update { values, filter })
+        }
+        DELETE => (name_after(parser, Keyword::FROM)?, Operation::Delete(filter(parser)?)),
+        _ => (name(parser)?, Operation::Describe),
+    };
+    Ok(Statement { table, operation })
+}
+
+fn list<T>(parser: &mut Parser<'_>, mut item: impl FnMut(&mut Parser<'_>) -> Parsed<T>) -> Parsed<Vec<T>> {
+    parser.expect_token(&Token::LParen)?;
+    let items = parser.parse_comma_separated(|parser| item(parser))?;
+    parser.expect_token(&Token::RParen)?;
+    Ok(items)
+}
+
+fn name(parser: &mut Parser<'_>) -> Parsed<String> {
+    let next = parser.next_token();
+    match &next.token {
+        // The contract takes the fields as one list with commas.
+        Token::Word(word) if !word.value.contains(',') => Ok(word.value.clone()),
+        _ => parser.expected("the name of a table or field", next),
+    }
+}
+
+fn name_after(parser: &mut Parser<'_>, keyword: Keyword) -> Parsed<String> {
+    parser.expect_keyword_is(keyword)?;
+    name(parser)
+}
+
+/// As in FISCO's console, a bare word is text too.
+fn value(parser: &mut Parser<'_>) -> Parsed<String> {
+    let is_negative = parser.consume_token(&Token::Minus);
+    let next = parser.next_token();
+    match (&next.token, is_negative) {
+        (Token::Number(..), true) => Ok(format!("-{}", next.token)),
+        (Token::Number(..), false) => Ok(next.token.to_string()),
+        (Token::SingleQuotedString(text) | Token::DoubleQuotedString(text), false) => Ok(text.clone()),
+        (Token::HexStringLiteral(digits), false) => Ok(format!("0x{digits}")),
+        (Token::Word(word), false) if word.keyword != Keyword::NULL => Ok(word.value.clone()),
+        _ => parser.expected(
+            "a number, a word or text in quotes (there is no null and no expression)",
+            next,
+        ),
+    }
+}
+
+fn assignment(parser: &mut Parser<'_>) -> Parsed<(String, String)> {
+    let field = name(parser)?;
+    parser.expect_token(&Token::Eq)?;
+    Ok((field, value(parser)?))
+}
+
+fn schema(parser: &mut Parser<'_>) -> Parsed<Schema> {
+    const PRIMARY_KEY: [Keyword; 2] = [Keyword::PRIMARY, Keyword::KEY];
+    let (mut keys, mut fields) = (Vec::new(), Vec::new());
+    list(parser, |parser| {
+        if parser.parse_keywords(&PRIMARY_KEY) {
+            keys.extend(list(parser, name)?);
+            return Ok(());
+        }
+        let field = name(parser)?;
+        // All values are text, so the type and its size are ignored.
+        let kind = parser.next_token();
+        if !matches!(&kind.token, Token::Word(word) if word.keyword != Keyword::PRIMARY) {
+            return parser.expected("a type such as varchar", kind);
+        }
+        if parser.peek_token().token == Token::LParen {
+            list(parser, |parser| parser.parse_literal_uint())?;
+        }
+        if parser.parse_keywords(&PRIMARY_KEY) {
+            keys.push(field.clone());
+        }
+        fields.push(field);
+        Ok(())
+    })?;
+    let place = fields.iter().position(|field| keys == [field.as_str()]);
+    let wrong = || ParserError::ParserError("exactly one of the fields must be the primary key".to_owned());
+    let key = fields.remove(place.ok_or_else(wrong)?);
+    Ok(Schema { key, fields })
+}
+
+fn filter(parser: &mut Parser<'_>) -> Parsed<Filter> {
+    if !parser.parse_keyword(Keyword::WHERE) {
+        return parser.expected(
+            "where with the key (there is no scan, join or expression)",
+            parser.peek_token(),
+        );
+    }
+    let mut comparisons = vec![comparison(parser)?];
+    while parser.parse_keyword(Keyword::AND) {
+        comparisons.push(comparison(parser)?);
+    }
+    let mut limit = None;
+    if parser.parse_keyword(Keyword::LIMIT) {
+        let first = parser.parse_literal_uint()?;
+        limit = Some(if parser.consume_token(&Token::Comma) {
+            (first, parser.parse_literal_uint()?)
+        } else if parser.parse_keyword(Keyword::OFFSET) {
+            (parser.parse_literal_uint()?, first)
+        } else {
+            (0, first)
+        });
+    }
+    Ok(Filter { comparisons, limit })
+}
+
+fn comparison(parser: &mut Parser<'_>) -> Parsed<Comparison> {
+    let (field, next) = (name(parser)?, parser.next_token());
+    let operator = match next.token {
+        Token::Eq => "eq",
+        Token::Neq => "ne",
+        Token::Gt => "gt",
+        Token::GtEq => "ge",
+        Token::Lt => "lt",
+        Token::LtEq => "le",
+        _ => return parser.expected("one of =, !=, <, <=, > and >=", next),
+    };
+    let value = value(parser)?;
+    Ok(Comparison { field, operator, value })
+}

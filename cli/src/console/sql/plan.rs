@@ -1,0 +1,156 @@
+//! From a statement to the call that carries it out (docs/tables.md).
+
+use std::collections::BTreeMap;
+
+use alloy_sol_types::SolCall;
+use althing_governance::fisco_abi::{CRUD, Crud, TABLE_FACTORY, TableFactory};
+use anyhow::{Context, bail, ensure};
+use serde_json::json;
+
+use super::{Filter, Operation, Statement};
+use crate::console::contract::Call;
+use crate::console::parse::truncated;
+
+/// The fields of a table.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Schema {
+    pub key: String,
+    /// All but the key.
+    pub fields: Vec<String>,
+}
+
+impl Statement {
+    /// The call that asks for the table's schema.
+    pub(crate) fn describe(&self) -> Call {
+        let table = self.table.clone();
+        Call::new(CRUD, Crud::descCall { table }.abi_encode())
+    }
+
+    /// Fails if the statement does not fit the table, or if the contract would give it another meaning than SQL does.
+    pub(crate) fn call(&self, schema: &Schema) -> anyhow::Result<Call> {
+        let (table, options) = (self.table.clone(), String::new());
+        let input = match &self.operation {
+            Operation::Describe => return Ok(self.describe()),
+            Operation::Create(Schema { key, fields }) => {
+                let create = TableFactory::createTableCall::new((table, key.clone(), fields.join(",")));
+                return Ok(Call::new(TABLE_FACTORY, create.abi_encode()));
+            }
+            Operation::Insert { fields, values } => {
+                let fields = schema.or_all(fields);
+                let (names, count) = (fields.join(", "), values.len());
+                ensure!(fields.len() == count, "{count} values do not fit the fields {names}");
+                let mut entry = schema.entry(fields.into_iter().zip(values.iter().map(String::as_str)))?;
+                let key = entry.remove(schema.key.as_str());
+                let key = key.with_context(|| format!("the key {} needs a value", schema.key))?;
+                Crud::insertCall::new((table, key.to_owned(), json!(entry).to_string(), options)).abi_encode()
+            }
+            Operation::Select { fields, filter } => {
+                fields.iter().try_for_each(|field| schema.check(field))?;
+                let (key, condition) = schema.condition(filter)?;
+                Crud::selectCall::new((table, key, condition, options)).abi_encode()
+            }
+            Operation::Update { values, filter } => {
+                let entry = schema.entry(values.iter().map(|(field, value)| (field.as_str(), value.as_str())))?;
+                let (key, condition) = schema.condition(filter)?;
+                Crud::updateCall::new((table, key, json!(entry).to_string(), condition, options)).abi_encode()
+            }
+            Operation::Delete(filter) => {
+                let (key, condition) = schema.condition(filter)?;
+                Crud::removeCall::new((table, key, condition, options)).abi_encode()
+            }
+        };
+        Ok(Call::new(CRUD, input))
+    }
+}
+
+impl Schema {
+    /// The given fields; if there are none, the key and then the others.
+    pub(crate) fn or_all<'a>(&'a self, given: &'a [String]) -> Vec<&'a str> {
+        match given {
+            [] => [&self.key]
+                .into_iter()
+                .chain(&self.fields)
+                .map(String::as_str)
+                .collect(),
+            given => given.iter().map(String::as_str).collect(),
+        }
+    }
+
+    fn check(&self, field: &str) -> anyhow::Result<()> {
+        let (all, found) = (self.or_all(&[]), truncated(field));
+        ensure!(
+            all.contains(&field),
+            "the table has no field {found}; it has {}",
+            all.join(", ")
+        );
+        Ok(())
+    }
+
+    fn entry<'a>(
+        &self,
+        values: impl Iterator<Item = (&'a str, &'a str)>,
+    ) -> anyhow::Result<BTreeMap<&'a str, &'a str>> {
+        let mut entry = BTreeMap::new();
+        for (field, value) in values {
+            self.check(field)?;
+            ensure!(entry.insert(field, value).is_none(), "{field} is named twice");
+        }
+        Ok(entry)
+    }
+
+    /// The key's value, and the rest of the filter in JSON.
+    fn condition(&self, filter: &Filter) -> anyhow::Result<(String, String)> {
+        let mut ranges: BTreeMap<&str, Vec<(&str, &str)>> = BTreeMap::new();
+        for comparison in &filter.comparisons {
+            self.check(&comparison.field)?;
+            let range = ranges.entry(&comparison.field).or_default();
+            range.push((comparison.operator, &comparison.value));
+        }
+        let key = ranges.remove(self.key.as_str()).unwrap_or_default();
+        let [("eq", key)] = key[..] else {
+            bail!(
+                "where must compare the key once, with =, as in: where {} = 'a'",
+                self.key
+            );
+        };
+        let mut condition = json!({});
+        for (field, mut range) in ranges {
+            range.sort_unstable();
+            check_range(field, &range)?;
+            for (operator, value) in range {
+                condition[field][operator] = json!(value);
+            }
+        }
+        if let Some((offset, count)) = filter.limit {
+            condition["limit"]["limit"] = json!(format!("{offset},{count}"));
+        }
+        Ok((key.to_owned(), condition.to_string()))
+    }
+}
+
+/// The contract keeps one range for each field. A further comparison would replace an earlier one, and `> 1 and < 1` would mean `!= 1`.
+fn check_range(field: &str, sorted: &[(&str, &str)]) -> anyhow::Result<()> {
+    let number = |value: &str| {
+        let wrong = || {
+            format!(
+                "{field} is ordered against {:?}, which is no integer of 64 bits",
+                truncated(value)
+            )
+        };
+        value.parse::<i64>().ok().with_context(wrong)
+    };
+    match *sorted {
+        [("eq" | "ne", _)] => {}
+        [(_, end)] => drop(number(end)?),
+        [(above @ ("ge" | "gt"), low), (below @ ("le" | "lt"), high)] => {
+            let (low, high) = (number(low)?, number(high)?);
+            let is_closed = (above, below) == ("ge", "le");
+            ensure!(
+                low < high || (low == high && is_closed),
+                "no value of {field} lies in that range"
+            );
+        }
+        _ => bail!("{field} may have one comparison, or one lower and one upper bound"),
+    }
+    Ok(())
+}

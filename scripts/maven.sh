@@ -1,0 +1,33 @@
+# Sourced by setup.sh: artifacts from Maven, without Java.
+# shellcheck shell=bash
+
+# maven_download ARTIFACT FOLDER writes FOLDER/artifact.jar. Each download has its own downloader, because parts of the setup run side by side.
+maven_download() {
+  python3 -m venv "$2/downloader" &&
+    "$2/downloader/bin/python" -m pip install --quiet --disable-pip-version-check --only-binary=:all: --require-hashes -r "$root/scripts/maven.txt" &&
+    "$2/downloader/bin/maven-artifact" "$1" "$2/artifact.jar" >/dev/null
+}
+
+# fisco_compiler VERSION SHA256 installs FISCO's Solidity compilers as $cache/bin/solcJ-VERSION-ecdsa and -sm.
+fisco_compiler() {
+  local folder edition programs=linux code=0
+  if [ -x "$cache/bin/solcJ-$1-sm" ]; then
+    say 'already there'
+    return
+  fi
+  [ "$(uname -m)" != aarch64 ] || programs=linux/arm
+  folder=$(mktemp -d)
+  if ! maven_download "org.fisco-bcos:solcJ:$1" "$folder"; then
+    code=1
+  elif ! sha256sum --check --status <<<"$2  $folder/artifact.jar"; then
+    say "org.fisco-bcos:solcJ:$1 is not what scripts/setup.sh pins; check your Maven mirror" >&2
+    code=1
+  else
+    python3 -m zipfile --extract "$folder/artifact.jar" "$folder"
+    for edition in ecdsa sm; do
+      install -D "$folder/native/$edition/$programs/solc/solc" "$cache/bin/solcJ-$1-$edition"
+    done
+  fi
+  rm -r "$folder"
+  return "$code"
+}
