@@ -1,5 +1,13 @@
 //! Escapes untrusted text, so that it cannot control the terminal.
 
+/// The part of a rejected word that an error quotes.
+const QUOTED_CHARS_MAX: usize = 140;
+
+/// As much of a word as an error quotes.
+pub(super) fn truncated(word: &str) -> String {
+    crate::wrap::shortened(word, QUOTED_CHARS_MAX)
+}
+
 /// Whether a character is a C0 or C1 control (ECMA-48), a bidirectional formatting mark (Unicode, UAX 9)
 /// or a zero-width character.
 fn needs_escape(character: char) -> bool {

@@ -3,12 +3,11 @@
 use althing_operator::governance::Names;
 
 use super::argument::Argument;
+use super::escape::truncated;
 use super::sql;
 use super::table::{self, Action, Arity, CommandSpec};
 use super::words::{join_statement, split_keeping_lists};
 
-/// The part of a rejected word that an error quotes.
-const QUOTED_CHARS_MAX: usize = 140;
 /// The words that ask for the help of the command before them, as FISCO's console takes them.
 const HELP: [&str; 7] = ["-h", "-help", "--h", "--H", "--help", "-H", "help"];
 
@@ -173,11 +172,6 @@ fn arguments(row: &'static CommandSpec, words: &[String], names: &Names<'_>) -> 
         })?);
     }
     Ok(read)
-}
-
-/// As much of a word as an error quotes.
-pub(super) fn truncated(word: &str) -> String {
-    crate::wrap::shortened(word, QUOTED_CHARS_MAX)
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use althing_crypto::HashFn;
 use anyhow::{anyhow, bail, ensure};
 
 use super::{hashes, resolve, selector};
-use crate::console::parse::truncated;
+use crate::console::escape::truncated;
 
 /// The creation code with the constructor's arguments. Fails if the code was compiled for the other `evmHash`.
 pub(crate) fn creation(abi: &JsonAbi, code: &[u8], words: &[&str], hash: HashFn) -> anyhow::Result<Vec<u8>> {

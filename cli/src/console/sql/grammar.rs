@@ -8,7 +8,7 @@ use sqlparser::keywords::Keyword;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
-use super::{Comparison, Filter, Operation, Schema, Statement};
+use super::statement::{Comparison, Filter, Operation, Schema, Statement};
 
 type Parsed<T> = Result<T, ParserError>;
 

@@ -6,52 +6,9 @@
 
 mod grammar;
 mod plan;
+mod statement;
 #[cfg(test)]
 mod tests;
 
 pub(super) use grammar::parse;
-pub(super) use plan::Schema;
-
-/// A statement about one table.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Statement {
-    pub table: String,
-    pub operation: Operation,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Operation {
-    Create(Schema),
-    Describe,
-    /// Without fields, the values are those of all fields.
-    Insert {
-        fields: Vec<String>,
-        values: Vec<String>,
-    },
-    /// No fields stand for `*`.
-    Select {
-        fields: Vec<String>,
-        filter: Filter,
-    },
-    Update {
-        values: Vec<(String, String)>,
-        filter: Filter,
-    },
-    Delete(Filter),
-}
-
-/// `where` and `limit`.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Filter {
-    comparisons: Vec<Comparison>,
-    /// Offset and count.
-    limit: Option<(u64, u64)>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Comparison {
-    field: String,
-    /// As the CRUD contract names it: `eq`, `ne`, `gt`, `ge`, `lt` or `le`.
-    operator: &'static str,
-    value: String,
-}
+pub(super) use statement::{Operation, Schema, Statement};

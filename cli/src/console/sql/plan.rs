@@ -7,17 +7,9 @@ use althing_governance::fisco_abi::{CRUD, Crud, TABLE_FACTORY, TableFactory};
 use anyhow::{Context, bail, ensure};
 use serde_json::json;
 
-use super::{Filter, Operation, Statement};
+use super::statement::{Filter, Operation, Schema, Statement};
 use crate::console::contract::Call;
-use crate::console::parse::truncated;
-
-/// The fields of a table.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Schema {
-    pub key: String,
-    /// All but the key.
-    pub fields: Vec<String>,
-}
+use crate::console::escape::truncated;
 
 impl Statement {
     /// The call that asks for the table's schema.
