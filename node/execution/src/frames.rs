@@ -2,22 +2,23 @@
 
 use std::sync::atomic::Ordering;
 
-use revm::context::{Cfg as _, ContextTr, JournalTr, LocalContextTr};
+use althing_types::Bytes;
+use revm::context::{Cfg as _, ContextTr, JournalTr};
 use revm::context_interface::journaled_state::account::JournaledAccountTr;
 use revm::handler::instructions::EthInstructions;
-use revm::handler::{EvmTr, FrameData, FrameInitOrResult, FrameResult, ItemOrResult};
-use revm::interpreter::interpreter::EthInterpreter;
+use revm::handler::{EthFrame, EvmTr, FrameData, FrameInitOrResult, FrameResult, ItemOrResult};
+use revm::interpreter::interpreter::{EthInterpreter, ExtBytecode};
 use revm::interpreter::interpreter_action::{FrameInit, FrameInput};
-use revm::interpreter::interpreter_types::{Jumps, LoopControl};
+use revm::interpreter::interpreter_types::{Jumps, LoopControl, ReturnData};
 use revm::interpreter::{
     CreateInputs, CreateScheme, InstructionResult, Interpreter, InterpreterAction, InterpreterResult,
 };
 
 use crate::evm::{Machine, TransactError};
 use crate::evm_hash::{code_hash, create_address, create2_address};
+use crate::footprint::{HOLDING_WORK, settle};
 use crate::host::{Host, check_code};
 use crate::recorder::StepObserver;
-use crate::work::Excess;
 use crate::{prices, rights, system, transfers};
 
 /// Runs the first frame and all that it calls.
@@ -81,6 +82,8 @@ fn begin(evm: &mut Machine<'_>, mut frame: FrameInit) -> Result<Option<FrameResu
 /// Runs the innermost frame until it calls or ends. After an excess every frame is out of gas as soon as its turn comes, so none can catch it.
 fn resume<'a>(evm: &mut Machine<'a>) -> Result<FrameInitOrResult<<Machine<'a> as EvmTr>::Frame>, TransactError> {
     let (frame, host) = (evm.frame_stack.get(), &mut evm.ctx);
+    host.chain.footprint.enter(frame);
+    settle(host);
     let mut action = None;
     if host.chain.meter.excess().is_none() {
         let next = match &mut evm.inspector {
@@ -90,14 +93,27 @@ fn resume<'a>(evm: &mut Machine<'a>) -> Result<FrameInitOrResult<<Machine<'a> as
         if let (FrameData::Create(_), InterpreterAction::Return(result)) = (&frame.data, &next) {
             count_deposit(host, result);
         }
-        check_sizes(host);
+        check_code(host);
+        settle(host);
         action = host.chain.meter.excess().is_none().then_some(next);
     }
     let out_of_gas = || InterpreterAction::Return(InterpreterResult::new_oog(frame.interpreter.gas.limit(), 0));
     let action = action.unwrap_or_else(out_of_gas);
     let next = frame.process_next_action::<_, TransactError>(host, action)?;
     frame.set_finished(next.is_result());
+    if next.is_result() {
+        release(frame);
+    }
     Ok(next)
+}
+
+/// Frees the buffers of a frame that has ended. revm keeps the frame for as long as the machine lives.
+fn release(frame: &mut EthFrame) {
+    frame.interpreter.return_data.set_buffer(Bytes::new());
+    if matches!(frame.data, FrameData::Create(_)) {
+        frame.input = FrameInput::Empty;
+        frame.interpreter.bytecode = ExtBytecode::default();
+    }
 }
 
 /// revm's loop over instructions, with the count of their work.
@@ -118,7 +134,7 @@ fn interpret<'a>(
         let work = before.saturating_sub(interpreter.gas.remaining());
         let work = work.wrapping_add(surcharge.into());
         match step {
-            Ok(()) if host.chain.meter.count(work) => {}
+            Ok(()) if host.chain.meter.count(work) && (work < HOLDING_WORK || settle(host)) => {}
             Ok(()) => break (InstructionResult::OutOfGas, 0),
             Err(end) => break (end, work),
         }
@@ -143,14 +159,7 @@ fn count_deposit(host: &mut Host<'_>, result: &InterpreterResult) {
     let is_paid = result.gas.remaining() >= host.cfg.gas_params.code_deposit_cost(bytes);
     if result.is_ok() && is_paid && bytes <= host.cfg.max_code_size() {
         host.chain.meter.count(bytes as u64 * prices::CODE_BYTE_WORK);
-    }
-}
-
-/// Checks the limits that work does not imply.
-fn check_sizes(host: &mut Host<'_>) {
-    check_code(host);
-    if host.local.shared_memory_buffer().borrow().len() > prices::MEMORY_BYTES_MAX {
-        host.chain.meter.exceed(Excess::Memory);
+        host.chain.footprint.hold(bytes);
     }
 }
 

@@ -8,6 +8,7 @@ use althing_types::{Address, Bytes, HashFn, U256};
 use revm::context::{BlockEnv, CfgEnv, Context, Journal, TxEnv};
 
 use crate::denial::DenialReason;
+use crate::footprint::Footprint;
 use crate::prices::CODE_BYTES_OF_ONE;
 use crate::receipt::status;
 use crate::state::StateCache;
@@ -41,6 +42,9 @@ pub(crate) struct HostContext<'a> {
     /// The form of the group's state, on which the work of a write depends.
     pub(crate) state: StateKind,
     pub(crate) meter: Meter,
+    pub(crate) footprint: Footprint,
+    /// The count with which the next transaction begins. Only a simulation sets it.
+    pub(crate) carried: Footprint,
     /// Whether transfers of value appear among the events, as only a simulation asks (`transfers`).
     pub(crate) traces_transfers: bool,
     /// The bytes of loaded code, those of the block's earlier transactions included, at which this one has loaded too much.
@@ -70,6 +74,8 @@ impl<'a> HostContext<'a> {
             has_write_rules: false,
             state,
             meter: Meter::default(),
+            footprint: Footprint::default(),
+            carried: Footprint::default(),
             traces_transfers: false,
             code_bytes_max: 0,
             slots: SlotCache::default(),
@@ -83,6 +89,7 @@ impl<'a> HostContext<'a> {
         self.revert_status = status::REVERT;
         self.handles = Handles::default();
         self.meter = Meter::new(work);
+        self.footprint = std::mem::take(&mut self.carried);
         self.code_bytes_max = code_bytes + CODE_BYTES_OF_ONE;
         self.slots = SlotCache::default();
         self.outputs = HashMap::default();

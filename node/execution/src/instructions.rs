@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::{Address, B256, U256};
 use revm::bytecode::opcode::{
-    EXTCODECOPY, EXTCODEHASH, EXTCODESIZE, JUMPDEST, KECCAK256, LOG0, LOG1, LOG2, LOG3, LOG4, SSTORE, TSTORE,
+    EXTCODECOPY, EXTCODEHASH, EXTCODESIZE, JUMPDEST, KECCAK256, LOG0, LOG1, LOG2, LOG3, LOG4, SSTORE,
 };
 use revm::context::ContextError;
 use revm::context_interface::Host as _;
@@ -31,7 +31,6 @@ pub(crate) fn instructions<'a>(spec: SpecId) -> EthInstructions<EthInterpreter, 
     let own = [
         (JUMPDEST, Instruction::new(jumpdest)),
         (SSTORE, Instruction::new(sstore)),
-        (TSTORE, Instruction::new(tstore)),
         (KECCAK256, Instruction::new(hash)),
         (EXTCODEHASH, Instruction::new(code_hash)),
         (EXTCODESIZE, Instruction::new(code_size)),
@@ -61,7 +60,6 @@ fn jumpdest<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
 /// `SSTORE` with a write permission check. The call frame reverts if permission is denied.
 fn sstore<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
     let (interpreter, host) = (context.interpreter, context.host);
-    host.chain.meter.count_write();
     let contract = interpreter.input.target_address();
     match rights::check_write(host, contract) {
         Ok(None) => {
@@ -90,12 +88,6 @@ fn sstore<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
             Err(InstructionResult::FatalExternalError)
         }
     }
-}
-
-/// `TSTORE`, which is remembered until the transaction ends.
-fn tstore<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
-    context.host.chain.meter.count_write();
-    ethereum::host::tstore(context)
 }
 
 /// An event, `LOG0` to `LOG4`: large ones are more work.

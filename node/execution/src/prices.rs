@@ -51,9 +51,7 @@ pub(crate) const DELEGATED_CALL_WORK: u64 = 300;
 /// A receipt keeps the output of a transaction that did this much work for each byte of it. Bytes from storage or from the
 /// transaction's input always cost more; untouched memory costs next to nothing, and would fill the disk of every node.
 pub(crate) const OUTPUT_BYTE_WORK: u64 = 8;
-/// Words that a transaction may write, into its storage or for its own time. Each is remembered until it ends.
-pub(crate) const WRITES_MAX: u32 = 1 << 18;
-/// Bytes of memory in all open call frames together. The gas of memory is quadratic in one frame, but linear in their number.
+/// Bytes of memory that a transaction, a call or a simulation may take, as `footprint` counts them. A node runs seven at once by default.
 pub(crate) const MEMORY_BYTES_MAX: usize = 64 << 20;
 /// The most gas that the EVM is given, whatever `tx_gas_limit` allows. An instruction takes its memory before its work is counted, and this
 /// much pays for 32 MiB.

@@ -5,11 +5,11 @@ use std::sync::atomic::AtomicBool;
 use alloy_rpc_types_trace::geth::GethTrace;
 use althing_types::{RecoveredTransaction, StateReader};
 
-use crate::recorder::{Recorder, Room, Tracer};
+use crate::recorder::{Recorder, Room, TraceTooLong, Tracer};
 use crate::{BlockBuilder, BlockContext, ExecutionError, Limit, PushOutcome, RandomIds, Rules};
 
-/// Runs `transactions`, the beginning of a block, over its parent's state, and traces those from index `first` on. None if the traces
-/// together take more than about `bytes_max`, in memory or as JSON.
+/// Runs `transactions`, the beginning of a block, over its parent's state, and traces those from index `first` on. The traces
+/// together may take about `bytes_max`, in memory or as JSON.
 pub fn trace_block(
     rules: &Rules,
     state: &dyn StateReader,
@@ -19,7 +19,7 @@ pub fn trace_block(
     tracer: Tracer,
     bytes_max: usize,
     cancel: &AtomicBool,
-) -> Result<Option<Vec<GethTrace>>, ExecutionError> {
+) -> Result<Result<Vec<GethTrace>, TraceTooLong>, ExecutionError> {
     // The block was valid, so none of its randomids had been used.
     let used = RandomIds::default();
     let mut builder = BlockBuilder::new(rules, state, &used, block, cancel);
@@ -31,7 +31,7 @@ pub fn trace_block(
         let machine = builder.machine();
         let finished = match (machine.inspector.take(), outcome) {
             // First, because a transaction that its recorder ended counts with all its work, and may not fit any more.
-            (Some(recorder), _) if recorder.is_full() => Ok(None),
+            (Some(recorder), _) if recorder.is_full() => Ok(Err(TraceTooLong)),
             (Some(recorder), PushOutcome::Included { gas_used }) => recorder.finish(&machine.ctx, state, gas_used),
             (None, PushOutcome::Included { .. }) => continue,
             (_, PushOutcome::Full(Limit::Time)) => return Err(ExecutionError::Cancelled),
@@ -40,11 +40,11 @@ pub fn trace_block(
                 return Err(ExecutionError::Internal(format!("{why}: {other:?}")));
             }
         };
-        let Some((trace, left)) = finished? else {
-            return Ok(None);
+        let Ok((trace, left)) = finished? else {
+            return Ok(Err(TraceTooLong));
         };
         traces.push(trace);
         room = left;
     }
-    Ok(Some(traces))
+    Ok(Ok(traces))
 }

@@ -81,8 +81,8 @@ pub enum InvalidReason {
     },
     /// Its bytes and lists alone are more work than a transaction may do.
     #[error(
-        "work limit exceeded: its bytes need {needed} units of work, and no transaction of this group may do more than {accepted}; divide \
-         it, or have the committee vote for a longer consensus_timeout"
+        "work limit exceeded: its bytes, access list and authorisations need {needed} units of work, and no transaction of this group may do \
+         more than {accepted}; divide it, or have the committee vote for a longer consensus_timeout"
     )]
     IntrinsicWork { needed: u64, accepted: u64 },
     /// It sends more than its sender has. Fees are no part of this.

@@ -4,7 +4,7 @@
 use althing_types::{Bytes, HashFn};
 
 use crate::evm_hash::error_output;
-use crate::prices::{CODE_BYTES_OF_ONE, MEMORY_BYTES_MAX, WRITES_MAX};
+use crate::prices::{CODE_BYTES_OF_ONE, MEMORY_BYTES_MAX};
 
 /// A limit that ends a transaction or a call as a whole.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -15,20 +15,18 @@ pub(crate) enum Excess {
          longer consensus_timeout"
     )]
     Work(u64),
-    #[error("write limit exceeded: it writes more than {WRITES_MAX} words; divide it, since no vote raises this limit")]
-    Writes,
     #[error(
         "code limit exceeded: it loads more than {CODE_BYTES_OF_ONE} bytes of contracts; divide it, since no vote raises this limit"
     )]
     Code,
     #[error(
-        "memory limit exceeded: its call frames hold more than {MEMORY_BYTES_MAX} bytes; divide it, since no vote raises this limit"
+        "memory limit exceeded: its call frames, loaded and written words, events and table rows take more than {MEMORY_BYTES_MAX} bytes; \
+         divide it, since no vote raises this limit"
     )]
     Memory,
-    #[error(
-        "memory limit exceeded: its handles and selected rows take more than {MEMORY_BYTES_MAX} bytes; divide it, since no vote raises this limit"
-    )]
-    Handles,
+    /// Only under a recorder, which then gives no trace.
+    #[error("its trace is too long")]
+    Trace,
 }
 
 impl Excess {
@@ -44,7 +42,6 @@ pub(crate) struct Meter {
     budget: u64,
     /// Negative after any excess, so that the interpreter's loop tests one number.
     left: i64,
-    writes: u32,
     /// An excess of something other than work.
     other: Option<Excess>,
 }
@@ -69,14 +66,6 @@ impl Meter {
     pub(crate) const fn discount(&mut self, gas: u64) {
         if self.left >= 0 {
             self.left = self.left.saturating_add_unsigned(gas);
-        }
-    }
-
-    /// Counts a write to storage or to transient storage.
-    pub(crate) fn count_write(&mut self) {
-        self.writes += 1;
-        if self.writes > WRITES_MAX {
-            self.exceed(Excess::Writes);
         }
     }
 

@@ -23,8 +23,12 @@ pub(super) fn with_state<T>(
     let header = ledger.header(context.height).map_err(reads::error)?;
     let header = header.ok_or(BackendError::UnknownBlock(context.height))?;
     let assembler = group.assembler();
-    let is_newest = context.in_next_block || context.height == ledger.head().height;
-    let config = assembler.active_config().of_block(header.header.gas_limit, is_newest);
+    // The head's is known, which saves most calls from reading the state of governance.
+    let config = if context.height == ledger.head().height {
+        assembler.active_config().config()
+    } else {
+        assembler.active_config().of_state(&state).map_err(reads::state_error)?
+    };
     let (height, unix_ms, proposer) = if context.in_next_block {
         let unix_ms = group.clock().unix_ms().max(header.section.unix_ms + 1);
         (context.height + 1, unix_ms, group.consensus().leader)

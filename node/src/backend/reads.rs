@@ -97,7 +97,7 @@ pub(super) fn logs(ledger: &Ledger, search: &LogSearch<'_>, cancel: &Cancel) -> 
     })
 }
 
-/// Reads each receipt at most once, so the gas of a block bounds the work.
+/// Reads each receipt at most once, so the work of a block bounds its time.
 pub(super) fn block_logs(
     ledger: &Ledger,
     from: LogCursor,

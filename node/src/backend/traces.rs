@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use althing_execution::{self as evm, ExecutionError, Tracer};
+use althing_execution::{self as evm, ExecutionError, TraceTooLong, Tracer};
 use althing_rpc::backend::{BackendError, CallContext, CallRequest, Cancel, GethTrace, TraceError, TraceOptions};
 use althing_types::{B256, RecoveredTransaction};
 
@@ -54,7 +54,9 @@ pub(super) fn block(
         other => BackendError::Internal(other.to_string()),
     })?;
     let hashes = transactions.iter().skip(first).map(|it| it.transaction.hash());
-    Ok(hashes.zip(traces.ok_or(TraceError::TooLong)?).collect())
+    Ok(hashes
+        .zip(traces.map_err(|TraceTooLong| TraceError::TooLong)?)
+        .collect())
 }
 
 pub(super) fn call(
@@ -66,5 +68,5 @@ pub(super) fn call(
     let (tracer, request) = (tracer(options)?, calls::request(asked));
     let query = |context: &evm::CallContext<'_>| evm::trace_call(context, &request, tracer, options.bytes_max);
     let trace = calls::with_state(group, context, query)?.map_err(TraceError::Call)?;
-    trace.ok_or(TraceError::TooLong)
+    trace.map_err(|TraceTooLong| TraceError::TooLong)
 }

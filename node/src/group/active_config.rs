@@ -45,19 +45,6 @@ impl ActiveConfig {
         BlockLimits::new(config, self.block_bytes)
     }
 
-    /// The configuration for a query at a block. A past block takes its gas limit from the header and the rest from genesis, which votes in
-    /// the state override. The newest block uses the next block's configuration, so that the result also holds for a transaction.
-    pub fn of_block(&self, header_gas: u64, is_newest: bool) -> SystemConfig {
-        if is_newest {
-            self.config()
-        } else {
-            SystemConfig {
-                gas: header_gas,
-                ..self.genesis
-            }
-        }
-    }
-
     /// The configuration that the block after this state was held to.
     pub fn of_state(&self, state: &dyn StateReader) -> Result<SystemConfig, StateError> {
         Ok(governance(state)?.map_or(self.genesis, |found| found.system_config(&self.genesis)))

@@ -138,7 +138,7 @@ pub struct Assembler {
     used: UsedIds,
     ids: ChainIds,
     protocol_version: u32,
-    /// A field, because gas is priced so that no transaction reliably outlasts the real budget in a test.
+    /// A field, because work is priced so that no transaction reliably outlasts the real budget in a test.
     pub(super) time_budget: fn(u64) -> TimeBudget,
 }
 

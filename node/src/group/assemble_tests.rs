@@ -513,7 +513,7 @@ fn a_body_under_another_block_s_header_is_no_block() {
 #[test]
 fn a_transaction_that_takes_too_long_is_left_out() {
     let mut genesis = genesis();
-    // The longest round has gas for about a second of work, against a budget of a millisecond.
+    // The longest round has work for about a second, against a budget of a millisecond.
     let gas = 400_000_000;
     (genesis.consensus.timeout_ms, genesis.gas_limit) = (60_000, gas);
     let mut fixture = Fixture::of(&genesis);
@@ -524,7 +524,7 @@ fn a_transaction_that_takes_too_long_is_left_out() {
         ..TimeBudget::from_execution_ms(ms)
     };
     let chain_id = fixture.ledger.genesis().evm_chain_id;
-    // Hashes 32 KiB again and again, for all the gas that one transaction may use.
+    // Hashes 32 KiB again and again, for all the work that one transaction may do.
     let hashes = alloy_primitives::hex!("5b6180006000205060005600");
     let slow = signed(chain_id, 0, TxKind::Create, gas, &hashes);
     let hash = slow.transaction.hash();

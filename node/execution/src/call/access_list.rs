@@ -41,6 +41,8 @@ pub fn create_access_list(context: &CallContext<'_>, request: &CallRequest) -> R
             break;
         }
         access_list = touched;
+        // Or two executions would hold their memory at once.
+        drop(state);
         (outcome, state) = run(context, request, access_list.clone(), gas)?;
     }
     let error = match &outcome.result {

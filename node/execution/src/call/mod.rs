@@ -23,7 +23,7 @@ use overrides::OverriddenState;
 pub use overrides::{AccountOverride, BlockOverrides, StateOverrides, StorageOverride};
 pub use trace::trace_call;
 
-use crate::evm::{Purpose, TransactError, WorkBounds, machine, transact};
+use crate::evm::{Machine, Purpose, TransactError, WorkBounds, machine, transact};
 use crate::prices::GAS_MAX;
 use crate::receipt::{TransactionResult, halt_status, status};
 use crate::state::{AncestorPolicy, StateCache};
@@ -214,7 +214,7 @@ fn run(
     run_within(context, request, access_list, gas, work)
 }
 
-/// Runs a request once, over the state as it is pretended to be.
+/// Runs a request once.
 fn run_within(
     context: &CallContext<'_>,
     request: &CallRequest,
@@ -222,25 +222,41 @@ fn run_within(
     gas: u64,
     work: u64,
 ) -> Result<(TransactionResult, EvmState), CallError> {
+    with_machine(context, |machine, _| {
+        let outcome = run_on(machine, context, request, access_list, gas, work)?;
+        Ok((outcome, machine.ctx.journaled_state.finalize()))
+    })
+}
+
+/// Gives `task` a new machine, and the state under it as it is pretended to be.
+fn with_machine<T>(context: &CallContext<'_>, task: impl FnOnce(&mut Machine<'_>, &dyn StateReader) -> T) -> T {
     let state = OverriddenState::new(context.state, context.state_overrides, context.rules.evm_hash());
     let cache = StateCache::new(&state, AncestorPolicy::MayBeMissing);
     let mut machine = machine(context.rules, context.block, block_env(context), cache, context.cancel);
-    let outcome = transact(
-        &mut machine,
-        environment(context, request, access_list, gas),
-        if request.is_fisco {
-            Purpose::FiscoCall
-        } else {
-            Purpose::Call
-        },
-        WorkBounds::alone(work),
-    )
-    .map_err(|error| call_error(error, context, &machine.ctx.tx))?;
-    Ok((outcome, machine.ctx.journaled_state.finalize()))
+    task(&mut machine, &state)
+}
+
+fn run_on(
+    machine: &mut Machine<'_>,
+    context: &CallContext<'_>,
+    request: &CallRequest,
+    access_list: AccessList,
+    gas: u64,
+    work: u64,
+) -> Result<TransactionResult, CallError> {
+    let purpose = if request.is_fisco {
+        Purpose::FiscoCall
+    } else {
+        Purpose::Call
+    };
+    let transaction = environment(context, request, access_list, gas);
+    transact(machine, transaction, purpose, WorkBounds::alone(work))
+        .map_err(|error| call_error(error, context, &machine.ctx.tx))
 }
 
 fn environment(context: &CallContext<'_>, request: &CallRequest, access_list: AccessList, gas: u64) -> TxEnv {
     TxEnv {
+        // Not the type that a client sees: it only tells the EVM which lists to read.
         tx_type: if request.authorizations.is_empty() { 1 } else { 4 },
         caller: request.from,
         gas_limit: gas,

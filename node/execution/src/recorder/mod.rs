@@ -19,6 +19,7 @@ use revm_inspectors::tracing::FourByteInspector;
 use calls::Calls;
 use prestate::Prestate;
 pub(crate) use room::Room;
+pub use room::TraceTooLong;
 use steps::Steps;
 pub use tracer::{Tracer, TracerError};
 
@@ -88,10 +89,9 @@ impl Recorder {
         self.stop_when_full(host);
     }
 
-    /// Any excess ends all frames. Its kind is never shown, since there is no trace then.
     fn stop_when_full(&self, host: &mut Host<'_>) {
         if self.room.is_exceeded() {
-            host.chain.meter.exceed(Excess::Memory);
+            host.chain.meter.exceed(Excess::Trace);
         }
     }
 
@@ -99,16 +99,16 @@ impl Recorder {
         self.room.is_exceeded()
     }
 
-    /// The trace of the transaction that the host has just run over `state`, and the room that is left; none if it did not fit.
+    /// The trace of the transaction that the host has just run over `state`, and the room that is left.
     pub(crate) fn finish(
         self,
         host: &Host<'_>,
         state: &dyn StateReader,
         gas_used: u64,
-    ) -> Result<Option<(GethTrace, Room)>, StateError> {
+    ) -> Result<Result<(GethTrace, Room), TraceTooLong>, StateError> {
         let Self { record, mut room } = self;
         if room.is_exceeded() {
-            return Ok(None);
+            return Ok(Err(TraceTooLong));
         }
         let excess = host.chain.meter.excess().map(|excess| excess.to_string());
         let trace = match record {
@@ -117,7 +117,10 @@ impl Recorder {
             Record::Selectors(selectors) => FourByteFrame::from(selectors).into(),
             Record::Prestate(prestate) => prestate.finish(host, state, &mut room)?.into(),
         };
-        Ok(room.take(size_of::<GethTrace>()).then_some((trace, room)))
+        Ok(room
+            .take(size_of::<GethTrace>())
+            .then_some((trace, room))
+            .ok_or(TraceTooLong))
     }
 }
 

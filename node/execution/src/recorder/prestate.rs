@@ -66,7 +66,24 @@ impl Prestate {
             output: Bytes::new(),
         };
         let outcome = ResultAndState::new(unread, after);
-        let Ok(frame) = GethTraceBuilder::new(Vec::new()).geth_prestate_traces(&outcome, &self.config, &before);
+        let Ok(mut frame) = GethTraceBuilder::new(Vec::new()).geth_prestate_traces(&outcome, &self.config, &before);
+        if let PreStateFrame::Diff(diff) = &mut frame {
+            // The library shows an end of a delegation (EIP-7702) like code that has not changed.
+            for (address, after) in &mut diff.post {
+                let had_code = diff
+                    .pre
+                    .get(address)
+                    .is_some_and(|it| it.code.as_ref().is_some_and(|code| !code.is_empty()));
+                if had_code
+                    && outcome
+                        .state
+                        .get(address)
+                        .is_some_and(|it| it.info.is_empty_code_hash())
+                {
+                    after.code = Some(Bytes::new());
+                }
+            }
+        }
         Ok(frame)
     }
 

@@ -1,5 +1,9 @@
 //! The bytes that the traces of one request may take. A thing counts with about the larger of its sizes in memory and in JSON.
 
+/// The traces did not fit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TraceTooLong;
+
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Room(Option<usize>);
 

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use alloy_primitives::hex::encode_prefixed;
 use alloy_primitives::map::AddressMap;
 use alloy_rpc_types_trace::geth::{DefaultFrame, GethDefaultTracingOptions, StructLog};
-use althing_types::{B256, Bytes};
+use althing_types::{B256, Bytes, U256};
 use revm::bytecode::opcode::{OpCode, SLOAD, SSTORE};
 use revm::interpreter::interpreter_types::{InputsTr, Jumps, ReturnData};
 use revm::interpreter::{InstructionResult, Interpreter, InterpreterResult};
@@ -14,8 +14,7 @@ use revm_inspectors::tracing::types::CallTraceNode;
 
 use super::room::{Room, hex};
 
-/// Bytes of a word of the stack, of one of memory, and of a slot with its value.
-const STACK_WORD_BYTES: usize = 32;
+/// Bytes of a word of memory, and of a slot with its value.
 const MEMORY_WORD_BYTES: usize = 104;
 const SLOT_BYTES: usize = 140;
 
@@ -58,7 +57,7 @@ impl Steps {
         let returned = Some(interpreter.return_data.buffer());
         let returned = returned.filter(|it| options.is_return_data_enabled() && !it.is_empty());
         let bytes = size_of::<StructLog>()
-            + stack.map_or(0, |it| it.len() * STACK_WORD_BYTES)
+            + stack.map_or(0, |it| it.iter().map(stack_word_bytes).sum())
             + memory.map_or(0, |it| it.len() / 32 * MEMORY_WORD_BYTES)
             + returned.map_or(0, |it| hex(it.len()));
         if !room.take(bytes) {
@@ -133,6 +132,11 @@ impl Steps {
             ..DefaultFrame::default()
         }
     }
+}
+
+/// JSON has a word without leading zeros, between `"0x` and `",`.
+fn stack_word_bytes(word: &U256) -> usize {
+    size_of::<U256>().max(5 + word.bit_len().div_ceil(4))
 }
 
 /// The error as the call tracer has it. The library gives its words only for a whole frame.

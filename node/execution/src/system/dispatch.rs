@@ -103,6 +103,7 @@ impl<'a> PrecompileProvider<Host<'a>> for Contracts {
         let mut budget = Budget::new(inputs.gas_limit, context.chain.meter.left());
         let outcome = self.call(contract, context, inputs, &mut budget);
         context.chain.meter.count(budget.work_used);
+        crate::footprint::settle(context);
         let mut gas = Gas::new(inputs.gas_limit);
         gas.set_remaining(budget.gas_left);
         let (result, output) = match outcome {

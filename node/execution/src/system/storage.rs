@@ -6,10 +6,10 @@ use revm::context::{Block, ContextTr, JournalTr, Transaction};
 use revm::interpreter::InstructionResult;
 
 use super::budget::{Budget, ContractError};
+use crate::footprint::settle;
 use crate::host::Host;
-use crate::prices::{MEMORY_BYTES_MAX, WordChange};
+use crate::prices::WordChange;
 use crate::values::{READ_BYTE_GAS, VALUE_ACCOUNTS, VALUE_GAS, WRITTEN_BYTE_GAS};
-use crate::work::Excess;
 
 /// Gas beside that of a read for a word that the transaction has not read before: 2,100 in all, as for `SLOAD`.
 const COLD_READ_GAS: u64 = 1_900;
@@ -90,10 +90,8 @@ impl Storage<'_, '_> {
 
     /// Counts memory that may stay taken until the transaction ends. Beyond the limit, the transaction fails as a whole.
     pub(super) fn hold(&mut self, bytes: usize) -> Result<(), ContractError> {
-        let chain = &mut self.context.chain;
-        chain.handles.bytes = chain.handles.bytes.saturating_add(bytes);
-        if chain.handles.bytes > MEMORY_BYTES_MAX {
-            chain.meter.exceed(Excess::Handles);
+        self.context.chain.footprint.hold(bytes);
+        if !settle(self.context) {
             return Err(ContractError::Halt(InstructionResult::PrecompileOOG));
         }
         Ok(())
@@ -116,6 +114,7 @@ impl Storage<'_, '_> {
         debug_assert!(VALUE_ACCOUNTS.contains(&contract));
         // The caller has put these bytes together already.
         self.charge_done(VALUE_GAS + value.len() as u64 * WRITTEN_BYTE_GAS)?;
+        self.hold(value.len())?;
         let hash = (self.context.chain.hash)(&value);
         self.write(contract, slot, hash.into())?;
         self.context.journaled_state.database.values.insert(hash, value);
@@ -172,6 +171,8 @@ impl StorageReader for Storage<'_, '_> {
         let word = journal.sload(contract, slot).map_err(|error| error.0)?;
         if word.is_cold {
             self.charge(COLD_READ_GAS)?;
+            // The word is in the journal, and one call may read any number of them.
+            self.hold(0)?;
         }
         Ok(word.data)
     }

@@ -25,8 +25,6 @@ pub(crate) enum Handle {
 #[derive(Debug, Default)]
 pub(crate) struct Handles {
     all: Vec<Handle>,
-    /// The memory that handles and selected rows have taken so far. It never falls.
-    pub(crate) bytes: usize,
 }
 
 impl Handles {

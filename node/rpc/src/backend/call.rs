@@ -37,8 +37,6 @@ pub struct CallRequest {
     pub to: Option<Address>,
     /// The gas allowed; the group's limit when none is named.
     pub gas: Option<u64>,
-    /// The price offered (`gasPrice` or `maxFeePerGas`), what the `GASPRICE` instruction must not see.
-    pub gas_price: Option<U256>,
     /// Wei sent along.
     pub value: U256,
     /// The call data or the init code.

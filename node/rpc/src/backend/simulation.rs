@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use alloy_consensus::TxType;
 use althing_types::{Address, Log};
 
 use super::{BlockOverrides, BlockView, CallOutcome, CallRequest, StateOverrides};
@@ -33,8 +34,8 @@ pub struct BlockPlan {
 /// The type of a transaction, and the prices that it offers in wei.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Offer {
-    /// The EIP-2718 type.
-    pub kind: u8,
+    /// A type that has the lists of its call.
+    pub kind: TxType,
     /// `gasPrice` or `maxFeePerGas`.
     pub max_fee: u128,
     /// `maxPriorityFeePerGas`.

@@ -13,27 +13,35 @@ use crate::types::{
     access_list_object, block_overrides, state_overrides,
 };
 
-fn request(call: &Call<'_>, group: &dyn GroupBackend) -> Result<CallRequest, RpcError> {
+pub(super) fn request(call: &Call<'_>, group: &dyn GroupBackend) -> Result<CallRequest, RpcError> {
     let arguments: CallArguments = call.arguments.required(0, "call")?;
     arguments.request(group.info().evm_chain_id)
 }
 
-/// `is_estimate`: the answer is for a transaction, which will be in the next block, so that no name of the head means the last one.
+/// The context of a method that has its overrides in the third and fourth parameter.
 fn context(call: &Call<'_>, group: &dyn GroupBackend, is_estimate: bool) -> Result<CallContext, RpcError> {
+    let state = call.arguments.optional(2, "state overrides")?;
+    let block = call.arguments.optional(3, "block overrides")?;
+    context_with(call, group, is_estimate, state, block)
+}
+
+/// The context at the block in the second parameter.
+///
+/// `is_estimate`: the answer is for a transaction, which will be in the next block, so that no name of the head means the last one.
+pub(super) fn context_with(
+    call: &Call<'_>,
+    group: &dyn GroupBackend,
+    is_estimate: bool,
+    state: Option<BTreeMap<Address, AccountOverrideObject>>,
+    block: Option<BlockOverridesObject>,
+) -> Result<CallContext, RpcError> {
     let limit = call.limits().override_values;
-    let state: BTreeMap<Address, AccountOverrideObject> =
-        call.arguments.optional(2, "state overrides")?.unwrap_or_default();
-    let block: BlockOverridesObject = call.arguments.optional(3, "block overrides")?.unwrap_or_default();
     let selector: BlockSelector = call.arguments.optional(1, "block")?.unwrap_or_default();
-    let is_pending = call
-        .arguments
-        .optional::<&str>(1, "block")
-        .is_ok_and(|tag| tag == Some("pending"));
     Ok(CallContext {
         height: selector.resolve(group)?,
-        in_next_block: is_pending || (is_estimate && selector == BlockSelector::Head),
-        state: state_overrides(state, limit)?,
-        block: block_overrides(block, limit)?,
+        in_next_block: selector == BlockSelector::Pending || (is_estimate && selector == BlockSelector::Head),
+        state: state_overrides(state.unwrap_or_default(), limit)?,
+        block: block_overrides(block.unwrap_or_default(), limit)?,
         cancel: call.cancel.clone(),
     })
 }

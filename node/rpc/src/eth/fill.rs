@@ -1,12 +1,13 @@
 //! `eth_fillTransaction`. viem asks it first, in place of nonce, estimate and fees.
 
+use alloy_consensus::TxType;
+use alloy_eips::eip7702::SignedAuthorization;
 use althing_types::{Address, Bytes, U256};
 use serde::Serialize;
-use serde_json::value::RawValue;
 
 use crate::backend::{CallContext, EstimateOutcome};
 use crate::session::{Answer, Call};
-use crate::types::{AccessListItem, CallArguments, OfferArguments, Quantity, access_list_object};
+use crate::types::{AccessListItem, CallArguments, Quantity, access_list_object};
 
 #[derive(Serialize)]
 struct Filled {
@@ -31,20 +32,17 @@ struct UnsignedObject {
     max_priority_fee_per_gas: Option<U256>,
     #[serde(skip_serializing_if = "Option::is_none")]
     access_list: Option<Vec<AccessListItem>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    authorization_list: Option<Box<RawValue>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    authorization_list: Vec<SignedAuthorization>,
 }
 
 /// Keeps the fields that are given. The nonce counts the pool's transactions, and a call that fails is the error of its estimate.
 pub(super) fn fill(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     let chain_id = group.info().evm_chain_id;
-    let request = call
-        .arguments
-        .required::<CallArguments>(0, "transaction")?
-        .request(chain_id)?;
-    let offered: OfferArguments = call.arguments.required(0, "transaction")?;
-    let offer = offered.offer()?;
+    let arguments: CallArguments = call.arguments.required(0, "transaction")?;
+    let offer = arguments.offer()?;
+    let request = arguments.request(chain_id)?;
     let context = CallContext {
         height: group.head().height,
         in_next_block: true,
@@ -62,9 +60,9 @@ pub(super) fn fill(call: &Call<'_>) -> Answer {
         Some(nonce) => nonce,
         None => group.pending_nonce(&request.from.unwrap_or_default())?,
     };
-    let has_tip = offer.kind >= 2;
+    let has_tip = matches!(offer.kind, TxType::Eip1559 | TxType::Eip7702);
     let tx = UnsignedObject {
-        kind: Quantity(offer.kind.into()),
+        kind: Quantity(u8::from(offer.kind).into()),
         chain_id: Quantity(chain_id),
         nonce: Quantity(nonce),
         to: request.to,
@@ -74,8 +72,8 @@ pub(super) fn fill(call: &Call<'_>) -> Answer {
         gas_price: U256::from(offer.max_fee),
         max_fee_per_gas: has_tip.then(|| U256::from(offer.max_fee)),
         max_priority_fee_per_gas: has_tip.then(|| U256::from(offer.tip)),
-        access_list: (offer.kind >= 1).then(|| access_list_object(request.access_list)),
-        authorization_list: offered.authorization_list,
+        access_list: (offer.kind != TxType::Legacy).then(|| access_list_object(request.access_list)),
+        authorization_list: request.authorizations,
     };
     call.answer(&Filled { tx })
 }

@@ -3,11 +3,12 @@
 use althing_types::Bytes;
 use serde::Serialize;
 
-use crate::backend::{CallContext, CallFailure, CallOutcome, SimulatedBlock, SimulatedCall};
+use crate::backend::{CallFailure, CallOutcome, SimulatedBlock, SimulatedCall};
 use crate::error::RpcError;
+use crate::eth::call::context_with;
 use crate::eth::objects::{BlockObject, LogObject, location};
 use crate::session::{Answer, Call};
-use crate::types::{BlockSelector, Quantity, SimulationArguments};
+use crate::types::{Quantity, SimulationArguments};
 
 /// The specification's code for a call that halts.
 const EXECUTION_ERROR: i32 = -32015;
@@ -16,16 +17,10 @@ static NO_OUTPUT: Bytes = Bytes::new();
 
 pub(super) fn simulate(call: &Call<'_>) -> Answer {
     let arguments: SimulationArguments = call.arguments.required(0, "simulation")?;
-    let selector: BlockSelector = call.arguments.optional(1, "block")?.unwrap_or_default();
     let group = call.group()?;
     let full = arguments.return_full_transactions.unwrap_or_default();
     let simulation = arguments.simulation(group.info().evm_chain_id, call.limits().override_values)?;
-    let context = CallContext {
-        height: selector.resolve(&*group)?,
-        in_next_block: matches!(call.arguments.optional(1, "block"), Ok(Some("pending"))),
-        cancel: call.cancel.clone(),
-        ..CallContext::default()
-    };
+    let context = context_with(call, &*group, false, None, None)?;
     let blocks = group.simulate(&simulation, &context)?;
     let blocks = blocks.map_err(|(fault, message)| RpcError::new(fault as i32, message))?;
     let objects: Vec<_> = blocks.iter().map(|block| SimulatedObject::new(block, full)).collect();

@@ -36,14 +36,11 @@ pub(super) fn transaction_count(call: &Call<'_>) -> Answer {
         let queries = &call.session.context.nonce_queries;
         queries.record(group.info().group, address, Instant::now());
     }
-    if call
-        .arguments
-        .optional::<&str>(1, "block")
-        .is_ok_and(|tag| tag == Some("pending"))
-    {
+    let selector: BlockSelector = call.arguments.optional(1, "block")?.unwrap_or_default();
+    if selector == BlockSelector::Pending {
         return call.answer(&Quantity(group.pending_nonce(&address)?));
     }
-    let account = group.account(&address, height(call, 1, &*group)?)?;
+    let account = group.account(&address, selector.resolve(&*group)?)?;
     call.answer(&Quantity(account.map_or(0, |account| account.nonce)))
 }
 

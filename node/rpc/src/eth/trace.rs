@@ -6,12 +6,11 @@ use std::time::Duration;
 use althing_types::{Address, B256};
 use serde::{Deserialize, Serialize};
 
-use crate::backend::{BackendError, CallContext, GethDebugTracingOptions, GethTrace, TraceError, TraceOptions};
+use crate::backend::{BackendError, GethDebugTracingOptions, GethTrace, TraceError, TraceOptions};
 use crate::error::{METHOD_NOT_FOUND, RpcError, SERVER};
+use crate::eth::call::{context_with, request};
 use crate::session::{Answer, Call};
-use crate::types::{
-    AccountOverrideObject, BlockOverridesObject, BlockSelector, CallArguments, block_overrides, state_overrides,
-};
+use crate::types::{AccountOverrideObject, BlockOverridesObject, BlockSelector};
 
 /// `debug_traceTransaction`.
 pub(super) fn transaction(call: &Call<'_>) -> Answer {
@@ -56,23 +55,14 @@ struct CallOptions {
 /// `debug_traceCall`.
 pub(super) fn call(call: &Call<'_>) -> Answer {
     let (options, group) = (options(call, 2)?, call.group()?);
-    let arguments: CallArguments = call.arguments.required(0, "call")?;
-    let request = arguments.request(group.info().evm_chain_id)?;
-    let selector: BlockSelector = call.arguments.optional(1, "block")?.unwrap_or_default();
+    let request = request(call, &*group)?;
     let own: CallOptions = call.arguments.optional(2, "options")?.unwrap_or_default();
     if own.tx_index.is_some() {
         return Err(RpcError::invalid(
             "txIndex is not supported: a call sees the state after a whole block; leave it out",
         ));
     }
-    let limit = call.limits().override_values;
-    let context = CallContext {
-        height: selector.resolve(&*group)?,
-        in_next_block: call.arguments.optional(1, "block") == Ok(Some("pending")),
-        state: state_overrides(own.state_overrides.unwrap_or_default(), limit)?,
-        block: block_overrides(own.block_overrides.unwrap_or_default(), limit)?,
-        cancel: call.cancel.clone(),
-    };
+    let context = context_with(call, &*group, false, own.state_overrides, own.block_overrides)?;
     let trace = bounded(call, &options, || group.trace_call(&request, &context, &options))?;
     call.answer(&trace)
 }

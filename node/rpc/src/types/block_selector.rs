@@ -13,10 +13,11 @@ use crate::types::Quantity;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum BlockSelector {
-    /// `latest`, `pending`, `safe` and `finalized`: a committed block is final, and nothing else is a block. Calls and estimates
-    /// have an environment of their own for `pending`.
+    /// `latest`, `safe` and `finalized`: a committed block is final.
     #[default]
     Head,
+    /// The head too, since nothing else is a block. But calls have the next block's environment, and nonces count the pool.
+    Pending,
     /// `earliest`, or a number.
     Height(u64),
     Hash(B256),
@@ -27,7 +28,7 @@ impl BlockSelector {
     pub(crate) fn find(&self, group: &dyn GroupBackend) -> Result<Option<u64>, BackendError> {
         let head = group.head().height;
         match self {
-            Self::Head => Ok(Some(head)),
+            Self::Head | Self::Pending => Ok(Some(head)),
             Self::Height(height) => Ok((*height <= head).then_some(*height)),
             Self::Hash(hash) => group.height_of(hash),
         }
@@ -41,13 +42,14 @@ impl BlockSelector {
                 "block {height} is above the head, {}",
                 group.head().height
             )),
-            Self::Head => RpcError::no_block("latest"),
+            Self::Head | Self::Pending => RpcError::no_block("latest"),
         })
     }
 
     fn parse(text: &str) -> Option<Self> {
         match text {
-            "latest" | "pending" | "safe" | "finalized" => Some(Self::Head),
+            "latest" | "safe" | "finalized" => Some(Self::Head),
+            "pending" => Some(Self::Pending),
             "earliest" => Some(Self::Height(0)),
             hash if hash.len() == 66 => hash.parse().ok().map(Self::Hash),
             number => Quantity::parse(number).map(Self::Height),
@@ -110,9 +112,10 @@ mod tests {
     #[test]
     fn safe_and_finalized_are_the_latest_block_and_eip_1898_is_read() {
         let read = |json: &str| serde_json::from_str::<BlockSelector>(json);
-        for tag in ["latest", "pending", "safe", "finalized"] {
+        for tag in ["latest", "safe", "finalized"] {
             assert_eq!(read(&format!("{tag:?}")).unwrap(), BlockSelector::Head);
         }
+        assert_eq!(read("\"pending\"").unwrap(), BlockSelector::Pending);
         assert_eq!(read("\"earliest\"").unwrap(), BlockSelector::Height(0));
         assert_eq!(read("\"0x10\"").unwrap(), BlockSelector::Height(16));
         assert_eq!(read("{\"blockNumber\":\"0x10\"}").unwrap(), BlockSelector::Height(16));

@@ -2,11 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use alloy_consensus::TxType;
 use alloy_eips::eip7702::SignedAuthorization;
+use alloy_primitives::U128;
 use althing_types::{Address, B256, Bytes, U256};
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
-use crate::backend::{AccountOverride, BlockOverrides, CallRequest, StateOverrides};
+use crate::backend::{AccountOverride, BlockOverrides, CallRequest, Offer, StateOverrides};
 use crate::error::RpcError;
 use crate::types::{Quantity, slot};
 
@@ -17,14 +20,18 @@ pub(crate) struct CallArguments {
     from: Option<Address>,
     to: Option<Address>,
     gas: Option<Quantity>,
-    gas_price: Option<U256>,
-    max_fee_per_gas: Option<U256>,
+    #[serde(rename = "type")]
+    kind: Option<Quantity>,
+    gas_price: Option<U128>,
+    max_fee_per_gas: Option<U128>,
+    max_priority_fee_per_gas: Option<U128>,
     value: Option<U256>,
     input: Option<Bytes>,
     data: Option<Bytes>,
     nonce: Option<Quantity>,
     access_list: Option<Vec<AccessListItem>>,
     authorization_list: Option<Vec<SignedAuthorization>>,
+    blob_versioned_hashes: Option<Vec<IgnoredAny>>,
     chain_id: Option<Quantity>,
 }
 
@@ -37,7 +44,54 @@ pub(crate) struct AccessListItem {
     storage_keys: Vec<B256>,
 }
 
+/// An empty list is like none.
+fn has_items<T>(list: Option<&Vec<T>>) -> bool {
+    list.is_some_and(|list| !list.is_empty())
+}
+
 impl CallArguments {
+    /// The type that is named, or else the one that the other fields imply. A type that contradicts the lists is refused.
+    fn kind(&self) -> Result<TxType, RpcError> {
+        let has_access_list = has_items(self.access_list.as_ref());
+        let has_authorizations = has_items(self.authorization_list.as_ref());
+        let number = match self.kind {
+            _ if has_items(self.blob_versioned_hashes.as_ref()) => 3,
+            Some(Quantity(named)) => named,
+            None if has_authorizations => 4,
+            None if self.gas_price.is_some() => u64::from(has_access_list),
+            None => 2,
+        };
+        let fault = match number {
+            3 | 5.. => "is not accepted",
+            0..=2 if has_authorizations => "has no authorizationList; use type 4, or leave the type out",
+            0 if has_access_list => "has no accessList; use type 1 or 2, or leave the type out",
+            4 if !has_authorizations => "needs an authorizationList that is not empty",
+            0 => return Ok(TxType::Legacy),
+            1 => return Ok(TxType::Eip2930),
+            2 => return Ok(TxType::Eip1559),
+            4 => return Ok(TxType::Eip7702),
+        };
+        Err(RpcError::invalid(format!("transaction type {number} {fault}")))
+    }
+
+    /// The fields that only a transaction needs. A missing price is the lowest that is valid.
+    pub(crate) fn offer(&self) -> Result<Offer, RpcError> {
+        if self.gas_price.is_some() && self.max_fee_per_gas.or(self.max_priority_fee_per_gas).is_some() {
+            return Err(RpcError::invalid(
+                "both gasPrice and (maxFeePerGas or maxPriorityFeePerGas) specified",
+            ));
+        }
+        let kind = self.kind()?;
+        let tip = self.max_priority_fee_per_gas.unwrap_or_default().to();
+        let max_fee = self.gas_price.or(self.max_fee_per_gas).map_or(tip, |fee| fee.to());
+        if max_fee < tip {
+            return Err(RpcError::invalid(format!(
+                "maxFeePerGas ({max_fee}) < maxPriorityFeePerGas ({tip})"
+            )));
+        }
+        Ok(Offer { kind, max_fee, tip })
+    }
+
     /// The call for the chain with this id.
     pub(crate) fn request(self, chain_id: u64) -> Result<CallRequest, RpcError> {
         if let Some(Quantity(found)) = self.chain_id.filter(|id| id.0 != chain_id) {
@@ -45,6 +99,7 @@ impl CallArguments {
                 "chainId does not match node's (have={found}, want={chain_id})"
             )));
         }
+        self.kind()?;
         let input = match (self.input, self.data) {
             (Some(input), Some(data)) if input != data => {
                 return Err(RpcError::invalid(
@@ -64,7 +119,6 @@ impl CallArguments {
             from: self.from,
             to: self.to,
             gas: self.gas.map(|gas| gas.0),
-            gas_price: self.gas_price.or(self.max_fee_per_gas),
             value: self.value.unwrap_or_default(),
             input,
             is_fisco: false,
@@ -164,6 +218,9 @@ pub(crate) struct BlockOverridesObject {
     #[serde(alias = "baseFee")]
     base_fee_per_gas: Option<U256>,
     block_hash: Option<BTreeMap<String, B256>>,
+    /// This and the next are read only by a simulation.
+    pub(super) blob_base_fee: Option<Quantity>,
+    pub(super) withdrawals: Option<Vec<IgnoredAny>>,
 }
 
 /// Reads block overrides, at most `limit` block hashes.
@@ -221,6 +278,40 @@ mod tests {
                 .message
                 .contains("have=18, want=17")
         );
+    }
+
+    #[test]
+    fn type_and_prices_follow_from_the_fields_that_are_given() {
+        let to = Address::repeat_byte(1);
+        let access = format!(r#""accessList":[{{"address":"{to}"}}]"#);
+        let signed = format!(
+            r#""authorizationList":[{{"chainId":"0x11","address":"{to}","nonce":"0x2","yParity":"0x1","r":"0x3","s":"0x4"}}]"#
+        );
+        for (fields, expected) in [
+            ("", Some((2, 0, 0))),
+            (r#""gasPrice":"0x5""#, Some((0, 5, 0))),
+            (r#""gasPrice":"0x5",ACCESS"#, Some((1, 5, 0))),
+            (r#""type":"0x0","accessList":[]"#, Some((0, 0, 0))),
+            (r#""maxPriorityFeePerGas":"0x3""#, Some((2, 3, 3))),
+            ("SIGNED", Some((4, 0, 0))),
+            (r#""authorizationList":[]"#, Some((2, 0, 0))),
+            (r#""type":"0x0",ACCESS"#, None),
+            (r#""type":"0x2",SIGNED"#, None),
+            (r#""type":"0x4""#, None),
+            (r#""type":"0x4","authorizationList":[]"#, None),
+            (r#""maxPriorityFeePerGas":"0x3","maxFeePerGas":"0x2""#, None),
+            (r#""gasPrice":"0x3","maxFeePerGas":"0x3""#, None),
+            (r#""blobVersionedHashes":["0x01"]"#, None),
+        ] {
+            let json = format!("{{{}}}", fields.replace("ACCESS", &access).replace("SIGNED", &signed));
+            let offer = serde_json::from_str::<CallArguments>(&json).unwrap().offer();
+            assert_eq!(
+                offer.ok().map(|it| (u8::from(it.kind), it.max_fee, it.tip)),
+                expected,
+                "{json}"
+            );
+        }
+        assert!(read(r#"{"type":"0x4"}"#).is_err());
     }
 
     #[test]

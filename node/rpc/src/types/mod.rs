@@ -4,7 +4,6 @@ mod arguments;
 mod block_selector;
 mod call_arguments;
 mod log_query;
-mod offer;
 mod quantity;
 mod simulation;
 
@@ -15,6 +14,5 @@ pub(crate) use call_arguments::{
     state_overrides,
 };
 pub(crate) use log_query::{LogQuery, RangeQuery};
-pub(crate) use offer::OfferArguments;
 pub(crate) use quantity::{Quantity, slot};
 pub(crate) use simulation::SimulationArguments;

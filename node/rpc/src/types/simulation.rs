@@ -3,16 +3,11 @@
 use std::collections::BTreeMap;
 
 use althing_types::Address;
-use serde::de::{DeserializeOwned, Error as _, IgnoredAny};
-use serde::{Deserialize, Deserializer};
-use serde_json::value::RawValue;
+use serde::Deserialize;
 
 use crate::backend::{BlockPlan, Simulation, SimulationFault};
 use crate::error::RpcError;
-use crate::types::{
-    AccountOverrideObject, BlockOverridesObject, CallArguments, OfferArguments, Quantity, block_overrides,
-    state_overrides,
-};
+use crate::types::{AccountOverrideObject, BlockOverridesObject, CallArguments, block_overrides, state_overrides};
 
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -26,29 +21,9 @@ pub(crate) struct SimulationArguments {
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct BlockArguments {
-    block_overrides: Option<Both<BlockOverridesObject, MoreOverrides>>,
+    block_overrides: Option<BlockOverridesObject>,
     state_overrides: Option<BTreeMap<Address, AccountOverrideObject>>,
-    calls: Option<Vec<Both<CallArguments, OfferArguments>>>,
-}
-
-/// The block overrides that `eth_call` does not have.
-#[derive(Debug, Default, Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct MoreOverrides {
-    blob_base_fee: Option<Quantity>,
-    withdrawals: Option<Vec<IgnoredAny>>,
-}
-
-/// One object, read as two types. `#[serde(flatten)]` would give a key to only one of them.
-#[derive(Debug, Default)]
-struct Both<A, B>(A, B);
-
-impl<'de, A: DeserializeOwned, B: DeserializeOwned> Deserialize<'de> for Both<A, B> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let json = <&RawValue>::deserialize(deserializer)?.get();
-        let both = serde_json::from_str(json).and_then(|a| Ok(Self(a, serde_json::from_str(json)?)));
-        both.map_err(D::Error::custom)
-    }
+    calls: Option<Vec<CallArguments>>,
 }
 
 impl SimulationArguments {
@@ -80,14 +55,18 @@ impl SimulationArguments {
 
 impl BlockArguments {
     fn plan(self, chain_id: u64, limit: usize) -> Result<BlockPlan, RpcError> {
-        let Both(block, more) = self.block_overrides.unwrap_or_default();
-        if more.withdrawals.is_some_and(|withdrawals| !withdrawals.is_empty()) {
+        let block = self.block_overrides.unwrap_or_default();
+        if block
+            .withdrawals
+            .as_ref()
+            .is_some_and(|withdrawals| !withdrawals.is_empty())
+        {
             return Err(RpcError::invalid(
                 "block override withdrawals: this ledger has none; override the balances",
             ));
         }
         let calls = self.calls.into_iter().flatten();
-        let calls = calls.map(|Both(call, offer)| Ok((call.request(chain_id)?, offer.offer()?)));
+        let calls = calls.map(|call| call.offer().and_then(|offer| Ok((call.request(chain_id)?, offer))));
         let mut accounts = self.state_overrides.unwrap_or_default();
         let moves = accounts
             .iter_mut()
@@ -95,8 +74,8 @@ impl BlockArguments {
         Ok(BlockPlan {
             moves: moves.collect(),
             state: state_overrides(accounts, limit)?,
+            blob_base_fee: block.blob_base_fee.map(|fee| fee.0),
             block: block_overrides(block, limit)?,
-            blob_base_fee: more.blob_base_fee.map(|fee| fee.0),
             calls: calls.collect::<Result<_, RpcError>>()?,
         })
     }

@@ -1,14 +1,18 @@
 //! Traces from a running node.
 
-use alloy_primitives::{Address, B256, TxKind, hex};
+use alloy_eips::eip7702::Authorization;
+use alloy_primitives::{Address, B256, Signature, TxKind, U256, hex};
+use althing_crypto::Signer;
 use serde_json::{Value, json};
 
-use super::account::Account;
+use super::account::{Account, account_key};
+use super::edition;
 use super::folder::Folder;
+use super::pki::Edition;
 use super::voted::{receipt, set_value, start};
 
 #[test]
-fn trace_has_the_limits_that_its_block_was_held_to() {
+fn traces_and_calls_have_the_limits_of_their_block() {
     let folder = Folder::new();
     let running = start(&folder);
     let mut account = Account::new(&running, 1);
@@ -32,6 +36,10 @@ fn trace_has_the_limits_that_its_block_was_held_to() {
     let block = json!([{"txHash": after, "result": top}]);
     assert_eq!(trace("debug_traceBlockByHash", &mined["blockHash"]), block);
     assert_eq!(trace("debug_traceBlockByNumber", &json!("earliest")), json!([]));
+    let estimate = |block: &Value| running.ask("eth_estimateGas", json!([{"input": "0x5f5f614b005f60085afa"}, block]));
+    let (then, now) = (estimate(&mined["blockNumber"]), estimate(&json!("latest")));
+    assert!(then["result"].is_string(), "{then}");
+    assert!(now["error"].to_string().contains("19999950 units"), "{now}");
 }
 
 #[test]
@@ -63,4 +71,65 @@ fn tracing_is_switched_off_by_a_limit_of_zero() {
     folder.replace("config.ini", "[rpc]\n", "[rpc]\nmax_trace_bytes=0\n");
     let answer = start(&folder).ask("debug_traceCall", json!([{}]));
     assert_eq!(answer["error"]["code"], -32601, "{answer}");
+}
+
+#[test]
+fn delegation_is_filled_simulated_and_traced() {
+    // No account of the other edition can sign an authorisation.
+    if matches!(edition(), Edition::Sm) {
+        return;
+    }
+    let folder = Folder::new();
+    let running = start(&folder);
+    let (key, delegate) = (account_key(9), Address::repeat_byte(7));
+    let owner = format!("{:#x}", key.address());
+    let call_for = |address| {
+        let unsigned = Authorization {
+            chain_id: U256::ZERO,
+            address,
+            nonce: 0,
+        };
+        let made = key.sign(&unsigned.signature_hash());
+        let signed = unsigned.into_signed(Signature::new(made.r, made.s, made.signer == Signer::OddY(true)));
+        json!({"from": Address::repeat_byte(8), "to": owner, "authorizationList": [signed]})
+    };
+    let ask = |method: &str, parameters: Value| {
+        let mut answer = running.ask(method, parameters);
+        assert!(answer["error"].is_null(), "{method}: {answer}");
+        answer["result"].take()
+    };
+    let call = call_for(delegate);
+    let filled = ask("eth_fillTransaction", json!([call]))["tx"].take();
+    assert_eq!(
+        (&filled["type"], &filled["authorizationList"]),
+        (&json!("0x4"), &call["authorizationList"])
+    );
+
+    // The delegate returns 42.
+    let (state, answer) = (
+        json!({delegate.to_string(): {"code": "0x602a5f5260205ff3"}}),
+        json!(B256::with_last_byte(42)),
+    );
+    let plan = json!({"blockStateCalls": [{"stateOverrides": state, "calls": [call]}], "returnFullTransactions": true});
+    let block = ask("eth_simulateV1", json!([plan]))[0].take();
+    assert_eq!(
+        (&block["transactions"][0]["type"], &block["calls"][0]["returnData"]),
+        (&json!("0x4"), &answer)
+    );
+
+    let trace = |call: &Value, state: &Value, tracer: &str, config: Value| {
+        let options = json!({"tracer": tracer, "tracerConfig": config, "stateOverrides": state});
+        ask("debug_traceCall", json!([call, "latest", options]))
+    };
+    assert_eq!(trace(&call, &state, "callTracer", json!({}))["output"], answer);
+    assert_eq!(trace(&call, &state, "", json!({}))["returnValue"], answer);
+    let code_after = |call: &Value, state: &Value| {
+        trace(call, state, "prestateTracer", json!({"diffMode": true}))["post"][&owner]["code"].take()
+    };
+    let delegation = format!("0xef0100{}", hex::encode(delegate));
+    assert_eq!(code_after(&call, &state), delegation);
+    assert_eq!(
+        code_after(&call_for(Address::ZERO), &json!({&owner: {"code": delegation}})),
+        "0x"
+    );
 }

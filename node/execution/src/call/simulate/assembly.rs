@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use alloy_consensus::{
-    EMPTY_OMMER_ROOT_HASH, SignableTransaction as _, TxEip1559, TxEip2930, TxEip7702, TxEnvelope, TxLegacy, Typed2718,
+    EMPTY_OMMER_ROOT_HASH, SignableTransaction as _, TxEip1559, TxEip2930, TxEip7702, TxEnvelope, TxLegacy, TxType,
+    Typed2718,
 };
 use alloy_eips::eip2718::Encodable2718;
 use alloy_primitives::{Signature, logs_bloom};
@@ -40,25 +41,23 @@ fn envelope(call: &PlannedCall, nonce: u64, asked: &TxEnv) -> TxEnvelope {
     );
     let (input, access_list) = (asked.data.clone(), asked.access_list.clone());
     let (gas_price, max_priority_fee_per_gas) = (call.max_fee, call.tip);
-    match (call.kind, to.to().filter(|_| !asked.authorization_list.is_empty())) {
-        (_, Some(&to)) => {
-            let authorizations = asked.authorization_list.iter().cloned();
-            let signed = authorizations.map(|it| it.left_or_else(|it| it.into_parts().0.into_signed(NO_SIGNATURE)));
+    match call.kind {
+        TxType::Eip7702 => {
             let transaction = TxEip7702 {
                 chain_id,
                 nonce,
                 gas_limit,
                 max_fee_per_gas: gas_price,
                 max_priority_fee_per_gas,
-                to,
+                to: to.into_to().unwrap_or_default(),
                 value,
                 access_list,
-                authorization_list: signed.collect(),
+                authorization_list: call.request.authorizations.clone(),
                 input,
             };
             transaction.into_signed(NO_SIGNATURE).into()
         }
-        (0, _) => {
+        TxType::Legacy => {
             let transaction = TxLegacy {
                 chain_id: Some(chain_id),
                 nonce,
@@ -70,7 +69,7 @@ fn envelope(call: &PlannedCall, nonce: u64, asked: &TxEnv) -> TxEnvelope {
             };
             transaction.into_signed(NO_SIGNATURE).into()
         }
-        (1, _) => {
+        TxType::Eip2930 => {
             let transaction = TxEip2930 {
                 chain_id,
                 nonce,
@@ -83,7 +82,8 @@ fn envelope(call: &PlannedCall, nonce: u64, asked: &TxEnv) -> TxEnvelope {
             };
             transaction.into_signed(NO_SIGNATURE).into()
         }
-        _ => {
+        // No request has blobs.
+        TxType::Eip1559 | TxType::Eip4844 => {
             let transaction = TxEip1559 {
                 chain_id,
                 nonce,

@@ -1,4 +1,4 @@
-//! Blocks of calls, each on the state that those before it left (`eth_simulateV1`). All of them together get the work of one call.
+//! Blocks of calls, each on the state that those before it left (`eth_simulateV1`). All of them together get the work and the memory of one call.
 
 mod assembly;
 mod state;
@@ -6,6 +6,7 @@ mod state;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
+use alloy_consensus::TxType;
 use alloy_primitives::map::AddressMap;
 use althing_types::{Address, B256, Header, RecoveredTransaction, StateError};
 use revm::context::result::ExecutionResult;
@@ -19,6 +20,7 @@ use super::{
     environment, outcome,
 };
 use crate::evm::{Machine, Purpose, TransactError, WorkBounds, machine, transact};
+use crate::footprint::Footprint;
 use crate::prices::CODE_BYTES_MAX;
 use crate::state::{AncestorPolicy, StateCache};
 use crate::work::Excess;
@@ -66,8 +68,8 @@ pub struct PlannedCall {
     pub request: CallRequest,
     /// None is the sender's next.
     pub nonce: Option<u64>,
-    /// Its EIP-2718 type.
-    pub kind: u8,
+    /// It must be a type that has the lists of the request.
+    pub kind: TxType,
     /// The most that it offers for gas, wei.
     pub max_fee: u128,
     /// The part of that for the proposer.
@@ -145,6 +147,7 @@ pub fn simulate(context: &CallContext<'_>, simulation: &Simulation) -> Result<Ve
         work: context.block.limits.call_work_max(),
         code_bytes: 0,
         result_bytes: 0,
+        footprint: Footprint::default(),
     };
     let empty = BlockPlan::default();
     let mut blocks = Vec::new();
@@ -267,6 +270,7 @@ struct Budget {
     /// A contract counts again in each block that loads it.
     code_bytes: u64,
     result_bytes: usize,
+    footprint: Footprint,
 }
 
 /// A block under way.
@@ -321,6 +325,7 @@ impl<'a> BlockRun<'a> {
         let work = WorkBounds::alone(if is_held { own } else { self.budget.work });
         let too_much = |what: &str, most| SimulationError::Limit(format!("more than {most} {what}"));
         let out_of_work = || too_much("units of work, which are those of a call", limits.call_work_max());
+        self.machine.ctx.chain.carried = self.budget.footprint.clone();
         let result = match transact(&mut self.machine, asked, Purpose::Call, work) {
             Ok(result) => result,
             Err(TransactError::IntrinsicWork { .. }) if !is_held => return Err(out_of_work()),
@@ -333,6 +338,8 @@ impl<'a> BlockRun<'a> {
             }
         };
         match result.excess {
+            // The count spans the calls, so it is not this one's fault alone.
+            Some(excess @ Excess::Memory) => return Err(SimulationError::Limit(excess.to_string())),
             Some(_) if is_held => {}
             Some(Excess::Work(_)) => return Err(out_of_work()),
             // It counts with all the work that was left.
@@ -344,6 +351,7 @@ impl<'a> BlockRun<'a> {
         let gas_spent = gas.total_gas_spent().max(gas_used);
         self.gas_used += gas_used;
         self.budget.work -= result.work;
+        self.budget.footprint = self.machine.ctx.chain.footprint.carried();
         self.budget.code_bytes = self.machine.ctx.journaled_state.database.code_bytes;
         self.budget.result_bytes += result_bytes(&result.result);
         if self.budget.result_bytes > RESULT_BYTES_MAX {

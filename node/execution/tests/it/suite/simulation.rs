@@ -322,3 +322,16 @@ fn calls_outputs_and_loaded_code_are_bounded() {
     let long = state_with(&[(place(1), &vec![0; 256 << 10])]);
     assert!(limit(long, of(vec![block(vec![one()]); 129])).contains("bytes of loaded code"));
 }
+
+#[test]
+fn calls_of_all_blocks_share_one_memory_limit() {
+    // Reads 70,000 words.
+    let reader = hex!("620111705b805450600190038060045700");
+    let blocks = |count| of(vec![block(vec![call(place(1), &[])]); count]);
+    run(state_with(&[(place(1), &reader)]), blocks(1)).unwrap();
+    let error = run(state_with(&[(place(1), &reader)]), blocks(2)).unwrap_err();
+    assert!(
+        matches!(&error, SimulationError::Limit(why) if why.starts_with("memory limit")),
+        "{error}"
+    );
+}

@@ -33,7 +33,7 @@ fn traces(state: &MemoryState, block: &[RecoveredTransaction], first: usize, opt
         1 << 20,
         &NEVER,
     );
-    traced.unwrap().map(|traces| json!(traces))
+    traced.unwrap().ok().map(|traces| json!(traces))
 }
 
 /// The trace of a transaction to this code.
@@ -200,4 +200,11 @@ fn replay_is_cancelled_by_its_flag() {
         &flag,
     );
     assert_eq!(traced, Err(ExecutionError::Cancelled));
+}
+
+#[test]
+fn stack_words_take_the_room_of_their_json() {
+    // PUSH0, then NOT or JUMPDEST, then 200 times DUP1: 20,000 words in all steps.
+    let fits = |second| trace_of(&[&[0x5f, second][..], &[0x80; 200]].concat(), json!({})).is_some();
+    assert_eq!((fits(0x5b), fits(0x19)), (true, false));
 }

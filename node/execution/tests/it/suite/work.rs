@@ -184,14 +184,57 @@ fn call_may_do_more_work_than_a_transaction() {
     assert!(halt.reason.contains("19999950 units of work") && halt.reason.contains("consensus_timeout"));
 }
 
+fn exceeds_memory(code: &[u8]) -> bool {
+    match call_and_estimate(code).0 {
+        CallOutcome::Halt(halt) if halt.reason.starts_with("memory limit") => true,
+        CallOutcome::Success { .. } => false,
+        other => panic!("{other:?}"),
+    }
+}
+
 #[test]
 fn frames_hold_bounded_memory_together() {
     // MSTORE at 1 MiB, then it calls itself.
-    let (called, _) = call_and_estimate(&hex!("5f62100000525f5f5f5f5f305af1"));
-    assert!(
-        matches!(&called, CallOutcome::Halt(halt) if halt.reason.starts_with("memory limit")),
-        "{called:?}"
-    );
+    assert!(exceeds_memory(&hex!("5f62100000525f5f5f5f5f305af1")));
+    // Without input it gets 256 KiB from itself, which stay its return data, and calls itself again.
+    assert!(exceeds_memory(&hex!(
+        "366015575f5f60015f305afa505f5f5f5f305afa005b620400005ff3"
+    )));
+    // Initialisation code that runs itself again, padded to 128 KiB.
+    assert!(exceeds_memory(&hex!("600c5f5f39620200005f5ff0")));
+}
+
+#[test]
+fn words_accounts_and_events_share_one_memory_limit() {
+    // SLOAD, TSTORE, BALANCE and LOG0, each for a little more than half of the limit.
+    let parts = [
+        (70_000, &hex!("805450")[..]),
+        (140_000, &hex!("80805d")),
+        (35_000, &hex!("803150")),
+        (140_000, &hex!("5f5fa0")),
+    ];
+    for (times, body) in parts {
+        assert!(!exceeds_memory(&repeated(times, body)), "{body:x?}");
+    }
+    for (times, body) in &parts[1..] {
+        // With 70,000 reads among them.
+        let words = if *times == 35_000 {
+            hex!("80545080195450").to_vec()
+        } else {
+            hex!("8060011c5450").to_vec()
+        };
+        assert!(
+            exceeds_memory(&repeated(*times, &[*body, &words[..]].concat())),
+            "{body:x?}"
+        );
+    }
+}
+
+#[test]
+fn reverted_reads_stay_in_the_memory_count() {
+    // Twice it calls itself with input; then it reads 70,000 words, named by the gas that is left, and reverts.
+    let code = hex!("366017575f5f60015f305afa505f5f60015f305afa50005b620111705b5a54506001900380601c575f5ffd");
+    assert!(exceeds_memory(&code));
 }
 
 #[test]
@@ -221,7 +264,7 @@ fn a_transaction_writes_no_more_words_than_a_node_can_remember() {
     // Work ends a transaction earlier, unless the group has voted for longer rounds.
     let mut block = context(1);
     block.limits.timeout_ms = 9_000;
-    for (times, expected) in [([3, 0xff, 0xff], status::OK), ([4, 0, 1], status::OUT_OF_GAS)] {
+    for (times, expected) in [([3, 0xf0, 0], status::OK), ([4, 0, 1], status::OUT_OF_GAS)] {
         let state = state_with(&[(place(1), &write(&times))]);
         let writes = [Tx::call(sender(1), 0, place(1), vec![]).gas(55_000_000).make()];
         let executed = execute_block(&rules(), &state, &NONE_USED, &block, &writes, &NEVER).unwrap();

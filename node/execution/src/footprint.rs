@@ -1,0 +1,108 @@
+//! The memory that one execution takes, as one count with one limit. Work does not bound it: votes raise work, and not a node's memory.
+//!
+//! The sizes are numbers of the protocol, not of an allocator. They allow for lists and maps that grow by doubling. Nothing is read from the
+//! caches of the block, so the count is the same wherever in a block the transaction stands.
+
+use revm::JournalEntry;
+use revm::context::LocalContextTr;
+use revm::handler::EthFrame;
+use revm::interpreter::FrameInput;
+use revm::interpreter::interpreter_types::ReturnData;
+
+use crate::host::Host;
+use crate::prices::MEMORY_BYTES_MAX;
+use crate::work::Excess;
+
+/// An account or a word that is loaded cold: in the journal, in its state, and in the block's cache.
+const ACCOUNT_BYTES: usize = 1_024;
+const SLOT_BYTES: usize = 512;
+/// Any other entry of the journal, such as a write, and an event beside its data.
+const ENTRY_BYTES: usize = 256;
+/// The stack of a call frame, which revm keeps for the next frame of that depth.
+const STACK_BYTES: usize = 32 << 10;
+/// Initialisation code is held as the frame's input, as padded code, and as a table of jump destinations.
+const INIT_CODE_COPIES: usize = 3;
+
+/// No instruction with less work adds to the journal or the events, so the interpreter's loop need not count after it.
+pub(crate) const HOLDING_WORK: u64 = 100;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Footprint {
+    /// It never falls, since a revert unloads nothing and shrinks no list.
+    held: usize,
+    /// The most that the frames' shared memory has been, and the most frames that were open. Neither is given back.
+    memory: usize,
+    frames: usize,
+    /// For each open frame, the return data and initialisation code of it and its callers.
+    buffers: Vec<usize>,
+    /// How many of the journal's entries and events are counted.
+    entries: usize,
+    events: usize,
+}
+
+impl Footprint {
+    /// The count with which the next call of a simulation begins.
+    pub(crate) fn carried(&self) -> Self {
+        Self {
+            held: self.held,
+            memory: self.memory,
+            frames: self.frames,
+            ..Self::default()
+        }
+    }
+
+    /// Adds bytes that may stay taken until the execution ends.
+    pub(crate) const fn hold(&mut self, bytes: usize) {
+        self.held = self.held.saturating_add(bytes);
+    }
+
+    /// This frame is the innermost now. Its return data changes only while it waits.
+    pub(crate) fn enter(&mut self, frame: &EthFrame) {
+        let init_code = match &frame.input {
+            FrameInput::Create(creation) => creation.init_code().len(),
+            _ => 0,
+        };
+        self.buffers.truncate(frame.depth);
+        let callers = self.buffers.last().copied().unwrap_or_default();
+        let returned = frame.interpreter.return_data.buffer().len();
+        self.buffers.push(callers + returned + init_code * INIT_CODE_COPIES);
+        self.frames = self.frames.max(self.buffers.len());
+    }
+
+    fn bytes(&self) -> usize {
+        let buffers = self.buffers.last().copied().unwrap_or_default();
+        self.held
+            .saturating_add(self.memory + self.frames * STACK_BYTES + buffers)
+    }
+}
+
+/// Brings the count up to date, and returns whether it is within the limit. If not, the transaction fails as a whole.
+///
+/// It must run before and after each revert, which takes entries out of the journal.
+#[inline(never)]
+pub(crate) fn settle(host: &mut Host<'_>) -> bool {
+    let (count, journal) = (&mut host.chain.footprint, &host.journaled_state.inner);
+    for entry in journal.journal.get(count.entries..).unwrap_or_default() {
+        count.hold(entry_bytes(entry));
+    }
+    for event in journal.logs.get(count.events..).unwrap_or_default() {
+        count.hold(ENTRY_BYTES + event.data.data.len());
+    }
+    (count.entries, count.events) = (journal.journal.len(), journal.logs.len());
+    count.memory = count.memory.max(host.local.shared_memory_buffer().borrow().len());
+    let fits = count.bytes() <= MEMORY_BYTES_MAX;
+    if !fits {
+        host.chain.meter.exceed(Excess::Memory);
+    }
+    fits
+}
+
+const fn entry_bytes(entry: &JournalEntry) -> usize {
+    match entry {
+        JournalEntry::AccountWarmed { .. } => ACCOUNT_BYTES,
+        JournalEntry::StorageWarmed { .. } => SLOT_BYTES,
+        // Only the first transaction of a block that touches an account has this entry.
+        JournalEntry::AccountTouched { .. } => 0,
+        _ => ENTRY_BYTES,
+    }
+}
