@@ -78,7 +78,7 @@ fn call_takes_less_than_256_mib_when_it_loops_over_tstore() {
     let peak = running.peak_bytes() >> 20;
     assert!(peak < 256, "{peak} MiB");
     assert!(
-        answer["error"]["message"].as_str().unwrap().contains("write limit"),
+        answer["error"]["message"].as_str().unwrap().contains("memory limit"),
         "{answer}"
     );
 }
