@@ -196,9 +196,9 @@ fn exceeds_memory(code: &[u8]) -> bool {
 fn frames_hold_bounded_memory_together() {
     // MSTORE at 1 MiB, then it calls itself.
     assert!(exceeds_memory(&hex!("5f62100000525f5f5f5f5f305af1")));
-    // Without input it gets 256 KiB from itself, which stay its return data, and calls itself again.
+    // Without input it gets 768 KiB from itself, which stay its return data, and calls itself again.
     assert!(exceeds_memory(&hex!(
-        "366015575f5f60015f305afa505f5f5f5f305afa005b620400005ff3"
+        "366015575f5f60015f305afa505f5f5f5f305afa005b620c00005ff3"
     )));
     // Initialisation code that runs itself again, padded to 128 KiB.
     assert!(exceeds_memory(&hex!("600c5f5f39620200005f5ff0")));

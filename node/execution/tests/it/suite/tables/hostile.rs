@@ -69,7 +69,7 @@ fn endless_handles_end_by_work_or_by_memory() {
     assert!(excess(&tables, handles.clone()).starts_with("work limit exceeded"));
     let outcome = tables.call(handles, &StateOverrides::new()).unwrap();
     assert!(
-        matches!(&outcome, CallOutcome::Halt(halt) if halt.reason.contains("its handles")),
+        matches!(&outcome, CallOutcome::Halt(halt) if halt.reason.contains("memory limit exceeded")),
         "{outcome:?}"
     );
 }
