@@ -7,7 +7,8 @@ use alloy_sol_types::SolCall;
 use althing_execution::memory::MemoryState;
 use althing_execution::{RandomIds, Rules, execute_block};
 use althing_governance::fisco_abi::{
-    CNS, CRUD, Cns, Condition, Crud, Entries, Entry, KV_TABLE_FACTORY, KvTable, TABLE_FACTORY, Table, TableFactory,
+    CNS, CRUD, Cns, Condition, Crud, DAG_TRANSFER, DagTransfer, Entries, Entry, KV_TABLE_FACTORY, KvTable,
+    PARALLEL_CONFIG, ParallelConfig, TABLE_FACTORY, Table, TableFactory,
 };
 use althing_types::{ChangeSet, Genesis, StateReader};
 use anyhow::ensure;
@@ -204,7 +205,30 @@ pub(super) fn cases() -> Vec<Case> {
     );
     let creation = TableFactory::createTableCall::new(("t".into(), "key".into(), wide_fields().join(",")));
     let registration = Cns::insertCall::new((counter(), "1".into(), SENDER.to_string(), String::new()));
+    let declare = |signature| {
+        let arguments = (SENDER, signature, U256::MAX);
+        step(
+            PARALLEL_CONFIG,
+            ParallelConfig::registerParallelFunctionInternalCall::new(arguments),
+        )
+    };
+    let save = |name: &str| {
+        step(
+            DAG_TRANSFER,
+            DagTransfer::userSaveCall::new((name.into(), U256::from(u64::MAX))),
+        )
+    };
+    let (payer, payee) = ("a".repeat(255), "b".repeat(255));
+    let pay = DagTransfer::userTransferCall::new((payer.clone(), payee, U256::ONE));
     vec![
+        counting("new declarations", &[], declare(counter()), 1),
+        plain(
+            "declaration, 32 KiB",
+            &[],
+            declare(format!("f({})", "a".repeat(32 << 10))),
+        ),
+        counting("DAG save, new users", &[], save(&counter()), 0),
+        plain("DAG transfer", &[save(&payer)], step(DAG_TRANSFER, pay)),
         plain("create, 338 fields", &[], step(TABLE_FACTORY, creation)),
         plain("open, 338 fields", &[], open(TABLE_FACTORY, "wide")),
         case(

@@ -14,6 +14,10 @@ pub const CRUD: Address = address!("0000000000000000000000000000000000001002");
 pub const CNS: Address = address!("0000000000000000000000000000000000001004");
 /// The same tables with one row for each key.
 pub const KV_TABLE_FACTORY: Address = address!("0000000000000000000000000000000000001010");
+/// FISCO's declarations of conflicts between calls.
+pub const PARALLEL_CONFIG: Address = address!("0000000000000000000000000000000000001006");
+/// FISCO's balances for benchmarks.
+pub const DAG_TRANSFER: Address = address!("0000000000000000000000000000000000005002");
 /// FISCO's list of sealers and observers.
 pub const CONSENSUS: Address = address!("0000000000000000000000000000000000001003");
 /// FISCO's write permissions.
@@ -153,5 +157,21 @@ sol! {
         function freezeAccount(address account) returns (int256);
         function unfreezeAccount(address account) returns (int256);
         function getAccountStatus(address account) view returns (string);
+    }
+}
+
+// docs/parallel.md has the codes.
+sol! {
+    interface ParallelConfig {
+        function registerParallelFunctionInternal(address target, string signature, uint256 criticalSize) returns (int256);
+        function unregisterParallelFunctionInternal(address target, string signature) returns (int256);
+    }
+
+    interface DagTransfer {
+        function userAdd(string user, uint256 balance) returns (int256);
+        function userSave(string user, uint256 amount) returns (int256);
+        function userDraw(string user, uint256 amount) returns (int256);
+        function userTransfer(string from, string to, uint256 amount) returns (int256);
+        function userBalance(string user) view returns (int256 code, uint256 balance);
     }
 }

@@ -9,9 +9,8 @@ pub const CRYPTO: Address = address!("0000000000000000000000000000000000005006")
 /// The contract of our own, whose storage holds the governance of the group.
 pub const GOVERNANCE: Address = abi::ADDRESS;
 
-/// FISCO's parallel config, gas charging and working sealers. Block 0 has their stubs in every protocol version, so this list never changes.
-pub(super) const RESERVED: [Address; 3] = [
-    address!("0000000000000000000000000000000000001006"),
+/// FISCO's gas charging and working sealers. Block 0 has their stubs in every protocol version, so this list never changes.
+pub(super) const RESERVED: [Address; 2] = [
     address!("0000000000000000000000000000000000001009"),
     address!("0000000000000000000000000000000000001011"),
 ];

@@ -100,6 +100,7 @@ fn contracts_of_version_1_never_change() {
     let found: Vec<_> = contracts(1).map(|contract| contract.address).collect();
     let released = [
         0x1000, 0x1001, 0x1002, 0x1003, 0x1004, 0x1005, 0x1007, 0x1008, 0x1010, 0x5006, 0x1100, 0x5003, 0x5004, 0x5005,
+        0x1006, 0x5002,
     ];
     assert_eq!(found, released.map(|number| Address::from(U160::from(number))));
 }

@@ -7,11 +7,13 @@ mod configuration;
 mod consensus;
 mod crud;
 mod crypto;
+mod dag_transfer;
 #[cfg(test)]
 pub(super) mod example;
 pub(super) mod governance;
 pub(super) mod handles;
 pub(super) mod lifecycle;
+pub(super) mod parallel_config;
 mod permission;
 pub(super) mod privacy;
 mod table_factory;
@@ -38,6 +40,8 @@ const CONTRACTS: &[(u32, Contract)] = &[
     (1, privacy::PAILLIER),
     (1, privacy::GROUP_SIGNATURE),
     (1, privacy::RING_SIGNATURE),
+    (1, parallel_config::CONTRACT),
+    (1, dag_transfer::CONTRACT),
     #[cfg(test)]
     (1000, example::CONTRACT),
 ];

@@ -6,7 +6,7 @@ use althing_execution::{
     CHAIN_GOVERNANCE, CONSENSUS, CREATE2_DEPLOYER, CRYPTO, GOVERNANCE, LIFE_CYCLE, MULTICALL3, PERMISSION,
     SYSTEM_CONFIG, genesis_changes, status, system_addresses,
 };
-use althing_governance::fisco_abi::{CNS, CRUD, KV_TABLE_FACTORY, TABLE_FACTORY};
+use althing_governance::fisco_abi::{CNS, CRUD, DAG_TRANSFER, KV_TABLE_FACTORY, PARALLEL_CONFIG, TABLE_FACTORY};
 use althing_types::genesis::{AccountText, Accounts, Predeploy, is_precompile};
 use althing_types::{Address, B256, ChangeSet, Genesis, GroupId, NodeId, SealerSet, StateReader, U256};
 
@@ -116,7 +116,16 @@ fn system_contracts_have_stub_code_that_never_succeeds() {
         let (status, _) = run_one(&state, &Tx::call(sender(1), 0, address, words(&[1])));
         let expected = if is_there {
             status::PRECOMPILED_ERROR
-        } else if [TABLE_FACTORY, CRUD, CNS, KV_TABLE_FACTORY].contains(&address) {
+        } else if [
+            TABLE_FACTORY,
+            CRUD,
+            CNS,
+            KV_TABLE_FACTORY,
+            PARALLEL_CONFIG,
+            DAG_TRANSFER,
+        ]
+        .contains(&address)
+        {
             // As in FISCO, they take an unknown function.
             status::OK
         } else {

@@ -6,6 +6,7 @@ mod conditions;
 mod crud;
 mod handles;
 mod hostile;
+mod parallel;
 mod rights;
 mod state;
 
