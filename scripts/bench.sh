@@ -28,7 +28,7 @@ case $part in
   peers) needs=(npm peers) measured=("$node") drivers=("$cli" "$bench") ;;
   scale) needs=(cluster scale) measured=("$operator") drivers=("$bench") ;;
   # These run the measured code inside althing-bench.
-  gas | select) needs=() measured=("$bench") drivers=() ;;
+  gas | select | parallel) needs=() measured=("$bench") drivers=() ;;
   crypto) needs=(sm-peers) measured=("$bench") drivers=() ;;
   all) needs=(npm sm-peers peers) measured=("$node" "$bench") drivers=("$cli") ;;
   *) echo "bench.sh: unknown part '$part'; bench/README.md lists the parts" >&2 && exit 2 ;;

@@ -2,7 +2,7 @@
 # The two tiers of checks and tests, the fastest first.
 #
 #   scripts/test.sh test       for every change: of the end-to-end cases, those in e2e/fast-tier.txt
-#   scripts/test.sh test-full  all of them, the documentation, and programs of others that take long to build
+#   scripts/test.sh test-full  all of them, the documentation, 20,000 random blocks in parallel, and programs of others that take long to build
 #
 # Every selection of packages has the features that `make up` compiled with: features.py checks it.
 set -euo pipefail
@@ -58,7 +58,7 @@ slowest_cases() {
 tier=${1:-}
 case $tier in
   test) cases='scripts/e2e.sh fast' ;;
-  test-full) cases=scripts/e2e.sh ;;
+  test-full) cases=scripts/e2e.sh && export ALTHING_PARALLEL_BLOCKS=20000 ;;
   *) echo "test.sh: expected test or test-full, found '$tier'" >&2 && exit 2 ;;
 esac
 require_full_run "$tier"

@@ -7,6 +7,7 @@
 //! editions    throughput in each edition, and the ratio
 //! gas         processor time of a block that is full of one operation
 //! select      a select by key in a thousand rows and in a million
+//! parallel    the executor alone, serial and on all cores
 //! crypto      SM2 and SM3 beside OpenSSL 4
 //! peers       the same load on public peers, and our figures by theirs
 //! attacks     what honest clients see while a member or a client attacks the group
@@ -69,6 +70,8 @@ enum Part {
     Gas(gas::Settings),
     /// Time of a select by key in a table of a thousand rows, and of a million
     Select,
+    /// The executor alone, serial and on all cores, without conflicts and with nothing else
+    Parallel,
     /// SM2 and SM3 beside OpenSSL 4
     Crypto,
     /// The same client on public peers; runs our throughput first, for the ratios
@@ -79,7 +82,7 @@ enum Part {
     Wan(wan::Settings),
     /// The operator with a thousand Nodes on a cluster of its own; needs root
     Scale(scale::Settings),
-    /// All of them but attacks, gas, scale, select and wan
+    /// All of them but attacks, gas, parallel, scale, select and wan
     All,
 }
 
@@ -96,6 +99,7 @@ async fn main() -> anyhow::Result<()> {
         Part::Editions => throughput::editions(&options).await,
         Part::Gas(settings) => gas::run(&settings),
         Part::Select => gas::select::run(options.runs),
+        Part::Parallel => gas::parallel::run(options.runs),
         Part::Crypto => crypto::run(&options),
         Part::Peers => peers::run(&options, throughput::run(&options).await?).await,
         Part::Attacks(settings) => attacks::run(&options, &settings).await,

@@ -28,6 +28,9 @@ pub(crate) struct Options {
     /// Transfers a second to sign for the throughput run; more than the group takes
     #[arg(long, global = true, default_value_t = 6000)]
     pub(crate) offered: u64,
+    /// The throughput run calls DagTransfer in place of the token
+    #[arg(long, global = true)]
+    pub(crate) dag_transfer: bool,
     /// Transfers a second of the latency run; half the measured throughput when not given
     #[arg(long, global = true)]
     pub(crate) rate: Option<u64>,
@@ -61,8 +64,9 @@ impl Options {
             ..
         } = self;
         let edition = edition.as_str().to_lowercase();
+        let contract = if self.dag_transfer { " --dag-transfer" } else { "" };
         format!(
-            "--edition {edition} --seconds {seconds} --batch {batch} --accounts {accounts} --offered {offered} --runs {runs}"
+            "--edition {edition} --seconds {seconds} --batch {batch} --accounts {accounts} --offered {offered} --runs {runs}{contract}"
         )
     }
 }

@@ -14,6 +14,7 @@ use crate::token;
 
 /// In transactions per second.
 const TARGET: &str = "at least 3000";
+const DAG_TARGET: &str = "at least 6000";
 
 #[derive(Clone, Debug)]
 struct Run {
@@ -64,7 +65,11 @@ pub(crate) async fn editions(options: &Options) -> anyhow::Result<()> {
 
 async fn measure(options: &Options) -> anyhow::Result<Run> {
     let chain = Chain::start(options.edition, options.accounts).await?;
-    let signed = token::sign_all(&chain.accounts, 0, options.transfers_per_account(), chain.token);
+    let signed = if options.dag_transfer {
+        token::sign_dag_transfers(&chain.accounts, options.transfers_per_account())
+    } else {
+        token::sign_all(&chain.accounts, 0, options.transfers_per_account(), chain.token)
+    };
     let queues = bodies(&signed, options.accounts, chain.clients.len(), options.batch);
     drop(signed);
     let reader = chain.clients.first().context("a node")?.clone();
@@ -168,7 +173,8 @@ fn show(options: &Options, runs: &[Run]) -> anyhow::Result<Figures> {
         Edition::Sm => "throughput SM",
     };
     let (per_second, node_micros) = (of(|run| run.per_second), of(|run| run.node_micros));
-    report::figure(part, "transfers included a second", &format!("{per_second:.0}"), TARGET)?;
+    let target = if options.dag_transfer { DAG_TARGET } else { TARGET };
+    report::figure(part, "transfers included a second", &format!("{per_second:.0}"), target)?;
     report::figure(
         part,
         "transfers in a block",

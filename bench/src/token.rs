@@ -1,8 +1,10 @@
 //! Signed transfers of the token, as many as a load takes.
 
-use alloy_primitives::{Address, B256};
+use alloy_primitives::{Address, B256, TxKind, U256};
+use alloy_sol_types::SolCall;
 use althing_e2e::Account;
 use althing_e2e::token::transfer;
+use althing_governance::fisco_abi::{DAG_TRANSFER, DagTransfer};
 use rayon::prelude::*;
 
 /// Signs `each` transfers for every account, from the nonce it is at, on all cores. The result is in sending order:
@@ -17,6 +19,25 @@ pub(crate) fn sign_all(accounts: &[Account], first_nonce: u64, each: u64, token:
         accounts.iter().enumerate().map(one).collect::<Vec<_>>()
     });
     rounds.flatten().collect()
+}
+
+/// The same for DagTransfer, from nonce 0. Each account first funds its users, during the warm-up, and then they pay scattered others.
+pub(crate) fn sign_dag_transfers(accounts: &[Account], each: u64) -> Vec<Signed> {
+    const USERS_OF_ACCOUNT: u64 = 25;
+    const GAS: u64 = 120_000;
+    let count = accounts.len() as u64;
+    let one = |number: u64| {
+        let (round, account) = (number / count, &accounts[(number % count) as usize]);
+        let user = |number: u64| (number % (USERS_OF_ACCOUNT * count)).to_string();
+        let input = if round < USERS_OF_ACCOUNT {
+            DagTransfer::userSaveCall::new((user(number), U256::from(u64::MAX))).abi_encode()
+        } else {
+            DagTransfer::userTransferCall::new((user(number), user(number * 7_919 + round), U256::ONE)).abi_encode()
+        };
+        let (raw, hash) = account.sign(round, TxKind::Call(DAG_TRANSFER), input.into(), GAS);
+        Signed { raw, hash }
+    };
+    (0..each * count).into_par_iter().map(one).collect()
 }
 
 /// A signed transfer.

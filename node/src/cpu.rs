@@ -1,25 +1,27 @@
 //! Per-thread CPU time, which measures a stage independently of the machine's load.
 
+use std::time::Duration;
+
 use rustix::time::{ClockId, clock_gettime};
 
 /// Must be read on the thread that started it.
 #[derive(Debug)]
-pub(crate) struct CpuTimer(f64);
+pub(crate) struct CpuTimer(Duration);
 
 impl CpuTimer {
     pub(crate) fn start() -> Self {
-        Self(thread_seconds())
+        Self(thread_time())
     }
 
     /// Seconds of processor time since the start.
     pub(crate) fn seconds(&self) -> f64 {
-        (thread_seconds() - self.0).max(0.0)
+        thread_time().saturating_sub(self.0).as_secs_f64()
     }
 }
 
-fn thread_seconds() -> f64 {
-    let time = clock_gettime(ClockId::ThreadCPUTime);
-    time.tv_sec as f64 + time.tv_nsec as f64 / 1e9
+/// Processor time of the calling thread since its start.
+pub(crate) fn thread_time() -> Duration {
+    Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 //! a block's share of a round (spec/ledger.md 2), or one client slows the group with it.
 
 mod code;
+pub(crate) mod parallel;
 mod precompiles;
 mod privacy;
 mod rights;

@@ -2,12 +2,14 @@
 
 use std::collections::HashSet;
 use std::fmt;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use althing_types::{Bloom, ChangeSet, FiscoTransaction, Receipt, RecoveredTransaction, StateError, StateReader};
 use revm::context::JournalTr;
 
 use crate::evm::{Machine, Purpose, TransactError, WorkBounds, machine, transact};
+use crate::parallel::{ParallelReport, Progress, Speculator, Workers};
 use crate::prices::CODE_BYTES_MAX;
 use crate::random_ids::{RandomId, RandomIds, check_block_limit};
 use crate::receipt::{BloomHashes, receipt};
@@ -78,6 +80,10 @@ struct Execution<'a> {
     gas_used: u64,
     logs_bloom: Bloom,
     bloom_hashes: BloomHashes,
+    /// None in serial execution.
+    speculator: Option<Speculator<'a>>,
+    /// The processor time that the last transaction took ahead of its turn.
+    time_ahead: Duration,
 }
 
 /// Why a transaction did not join the block under way, which is as it was before.
@@ -110,6 +116,8 @@ impl<'a> Execution<'a> {
             gas_used: 0,
             logs_bloom: Bloom::ZERO,
             bloom_hashes: BloomHashes::default(),
+            speculator: None,
+            time_ahead: Duration::ZERO,
         }
     }
 
@@ -120,10 +128,53 @@ impl<'a> Execution<'a> {
         }
     }
 
+    fn set_workers(&mut self, workers: Option<&'a Workers>) {
+        self.speculator = workers.map(|workers| Speculator::new(workers, &self.block));
+    }
+
+    fn speculate<'t>(&mut self, upcoming: impl Iterator<Item = &'t RecoveredTransaction>) {
+        if let Some(speculator) = &mut self.speculator {
+            let progress = Progress {
+                rules: &self.rules,
+                block: &self.block,
+                machine: &self.machine,
+                transactions: self.receipts.len(),
+                work: self.work_used,
+            };
+            speculator.speculate(&progress, upcoming);
+        }
+    }
+
+    /// The receipt and work of a transaction that ran ahead with the result that it would have now. Its effects are then in the journal.
+    fn adopt(&mut self, recovered: &RecoveredTransaction, work_left: u64) -> Option<(Receipt, u64)> {
+        let host = &mut self.machine.ctx;
+        let adopted;
+        (adopted, self.time_ahead) = self.speculator.as_mut()?.turn(recovered, |speculation| {
+            let speculation = Some(speculation).filter(|_| !host.chain.cancel.load(Ordering::Relaxed))?;
+            speculation.adopt(&mut host.journaled_state, work_left)
+        });
+        adopted
+    }
+
+    fn report(&self) -> ParallelReport {
+        self.speculator.as_ref().map(Speculator::report).unwrap_or_default()
+    }
+
+    /// Adds a transaction whose effects are in the journal. `loaded` is the block's code before it.
+    fn include(&mut self, mut receipt: Receipt, work: u64, random_id: Option<RandomId>, loaded: u64) {
+        self.random_ids.extend(random_id);
+        self.work.push(work);
+        self.work_used += work;
+        self.gas_used += receipt.gas_used;
+        receipt.cumulative_gas_used = self.gas_used;
+        self.logs_bloom.accrue_bloom(&receipt.logs_bloom);
+        self.receipts.push(receipt);
+        self.code_bytes
+            .push(self.machine.ctx.journaled_state.database.code_bytes - loaded);
+    }
+
     /// The one way of a transaction into a block. The outer error ends the block.
     fn push(&mut self, recovered: &RecoveredTransaction) -> Result<Result<(), PushRefusal>, ExecutionError> {
-        let transaction = environment(recovered, &self.block.limits);
-        let transaction_type = transaction.tx_type;
         let (purpose, random_id) = match recovered.transaction.fisco() {
             None => (Purpose::Transaction, None),
             Some(fisco) => match self.check_fisco(fisco, recovered) {
@@ -132,8 +183,14 @@ impl<'a> Execution<'a> {
             },
         };
         let work = self.work_bounds();
-        self.machine.precompiles.is_first_transaction = self.receipts.is_empty();
         let loaded = self.machine.ctx.journaled_state.database.code_bytes;
+        if let Some((receipt, work)) = self.adopt(recovered, work.block_left) {
+            self.include(receipt, work, random_id, loaded);
+            return Ok(Ok(()));
+        }
+        let transaction = environment(recovered, &self.block.limits);
+        let transaction_type = transaction.tx_type;
+        self.machine.precompiles.is_first_transaction = self.receipts.is_empty();
         let outcome = transact(&mut self.machine, transaction, purpose, work);
         if outcome.is_err() {
             // The voters never run it, so its code must not be free for the next transaction.
@@ -142,10 +199,7 @@ impl<'a> Execution<'a> {
         }
         match outcome {
             Ok(result) => {
-                self.random_ids.extend(random_id);
-                self.work.push(result.work);
-                self.work_used += result.work;
-                let evm_hash = self.rules.evm_hash();
+                let (work, evm_hash) = (result.work, self.rules.evm_hash());
                 let receipt = receipt(
                     transaction_type,
                     result,
@@ -153,11 +207,7 @@ impl<'a> Execution<'a> {
                     evm_hash,
                     &mut self.bloom_hashes,
                 );
-                self.gas_used = receipt.cumulative_gas_used;
-                self.logs_bloom.accrue_bloom(&receipt.logs_bloom);
-                self.receipts.push(receipt);
-                self.code_bytes
-                    .push(self.machine.ctx.journaled_state.database.code_bytes - loaded);
+                self.include(receipt, work, random_id, loaded);
                 Ok(Ok(()))
             }
             Err(TransactError::Invalid(error)) => {
@@ -224,6 +274,19 @@ pub fn execute_block(
     transactions: &[RecoveredTransaction],
     cancel: &AtomicBool,
 ) -> Result<ExecutedBlock, ExecutionError> {
+    execute_block_on(None, rules, state, used, block, transactions, cancel).map(|(executed, _)| executed)
+}
+
+/// [`execute_block`] with the help of these threads, and with the same result.
+pub fn execute_block_on(
+    workers: Option<&Workers>,
+    rules: &Rules,
+    state: &dyn StateReader,
+    used: &RandomIds,
+    block: &BlockContext,
+    transactions: &[RecoveredTransaction],
+    cancel: &AtomicBool,
+) -> Result<(ExecutedBlock, ParallelReport), ExecutionError> {
     let limits = block.limits;
     let over = |limit, found, accepted| Err(ExecutionError::OverLimit { limit, found, accepted });
     if transactions.len() as u64 > u64::from(limits.transactions) {
@@ -238,7 +301,9 @@ pub fn execute_block(
         return over(Limit::Bytes, bytes, limits.bytes);
     }
     let mut execution = Execution::new(rules, state, used, block, cancel);
+    execution.set_workers(workers);
     for (index, recovered) in transactions.iter().enumerate() {
+        execution.speculate(transactions[index..].iter());
         match execution.push(recovered)? {
             Ok(()) => {}
             Err(PushRefusal::Invalid(reason)) => return Err(ExecutionError::InvalidTransaction { index, reason }),
@@ -253,7 +318,8 @@ pub fn execute_block(
             Err(PushRefusal::Cancelled) => return Err(ExecutionError::Cancelled),
         }
     }
-    Ok(execution.finish())
+    let report = execution.report();
+    Ok((execution.finish(), report))
 }
 
 fn size(recovered: &RecoveredTransaction) -> u64 {
@@ -305,6 +371,28 @@ impl<'a> BlockBuilder<'a> {
             transactions: Vec::new(),
             bytes: 0,
         }
+    }
+
+    /// Lets [`Self::speculate`] use these threads.
+    pub fn with_workers(mut self, workers: Option<&'a Workers>) -> Self {
+        self.execution.set_workers(workers);
+        self
+    }
+
+    /// To be called before each offer, with the transactions that will probably be offered, in their order. Now and then it runs some of them
+    /// ahead. That changes no result, whatever is offered afterwards.
+    pub fn speculate<'t>(&mut self, upcoming: impl Iterator<Item = &'t RecoveredTransaction>) {
+        self.execution.speculate(upcoming);
+    }
+
+    /// The processor time that the last offered transaction took in [`Self::speculate`]. It is told once.
+    pub fn take_time_ahead(&mut self) -> Duration {
+        std::mem::take(&mut self.execution.time_ahead)
+    }
+
+    /// How speculation has gone so far.
+    pub fn report(&self) -> ParallelReport {
+        self.execution.report()
     }
 
     /// Offers a transaction. After an error the builder is of no use.

@@ -149,7 +149,7 @@ fn count_deposit(host: &mut Host<'_>, result: &InterpreterResult) {
 /// Checks the limits that work does not imply.
 fn check_sizes(host: &mut Host<'_>) {
     check_code(host);
-    if host.local.shared_memory_buffer().borrow().len() > prices::MEMORY_BYTES_MAX {
+    if host.local.shared_memory_buffer().borrow().len() > host.chain.memory_bytes_max {
         host.chain.meter.exceed(Excess::Memory);
     }
 }

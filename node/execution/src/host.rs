@@ -8,7 +8,7 @@ use althing_types::{Address, Bytes, HashFn, U256};
 use revm::context::{BlockEnv, CfgEnv, Context, Journal, TxEnv};
 
 use crate::denial::DenialReason;
-use crate::prices::CODE_BYTES_OF_ONE;
+use crate::prices::{CODE_BYTES_OF_ONE, MEMORY_BYTES_MAX};
 use crate::receipt::status;
 use crate::state::StateCache;
 use crate::tables::Handles;
@@ -45,6 +45,8 @@ pub(crate) struct HostContext<'a> {
     pub(crate) traces_transfers: bool,
     /// The bytes of loaded code, those of the block's earlier transactions included, at which this one has loaded too much.
     pub(crate) code_bytes_max: u64,
+    /// The limit on the memory of call frames, and that on handles. Only a speculation has less than the protocol gives.
+    pub(crate) memory_bytes_max: usize,
     /// This cache and the next are bounded by work: each entry needs a contract that was cold.
     pub(crate) slots: SlotCache,
     outputs: HashMap<DenialReason, Bytes>,
@@ -72,6 +74,7 @@ impl<'a> HostContext<'a> {
             meter: Meter::default(),
             traces_transfers: false,
             code_bytes_max: 0,
+            memory_bytes_max: MEMORY_BYTES_MAX,
             slots: SlotCache::default(),
             outputs: HashMap::default(),
         }

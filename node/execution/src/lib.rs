@@ -11,7 +11,7 @@
 //! Invariants:
 //! - The result depends on the rules, the parent's state, the randomids of the blocks before, the block context and the
 //!   transactions, and on nothing else: not on threads, time, hash-map order, or who asks. The leader's builder and the
-//!   voters' verifier run the same code.
+//!   voters' verifier run the same code. Transactions that ran ahead on other threads are checked in their turn (`parallel`).
 //! - A [`StateError`](althing_types::StateError) ends the work; it never turns into a default value.
 //! - Nothing here uses a clock, a disk, a socket or a runtime. Stopping early is the caller's, through a flag that is
 //!   looked at before every transaction, call frame and jump.
@@ -30,6 +30,7 @@ mod genesis;
 mod host;
 mod instructions;
 pub mod memory;
+mod parallel;
 mod precompiles;
 mod prices;
 mod protocol;
@@ -48,7 +49,7 @@ mod transfers;
 mod values;
 mod work;
 
-pub use block::{BlockBuilder, ExecutedBlock, ExecutionError, PushOutcome, execute_block};
+pub use block::{BlockBuilder, ExecutedBlock, ExecutionError, PushOutcome, execute_block, execute_block_on};
 pub use call::simulate;
 pub use call::{
     AccessListOutcome, AccountOverride, BlockOverrides, CallContext, CallError, CallOutcome, CallRequest, GasEstimate,
@@ -56,6 +57,7 @@ pub use call::{
 };
 pub use context::{BlockContext, BlockLimits, ChainIds, Limit, beneficiary};
 pub use genesis::{CREATE2_DEPLOYER, MULTICALL3, genesis_changes};
+pub use parallel::{ParallelReport, Workers};
 pub use protocol::{Rules, UnknownProtocolVersion};
 pub use random_ids::{RandomId, RandomIds, block_limits, check_block_limit};
 pub use receipt::status;

@@ -29,10 +29,10 @@ pub(crate) enum AncestorPolicy {
 /// The parent's state. Values read from it are the baseline for net changes. The EVM journal caches reads for the whole block, so each key
 /// is read once.
 pub(crate) struct StateCache<'a> {
-    reader: &'a dyn StateReader,
+    pub(crate) reader: &'a dyn StateReader,
     ancestors: AncestorPolicy,
-    accounts: AddressMap<Option<Account>>,
-    slots: HashMap<(Address, U256), U256>,
+    pub(crate) accounts: AddressMap<Option<Account>>,
+    pub(crate) slots: HashMap<(Address, U256), U256>,
     /// Each with `code_bytes` after it was loaded.
     code: HashMap<B256, (Bytecode, u64)>,
     /// The byte values that this block has written, by hash, also those that were reverted or replaced. Only words say which of them count.
@@ -140,6 +140,18 @@ impl StateCache<'_> {
         }
     }
 
+    pub(crate) fn has_code(&self, hash: &B256) -> bool {
+        self.code.contains_key(hash)
+    }
+
+    /// Counts code of the parent's state as loaded, unless it is.
+    pub(crate) fn add_code(&mut self, hash: B256, code: Bytecode) {
+        self.code.entry(hash).or_insert_with(|| {
+            self.code_bytes += code.original_byte_slice().len() as u64;
+            (code, self.code_bytes)
+        });
+    }
+
     /// A word as the parent's state has it, read once.
     pub(crate) fn parent_storage(&mut self, address: Address, slot: U256) -> Result<U256, StateError> {
         if let Some(word) = self.slots.get(&(address, slot)) {
@@ -163,19 +175,24 @@ impl StateCache<'_> {
     }
 }
 
+/// An account whose code is not loaded.
+pub(crate) const fn info_of(account: Account) -> AccountInfo {
+    AccountInfo {
+        balance: account.balance,
+        nonce: account.nonce,
+        code_hash: account.code_hash,
+        account_id: None,
+        code: None,
+    }
+}
+
 impl Database for StateCache<'_> {
     type Error = ReadError;
 
     fn basic(&mut self, address: Address) -> Result<Option<AccountInfo>, ReadError> {
         let account = self.reader.account(&address)?;
         self.accounts.insert(address, account);
-        Ok(account.map(|account| AccountInfo {
-            balance: account.balance,
-            nonce: account.nonce,
-            code_hash: account.code_hash,
-            account_id: None,
-            code: None,
-        }))
+        Ok(account.map(info_of))
     }
 
     fn code_by_hash(&mut self, code_hash: B256) -> Result<Bytecode, ReadError> {
@@ -183,10 +200,9 @@ impl Database for StateCache<'_> {
             return Ok(known.clone());
         }
         let bytes = self.reader.code(&code_hash)?;
-        self.code_bytes += bytes.len() as u64;
         // A delegation (EIP-7702) or a contract. Only a genesis or a call's overrides can hold code that merely begins like a delegation.
         let code = Bytecode::new_raw_checked(bytes.clone()).unwrap_or_else(|_| Bytecode::new_legacy(bytes));
-        self.code.insert(code_hash, (code.clone(), self.code_bytes));
+        self.add_code(code_hash, code.clone());
         Ok(code)
     }
 

@@ -9,7 +9,7 @@ use std::time::Instant;
 use althing_crypto::Suite;
 use althing_execution::{
     BlockBuilder, BlockContext, ChainIds, ExecutedBlock, ExecutionError, InvalidReason, Limit, PushOutcome, Rules,
-    beneficiary, carried_recovery, changed_governance, check_recovery, execute_block, governance,
+    beneficiary, carried_recovery, changed_governance, check_recovery, execute_block_on, governance,
 };
 use althing_governance::{RecoveryRefusal, SystemConfig};
 use althing_ledger::{Ledger, LedgerError, PreparedState};
@@ -19,6 +19,7 @@ use althing_types::{
 };
 
 use super::audience::members;
+use super::parallel::{ExecutionTime, Parallelism};
 use super::recovery::BlockRecovery;
 use super::time_budget::TimeBudget;
 use super::{ActiveConfig, UsedIds};
@@ -45,7 +46,7 @@ pub struct SealedBlock {
     pub next_members: Option<BTreeSet<NodeId>>,
     /// The recovery it carries.
     pub(super) carried: Option<BlockRecovery>,
-    /// Processor time of its execution here, seconds.
+    /// Processor time of its execution here, without discarded speculation, seconds.
     pub(super) seconds: f64,
 }
 
@@ -138,6 +139,7 @@ pub struct Assembler {
     used: UsedIds,
     ids: ChainIds,
     protocol_version: u32,
+    parallelism: Parallelism,
     /// A field, because gas is priced so that no transaction reliably outlasts the real budget in a test.
     pub(super) time_budget: fn(u64) -> TimeBudget,
 }
@@ -154,8 +156,13 @@ impl Assembler {
             used: UsedIds::of(ledger).map_err(|error| error.to_string())?,
             ids: ChainIds::of(genesis),
             protocol_version: genesis.protocol_version,
+            parallelism: Parallelism::default(),
             time_budget: TimeBudget::from_execution_ms,
         })
+    }
+
+    pub(super) fn with_parallelism(self, parallelism: Parallelism) -> Self {
+        Self { parallelism, ..self }
     }
 
     pub const fn rules(&self) -> &Rules {
@@ -235,14 +242,16 @@ impl Assembler {
         let state = ledger.state_latest();
         let used = self.used.after(parent.height).map_err(AssembleError::Fatal)?;
         let cpu = CpuTimer::start();
-        let (transactions, executed, exclusions) = budget.run(|last_start, is_over| {
-            let builder = BlockBuilder::new(&self.rules, &state, &used, &context, is_over);
-            fill(builder, &state, first, offered, last_start)
+        let workers = self.parallelism.workers(Instant::now());
+        let (report, (transactions, executed), exclusions) = budget.run(|last_start, is_over| {
+            let mut builder = BlockBuilder::new(&self.rules, &state, &used, &context, is_over).with_workers(workers);
+            let exclusions = fill(&mut builder, &state, first, offered, last_start);
+            exclusions.map(|exclusions| (builder.report(), builder.finish(), exclusions))
         })?;
         drop(used);
-        let execute = cpu.seconds();
+        let ExecutionTime { total: execute, useful } = self.parallelism.record(report, cpu.seconds(), Instant::now());
         let (mut sealed, times) = self.seal(ledger, parent, unix_ms, proposer, transactions, executed, None)?;
-        sealed.seconds = execute;
+        sealed.seconds = useful;
         Ok((sealed, exclusions, StageTimes { execute, ..times }))
     }
 
@@ -287,13 +296,14 @@ impl Assembler {
         let state = ledger.state_latest();
         let used = self.used.after(parent.height).map_err(AssembleError::Fatal)?;
         let cpu = CpuTimer::start();
-        let executed = execute_block(&self.rules, &state, &used, &context, &recovered, cancel)?;
-        let execute = cpu.seconds();
+        let workers = self.parallelism.workers(Instant::now());
+        let (executed, report) = execute_block_on(workers, &self.rules, &state, &used, &context, &recovered, cancel)?;
+        let ExecutionTime { total: execute, useful } = self.parallelism.record(report, cpu.seconds(), Instant::now());
         drop(used);
         // Decoding has already checked the transactions against this root.
         let root = Some(block.header.transactions_root);
         let (mut sealed, times) = self.seal(ledger, parent, unix_ms, &proposer, recovered, executed, root)?;
-        sealed.seconds = execute;
+        sealed.seconds = useful;
         match difference(&sealed.block, block) {
             None => Ok((sealed, StageTimes { execute, ..times })),
             Some(field) => Err(invalid(field)),
@@ -402,14 +412,14 @@ impl Assembler {
     }
 }
 
-/// Adds transactions until the block is full. Returns those included, their results, and the exclusions for the pool.
+/// Adds transactions until the block is full. Returns the exclusions for the pool.
 fn fill(
-    mut builder: BlockBuilder<'_>,
+    builder: &mut BlockBuilder<'_>,
     state: &dyn StateReader,
     first: Option<RecoveredTransaction>,
     mut offered: Offer,
     deadline: Instant,
-) -> Result<(Vec<RecoveredTransaction>, ExecutedBlock, Exclusions), AssembleError> {
+) -> Result<Exclusions, AssembleError> {
     let mut exclusions = Exclusions::default();
     if let Some(first) = first {
         let pushed = builder.try_push(&first)?;
@@ -417,12 +427,16 @@ fn fill(
             return Err(invalid(format!("its first transaction cannot be included: {pushed:?}")));
         }
     }
-    while let Some((origin, recovered)) = offered.take().filter(|_| Instant::now() < deadline) {
+    loop {
+        builder.speculate(offered.upcoming().take_while(|_| Instant::now() < deadline));
+        let Some((origin, recovered)) = offered.take().filter(|_| Instant::now() < deadline) else {
+            break;
+        };
         let hash = recovered.transaction.hash();
         let cpu = CpuTimer::start();
         let pushed = builder.try_push(&recovered)?;
         let micros = (cpu.seconds() * 1e6) as u64;
-        offered.charge(origin, micros);
+        offered.charge(origin, micros + builder.take_time_ahead().as_micros() as u64);
         match pushed {
             PushOutcome::Included { .. } => {}
             PushOutcome::Skipped(InvalidReason::NonceTooHigh { .. }) => {}
@@ -443,8 +457,7 @@ fn fill(
             PushOutcome::Full(_) => break,
         }
     }
-    let (transactions, executed) = builder.finish();
-    Ok((transactions, executed, exclusions))
+    Ok(exclusions)
 }
 
 /// Whether the nonce is unused in `state`.

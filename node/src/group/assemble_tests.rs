@@ -9,7 +9,7 @@ use alloy_primitives::{Signature, TxKind};
 use alloy_sol_types::{SolCall, sol};
 use althing_consensus::BlockDecoder;
 use althing_crypto::Suite;
-use althing_execution::{GOVERNANCE, SYSTEM_CONFIG, genesis_changes, recover_call};
+use althing_execution::{GOVERNANCE, SYSTEM_CONFIG, Workers, genesis_changes, recover_call};
 use althing_governance::SystemConfig;
 use althing_ledger::{BlockCommit, Ledger, RocksDb};
 use althing_types::genesis::{Committee, Seat, genesis_hash};
@@ -22,6 +22,7 @@ use althing_types::{
 use super::assemble::{AssembleError, Assembler, Parent, SealedBlock};
 use super::blocks::{BlockCache, read};
 use super::own_account::OwnAccount;
+use super::parallel::Parallelism;
 use super::recovery::recording;
 use super::testing::{self, Edition};
 use super::time_budget::TimeBudget;
@@ -558,6 +559,22 @@ fn block_leaves_out_a_client_when_its_allowance_is_used() {
     let included: Vec<_> = sealed.block.transactions.iter().map(|one| one.hash()).collect();
     assert_eq!(included, expected);
     assert!(exclusions.unusable.is_empty(), "the rest waits for a later block");
+}
+
+#[test]
+fn client_is_charged_for_the_time_of_its_speculation() {
+    // On each thread, every transaction that runs ahead takes a second.
+    thread_local!(static SECONDS: std::cell::Cell<u64> = const { std::cell::Cell::new(0) });
+    let clock = || std::time::Duration::from_secs(SECONDS.replace(SECONDS.get() + 1));
+    let fixture = Fixture::new();
+    let workers = Box::leak(Box::new(Workers::new(2, clock).unwrap()));
+    let assembler = patient_assembler(&fixture.ledger).with_parallelism(Parallelism::on(Some(workers)));
+    let waiting = (0..30).map(|id| (Origin::client(1), call(id, b""))).collect();
+    let offer = Offer::new(waiting, [(Origin::client(1), 900_000)].into());
+    let built = assembler.build(&fixture.ledger, &fixture.parent(), None, offer, &sealer(), 0);
+    let (sealed, ..) = built.unwrap();
+    assert_eq!(sealed.block.transactions.len(), 2, "the first runs in order");
+    fixture.verify(&sealed).unwrap();
 }
 
 #[test]

@@ -27,6 +27,7 @@ mod liveness;
 mod open;
 mod outlet;
 mod own_account;
+mod parallel;
 mod queue;
 mod recovery;
 mod start;

@@ -16,6 +16,7 @@ use tracing::{error, info, warn};
 
 use super::assemble::Assembler;
 use super::conflicts::LocalSettings;
+use super::parallel::Parallelism;
 use super::recovery::RecoveryFile;
 use crate::halt_reason::cause_of;
 use crate::metrics::Metrics;
@@ -122,6 +123,7 @@ impl OpenGroup {
             group: spec.genesis.group_id,
             what,
         })?;
+        let assembler = assembler.with_parallelism(Parallelism::of_node(spec.config.enable_parallel));
         metrics.height(ledger.head().height);
         Ok(Self {
             spec,

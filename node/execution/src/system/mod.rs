@@ -38,6 +38,7 @@ pub(crate) use checks::{
     any_write_rules, is_account_frozen, is_authorised_by_content, is_contract_frozen, may_deploy, may_write,
     record_creation,
 };
+pub(crate) use contracts::parallel_config::Declaration;
 pub(crate) use contracts::{is_contract, stub_addresses};
 pub(crate) use dispatch::Contracts;
 pub(crate) use governance_state::genesis_storage;

@@ -7,7 +7,7 @@ use revm::interpreter::InstructionResult;
 
 use super::budget::{Budget, ContractError};
 use crate::host::Host;
-use crate::prices::{MEMORY_BYTES_MAX, WordChange};
+use crate::prices::WordChange;
 use crate::values::{READ_BYTE_GAS, VALUE_ACCOUNTS, VALUE_GAS, WRITTEN_BYTE_GAS};
 use crate::work::Excess;
 
@@ -92,7 +92,7 @@ impl Storage<'_, '_> {
     pub(super) fn hold(&mut self, bytes: usize) -> Result<(), ContractError> {
         let chain = &mut self.context.chain;
         chain.handles.bytes = chain.handles.bytes.saturating_add(bytes);
-        if chain.handles.bytes > MEMORY_BYTES_MAX {
+        if chain.handles.bytes > chain.memory_bytes_max {
             chain.meter.exceed(Excess::Handles);
             return Err(ContractError::Halt(InstructionResult::PrecompileOOG));
         }

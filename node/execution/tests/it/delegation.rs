@@ -29,7 +29,7 @@ sol! {
 /// The key of the account that delegates.
 const SECRET: [u8; 32] = [0x77; 32];
 
-fn owner() -> Address {
+pub(crate) fn owner() -> Address {
     suite().account_key_of(&SECRET).unwrap().address()
 }
 
@@ -47,11 +47,11 @@ fn signed_for(chain_id: u64, address: Address, nonce: u64) -> SignedAuthorizatio
     unsigned.into_signed(Signature::new(signature.r, signature.s, is_odd))
 }
 
-fn to(delegate: Address, nonce: u64) -> SignedAuthorization {
+pub(crate) fn to(delegate: Address, nonce: u64) -> SignedAuthorization {
     signed_for(CHAIN_ID, delegate, nonce)
 }
 
-fn unsigned(nonce: u64, to: Address, input: &[u8], list: &[SignedAuthorization]) -> TxEip7702 {
+pub(crate) fn unsigned(nonce: u64, to: Address, input: &[u8], list: &[SignedAuthorization]) -> TxEip7702 {
     TxEip7702 {
         chain_id: CHAIN_ID,
         nonce,

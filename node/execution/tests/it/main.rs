@@ -7,6 +7,7 @@
 
 mod delegation;
 mod kind;
+mod parallel;
 mod sender;
 mod sm;
 mod sm_compiler;

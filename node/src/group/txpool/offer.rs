@@ -51,10 +51,23 @@ impl Offer {
     /// The next transaction of a client that has time left. It may overrun; if other clients are active, the excess throttles the client
     /// afterwards.
     pub(crate) fn take(&mut self) -> Option<(Origin, RecoveredTransaction)> {
-        self.waiting.find(|(origin, _)| {
-            let is_modest = self.taken.get(origin) < Some(&SLOW) && self.excess.get(&origin.peer()) < Some(&EXCESS_MAX);
-            self.left.get(origin) > Some(&0) && (self.shared >= self.longest || is_modest)
-        })
+        let mut waiting = std::mem::take(&mut self.waiting);
+        let next = waiting.find(|(origin, _)| self.has_time(origin));
+        self.waiting = waiting;
+        next
+    }
+
+    /// The transactions that [`Self::take`] will give unless their clients run out of time.
+    pub(crate) fn upcoming(&self) -> impl Iterator<Item = &RecoveredTransaction> {
+        let waiting = self.waiting.as_slice().iter();
+        waiting
+            .filter(|(origin, _)| self.has_time(origin))
+            .map(|(_, recovered)| recovered)
+    }
+
+    fn has_time(&self, origin: &Origin) -> bool {
+        let is_modest = self.taken.get(origin) < Some(&SLOW) && self.excess.get(&origin.peer()) < Some(&EXCESS_MAX);
+        self.left.get(origin) > Some(&0) && (self.shared >= self.longest || is_modest)
     }
 
     /// Counts the microseconds that a client's transaction took.

@@ -3,8 +3,9 @@
 use std::fs;
 use std::process::Command;
 
-use alloy_primitives::{Address, address};
+use alloy_primitives::{Address, TxKind, U256, address, hex};
 use alloy_sol_types::{SolCall, sol};
+use althing_governance::fisco_abi::{DAG_TRANSFER, DagTransfer};
 use serde_json::{Value, json};
 
 use super::account::Account;
@@ -85,6 +86,47 @@ fn four_sealers_make_blocks_one_restarts_and_a_fifth_node_syncs() {
     let fifth = start(&folders[4]);
     has_block_of(&fifth, &nodes[3], &height);
     is_ready(&fifth);
+}
+
+#[test]
+fn parallel_and_serial_sealers_agree_under_load() {
+    let folders = folders(4);
+    folders[3].write("conf/group.1.ini", "[tx_execute]\nenable_parallel=false\n");
+    let nodes: Vec<Running> = folders.iter().take(3).map(start).collect();
+    let serial = start(&folders[3]);
+    nodes.iter().for_each(is_ready);
+    let mut accounts: Vec<_> = (1..=10).map(|number| Account::new(&nodes[0], number)).collect();
+    let mut hashes = vec![];
+    for _ in 0..6 {
+        let request = |id: usize| {
+            let save = DagTransfer::userSaveCall::new(((id % 25).to_string(), U256::ONE));
+            let account = &mut accounts[id % 10];
+            let raw = account.sign(TxKind::Call(DAG_TRANSFER), save.abi_encode(), 200_000);
+            account.nonce += 1;
+            json!({"jsonrpc": "2.0", "id": id, "method": "eth_sendRawTransaction", "params": [raw]})
+        };
+        let answers = nodes[0].ask_together(&(0..100).map(request).collect());
+        hashes.extend(
+            answers
+                .as_array()
+                .unwrap()
+                .iter()
+                .map(|answer| answer["result"].clone()),
+        );
+    }
+    for hash in &hashes {
+        receipt(&serial, hash);
+    }
+    let height = serial.ask("getBlockNumber", json!([1]))["result"].clone();
+    let balance = DagTransfer::userBalanceCall::new(("7".into(),));
+    let call = json!({"to": DAG_TRANSFER, "data": hex::encode_prefixed(balance.abi_encode())});
+    for node in &nodes {
+        has_block_of(node, &serial, &height);
+        assert_eq!(
+            node.ask("eth_call", json!([call, height]))["result"],
+            format!("0x{:0128x}", 24)
+        );
+    }
 }
 
 #[test]

@@ -14,6 +14,8 @@ pub struct GroupConfig {
     pub storage: StorageEngine,
     /// `[storage] max_capacity`, MiB of the cache of disk blocks. The groups of a node share one, of the largest size that any of them names.
     pub storage_cache_mb: u32,
+    /// `[tx_execute] enable_parallel`: whether the transactions of a block may run on several cores.
+    pub enable_parallel: bool,
 }
 
 impl Default for GroupConfig {
@@ -24,6 +26,7 @@ impl Default for GroupConfig {
             sync: SyncConfig::default(),
             storage: StorageEngine::RocksDb,
             storage_cache_mb: 32,
+            enable_parallel: true,
         }
     }
 }

@@ -34,10 +34,10 @@ fn sections(file: &mut FileVisitor<'_>, c: &mut GroupConfig) -> Rows {
     file.section(&["storage"], |s| storage(s, c))?;
     file.section(&["tx_pool", "txpool"], |s| tx_pool(s, &mut c.tx_pool))?;
     file.section(&["sync"], |s| sync(s, &mut c.sync))?;
-    // Parallel execution changes no result, and FISCO's tools write both values.
-    file.foreign(&["tx_execute"], |s| {
-        s.value("enable_parallel", &mut None, boolean().optional(), "Ignored.")
-    })?;
+    // Newer files of FISCO lack this section, so it is written only to switch it off.
+    if !(c.enable_parallel && matches!(file, FileVisitor::Write(_))) {
+        file.section(&["tx_execute"], |s| tx_execute(s, c))?;
+    }
     file.foreign(&["flow_control"], flow_control)?;
     file.foreign(&["sdk_allowlist"], sdk_allowlist)
 }
@@ -81,6 +81,11 @@ fn sync(s: &mut SectionVisitor<'_>, c: &mut SyncConfig) -> Rows {
     s.fixed("gossip_peers_number", "3")?;
     s.fixed("txs_max_gossip_peers_num", "5")?;
     s.ignored(&["sync_block_by_tree", "send_txs_by_tree", "print_info_interval"])
+}
+
+#[rustfmt::skip]
+fn tx_execute(s: &mut SectionVisitor<'_>, c: &mut GroupConfig) -> Rows {
+    s.value("enable_parallel", &mut c.enable_parallel, boolean(), "Run the transactions of a block on several cores. It changes no result.")
 }
 
 /// FISCO's files have this section and the next without keys. A key asks for a protection that the node lacks, so it must not pass silently.

@@ -18,7 +18,7 @@ use super::support::*;
 use super::system::Chain;
 
 /// A request that block 1 takes.
-fn request(random_id: u64, to: Option<Address>) -> FiscoRequest {
+pub(crate) fn request(random_id: u64, to: Option<Address>) -> FiscoRequest {
     FiscoRequest {
         random_id: U256::from(random_id),
         gas_price: U256::from(300_000_000),
@@ -32,7 +32,7 @@ fn request(random_id: u64, to: Option<Address>) -> FiscoRequest {
 }
 
 /// The signature is none: recovery has tests of its own.
-fn with_sender(request: FiscoRequest, sender: Address) -> RecoveredTransaction {
+pub(crate) fn with_sender(request: FiscoRequest, sender: Address) -> RecoveredTransaction {
     let signature = FiscoSignature::recoverable(U256::from(1), U256::from(1), false);
     let raw = request.signed(signature).encode();
     let transaction = Transaction::decode(raw, suite().hash_fn()).unwrap();

@@ -1,0 +1,284 @@
+//! One thread's part of a window: it takes batches and runs them on a machine of its own, over the block as it stands.
+
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use alloy_primitives::map::{AddressMap, Entry, HashMap};
+use althing_types::state::EMPTY_CODE_HASH;
+use althing_types::{Account, Address, B256, Bytes, RecoveredTransaction, StateError, StateReader, U256};
+use revm::state::EvmState;
+
+use super::speculation::{AccountUse, NO_ACCOUNT, Seen, Speculation, WordUse, plain};
+use crate::evm::{Machine, Purpose, WorkBounds, machine, transact};
+use crate::receipt::{BloomHashes, receipt};
+use crate::state::{AncestorPolicy, StateCache};
+use crate::transaction::environment;
+use crate::{BlockContext, Rules};
+
+/// All lanes together take about the memory of one transaction. One that needs more runs in order.
+const MEMORY_BYTES_MAX: usize = 4 << 20;
+/// A lane has less work than the transaction has in its turn. That shows in the result only if next to none is left: after an excess, or
+/// after a precompiled contract that failed with all that the remaining work paid for (`precompiles`).
+const WORK_LEFT_MIN: u64 = 1_000;
+
+/// A window, and all that its lanes share.
+pub(super) struct Task<'t> {
+    pub(super) rules: &'t Rules,
+    pub(super) block: &'t BlockContext,
+    pub(super) journal: &'t EvmState,
+    pub(super) cache: &'t StateCache<'t>,
+    pub(super) cancel: &'t AtomicBool,
+    pub(super) clock: fn() -> Duration,
+    pub(super) window: &'t [&'t RecoveredTransaction],
+    pub(super) batches: &'t [Vec<usize>],
+    pub(super) next_batch: AtomicUsize,
+    /// The work of one lane, at most that of one transaction.
+    pub(super) budget: u64,
+    /// The expected work of a transaction.
+    pub(super) mean: u64,
+}
+
+#[derive(Default)]
+pub(super) struct Lane {
+    /// By index in the window.
+    pub(super) runs: Vec<(usize, Run)>,
+    /// Of the runs, and of the code that it loaded.
+    pub(super) work: u64,
+    pub(super) time: Duration,
+}
+
+/// One transaction, ahead of its turn.
+pub(super) struct Run {
+    /// None after any error or excess, and for effects that cannot be adopted.
+    pub(super) speculation: Option<Speculation>,
+    pub(super) lane: usize,
+    pub(super) work: u64,
+    pub(super) time: Duration,
+}
+
+impl Task<'_> {
+    pub(super) fn run_lane(&self, number: usize) -> Lane {
+        let began = (self.clock)();
+        let view = View {
+            task: self,
+            known: Mutex::default(),
+        };
+        let (cache, environment) = (
+            StateCache::new(&view, AncestorPolicy::MustExist),
+            self.rules.block_env(self.block),
+        );
+        let mut machine = machine(self.rules, self.block, environment, cache, self.cancel);
+        machine.ctx.chain.memory_bytes_max = MEMORY_BYTES_MAX;
+        let (mut lane, mut hashes, mut work_of_runs) = (Lane::default(), BloomHashes::default(), 0);
+        let goes_on = |lane: &Lane| lane.work + self.mean <= self.budget && !self.cancel.load(Ordering::Relaxed);
+        let mut last = (self.clock)();
+        while goes_on(&lane)
+            && let Some(batch) = self.batches.get(self.next_batch.fetch_add(1, Ordering::Relaxed))
+        {
+            view.known().clear();
+            for index in batch {
+                if !goes_on(&lane) {
+                    break;
+                }
+                let speculation = self.run(&mut machine, &view, &mut hashes, *index, self.budget - lane.work);
+                let (host, now) = (&machine.ctx, (self.clock)());
+                let run = Run {
+                    speculation,
+                    lane: number,
+                    work: host.chain.meter.used(),
+                    time: now.saturating_sub(std::mem::replace(&mut last, now)),
+                };
+                work_of_runs += run.work;
+                lane.work = work_of_runs + self.block.limits.work_of_code(host.journaled_state.database.code_bytes);
+                lane.runs.push((*index, run));
+            }
+        }
+        lane.time = last.saturating_sub(began);
+        lane
+    }
+
+    /// Leaves nothing of the state in the machine but code, so that the next transaction asks the view for all that it reads.
+    fn run(
+        &self,
+        machine: &mut Machine<'_>,
+        view: &View<'_>,
+        hashes: &mut BloomHashes,
+        index: usize,
+        work: u64,
+    ) -> Option<Speculation> {
+        let recovered = self.window[index];
+        let purpose = match recovered.transaction.nonce() {
+            Some(nonce) => {
+                view.assume_nonce(recovered.sender, nonce);
+                Purpose::Transaction
+            }
+            None => Purpose::WithoutNonce,
+        };
+        let transaction = environment(recovered, &self.block.limits);
+        let transaction_type = transaction.tx_type;
+        let outcome = transact(machine, transaction, purpose, WorkBounds::alone(work));
+        let has_work_left = machine.ctx.chain.meter.left() >= WORK_LEFT_MIN;
+        let journal = &mut machine.ctx.journaled_state;
+        let (state, cache) = (&mut journal.inner.state, &mut journal.database);
+        let speculation = outcome.ok().filter(|_| has_work_left).and_then(|result| {
+            let (work, known) = (result.work, &mut *view.known());
+            let speculation = Speculation {
+                words: known.words_used(state, cache)?,
+                accounts: known.accounts_used(state)?,
+                values: cache.values.drain().collect(),
+                receipt: receipt(transaction_type, result, 0, self.rules.evm_hash(), hashes),
+                work,
+            };
+            known.assume(&speculation);
+            Some(speculation)
+        });
+        state.clear();
+        cache.accounts.clear();
+        cache.slots.clear();
+        cache.values.clear();
+        speculation
+    }
+}
+
+/// The values that a batch has read or written so far.
+#[derive(Default)]
+struct Known {
+    accounts: AddressMap<Seen<Option<Account>>>,
+    words: HashMap<(Address, U256), Seen<U256>>,
+    values: HashMap<B256, Bytes>,
+}
+
+impl Known {
+    fn clear(&mut self) {
+        self.accounts.clear();
+        self.words.clear();
+        self.values.clear();
+    }
+
+    /// None if the journal has a word that was never read: one of a creation, which may have been reverted.
+    fn words_used(&self, state: &EvmState, cache: &StateCache<'_>) -> Option<Vec<WordUse>> {
+        let mut words = Vec::with_capacity(cache.slots.len());
+        for key @ (address, slot) in cache.slots.keys() {
+            let loaded = state.get(address).and_then(|account| account.storage.get(slot));
+            words.push(WordUse {
+                key: *key,
+                seen: *self.words.get(key)?,
+                after: loaded.map(|word| word.present_value),
+            });
+        }
+        let loaded: usize = state.values().map(|account| account.storage.len()).sum();
+        (loaded == words.iter().filter(|word| word.after.is_some()).count()).then_some(words)
+    }
+
+    /// None if an account was created or destroyed, or has other code.
+    fn accounts_used(&self, state: &mut EvmState) -> Option<Vec<AccountUse>> {
+        let mut accounts = Vec::with_capacity(state.len());
+        for (address, account) in state {
+            let seen = *self.accounts.get(address)?;
+            let after = plain(account).filter(|after| after.code_hash == seen.value.unwrap_or(NO_ACCOUNT).code_hash)?;
+            accounts.push(AccountUse {
+                address: *address,
+                seen,
+                after,
+                is_touched: account.is_touched(),
+                code: account.info.code.take().filter(|_| after.code_hash != EMPTY_CODE_HASH),
+            });
+        }
+        Some(accounts)
+    }
+
+    /// Shows a transaction's writes to the rest of its batch.
+    fn assume(&mut self, speculation: &Speculation) {
+        for account in &speculation.accounts {
+            if account.after != account.seen.value.unwrap_or(NO_ACCOUNT) {
+                self.accounts
+                    .insert(account.address, Seen::assumed(Some(account.after)));
+            }
+        }
+        for word in &speculation.words {
+            if let Some(after) = word.after.filter(|after| *after != word.seen.value) {
+                self.words.insert(word.key, Seen::assumed(after));
+            }
+        }
+        self.values.extend(speculation.values.iter().cloned());
+    }
+}
+
+/// The parent's state, under the block's journal, under the batch's writes.
+struct View<'t> {
+    task: &'t Task<'t>,
+    /// Only its lane locks it.
+    known: Mutex<Known>,
+}
+
+impl View<'_> {
+    fn known(&self) -> MutexGuard<'_, Known> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The sender's earlier transactions may be in other batches. The nonce is checked at the adoption, like every value.
+    fn assume_nonce(&self, sender: Address, nonce: u64) {
+        if let Ok(account) = self.account(&sender).map(|account| account.unwrap_or(NO_ACCOUNT))
+            && account.nonce != nonce
+        {
+            let assumed = Seen::assumed(Some(Account { nonce, ..account }));
+            self.known().accounts.insert(sender, assumed);
+        }
+    }
+
+    /// Code that this block has set is free, and a new contract has no stored words. Speculation knows neither rule, so it ends there.
+    fn account_of_block(&self, address: &Address) -> Result<Option<Account>, StateError> {
+        let Task { journal, cache, .. } = self.task;
+        let Some(account) = journal.get(address) else {
+            return cache.reader.account(address);
+        };
+        let old = cache.accounts.get(address).copied().flatten().unwrap_or(NO_ACCOUNT);
+        let account = plain(account).filter(|account| account.code_hash == old.code_hash);
+        account
+            .map(Some)
+            .ok_or_else(|| StateError("its code has changed in this block".to_owned()))
+    }
+
+    fn word_of_block(&self, address: &Address, slot: &U256) -> Result<U256, StateError> {
+        match self
+            .task
+            .journal
+            .get(address)
+            .and_then(|account| account.storage.get(slot))
+        {
+            Some(word) => Ok(word.present_value),
+            None => self.task.cache.reader.storage(address, slot),
+        }
+    }
+}
+
+impl StateReader for View<'_> {
+    fn account(&self, address: &Address) -> Result<Option<Account>, StateError> {
+        Ok(match self.known().accounts.entry(*address) {
+            Entry::Occupied(known) => known.get().value,
+            Entry::Vacant(new) => new.insert(Seen::found(self.account_of_block(address)?)).value,
+        })
+    }
+
+    fn storage(&self, address: &Address, slot: &U256) -> Result<U256, StateError> {
+        Ok(match self.known().words.entry((*address, *slot)) {
+            Entry::Occupied(known) => known.get().value,
+            Entry::Vacant(new) => new.insert(Seen::found(self.word_of_block(address, slot)?)).value,
+        })
+    }
+
+    /// Bytes under their hash never change, so the check of the word or account that names them covers them.
+    fn code(&self, hash: &B256) -> Result<Bytes, StateError> {
+        let written = self.known().values.get(hash).cloned();
+        written.map_or_else(|| self.task.cache.value(hash), Ok)
+    }
+
+    fn block_hash(&self, height: u64) -> Result<Option<B256>, StateError> {
+        self.task.cache.reader.block_hash(height)
+    }
+
+    fn block_ms(&self, height: u64) -> Result<Option<u64>, StateError> {
+        self.task.cache.reader.block_ms(height)
+    }
+}

@@ -1,0 +1,474 @@
+//! Parallel execution gives the results of serial execution (docs/spec/safety.md 7). Equal results have equal roots.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use alloy_consensus::SignableTransaction;
+use alloy_primitives::{TxKind, hex};
+use alloy_sol_types::SolCall;
+use althing_execution::memory::MemoryState;
+use althing_execution::{
+    BlockBuilder, BlockContext, ExecutedBlock, ExecutionError, LIFE_CYCLE, Limit, PERMISSION, ParallelReport,
+    PushOutcome, Workers, execute_block, execute_block_on, status,
+};
+use althing_governance::fisco_abi::{
+    CRUD, Crud, DAG_TRANSFER, DagTransfer, PARALLEL_CONFIG, ParallelConfig, TABLE_FACTORY, TableFactory,
+};
+use althing_types::{Account, Address, B256, Bytes, FiscoRequest, RecoveredTransaction, StateError, StateReader, U256};
+use proptest::prelude::Rng as _;
+use proptest::test_runner::{RngAlgorithm, TestRng};
+
+use crate::delegation::{owner, to as authorise, unsigned};
+use crate::standard::suite::fisco::{request, with_sender};
+use crate::standard::suite::lifecycle::{freeze, unfreeze};
+use crate::standard::suite::permission::grant_write;
+use crate::standard::suite::support::*;
+use crate::standard::suite::system::Chain;
+use crate::standard::suite::token;
+
+/// `make test-full` asks for 20,000.
+const BLOCKS_VARIABLE: &str = "ALTHING_PARALLEL_BLOCKS";
+
+/// After any selector: adds 1 to the word at the first argument, logs and returns the sum. Reverts if that equals the second argument.
+const COUNTER: &[u8] = &hex!("600435 8054600101 809155 805f52 60205fa0 602435 14 601b57 60205ff3 5b5f5ffd");
+const COUNT: &str = "count(uint256,uint256)";
+/// Returns the balance, code size and code hash of the address in its input.
+const PROBE: &[u8] = &hex!("5f35 8031 5f52 803b 602052 3f 604052 60605ff3");
+/// With input, sets word 0. Without, loops for ever while that word is zero.
+const TRAP: &[u8] = &hex!("36600b57 5b5f5415600457 5b60015f55");
+/// Loads the code of the addresses from its first word up to its second.
+const LOADER: &[u8] = &hex!("5f35 5b 803b50 600101 80602035 11 600257");
+
+fn workers(threads: usize) -> Workers {
+    Workers::new(threads, Duration::default).unwrap()
+}
+
+fn count(slot: u64, reverts_at: u64) -> Vec<u8> {
+    [&evm_hash(COUNT.as_bytes())[..4], &words(&[slot, reverts_at])].concat()
+}
+
+fn declare(contract: Address, signature: &str, keys: u64) -> Vec<u8> {
+    ParallelConfig::registerParallelFunctionInternalCall::new((contract, signature.into(), U256::from(keys)))
+        .abi_encode()
+}
+
+fn user(number: u64) -> Address {
+    Address::left_padding_from(&(0xaa << 40 | number).to_be_bytes())
+}
+
+fn fisco(from: Address, random_id: u64, to: Address, input: Vec<u8>) -> RecoveredTransaction {
+    let request = FiscoRequest {
+        input: input.into(),
+        block_limit: 2_500,
+        to: TxKind::Call(to),
+        ..request(random_id, None)
+    };
+    with_sender(request, from)
+}
+
+fn block() -> BlockContext {
+    context(2_000)
+}
+
+/// Verifies a block both ways.
+#[track_caller]
+fn verify(
+    workers: &Workers,
+    state: &dyn StateReader,
+    transactions: &[RecoveredTransaction],
+) -> Result<(ExecutedBlock, ParallelReport), ExecutionError> {
+    let serial = execute_block(&rules(), state, &NONE_USED, &block(), transactions, &NEVER);
+    let parallel = execute_block_on(
+        Some(workers),
+        &rules(),
+        state,
+        &NONE_USED,
+        &block(),
+        transactions,
+        &NEVER,
+    );
+    assert!(
+        serial.as_ref() == parallel.as_ref().map(|(executed, _)| executed),
+        "the results differ"
+    );
+    parallel
+}
+
+/// A leader that leaves out the transactions at `skipped`, after it has speculated on them.
+fn build(
+    workers: Option<&Workers>,
+    state: &dyn StateReader,
+    offered: &[RecoveredTransaction],
+    skipped: &[usize],
+) -> (Vec<PushOutcome>, (Vec<RecoveredTransaction>, ExecutedBlock)) {
+    let mut builder = BlockBuilder::new(&rules(), state, &NONE_USED, &block(), &NEVER).with_workers(workers);
+    let mut outcomes = vec![];
+    for (index, recovered) in offered.iter().enumerate() {
+        builder.speculate(offered[index..].iter());
+        if !skipped.contains(&index) {
+            outcomes.push(builder.try_push(recovered).unwrap());
+        }
+    }
+    (outcomes, builder.finish())
+}
+
+/// Makes random blocks, each on the state after the last.
+struct World {
+    random: TestRng,
+    chain: Chain,
+    token: Address,
+    counters: [Address; 2],
+    /// Users, keys and slots are drawn from so many, which sets how often transactions conflict.
+    spread: u64,
+}
+
+impl World {
+    const MANAGER: Address = Address::repeat_byte(0x77);
+    const USERS: u64 = 64;
+
+    fn new(seed: u64) -> Self {
+        let mut chain = Chain::new();
+        let (_, _, created) = chain.transact(Self::MANAGER, None, token::creation(Self::MANAGER));
+        let token = created.receipts[0].contract_address().unwrap();
+        let counters = [(); 2].map(|()| chain.deploy(Self::MANAGER, COUNTER));
+        let table = TableFactory::createTableCall::new(("t".into(), "id".into(), "a".into()));
+        chain.call(Self::MANAGER, TABLE_FACTORY, table.abi_encode());
+        // The first is false: calls with equal first arguments do conflict.
+        chain.call(Self::MANAGER, PARALLEL_CONFIG, declare(counters[0], COUNT, 0));
+        let share = |number| (Self::MANAGER, Some(token), token::transfer(user(number), 100));
+        chain.block(&(0..Self::USERS).map(share).collect::<Vec<_>>());
+        (0..Self::USERS / 2).for_each(|number| fund(&mut chain.state, user(2 * number), 1_000));
+        let (proxies, others) = ([counters[0], place(4), CRUD].map(proxy), [FACTORY, DESTROYER, PROBE]);
+        let codes = others.into_iter().chain(proxies.iter().map(Vec::as_slice));
+        chain
+            .state
+            .apply(&changes_with(&(4..).map(place).zip(codes).collect::<Vec<_>>()));
+        Self {
+            random: TestRng::from_seed(RngAlgorithm::ChaCha, &word(seed)),
+            chain,
+            token,
+            counters,
+            spread: 1,
+        }
+    }
+
+    fn below(&mut self, bound: u64) -> u64 {
+        self.random.next_u64() % bound
+    }
+
+    /// Some have an effect on code, which is never adopted; `rare` is how seldom.
+    fn call(&mut self, rare: u64) -> (Option<Address>, Vec<u8>, u64) {
+        let [a, b, small] = [self.spread, self.spread, 4].map(|bound| self.below(bound));
+        let (counter, amount) = (self.counters[self.below(2) as usize], U256::from(small));
+        let init = [
+            init_code(COUNTER),
+            hex!("600160015533ff").into(),
+            hex!("60015460015f555f5ffd").into(),
+            init_code(DESTROYER),
+        ];
+        let init = &init[small as usize];
+        let made = created2(place(4), word(a % 4), init);
+        let row = || {
+            (
+                "t".to_owned(),
+                a.to_string(),
+                format!(r#"{{"a":"{b}"}}"#),
+                String::new(),
+            )
+        };
+        let all = || {
+            (
+                "t".to_owned(),
+                a.to_string(),
+                r#"{"limit":{"limit":"0,3"}}"#.to_owned(),
+                String::new(),
+            )
+        };
+        let update = || ("t".into(), a.to_string(), row().2, all().2, String::new());
+        let (to, input, value) = match if self.below(rare) == 0 {
+            18 + self.below(8)
+        } else {
+            self.below(18)
+        } {
+            0..=2 => (self.token, token::transfer(user(a), 30 * small), 0),
+            3..=4 => (counter, count(a, small), 0),
+            5 => (place(7), count(a, small / 3), 0),
+            6 => (user(a), vec![], 100 * small),
+            7 => (
+                place(6),
+                [user(a), made, owner(), place(5)][b as usize % 4].into_word().to_vec(),
+                0,
+            ),
+            8 => (CRUD, Crud::insertCall::new(row()).abi_encode(), 0),
+            9 => (CRUD, Crud::selectCall::new(all()).abi_encode(), 0),
+            10 => (CRUD, Crud::updateCall::new(update()).abi_encode(), 0),
+            11 => (CRUD, Crud::removeCall::new(all()).abi_encode(), 0),
+            // This proxy reverts afterwards.
+            12 => (place(9), Crud::insertCall::new(row()).abi_encode(), 0),
+            13 => (
+                DAG_TRANSFER,
+                DagTransfer::userSaveCall::new((a.to_string(), amount)).abi_encode(),
+                0,
+            ),
+            14..=15 => {
+                let transfer = DagTransfer::userTransferCall::new((a.to_string(), b.to_string(), amount));
+                (DAG_TRANSFER, transfer.abi_encode(), 0)
+            }
+            16 => ([made, owner()][b as usize % 2], count(a, 0), small / 3),
+            17 => (
+                [place(5), Address::with_last_byte(3), block().beneficiary][b as usize % 3],
+                vec![],
+                small / 2,
+            ),
+            18 => return (None, init.clone(), small / 3),
+            19..=21 => (place(4), [&word(a % 4)[..], init].concat(), 0),
+            22 => (place(8), [&word(a % 4)[..], init].concat(), 0),
+            23..=24 => (PARALLEL_CONFIG, declare(counter, COUNT, small), 0),
+            _ => (
+                PARALLEL_CONFIG,
+                declare(self.token, "transfer(address,uint256)", small),
+                0,
+            ),
+        };
+        (Some(to), input, value)
+    }
+
+    /// Also transactions that no block may hold: with a wrong nonce, a used randomid, or too little gas or balance.
+    fn offer(&mut self) -> Vec<RecoveredTransaction> {
+        self.spread = [2, 8, 64, 64, 1_000][self.below(5) as usize];
+        let rare = [4, 16, 100][self.below(3) as usize];
+        let mut nonces = std::collections::BTreeMap::new();
+        let mut offered = vec![];
+        for index in 0..20 + self.below(50) {
+            let kind = self.below(64);
+            let from = match kind {
+                0 => Self::MANAGER,
+                1 => owner(),
+                _ => user(self.below(Self::USERS.min(4 * self.spread))),
+            };
+            let nonce_of = |state: &MemoryState, address| state.account(&address).unwrap().map_or(0, |it| it.nonce);
+            let (mut to, mut input, value) = self.call(rare);
+            if from == Self::MANAGER {
+                let counter = self.counters[self.below(2) as usize];
+                (to, input) = match self.below(16) {
+                    0 => (Some(PERMISSION), grant_write(counter, user(0))),
+                    1..=6 => (Some(LIFE_CYCLE), freeze(counter)),
+                    _ => (Some(LIFE_CYCLE), unfreeze(counter)),
+                };
+            }
+            if let (Some(to), 40..) = (to, kind) {
+                offered.push(fisco(from, if kind == 40 { 0 } else { index }, to, input));
+                continue;
+            }
+            let next = nonces.entry(from).or_insert_with(|| nonce_of(&self.chain.state, from));
+            let nonce = *next + u64::from(kind == 2);
+            *next += u64::from(kind != 2);
+            offered.push(if kind == 3 && rare == 4 {
+                let delegate = [self.counters[0], place(5), Address::ZERO][self.below(3) as usize];
+                let list = [authorise(delegate, nonce_of(&self.chain.state, owner()))];
+                let transaction = unsigned(nonce, owner(), &input, &list);
+                recovered(transaction.into_signed(no_signature()).into(), from)
+            } else {
+                let gas = if kind == 4 { 26_000 } else { 1_000_000 };
+                Tx {
+                    to,
+                    ..Tx::call(from, nonce, Address::ZERO, input)
+                }
+                .gas(gas)
+                .value(value)
+                .make()
+            });
+        }
+        offered
+    }
+}
+
+#[test]
+fn serial_and_parallel_execution_agree_in_random_blocks() {
+    let blocks: u64 = std::env::var(BLOCKS_VARIABLE).map_or(400, |text| text.parse().unwrap());
+    let pools = [2, 3, 8].map(workers);
+    let (mut adopted, mut discarded, mut included, mut reverted) = (0, 0, 0, 0);
+    let mut world = World::new(0);
+    for number in 0..blocks {
+        if number % 40 == 0 {
+            world = World::new(number);
+        }
+        let (offered, workers) = (world.offer(), &pools[number as usize % pools.len()]);
+        let (skipped, state) = ([(); 2].map(|()| world.below(100) as usize), &mut world.chain.state);
+        let serial = build(None, state, &offered, &skipped);
+        assert!(
+            serial == build(Some(workers), state, &offered, &skipped),
+            "block {number} is built otherwise"
+        );
+        let (_, (transactions, built)) = serial;
+        let verified = execute_block_on(
+            Some(workers),
+            &rules(),
+            state,
+            &NONE_USED,
+            &block(),
+            &transactions,
+            &NEVER,
+        );
+        let (verified, report) = verified.unwrap();
+        assert!(verified == built, "block {number} is verified otherwise");
+        if number % 8 == 0 {
+            // Mostly invalid, and then for the same reason.
+            let _ = verify(workers, state, &offered);
+        }
+        state.apply(&built.changes);
+        (adopted, discarded) = (adopted + report.adopted, discarded + report.discarded);
+        included += transactions.len();
+        reverted += built.receipts.iter().filter(|it| it.status == status::REVERT).count();
+    }
+    println!("{blocks} blocks, {included} transactions: {adopted} adopted, {discarded} discarded, {reverted} reverted");
+    assert!(adopted > included / 3 && discarded > included / 25 && reverted > included / 50);
+}
+
+/// Calls of a counter at `place(1)`, each by another account.
+fn counts(slots: impl Iterator<Item = u64>) -> Vec<RecoveredTransaction> {
+    let call = |(number, slot)| Tx::call(user(number), 0, place(1), count(slot, 0)).make();
+    (0..).zip(slots).map(call).collect()
+}
+
+#[test]
+fn independent_calls_are_adopted_and_conflicts_tried_seldom() {
+    let (workers, state) = (workers(2), state_with(&[(place(1), COUNTER)]));
+    let (_, report) = verify(&workers, &state, &counts(0..600)).unwrap();
+    assert_eq!((report.adopted, report.discarded), (599, 0));
+    let (_, report) = verify(&workers, &state, &counts((0..1_000).map(|_| 0))).unwrap();
+    assert!((1..100).contains(&report.discarded), "{report:?}");
+}
+
+#[test]
+fn true_declaration_spares_conflicts_and_a_false_one_does_not() {
+    // All of one sender, whose nonces must not chain them.
+    let call = |nonce| Tx::call(user(0), nonce, place(1), count(nonce % 8, 0)).make();
+    let transactions: Vec<_> = (0..33).map(call).collect();
+    let reports = [1, 0].map(|keys| {
+        let mut chain = Chain::new();
+        chain.state.apply(&changes_with(&[(place(1), COUNTER)]));
+        chain.call(sender(9), PARALLEL_CONFIG, declare(place(1), COUNT, keys));
+        let (_, report) = verify(&workers(2), &chain.state, &transactions).unwrap();
+        (report.adopted, report.discarded)
+    });
+    assert_eq!(reports, [(32, 0), (8, 24)]);
+}
+
+#[test]
+fn endless_loops_on_stale_state_run_once_for_each_thread() {
+    let state = state_with(&[(place(1), COUNTER), (place(2), TRAP)]);
+    let mut transactions = counts(0..1);
+    let call = |number| {
+        Tx::call(user(number), 0, place(2), vec![1; usize::from(number == 1)])
+            .gas(GAS)
+            .make()
+    };
+    transactions.extend((1..900).map(call));
+    let (executed, report) = verify(&workers(4), &state, &transactions).unwrap();
+    assert!(executed.receipts.iter().all(|receipt| receipt.succeeded()));
+    assert!((1..=4).contains(&report.discarded), "{report:?}");
+}
+
+/// It counts with its last offer of gas, which the smaller budget of a lane would cut short.
+#[test]
+fn failed_precompiled_contract_has_the_work_of_its_turn() {
+    let mut transactions = counts(0..20);
+    transactions[1] = Tx::call(user(1), 0, Address::with_last_byte(8), vec![0xff; 30 * 192])
+        .gas(GAS)
+        .make();
+    let (executed, _) = verify(&workers(8), &state_with(&[(place(1), COUNTER)]), &transactions).unwrap();
+    assert!((LIMITS.block_work_max() / 8..LIMITS.transaction_work_max()).contains(&executed.work[1]));
+}
+
+#[test]
+fn limits_on_loaded_code_are_those_of_serial_execution() {
+    let contract = |number: u64| {
+        (
+            Address::from_word(word(number).into()),
+            [&word(number)[..], &[0; (256 << 10) - 32]].concat(),
+        )
+    };
+    let large: Vec<_> = (0x200..0x200 + 140).map(contract).collect();
+    let mut contracts = vec![(place(1), COUNTER), (place(2), LOADER)];
+    contracts.extend(large.iter().map(|(address, code)| (*address, &code[..])));
+    let (workers, state) = (workers(2), state_with(&contracts));
+    let load =
+        |number, from: u64, to: u64| Tx::call(user(number), 0, place(2), words(&[0x200 + from, 0x200 + to])).make();
+    // The second loads too much only without the first, which the leader leaves out.
+    let mut offered = counts(0..40);
+    (offered[1], offered[2]) = (load(1, 0, 10), load(2, 0, 30));
+    for skipped in [&[][..], &[1]] {
+        let serial = build(None, &state, &offered, skipped);
+        assert_eq!(serial.1.1.receipts.iter().all(|it| it.succeeded()), skipped.is_empty());
+        assert!(serial == build(Some(&workers), &state, &offered, skipped));
+    }
+    let filling: Vec<_> = (0..140).map(|number| load(number, number, number + 1)).collect();
+    let found = verify(&workers, &state, &filling).map(|_| ());
+    assert!(matches!(
+        found,
+        Err(ExecutionError::OverLimit { limit: Limit::Code, .. })
+    ));
+}
+
+/// Runs `on_read` for each word of `place(1)` that is read.
+struct Watched<'a, F>(&'a MemoryState, F);
+
+impl<F: Fn(u64) -> Result<(), StateError> + Send + Sync> StateReader for Watched<'_, F> {
+    fn account(&self, address: &Address) -> Result<Option<Account>, StateError> {
+        self.0.account(address)
+    }
+    fn storage(&self, address: &Address, slot: &U256) -> Result<U256, StateError> {
+        if *address == place(1) {
+            self.1(slot.to())?;
+        }
+        self.0.storage(address, slot)
+    }
+    fn code(&self, code_hash: &B256) -> Result<Bytes, StateError> {
+        self.0.code(code_hash)
+    }
+    fn block_hash(&self, height: u64) -> Result<Option<B256>, StateError> {
+        self.0.block_hash(height)
+    }
+    fn block_ms(&self, height: u64) -> Result<Option<u64>, StateError> {
+        self.0.block_ms(height)
+    }
+}
+
+#[test]
+fn failed_read_counts_only_in_its_turn_and_the_flag_stops_all() {
+    let (workers, state, transactions) = (workers(2), state_with(&[(place(1), COUNTER)]), counts(0..30));
+    let run = |state: &dyn StateReader, cancel: &AtomicBool| {
+        let executed = execute_block_on(
+            Some(&workers),
+            &rules(),
+            state,
+            &NONE_USED,
+            &block(),
+            &transactions,
+            cancel,
+        );
+        executed.map(|(executed, report)| (executed, report.discarded))
+    };
+    let fails_if = |fails: bool| {
+        if fails {
+            Err(StateError("gone".to_owned()))
+        } else {
+            Ok(())
+        }
+    };
+    let (expected, _) = run(&state, &NEVER).unwrap();
+    let has_failed = AtomicBool::new(false);
+    let once = Watched(&state, |slot| {
+        fails_if(slot == 9 && !has_failed.swap(true, Ordering::Relaxed))
+    });
+    assert_eq!(run(&once, &NEVER), Ok((expected, 1)));
+    let always = Watched(&state, |slot| fails_if(slot == 9));
+    assert!(matches!(run(&always, &NEVER), Err(ExecutionError::State(_))));
+    let flag = AtomicBool::new(false);
+    let raising = Watched(&state, |slot| {
+        flag.fetch_or(slot == 29, Ordering::Relaxed);
+        Ok(())
+    });
+    assert_eq!(run(&raising, &flag), Err(ExecutionError::Cancelled));
+}
