@@ -1,9 +1,11 @@
 //! Divides a window into batches. Each transaction of a batch sees the writes of those before it, so expected conflicts belong into one.
 
 use alloy_primitives::map::HashMap;
+use alloy_sol_types::SolCall;
+use althing_governance::fisco_abi::{DAG_TRANSFER, DagTransfer};
 use althing_types::{Address, RecoveredTransaction, StateReader};
 
-use crate::system::Declaration;
+use crate::system::{Declaration, canonical};
 
 /// Those of the parent's state, by contract and selector.
 pub(super) type Declarations = HashMap<(Address, [u8; 4]), Option<Declaration>>;
@@ -36,7 +38,7 @@ pub(super) fn batches(
         let input = &transaction.input()[..];
         let declared = input.first_chunk().and_then(|selector| {
             let known = declarations.entry((to, *selector));
-            *known.or_insert_with(|| Declaration::find(parent, to, *selector))
+            *known.or_insert_with(|| declaration_of(parent, to, *selector))
         });
         match declared {
             Some(declaration) => declaration.keys(input).for_each(|key| join((to, key))),
@@ -57,6 +59,15 @@ pub(super) fn batches(
     }
     batches.iter_mut().for_each(|batch| batch.sort_unstable());
     batches
+}
+
+/// The keys of DagTransfer are its names.
+fn declaration_of(parent: &dyn StateReader, contract: Address, selector: [u8; 4]) -> Option<Declaration> {
+    if contract != DAG_TRANSFER {
+        return Declaration::find(parent, contract, selector);
+    }
+    let is_transfer = *canonical(&selector) == DagTransfer::userTransferCall::SELECTOR;
+    Some(Declaration::of_texts(1 + u64::from(is_transfer)))
 }
 
 /// The first transaction of the set that this one is in.

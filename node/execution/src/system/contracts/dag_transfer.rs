@@ -12,7 +12,6 @@ use crate::system::arguments::arguments;
 use crate::system::budget::ContractError;
 use crate::system::call::{Call, Contract, Reply, selector};
 use crate::system::codes::encode_code;
-use crate::system::selectors::canonical_selector;
 use crate::system::storage::{Storage, StorageReader, slot_of};
 use crate::tables::check_key;
 use crate::tables::prices::CALL_GAS;
@@ -31,11 +30,6 @@ const NO_USER: i32 = -51_402;
 const USER_EXISTS: i32 = -51_403;
 const INSUFFICIENT: i32 = -51_404;
 const OVERFLOW: i32 = -51_405;
-
-/// How many of a function's leading arguments are names.
-pub(super) fn names_in(selector: [u8; 4]) -> u64 {
-    1 + u64::from(canonical_selector(&selector) == Some(userTransferCall::SELECTOR))
-}
 
 struct User {
     slot: U256,

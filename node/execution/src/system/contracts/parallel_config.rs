@@ -5,11 +5,10 @@
 
 use alloy_sol_types::SolCall;
 use alloy_sol_types::abi::token::{PackedSeqToken as Text, WordToken};
+use althing_governance::fisco_abi::PARALLEL_CONFIG;
 use althing_governance::fisco_abi::ParallelConfig::*;
-use althing_governance::fisco_abi::{DAG_TRANSFER, PARALLEL_CONFIG};
 use althing_types::{Address, StateReader, U256};
 
-use super::dag_transfer;
 use crate::prices::WORD_WORK;
 use crate::system::arguments::arguments;
 use crate::system::budget::ContractError;
@@ -39,6 +38,11 @@ pub(crate) struct Declaration {
 }
 
 impl Declaration {
+    /// That of a function whose keys are so many strings.
+    pub(crate) const fn of_texts(count: u64) -> Self {
+        Self { count, texts: u64::MAX }
+    }
+
     /// An array or a tuple ends the keys.
     fn of_signature(signature: &[u8], count: usize) -> Self {
         let parameters = signature.splitn(2, |byte| *byte == b'(').nth(1).unwrap_or_default();
@@ -54,10 +58,6 @@ impl Declaration {
 
     /// The declaration of a function in this state. A failed read counts as none, since it is only a hint.
     pub(crate) fn find(state: &dyn StateReader, contract: Address, selector: [u8; 4]) -> Option<Self> {
-        if contract == DAG_TRANSFER {
-            let (count, texts) = (dag_transfer::names_in(selector), u64::MAX);
-            return Some(Self { count, texts });
-        }
         let word = state.storage(&PARALLEL_CONFIG, &slot(contract, &selector)).ok()?;
         (!word.is_zero()).then(|| Self {
             count: number_in(word, 0),
