@@ -374,11 +374,12 @@ fn endless_loops_on_stale_state_run_once_for_each_thread() {
 #[test]
 fn failed_precompiled_contract_has_the_work_of_its_turn() {
     let mut transactions = counts(0..20);
-    transactions[1] = Tx::call(user(1), 0, Address::with_last_byte(8), vec![0xff; 30 * 192])
-        .gas(GAS)
-        .make();
-    let (executed, _) = verify(&workers(8), &state_with(&[(place(1), COUNTER)]), &transactions).unwrap();
-    assert!((LIMITS.block_work_max() / 8..LIMITS.transaction_work_max()).contains(&executed.work[1]));
+    // No point of the curve for ecAdd, and so long that it leaves a lane less work than the first offer.
+    let call = Tx::call(user(1), 0, Address::with_last_byte(6), vec![0xff; 386_000]);
+    transactions[1] = call.gas(GAS).make();
+    let (executed, _) = verify(&workers(16), &state_with(&[(place(1), COUNTER)]), &transactions).unwrap();
+    let (intrinsic, lane) = (21_000 + 16 * 386_000, LIMITS.block_work_max() / 16);
+    assert!(intrinsic < lane && lane < executed.work[1]);
 }
 
 #[test]

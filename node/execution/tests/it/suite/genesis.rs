@@ -32,10 +32,10 @@ fn changes(predeploys: &[Predeploy]) -> ChangeSet {
 fn predeploys_are_there_when_genesis_asks_for_them() {
     let none = changes(&[]);
     assert!(!none.accounts.contains_key(&MULTICALL3) && !none.accounts.contains_key(&CREATE2_DEPLOYER));
-    assert_eq!(none.accounts.len(), 14);
+    assert_eq!(none.accounts.len(), 15);
     assert_eq!(none.code.len(), 1);
     let both = changes(&[Predeploy::Multicall3, Predeploy::Create2]);
-    assert_eq!(both.accounts.len(), 14 + 2);
+    assert_eq!(both.accounts.len(), 15 + 2);
     for account in both.accounts.values() {
         let account = account.unwrap();
         assert_eq!((account.nonce, account.balance), (1, U256::ZERO));
