@@ -10,7 +10,6 @@ use revm::interpreter::FrameInput;
 use revm::interpreter::interpreter_types::ReturnData;
 
 use crate::host::Host;
-use crate::prices::MEMORY_BYTES_MAX;
 use crate::work::Excess;
 
 /// An account or a word that is loaded cold: in the journal, in its state, and in the block's cache.
@@ -90,7 +89,7 @@ pub(crate) fn settle(host: &mut Host<'_>) -> bool {
     }
     (count.entries, count.events) = (journal.journal.len(), journal.logs.len());
     count.memory = count.memory.max(host.local.shared_memory_buffer().borrow().len());
-    let fits = count.bytes() <= MEMORY_BYTES_MAX;
+    let fits = count.bytes() <= host.chain.memory_bytes_max;
     if !fits {
         host.chain.meter.exceed(Excess::Memory);
     }

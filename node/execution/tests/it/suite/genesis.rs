@@ -6,7 +6,7 @@ use althing_execution::{
     CHAIN_GOVERNANCE, CONSENSUS, CREATE2_DEPLOYER, CRYPTO, GOVERNANCE, LIFE_CYCLE, MULTICALL3, PERMISSION,
     SYSTEM_CONFIG, genesis_changes, status, system_addresses,
 };
-use althing_governance::fisco_abi::{CNS, CRUD, KV_TABLE_FACTORY, TABLE_FACTORY};
+use althing_governance::fisco_abi::{CNS, CRUD, DAG_TRANSFER, KV_TABLE_FACTORY, PARALLEL_CONFIG, TABLE_FACTORY};
 use althing_types::genesis::{AccountText, Accounts, Predeploy, is_precompile};
 use althing_types::{Address, B256, ChangeSet, Genesis, GroupId, NodeId, SealerSet, StateReader, U256};
 
@@ -32,10 +32,10 @@ fn changes(predeploys: &[Predeploy]) -> ChangeSet {
 fn predeploys_are_there_when_genesis_asks_for_them() {
     let none = changes(&[]);
     assert!(!none.accounts.contains_key(&MULTICALL3) && !none.accounts.contains_key(&CREATE2_DEPLOYER));
-    assert_eq!(none.accounts.len(), 14);
+    assert_eq!(none.accounts.len(), 15);
     assert_eq!(none.code.len(), 1);
     let both = changes(&[Predeploy::Multicall3, Predeploy::Create2]);
-    assert_eq!(both.accounts.len(), 14 + 2);
+    assert_eq!(both.accounts.len(), 15 + 2);
     for account in both.accounts.values() {
         let account = account.unwrap();
         assert_eq!((account.nonce, account.balance), (1, U256::ZERO));
@@ -116,7 +116,16 @@ fn system_contracts_have_stub_code_that_never_succeeds() {
         let (status, _) = run_one(&state, &Tx::call(sender(1), 0, address, words(&[1])));
         let expected = if is_there {
             status::PRECOMPILED_ERROR
-        } else if [TABLE_FACTORY, CRUD, CNS, KV_TABLE_FACTORY].contains(&address) {
+        } else if [
+            TABLE_FACTORY,
+            CRUD,
+            CNS,
+            KV_TABLE_FACTORY,
+            PARALLEL_CONFIG,
+            DAG_TRANSFER,
+        ]
+        .contains(&address)
+        {
             // As in FISCO, they take an unknown function.
             status::OK
         } else {
