@@ -24,6 +24,8 @@ pub struct ExecutedBlock {
     pub receipts: Vec<Receipt>,
     /// The work of each transaction.
     pub work: Vec<u64>,
+    /// The count of memory at the end of each. It decides a result only at the limit, so comparing it finds differences far earlier.
+    pub memory_bytes: Vec<usize>,
     /// For each transaction, the bytes of contracts that it was the first of the block to load.
     pub code_bytes: Vec<u64>,
     /// The net changes against the parent's state.
@@ -75,6 +77,7 @@ struct Execution<'a> {
     machine: Machine<'a>,
     receipts: Vec<Receipt>,
     work: Vec<u64>,
+    memory_bytes: Vec<usize>,
     work_used: u64,
     code_bytes: Vec<u64>,
     gas_used: u64,
@@ -111,6 +114,7 @@ impl<'a> Execution<'a> {
             machine: machine(rules, block, rules.block_env(block), cache, cancel),
             receipts: Vec::new(),
             work: Vec::new(),
+            memory_bytes: Vec::new(),
             work_used: 0,
             code_bytes: Vec::new(),
             gas_used: 0,
@@ -145,8 +149,8 @@ impl<'a> Execution<'a> {
         }
     }
 
-    /// The receipt and work of a transaction that ran ahead with the result that it would have now. Its effects are then in the journal.
-    fn adopt(&mut self, recovered: &RecoveredTransaction, work_left: u64) -> Option<(Receipt, u64)> {
+    /// The receipt, work and memory of a transaction that ran ahead with the result that it would have now. Its effects are then in the journal.
+    fn adopt(&mut self, recovered: &RecoveredTransaction, work_left: u64) -> Option<(Receipt, u64, usize)> {
         let host = &mut self.machine.ctx;
         let adopted;
         (adopted, self.time_ahead) = self.speculator.as_mut()?.turn(recovered, |speculation| {
@@ -161,9 +165,15 @@ impl<'a> Execution<'a> {
     }
 
     /// Adds a transaction whose effects are in the journal. `loaded` is the block's code before it.
-    fn include(&mut self, mut receipt: Receipt, work: u64, random_id: Option<RandomId>, loaded: u64) {
+    fn include(
+        &mut self,
+        (mut receipt, work, memory_bytes): (Receipt, u64, usize),
+        random_id: Option<RandomId>,
+        loaded: u64,
+    ) {
         self.random_ids.extend(random_id);
         self.work.push(work);
+        self.memory_bytes.push(memory_bytes);
         self.work_used += work;
         self.gas_used += receipt.gas_used;
         receipt.cumulative_gas_used = self.gas_used;
@@ -184,8 +194,8 @@ impl<'a> Execution<'a> {
         };
         let work = self.work_bounds();
         let loaded = self.machine.ctx.journaled_state.database.code_bytes;
-        if let Some((receipt, work)) = self.adopt(recovered, work.block_left) {
-            self.include(receipt, work, random_id, loaded);
+        if let Some(adopted) = self.adopt(recovered, work.block_left) {
+            self.include(adopted, random_id, loaded);
             return Ok(Ok(()));
         }
         let transaction = environment(recovered, &self.block.limits);
@@ -199,7 +209,7 @@ impl<'a> Execution<'a> {
         }
         match outcome {
             Ok(result) => {
-                let (work, evm_hash) = (result.work, self.rules.evm_hash());
+                let (work, memory_bytes, evm_hash) = (result.work, result.memory_bytes, self.rules.evm_hash());
                 let receipt = receipt(
                     transaction_type,
                     result,
@@ -207,7 +217,7 @@ impl<'a> Execution<'a> {
                     evm_hash,
                     &mut self.bloom_hashes,
                 );
-                self.include(receipt, work, random_id, loaded);
+                self.include((receipt, work, memory_bytes), random_id, loaded);
                 Ok(Ok(()))
             }
             Err(TransactError::Invalid(error)) => {
@@ -256,6 +266,7 @@ impl<'a> Execution<'a> {
         ExecutedBlock {
             receipts: self.receipts,
             work: self.work,
+            memory_bytes: self.memory_bytes,
             code_bytes: self.code_bytes,
             changes: self.machine.ctx.journaled_state.database.changes(state),
             gas_used: self.gas_used,

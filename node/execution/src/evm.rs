@@ -169,6 +169,7 @@ pub(crate) fn transact(
     host.tx = transaction;
     host.error = Ok(());
     host.chain.reset(work.own, host.journaled_state.database.code_bytes);
+    host.chain.footprint.hold_listed(&host.tx.access_list);
     host.chain.is_fisco = matches!(purpose, Purpose::WithoutNonce | Purpose::FiscoCall);
     host.chain.has_write_rules = system::any_write_rules(host).map_err(TransactError::State)?;
     let mut handler = FeelessHandler {
@@ -182,6 +183,7 @@ pub(crate) fn transact(
         result,
         revert_status: chain.denied.map_or(chain.revert_status, DenialReason::status),
         work: chain.meter.used(),
+        memory_bytes: chain.footprint.bytes(),
         excess: chain.meter.excess(),
     })
 }

@@ -3,8 +3,10 @@
 //! The sizes are numbers of the protocol, not of an allocator. They allow for lists and maps that grow by doubling. Nothing is read from the
 //! caches of the block, so the count is the same wherever in a block the transaction stands.
 
+use alloy_eips::eip2930::AccessList;
 use revm::JournalEntry;
 use revm::context::LocalContextTr;
+use revm::context::journal::warm_addresses::WarmAddresses;
 use revm::handler::EthFrame;
 use revm::interpreter::FrameInput;
 use revm::interpreter::interpreter_types::ReturnData;
@@ -55,6 +57,13 @@ impl Footprint {
         self.held = self.held.saturating_add(bytes);
     }
 
+    /// The journal's entries do not show the accounts and words of an access list.
+    pub(crate) fn hold_listed(&mut self, list: &AccessList) {
+        for account in list.iter() {
+            self.hold(ACCOUNT_BYTES + account.storage_keys.len() * SLOT_BYTES);
+        }
+    }
+
     /// This frame is the innermost now. Its return data changes only while it waits.
     pub(crate) fn enter(&mut self, frame: &EthFrame) {
         let init_code = match &frame.input {
@@ -68,7 +77,7 @@ impl Footprint {
         self.frames = self.frames.max(self.buffers.len());
     }
 
-    fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         let buffers = self.buffers.last().copied().unwrap_or_default();
         self.held
             .saturating_add(self.memory + self.frames * STACK_BYTES + buffers)
@@ -82,7 +91,7 @@ impl Footprint {
 pub(crate) fn settle(host: &mut Host<'_>) -> bool {
     let (count, journal) = (&mut host.chain.footprint, &host.journaled_state.inner);
     for entry in journal.journal.get(count.entries..).unwrap_or_default() {
-        count.hold(entry_bytes(entry));
+        count.hold(entry_bytes(entry, &journal.warm_addresses));
     }
     for event in journal.logs.get(count.events..).unwrap_or_default() {
         count.hold(ENTRY_BYTES + event.data.data.len());
@@ -96,8 +105,11 @@ pub(crate) fn settle(host: &mut Host<'_>) -> bool {
     fits
 }
 
-const fn entry_bytes(entry: &JournalEntry) -> usize {
+/// revm makes two kinds of entries or not, depending on what earlier transactions left in the journal. Counting them would fork a group.
+fn entry_bytes(entry: &JournalEntry, warm: &WarmAddresses) -> usize {
     match entry {
+        // An address that is warm from the start has this entry only if the block had loaded it before.
+        JournalEntry::AccountWarmed { address } if warm.is_warm(address) => 0,
         JournalEntry::AccountWarmed { .. } => ACCOUNT_BYTES,
         JournalEntry::StorageWarmed { .. } => SLOT_BYTES,
         // Only the first transaction of a block that touches an account has this entry.

@@ -50,6 +50,7 @@ pub(crate) struct TransactionResult {
     /// FISCO's status number, where it reverted.
     pub(crate) revert_status: u32,
     pub(crate) work: u64,
+    pub(crate) memory_bytes: usize,
     /// The limit that ended it. The result then is a halt that used all gas.
     pub(crate) excess: Option<Excess>,
 }
@@ -123,6 +124,7 @@ pub(crate) fn receipt(
         revert_status,
         work,
         excess,
+        ..
     }: TransactionResult,
     gas_before: u64,
     evm_hash: HashFn,

@@ -77,6 +77,10 @@ pub fn add(left: &[u8], right: &[u8]) -> Result<String, Malformed> {
         return Err(OTHER_KEY);
     }
     sum.value = sum.value * &right.value % right.square();
+    // Only multiples of the modulus give this, and a running total could never be added to again.
+    if sum.value.bits() == 0 {
+        return Err(CIPHERTEXT);
+    }
     Ok(sum.text())
 }
 

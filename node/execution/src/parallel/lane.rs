@@ -127,6 +127,7 @@ impl Task<'_> {
                 words: known.words_used(state, cache)?,
                 accounts: known.accounts_used(state)?,
                 values: cache.values.drain().collect(),
+                memory_bytes: result.memory_bytes,
                 receipt: receipt(transaction_type, result, 0, self.rules.evm_hash(), hashes),
                 work,
             };

@@ -62,6 +62,7 @@ pub(crate) struct Speculation {
     /// As that of a block's first transaction.
     pub(super) receipt: Receipt,
     pub(super) work: u64,
+    pub(super) memory_bytes: usize,
 }
 
 /// An account of a journal, unless it was created or destroyed there.
@@ -74,8 +75,8 @@ pub(super) fn plain(account: &JournalAccount) -> Option<Account> {
 }
 
 impl Speculation {
-    /// Applies it, and returns its receipt and work. None, with nothing changed, if the transaction might end otherwise in its turn.
-    pub(crate) fn adopt(self, journal: &mut Journal<StateCache<'_>>, work_left: u64) -> Option<(Receipt, u64)> {
+    /// Applies it, and returns its receipt, work and memory. None, with nothing changed, if the transaction might end otherwise in its turn.
+    pub(crate) fn adopt(self, journal: &mut Journal<StateCache<'_>>, work_left: u64) -> Option<(Receipt, u64, usize)> {
         let (state, cache, id) = (
             &mut journal.inner.state,
             &mut journal.database,
@@ -115,7 +116,7 @@ impl Speculation {
         cache.values.extend(self.values);
         // Makes all of it cold for the next transaction.
         journal.commit_tx();
-        Some((self.receipt, self.work))
+        Some((self.receipt, self.work, self.memory_bytes))
     }
 
     /// The journal forgets nothing of a plain account. So a key that it lacks still has the parent's value, and had it when it was read.

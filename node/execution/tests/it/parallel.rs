@@ -370,6 +370,26 @@ fn endless_loops_on_stale_state_run_once_for_each_thread() {
     assert!((1..=4).contains(&report.discarded), "{report:?}");
 }
 
+/// revm's journal has entries for an address that is warm from the start only if an earlier transaction loaded it, and after each revert anew.
+#[test]
+fn memory_count_is_the_same_wherever_a_transaction_stands() {
+    // Without input, it reads the balances of the addresses 1 to 17 and reverts. With input, it calls itself that often.
+    let reads: Vec<u8> = (1..=17).flat_map(|address| [0x60, address, 0x31, 0x50]).collect();
+    let code = [
+        &hex!("36604b57")[..],
+        &reads,
+        &hex!("5f5ffd" "5b5f35" "5b5f5f5f5f305afa506001900380604e5700"),
+    ]
+    .concat();
+    let state = state_with(&[(place(1), &code)]);
+    let call = |(number, times)| Tx::call(user(number), 0, place(1), words(&[times])).gas(GAS).make();
+    let transactions: Vec<_> = (0..).zip([100, 100, 4_000, 100, 100, 100]).map(call).collect();
+    let (executed, report) = verify(&workers(2), &state, &transactions).unwrap();
+    assert!(executed.receipts.iter().all(|receipt| receipt.succeeded()));
+    assert_eq!(executed.memory_bytes, [executed.memory_bytes[0]; 6]);
+    assert!(report.adopted > 0, "{report:?}");
+}
+
 /// It counts with its last offer of gas, which the smaller budget of a lane would cut short.
 #[test]
 fn failed_precompiled_contract_has_the_work_of_its_turn() {

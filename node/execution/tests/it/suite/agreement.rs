@@ -140,9 +140,10 @@ proptest! {
         let mut after = state();
         after.apply(&together.changes);
         let mut step = state();
-        for (transaction, receipt) in transactions.iter().zip(&together.receipts) {
+        for (index, (transaction, receipt)) in transactions.iter().zip(&together.receipts).enumerate() {
             let executed = execute(&step, std::slice::from_ref(transaction)).unwrap();
             prop_assert_eq!(&executed.receipts[0], &without_position(receipt));
+            prop_assert_eq!((executed.work[0], executed.memory_bytes[0]), (together.work[index], together.memory_bytes[index]));
             step.apply(&executed.changes);
         }
         prop_assert_eq!(step, after);
