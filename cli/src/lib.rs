@@ -24,6 +24,7 @@ pub mod doctor;
 mod down;
 mod first_block;
 mod genesis;
+mod key_file;
 pub mod metrics;
 mod outcome;
 pub mod output;

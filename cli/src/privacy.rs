@@ -2,9 +2,7 @@
 //!
 //! A secret is a file with one line: its kind and its hex digits. It is never printed, and no file is overwritten.
 
-use std::fs::{self, OpenOptions};
-use std::io::Write;
-use std::os::unix::fs::OpenOptionsExt;
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use alloy_primitives::hex;
@@ -14,6 +12,7 @@ use anyhow::{Context, anyhow, bail, ensure};
 use clap::{Subcommand, ValueEnum};
 
 use crate::args::GlobalArgs;
+use crate::key_file;
 use crate::output::{self, Format};
 
 const PAILLIER_KEY: &str = "paillier-key";
@@ -158,11 +157,7 @@ fn public_key(file: &Path) -> anyhow::Result<String> {
 }
 
 fn write(file: &Path, kind: &str, secret: &[u8]) -> anyhow::Result<()> {
-    let created = OpenOptions::new().write(true).create_new(true).mode(0o600).open(file);
-    let mut created = created.with_context(|| format!("create {}, which must be a new file", file.display()))?;
-    writeln!(created, "{kind} {}", hex::encode(secret))
-        .and_then(|()| created.sync_all())
-        .with_context(|| format!("write {}", file.display()))
+    key_file::create(file, &format!("{kind} {}\n", hex::encode(secret)))
 }
 
 /// The kind and the bytes of a secret. No error repeats the file's content.

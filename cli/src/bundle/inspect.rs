@@ -204,6 +204,14 @@ fn of_group(name: &str, group: &Group) -> ObjectReport {
     report.add_fact("consortium", &spec.consortium);
     report.add_fact("group ID", &spec.group_id.to_string());
     report.add_fact("sealers", &spec.genesis.sealers.join(", "));
+    for (option, is_on) in [
+        ("millisecondTimestamps", spec.genesis.millisecond_timestamps),
+        ("privacyContracts", spec.genesis.privacy_contracts),
+    ] {
+        if is_on {
+            report.add_fact("option", option);
+        }
+    }
     match accounts::of_spec(&spec.genesis.accounts) {
         Ok(found) if found.is_empty() => {}
         Ok(found) => {
@@ -363,5 +371,23 @@ mod tests {
         let genuine = of("a", 1, "0xab");
         assert_eq!((genuine.len(), &genuine), (35, &of("a", 1, "0xAB")));
         assert!(![of("b", 1, "0xab"), of("a", 2, "0xab"), of("a", 1, "0xac")].contains(&genuine));
+    }
+
+    #[test]
+    fn genesis_options_are_shown_when_on() {
+        let group = serde_json::json!({
+            "apiVersion": "althing.dev/v1alpha1", "kind": "Group", "metadata": {"name": "g"},
+            "spec": {"consortium": "trade", "groupId": 1, "genesis": {
+                "timestamp": "2026-01-01T00:00:00Z", "sealers": ["n"], "privacyContracts": true,
+            }},
+        });
+        let mut group: Group = serde_json::from_value(group).unwrap();
+        let text = block(&of_group("g", &group));
+        assert!(
+            text.contains("privacyContracts") && !text.contains("millisecond"),
+            "{text}"
+        );
+        group.spec.genesis.millisecond_timestamps = true;
+        assert!(block(&of_group("g", &group)).contains("millisecondTimestamps"));
     }
 }

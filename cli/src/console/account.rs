@@ -1,8 +1,8 @@
 //! Accounts that sign, and their key files. No error repeats a file's content.
 
-use std::fs::{self, DirBuilder, File, OpenOptions};
-use std::io::{Read, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::fs::{self, DirBuilder, File};
+use std::io::Read;
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use alloy_primitives::{Bytes, TxKind, U256, hex};
@@ -13,9 +13,9 @@ use althing_operator::suite;
 use althing_operator::transaction::{ChainTarget, SignedTransaction, VALID_BLOCKS};
 use althing_types::genesis::Cryptography;
 use althing_types::{Address, FiscoRequest, FiscoSignature};
-use anyhow::Context;
+use anyhow::{Context, ensure};
 
-use crate::state;
+use crate::{key_file, state};
 
 /// Beside the state of `althing up`, so that `althing down --delete` keeps the keys.
 const FOLDER: &str = "althing-console/accounts";
@@ -46,6 +46,10 @@ impl Account {
     /// Reads an unencrypted PEM file of either edition.
     pub(super) fn load(file: &Path) -> anyhow::Result<Self> {
         let read = || {
+            ensure!(
+                file.extension().is_none_or(|extension| extension != "p12"),
+                "PKCS#12 is not read; convert it: openssl pkcs12 -nodes -nocerts -in FILE.p12 -out FILE.pem"
+            );
             let mut text = String::new();
             File::open(file)?.take(KEY_FILE_BYTES_MAX).read_to_string(&mut text)?;
             Self::new(PrivateKey::from_pem(KeyPurpose::Account, &text)?)
@@ -64,12 +68,7 @@ impl Account {
                 stored_file(self.cryptography(), self.address)?
             }
         };
-        let created = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&file);
-        let mut created = created.with_context(|| format!("create {}, which must be a new file", file.display()))?;
-        let written = created.write_all(self.key.to_pem().as_bytes());
-        written
-            .and_then(|()| created.sync_all())
-            .with_context(|| format!("write {}", file.display()))?;
+        key_file::create(&file, &self.key.to_pem())?;
         Ok(file)
     }
 
@@ -158,5 +157,11 @@ mod tests {
         };
         let hash = || account.sign(chain, TxKind::Create, Bytes::new()).unwrap().hash;
         assert_ne!(hash(), hash());
+    }
+
+    #[test]
+    fn a_p12_file_brings_advice_to_convert_it() {
+        let refused = Account::load(Path::new("a.p12")).unwrap_err();
+        assert!(format!("{refused:#}").contains("openssl pkcs12 -nodes"));
     }
 }

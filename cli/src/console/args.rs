@@ -13,7 +13,7 @@ pub struct ConsoleArgs {
     /// The initial group [default: the lowest group id of the nodes]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=32_767))]
     pub(super) group: Option<u32>,
-    /// The agency that signs, with its governance account [default: the only one with a key here]
+    /// The agency that signs, with its governance account [default, except to deploy or call: the only one with a key here]
     #[arg(long = "as", value_name = "AGENCY")]
     pub(super) agency: Option<String>,
     /// The key file of the account that signs, in place of an agency's

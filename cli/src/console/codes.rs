@@ -91,6 +91,8 @@ pub(super) fn meaning(code: i64) -> String {
     }
 }
 
+/// The account lacks a permission.
+pub(super) const DENIED: i64 = -50_000;
 /// There is no such table.
 pub(super) const NO_TABLE: i64 = -50_100;
 /// The node is not connected.

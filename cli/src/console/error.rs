@@ -42,6 +42,17 @@ impl Refusal {
         ParseError::Unfit(describe_error(&error)).into()
     }
 
+    /// Makes a missing permission name the command `list` in place of the committee.
+    pub(super) fn listed_by(self, list: &str) -> Self {
+        match self {
+            Self::Code(code @ codes::DENIED) => {
+                let message = format!("the account may not do that; {list} shows the accounts that may");
+                Self::Node { code, message }
+            }
+            other => other,
+        }
+    }
+
     /// FISCO's code for it, or the node's.
     pub(super) const fn code(&self) -> Option<i64> {
         match self {

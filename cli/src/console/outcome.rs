@@ -44,6 +44,8 @@ impl Outcome {
             _ => "the EVM stopped",
         };
         Some(match abi::reason(abi, &self.output) {
+            // The node's reason says the same, with the address.
+            Some(reason) if self.status == U64::from(26) => reason,
             Some(reason) => format!("{status}: {reason}"),
             None => status.to_owned(),
         })
@@ -64,5 +66,20 @@ impl Outcome {
             Some(code) if code < 0 => Err(Refusal::Code(code)),
             _ => Ok(&self.output),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloy_sol_types::{Revert, SolError};
+
+    use super::*;
+
+    #[test]
+    fn a_missing_contract_is_reported_once() {
+        let reason = "there is no contract at 0x12";
+        let output = Bytes::from(Revert::from(reason).abi_encode());
+        let outcome: Outcome = serde_json::from_value(serde_json::json!({"status": "0x1a", "output": output})).unwrap();
+        assert_eq!(outcome.failure(&JsonAbi::new()).unwrap(), reason);
     }
 }

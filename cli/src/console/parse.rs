@@ -97,7 +97,7 @@ pub(super) fn line(line: &str, names: &Names<'_>) -> Result<Option<Command>, Par
     let (name, rest) = line.trim().split_once(char::is_whitespace).unwrap_or_default();
     let split = match table::find(name).map(|row| row.action) {
         Some(Action::Sql) => Some(vec![name.to_owned(), rest.trim().to_owned()]),
-        Some(Action::Contract(_)) => split_keeping_lists(line),
+        Some(Action::Contract(_)) => Some(split_keeping_lists(line).map_err(|why| ParseError::Unfit(why.to_owned()))?),
         _ => shlex::split(line),
     };
     command(&split.ok_or(ParseError::Quotes)?, names)
@@ -129,7 +129,13 @@ fn command(words: &[String], names: &Names<'_>) -> Result<Option<Command>, Parse
     }
     let arguments = match row.action {
         Action::Sql => {
-            let statement = sql::parse(&format!("{name} {}", join_statement(rest)));
+            let rest = join_statement(rest).map_err(|word| {
+                ParseError::Unfit(format!(
+                    "{:?} may have lost its quotes in the shell; pass the statement as one argument in double quotes",
+                    truncated(word)
+                ))
+            })?;
+            let statement = sql::parse(&format!("{name} {rest}"));
             let unfit = |why: String| ParseError::Unfit(format!("{}; usage: {}", truncated(&why), row.details));
             vec![Argument::Sql(Box::new(statement.map_err(unfit)?))]
         }
@@ -228,9 +234,9 @@ mod tests {
         let text = "DELETE from t where k = 'a  #b'";
         let wanted = [Argument::Sql(Box::new(sql::parse(text).unwrap()))];
         assert_eq!(read(text).unwrap().unwrap().arguments, wanted);
-        for arguments in [vec![text.to_owned()], shlex::split(text).unwrap()] {
-            assert_eq!(words(&arguments, &names).unwrap().unwrap().arguments, wanted);
-        }
+        assert_eq!(words(&[text.to_owned()], &names).unwrap().unwrap().arguments, wanted);
+        let refused = words(&shlex::split(text).unwrap(), &names).unwrap_err();
+        assert!(refused.to_string().contains("as one argument"), "{refused}");
     }
 
     #[test]

@@ -22,7 +22,10 @@ const LINE_MAX: usize = 1024 * 1024;
 
 /// Opens a console on a namespace.
 pub async fn run<P: ConsoleBackend>(backend: P, options: &ConsoleArgs, format: Format) -> anyhow::Result<ExitStatus> {
-    let session = Session::new(backend, options)?;
+    let mut session = Session::new(backend, options)?;
+    if let Some(file) = &options.pem {
+        session.load_key(file).await?;
+    }
     let mut console = Console { session, format };
     match options.command.as_slice() {
         [] if stdin().is_terminal() => console.run_prompt().await,

@@ -1,52 +1,81 @@
 //! Lines whose quotation marks must survive the splitting into words. Pure.
 
-/// Splits as a shell does, but keeps a word that begins with `[` or `(` as it is, up to its closing bracket. `None` if a quotation mark
-/// is not closed.
-pub(super) fn split_keeping_lists(line: &str) -> Option<Vec<String>> {
+const OPEN_QUOTE: &str =
+    "a quotation mark is not closed, or its word goes on after it; inside \"...\", write it as \\\"";
+const OPEN_LIST: &str = "a bracket is not closed; put text that begins with one in quotes";
+
+/// Splits a contract's command at white space. Unlike in a shell, a quotation mark counts only at the start of a word, so that JSON
+/// arrives unchanged. A word that begins with `[` or `(` is kept as it is, up to its closing bracket.
+pub(super) fn split_keeping_lists(line: &str) -> Result<Vec<String>, &'static str> {
     let mut words = Vec::new();
     let mut rest = line.trim_ascii_start();
     while !rest.is_empty() && !rest.starts_with('#') {
-        let is_list = rest.starts_with(['[', '(']);
-        let (word, after) = rest.split_at(word_length(rest, is_list)?);
-        if is_list {
-            words.push(word.to_owned());
+        let (word, after) = if rest.starts_with(['"', '\'']) {
+            let ends_word = |after: &str| after.chars().next().is_none_or(|next| next.is_ascii_whitespace());
+            unquote(rest).filter(|(_, after)| ends_word(after)).ok_or(OPEN_QUOTE)?
         } else {
-            words.extend(shlex::split(word)?);
-        }
+            let tail = if rest.starts_with(['[', '(']) {
+                skip_list(rest)?
+            } else {
+                rest
+            };
+            let after = tail.trim_start_matches(|next: char| !next.is_ascii_whitespace());
+            (rest.split_at(rest.len() - after.len()).0.to_owned(), after)
+        };
+        words.push(word);
         rest = after.trim_ascii_start();
     }
-    Some(words)
+    Ok(words)
 }
 
-fn word_length(text: &str, is_list: bool) -> Option<usize> {
-    let (mut quote, mut depth) = (None, 0_usize);
-    let mut characters = text.char_indices();
-    while let Some((index, character)) = characters.next() {
-        match (quote, character) {
-            (None | Some('"'), '\\') if !is_list => drop(characters.next()),
-            (Some(open), _) if open == character => quote = None,
-            (None, '"' | '\'') => quote = Some(character),
-            (None, '[' | '(') if is_list => depth += 1,
-            (None, ']' | ')') => depth = depth.saturating_sub(1),
-            (None, _) if depth == 0 && character.is_ascii_whitespace() => return Some(index),
-            _ => {}
+/// The text inside the quotation marks that `text` begins with, and the rest. The only escapes are `\"` and `\\`, in double quotes.
+pub(super) fn unquote(text: &str) -> Option<(String, &str)> {
+    let mut characters = text.chars();
+    let (quote, mut inside) = (characters.next()?, String::new());
+    loop {
+        match characters.next()? {
+            end if end == quote => return Some((inside, characters.as_str())),
+            '\\' if quote == '"' && characters.as_str().starts_with(['"', '\\']) => inside.push(characters.next()?),
+            other => inside.push(other),
         }
     }
-    quote.is_none().then_some(text.len())
 }
 
-/// Joins the words of an SQL statement that a shell has split. An empty word or one with a space has lost its quotation marks there, and
-/// gets them back, unless it is the whole rest or begins with a bracket or a quotation mark.
-pub(super) fn join_statement(words: &[String]) -> String {
-    let restore = |word: &String| {
-        let is_value = word.is_empty() || (word.contains(char::is_whitespace) && !word.starts_with(['(', '\'', '"']));
-        if is_value && words.len() > 1 {
-            format!("'{}'", word.replace('\\', "\\\\").replace('\'', "''"))
-        } else {
-            word.clone()
+/// The text after the list that `rest` begins with.
+fn skip_list(mut rest: &str) -> Result<&str, &'static str> {
+    let mut depth = 0_usize;
+    loop {
+        let mut characters = rest.chars();
+        let character = characters.next().ok_or(OPEN_LIST)?;
+        rest = characters.as_str();
+        match character {
+            '[' | '(' => depth += 1,
+            ']' | ')' if depth <= 1 => return Ok(rest),
+            ']' | ')' => depth -= 1,
+            _ => {}
         }
+        if matches!(character, '[' | '(' | ',') && rest.trim_ascii_start().starts_with(['"', '\'']) {
+            rest = unquote(rest.trim_ascii_start()).ok_or(OPEN_QUOTE)?.1;
+        }
+    }
+}
+
+/// Joins the words of an SQL statement that a shell has split. The shell has removed the quotation marks, so each word must be one
+/// token without them; the error is the first that is not. A single word is the whole rest of the statement.
+pub(super) fn join_statement(words: &[String]) -> Result<String, &str> {
+    const SIGNS: [&str; 11] = ["=", "!=", "<>", "<", "<=", ">", ">=", "(", ")", ",", "*"];
+    let is_plain = |word: &str| {
+        let is_name = !word.is_empty() && word.chars().all(|one| one.is_alphanumeric() || one == '_');
+        is_name || word.strip_prefix('-').is_some_and(|digits| is_digits(digits, 10)) || SIGNS.contains(&word)
     };
-    words.iter().map(restore).collect::<Vec<_>>().join(" ")
+    match words.iter().find(|word| !is_plain(word)) {
+        Some(word) if words.len() > 1 => Err(word),
+        _ => Ok(words.join(" ")),
+    }
+}
+
+pub(super) fn is_digits(text: &str, radix: u32) -> bool {
+    !text.is_empty() && text.chars().all(|digit| digit.is_digit(radix))
 }
 
 #[cfg(test)]
@@ -55,21 +84,39 @@ mod tests {
 
     #[test]
     fn lists_keep_their_quotes_and_spaces() {
-        let words = split_keeping_lists(r#" f(a,b) "x \" y" '' ["a, ]", "b"] (1, [2]) '[c' é\ # # rest"#).unwrap();
-        assert_eq!(
-            words,
-            ["f(a,b)", "x \" y", "", r#"["a, ]", "b"]"#, "(1, [2])", "[c", "é #"]
-        );
-        assert_eq!(split_keeping_lists("[\"a]"), None);
+        let words = split_keeping_lists(r#" f(a,b) "x \" y" '' ["a, \"]", it's] (1, [2]) '[c' # rest"#).unwrap();
+        assert_eq!(words, ["f(a,b)", "x \" y", "", r#"["a, \"]", it's]"#, "(1, [2])", "[c"]);
+        assert_eq!(split_keeping_lists("[\"a]"), Err(OPEN_QUOTE));
+        assert_eq!(split_keeping_lists("[a b"), Err(OPEN_LIST));
     }
 
     #[test]
-    fn values_get_back_the_quotes_that_a_shell_took() {
-        let join = |words: &[&str]| join_statement(&words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>());
-        assert_eq!(
-            join(&["a", "=", "it's so", "", "('x y', 1)"]),
-            "a = 'it''s so' '' ('x y', 1)"
-        );
-        assert_eq!(join(&["* from t"]), "* from t");
+    fn quotes_count_only_at_the_start_of_a_word() {
+        let words = split_keeping_lists(r#"{"a":1} a'b'c é\#1 "a\\b\n" 'a\\b'"#).unwrap();
+        assert_eq!(words, [r#"{"a":1}"#, "a'b'c", r"é\#1", r"a\b\n", r"a\\b"]);
+        assert_eq!(split_keeping_lists("'a'b"), Err(OPEN_QUOTE));
+    }
+
+    #[test]
+    fn values_from_a_shell_cannot_change_a_statement() {
+        let join = |words: &[&str]| {
+            let words: Vec<_> = words.iter().map(|word| (*word).to_owned()).collect();
+            join_statement(&words).ok()
+        };
+        assert_eq!(join(&["a", ">=", "-5"]).unwrap(), "a >= -5");
+        assert_eq!(join(&["* from t"]).unwrap(), "* from t");
+        for value in [
+            "order#1",
+            "",
+            "x and a = 1",
+            "'x'",
+            "1;",
+            "a,b",
+            "(a b)",
+            "1,b=2",
+            "`x`",
+        ] {
+            assert_eq!(join(&["k", "=", value]), None, "{value}");
+        }
     }
 }

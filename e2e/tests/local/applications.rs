@@ -38,6 +38,7 @@ async fn the_tutorial_transfers_an_asset_in_a_table() {
     let link = format!("mkdir -p asset/bin\nln -s '{}' asset/bin/solc", solc.display());
     let script = format!("{link}\n{{\n{start}}} >&2\n{steps}");
     let said = shell.run_commands(&script, PATIENCE).await.unwrap();
+    assert!(start.contains("--overwrite") && !steps.contains("callByCNS TableAsset "));
     assert_eq!(masked(&said), page.blocks("text").unwrap().concat());
 }
 
@@ -208,6 +209,7 @@ async fn console_runs_sql_and_stores_large_values_and_abis() {
     assert_eq!(said[2][0]["address"], writer);
     assert_eq!(said[4][0], json!({"account": writer, "agency": null, "current": true}));
     assert_eq!((&said[5]["rows"], &said[7]["code"]), (&json!(1), &json!(-50_000)));
+    assert!(said[7]["msg"].as_str().unwrap().contains("listUserTableManager goods"));
     let lines = format!("loadAccount agency-a\nrevokeUserTableManager goods {writer}\n{delete}");
     assert_eq!(desk.pipe("", &lines).await[2]["rows"], 0);
 }

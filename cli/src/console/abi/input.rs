@@ -1,11 +1,11 @@
 //! From typed words to the input of a call or a creation. Pure.
 
-use alloy_dyn_abi::{DynSolType, DynSolValue};
+use alloy_dyn_abi::DynSolValue;
 use alloy_json_abi::{Function, JsonAbi, Param};
 use althing_crypto::HashFn;
 use anyhow::{anyhow, bail, ensure};
 
-use super::{hashes, resolve, selector};
+use super::{hashes, resolve, selector, value};
 use crate::console::escape::truncated;
 
 /// The creation code with the constructor's arguments. Fails if the code was compiled for the other `evmHash`.
@@ -67,25 +67,11 @@ fn encode(parameters: &[Param], words: &[&str]) -> anyhow::Result<Vec<u8>> {
     ensure!(wanted == given, "the number of arguments is {given}, not {wanted}");
     let mut values = Vec::with_capacity(given);
     for (index, (parameter, word)) in parameters.iter().zip(words).enumerate() {
-        values.push(match resolve(parameter)? {
-            // The library would trim it and remove quotation marks.
-            DynSolType::String => DynSolValue::String((*word).to_owned()),
-            other => other.coerce_str(word).map_err(|_| {
-                let (number, found) = (index + 1, truncated(word));
-                anyhow!("argument {number} is {found:?}; accepted: {}", accepted(&other))
-            })?,
-        });
+        let of = resolve(parameter)?;
+        values.push(value::read(&of, word).ok_or_else(|| {
+            let (number, found) = (index + 1, truncated(word));
+            anyhow!("argument {number} is {found:?}; accepted: {}", value::accepted(&of))
+        })?);
     }
     Ok(DynSolValue::Tuple(values).abi_encode_params())
-}
-
-fn accepted(of: &DynSolType) -> String {
-    match of {
-        DynSolType::Bool => "true or false".to_owned(),
-        DynSolType::Address => "0x and 40 hex digits".to_owned(),
-        DynSolType::Bytes => "0x and pairs of hex digits".to_owned(),
-        DynSolType::FixedBytes(_) | DynSolType::Function => format!("0x and the hex digits of a {of}"),
-        DynSolType::Int(_) | DynSolType::Uint(_) => format!("a whole number in the range of {of}"),
-        _ => format!("a {of}, with arrays as [a,b] and tuples as (a,b)"),
-    }
 }

@@ -5,6 +5,7 @@ mod input;
 mod output;
 #[cfg(test)]
 mod tests;
+mod value;
 
 pub(super) use artifact::{Artifact, functions_by_contract};
 pub(super) use input::{creation, invocation};

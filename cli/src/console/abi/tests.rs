@@ -28,6 +28,14 @@ fn arguments_of_every_type_come_back_as_results() {
         ("function", &function, &function),
         ("bytes2", "0x0102", "0x0102"),
         ("bytes", "0x", "0x"),
+        ("bytes", "2021", "0x32303231"),
+        ("bytes3", "é", "0xc3a900"),
+        ("uint16", "0x1e3", "483"),
+        (
+            "string[]",
+            r#"["a\\b", "{\"a\":1}", it's ]"#,
+            r#"["a\\b", "{\"a\":1}", "it's"]"#,
+        ),
         ("string", " 'a'\n\u{1b}", r#"" 'a'\u000a\u001b""#),
         ("uint8[2][]", "[[1,2], [3,4]]", "[[1, 2], [3, 4]]"),
         (
@@ -42,6 +50,33 @@ fn arguments_of_every_type_come_back_as_results() {
             returned(&function.inputs, &input[4..]).unwrap().text,
             format!("({text})")
         );
+    }
+}
+
+#[test]
+fn arguments_in_undocumented_forms_are_refused() {
+    for (of, word, wanted) in [
+        ("uint256", "1ether", "decimal digits"),
+        ("uint256", "1e3", "decimal digits"),
+        ("uint256", "1_0", "decimal digits"),
+        ("uint256", "", "decimal digits"),
+        ("uint8", "256", "range of uint8"),
+        ("int8", "128", "range of int8"),
+        ("int8", "-129", "range of int8"),
+        ("address", &"ab".repeat(20), "40 hex digits"),
+        ("bytes", "0x0x12", "pairs of hex digits"),
+        ("bytes32", "0x12", "64 hex digits"),
+        ("bytes2", "abc", "at most 2 bytes"),
+        ("uint256[]", "[1ether]", "arrays as"),
+        ("uint8[2]", "[1]", "arrays as"),
+        ("uint8[]", "[1]2", "arrays as"),
+        ("string[]", "[a,]", "arrays as"),
+        ("string[]", r#"[{"a":1,"b":2}]"#, "text in quotes"),
+        ("(bool,bool)", "(true)", "tuples as"),
+    ] {
+        let abi = abi(&[&format!("function f({of} x)")]);
+        let said = invocation(&abi, "f", &[word], hashes()[0]).unwrap_err().to_string();
+        assert!(said.contains(wanted), "{said}");
     }
 }
 

@@ -45,9 +45,19 @@ impl<P: ConsoleBackend> Session<P> {
         account.with_context(|| format!("agency {agency} has no governance account yet"))
     }
 
+    /// The signer for other people's code. That code acts in the signer's name, and an ABI from the chain can turn a read into a
+    /// transaction, so the only agency's governance key is no default here.
+    pub(super) async fn chosen_signer(&self) -> anyhow::Result<Arc<Account>> {
+        ensure!(
+            self.loaded.is_some() || self.agency.is_some(),
+            "this would run a contract's code in a transaction, and no account is chosen; \
+             choose a key file by --pem or loadAccount (newAccount makes one), or an agency's governance key by --as"
+        );
+        self.signer().await
+    }
+
     pub(super) async fn signer(&self) -> anyhow::Result<Arc<Account>> {
         if let Some(loaded) = &self.loaded {
-            self.check_edition(loaded).await?;
             return Ok(Arc::clone(loaded));
         }
         let agency = self.current_agency()?;
@@ -57,12 +67,15 @@ impl<P: ConsoleBackend> Session<P> {
         ))
     }
 
-    async fn check_edition(&self, account: &Account) -> anyhow::Result<()> {
+    /// Signs with the key in `file` from now on, for `--pem` and `loadAccount`.
+    pub(in crate::console) async fn load_key(&mut self, file: &Path) -> anyhow::Result<()> {
+        let account = Account::load(file)?;
         ensure!(
             account.cryptography() == self.backend.cryptography().await?,
             "the key of {:#x} is of the other edition than the consortium (getCryptoType); newAccount makes one that fits",
             account.address
         );
+        self.loaded = Some(Arc::new(account));
         Ok(())
     }
 
@@ -86,9 +99,7 @@ impl<P: ConsoleBackend> Session<P> {
                 Ok(address) => account::stored_file(self.backend.cryptography().await?, address)?,
                 Err(_) => word.into(),
             };
-            let account = Account::load(&file)?;
-            self.check_edition(&account).await?;
-            self.loaded = Some(Arc::new(account));
+            self.load_key(&file).await?;
         }
         let address = self.current_account()?;
         Ok(Answer::Text(format!("signing as {address:#x}"), json!({ "account": address })).into())

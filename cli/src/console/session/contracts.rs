@@ -76,7 +76,7 @@ impl<P: ConsoleBackend> Session<P> {
         artifact: &Artifact,
         words: &[&str],
     ) -> Result<(Reply, Option<Address>), Refusal> {
-        let (code, signer) = (artifact.code()?, self.signer().await?);
+        let (code, signer) = (artifact.code()?, self.chosen_signer().await?);
         let (node, hash) = self.evm_hash().await?;
         let input = abi::creation(&artifact.abi, &code, words, hash).map_err(Refusal::usage)?;
         let outcome = self.transact(&node, TxKind::Create, input.into(), &signer).await?;
@@ -106,7 +106,7 @@ impl<P: ConsoleBackend> Session<P> {
                 .await?
                 .1
         } else {
-            let signer = self.signer().await?;
+            let signer = self.chosen_signer().await?;
             self.transact(&node, to.into(), call.input, &signer).await?
         };
         Ok(report(&outcome, abi, to, Some(&function.outputs), hash))

@@ -61,13 +61,13 @@ pub(super) struct Session<P> {
 }
 
 impl<P: ConsoleBackend> Session<P> {
-    /// Fails if `--node` names no running node, `--as` no own agency or `--pem` no key.
+    /// Fails if `--node` names no running node, or `--as` no own agency.
     pub(super) fn new(backend: P, options: &ConsoleArgs) -> anyhow::Result<Self> {
         let mut session = Self {
             backend,
             node: None,
             agency: None,
-            loaded: options.pem.as_deref().map(Account::load).transpose()?.map(Arc::new),
+            loaded: None,
             group: 1,
             contracts: options.contracts.clone(),
             deployed: BTreeMap::new(),

@@ -16,6 +16,12 @@ use crate::console::error::Refusal;
 use crate::console::escape::plain;
 use crate::table::Table;
 
+/// The command that lists the accounts that may register.
+const MANAGERS: &str = "listCNSManager";
+
+/// Words of the errors for an answer that exceeds a limit.
+const TOO_LONG: [&str; 3] = ["too big", "the answer has more than", "out of gas"];
+
 /// One version of a name.
 #[derive(Debug, Serialize, Deserialize)]
 struct Registration {
@@ -47,7 +53,7 @@ impl<P: ConsoleBackend> Session<P> {
         if code.is_null() || code == "0x" {
             return Err(anyhow!("there is no contract at {address:#x} in group {}", self.group).into());
         }
-        let (hash, _) = self.write(insertion(artifact, address, version)).await?;
+        let (hash, _) = self.write(insertion(artifact, address, version), MANAGERS).await?;
         Ok(Answer::Sent(SentTransaction { hash, vote: None }).into())
     }
 
@@ -59,10 +65,11 @@ impl<P: ConsoleBackend> Session<P> {
     ) -> Result<Reply, Refusal> {
         // Nothing is deployed for a version that is taken, or by an account that may not register it.
         let trial = insertion(artifact, Address::ZERO, version);
-        self.simulate(&trial, self.current_account()?).await?.1.checked()?;
+        let (_, trial) = self.simulate(&trial, self.chosen_signer().await?.address).await?;
+        trial.checked().map_err(|refusal| refusal.listed_by(MANAGERS))?;
         let (reply, address) = self.deploy(artifact, words).await?;
         if let Some(address) = address {
-            let registered = self.write(insertion(artifact, address, version)).await;
+            let registered = self.write(insertion(artifact, address, version), MANAGERS).await;
             registered.map_err(|why| anyhow!("deployed at {address:#x}, but registerCNS remains to be done: {why}"))?;
         }
         Ok(reply)
@@ -104,6 +111,15 @@ impl<P: ConsoleBackend> Session<P> {
             Some(version) => Cns::selectByNameAndVersionCall { name, version }.abi_encode(),
             None => Cns::selectByNameCall { name }.abi_encode(),
         };
-        self.read_json(&Call::new(CNS, input)).await
+        let found = self.read_json(&Call::new(CNS, input)).await;
+        // The contract returns every version with its ABI, and anybody may add versions.
+        found.map_err(|refusal| {
+            let why = refusal.to_string();
+            if version.is_none() && TOO_LONG.iter().any(|sign| why.contains(sign)) {
+                anyhow!("{why}; ask for one version: callByCNS NAME:VERSION, or queryCNS NAME VERSION").into()
+            } else {
+                refusal
+            }
+        })
     }
 }

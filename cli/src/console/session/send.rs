@@ -64,12 +64,14 @@ impl<P: ConsoleBackend> Session<P> {
     }
 
     /// Sends a call of a table contract unless its simulation is refused. Returns the transaction's hash and the number of rows.
-    pub(super) async fn write(&self, call: Call) -> Result<(String, usize), Refusal> {
+    /// `list` is the command that shows the accounts that may make the call.
+    pub(super) async fn write(&self, call: Call, list: &str) -> Result<(String, usize), Refusal> {
         let signer = self.signer().await?;
         let (node, trial) = self.simulate(&call, signer.address).await?;
-        trial.checked()?;
+        trial.checked().map_err(|refusal| refusal.listed_by(list))?;
         let outcome = self.transact(&node, call.to.into(), call.input, &signer).await?;
-        let rows = code(outcome.checked()?).and_then(|rows| usize::try_from(rows).ok());
+        let rows = code(outcome.checked().map_err(|refusal| refusal.listed_by(list))?)
+            .and_then(|rows| usize::try_from(rows).ok());
         let rows = rows.context("the contract's output is no number")?;
         Ok((outcome.hash.unwrap_or_default().to_string(), rows))
     }

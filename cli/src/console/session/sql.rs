@@ -41,7 +41,11 @@ impl<P: ConsoleBackend> Session<P> {
             Operation::Update { .. } => Some("Update"),
             Operation::Delete(_) => Some("Remove"),
         };
-        let (hash, count) = self.write(call).await?;
+        let list = match verb {
+            Some(_) => format!("listUserTableManager {}", plain(&statement.table)),
+            None => "listDeployAndCreateManager".to_owned(),
+        };
+        let (hash, count) = self.write(call, &list).await?;
         let text = match verb {
             Some(verb) => format!("{verb} OK, {} affected.", rows(count)),
             None => format!("Create '{}' Ok.", plain(&statement.table)),

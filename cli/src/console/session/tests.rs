@@ -246,3 +246,79 @@ fn a_group_that_nobody_runs_is_not_switched_to() {
     );
     assert_eq!(session.prompt(), "[group:1]> ");
 }
+
+#[tokio::test]
+async fn foreign_code_is_signed_only_by_a_chosen_account() {
+    let mut session = FakeBackend::session(|_, method| match method {
+        "eth_call" => json!({"result": alloy_primitives::keccak256([0_u8; 0])}),
+        "call" => {
+            let abi = json!([{"type": "function", "name": "balanceOf", "inputs": [], "outputs": []}]).to_string();
+            let rows = json!([{"name": "A", "version": "2", "address": Address::ZERO, "abi": abi}]);
+            output(&rows.to_string().abi_encode(), "0x0")
+        }
+        "getClientVersion" => json!({"result": {"Chain Id": "1"}}),
+        "getTransactionReceipt" => output(&[], "0x0"),
+        _ => json!({"result": "0x7"}),
+    });
+    let folder = tempfile::tempdir().unwrap();
+    let abi = json!([{"type": "function", "name": "f", "inputs": [], "outputs": []}]);
+    std::fs::write(
+        folder.path().join("A.json"),
+        json!({"abi": abi, "bytecode": "0x00"}).to_string(),
+    )
+    .unwrap();
+    session.contracts = folder.path().into();
+    let call = format!("call A {} f", Address::ZERO);
+    for line in ["callByCNS A balanceOf", "deploy A", "deployByCNS A 1", &call] {
+        let refused = answer(&mut session, line).await.unwrap_err().to_string();
+        assert!(refused.contains("no account is chosen"), "{line}: {refused}");
+    }
+    assert!(session.backend.sent.lock().unwrap().is_empty());
+    answer(&mut session, "loadAccount agency-a").await.unwrap();
+    answer(&mut session, "callByCNS A balanceOf").await.unwrap();
+    assert_eq!(session.backend.sent.lock().unwrap().len(), 1);
+}
+
+async fn answer(session: &mut Session<FakeBackend>, line: &str) -> Result<Reply, Refusal> {
+    let command = parse::line(line, &session.names()).unwrap().unwrap();
+    session.execute(&command).await
+}
+
+#[tokio::test]
+async fn a_key_of_the_other_edition_is_not_loaded() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("a.pem");
+    Account::generate(Cryptography::Sm).unwrap().save(Some(&file)).unwrap();
+    let refused = FakeBackend::session(|_, _| Value::Null).load_key(&file).await;
+    assert!(refused.unwrap_err().to_string().contains("other edition"));
+}
+
+#[tokio::test]
+async fn a_missing_permission_names_its_list() {
+    let mut session = FakeBackend::session(|_, method| match method {
+        "getCode" => json!({"result": "0x00"}),
+        _ => output(&(-50_000_i64).abi_encode(), "0x0"),
+    });
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("A.abi"), "[]").unwrap();
+    session.contracts = folder.path().into();
+    for (line, list) in [
+        (
+            "create table t (k text primary key, a text)",
+            "listDeployAndCreateManager",
+        ),
+        (&format!("registerCNS A {} 1", Address::ZERO), "listCNSManager"),
+    ] {
+        let refused = answer(&mut session, line).await.unwrap_err();
+        assert_eq!(refused.code(), Some(-50_000));
+        assert!(refused.to_string().contains(list), "{refused}");
+    }
+}
+
+#[test]
+fn too_many_versions_bring_advice_to_name_one() {
+    let answers: Answers = |_, _| output(&[], "0xc");
+    let said = |line| execute(answers, line).0.unwrap_err().to_string();
+    assert!(said("callByCNS A f").contains("NAME:VERSION"));
+    assert!(!said("queryCNS A 1").contains("NAME:VERSION"));
+}

@@ -6,7 +6,7 @@
 use sqlparser::dialect::MySqlDialect;
 use sqlparser::keywords::Keyword;
 use sqlparser::parser::{Parser, ParserError};
-use sqlparser::tokenizer::Token;
+use sqlparser::tokenizer::{Token, Tokenizer, Whitespace};
 
 use super::statement::{Comparison, Filter, Operation, Schema, Statement};
 
@@ -14,6 +14,9 @@ type Parsed<T> = Result<T, ParserError>;
 
 /// Reads one statement. The error says what was expected where.
 pub(crate) fn parse(text: &str) -> Result<Statement, String> {
+    if has_comment(text) {
+        return Err("a statement takes no comment (#, -- or /*); put the value in quotes".to_owned());
+    }
     let parsed = Parser::new(&MySqlDialect {}).try_with_sql(text).and_then(|mut parser| {
         let statement = statement(&mut parser)?;
         let _ = parser.consume_token(&Token::SemiColon);
@@ -25,6 +28,20 @@ pub(crate) fn parse(text: &str) -> Result<Statement, String> {
     parsed.map_err(|error| match error {
         ParserError::TokenizerError(message) | ParserError::ParserError(message) => message,
         other => other.to_string(),
+    })
+}
+
+/// The parser skips comments, so `k = box#1 and a = 1` would select all rows of `box`.
+fn has_comment(text: &str) -> bool {
+    // The tokenizer unwraps MySQL's `/*! ... */`, and leaves no comment token for it.
+    let text = text.replace("/*!", "/* ");
+    // The parser reports the tokenizer's errors.
+    let tokens = Tokenizer::new(&MySqlDialect {}, &text).tokenize().unwrap_or_default();
+    tokens.iter().any(|token| {
+        matches!(
+            token,
+            Token::Whitespace(Whitespace::SingleLineComment { .. } | Whitespace::MultiLineComment(_))
+        )
     })
 }
 

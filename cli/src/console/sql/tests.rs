@@ -34,7 +34,7 @@ fn statements_become_calls_of_fiscos_contracts() {
             r#"insert into t (a, k) values ('it''s  #"', "x y")"#,
             r##"t x y {"a":"it's  #\""}"##,
         ),
-        ("select * from t where k = 1 # all", "t 1 {}"),
+        ("select * from t where k = '/*!1*/ -- #'", "t /*!1*/ -- # {}"),
         (
             "select a from t where a<9 and k=x and a>=1 and b<>'' limit 2 offset 5",
             r#"t x {"a":{"ge":"1","lt":"9"},"b":{"ne":""},"limit":{"limit":"5,2"}}"#,
@@ -74,6 +74,10 @@ fn statements_outside_fiscos_subset_are_refused() {
         ("delete from t where k = 1 and a != 1 and a != 2", "one comparison"),
         ("delete from t where k = 1 and a > 1 and a < 1", "no value of a"),
         ("delete from t where k = 1 and a > x", "no integer"),
+        ("delete from t where k = box#1 and a = one", "put the value in quotes"),
+        ("delete from t where k = box-- and a = one", "put the value in quotes"),
+        ("delete from t where k = box/* and a = */", "put the value in quotes"),
+        ("delete from t where k = box/*!1*/", "put the value in quotes"),
         (&deep, "the name of"),
         (&long, "one comparison"),
     ] {
