@@ -385,7 +385,8 @@ impl<'a> BlockBuilder<'a> {
         self.execution.speculate(upcoming);
     }
 
-    /// The processor time that the last offered transaction took in [`Self::speculate`]. It is told once.
+    /// The processor time that the last offered transaction took in [`Self::speculate`], which a clock around [`Self::try_push`] misses.
+    /// Zero if it did not run ahead. The call resets it, so that its client is charged once.
     pub fn take_time_ahead(&mut self) -> Duration {
         std::mem::take(&mut self.execution.time_ahead)
     }

@@ -61,7 +61,7 @@ pub(crate) fn machine<'a>(
             rules.evm_hash(),
             rules.version(),
             rules.state(),
-            system::stub_addresses(rules.version(), rules.options()).collect(),
+            system::system_addresses(rules.version(), rules.options()).collect(),
         ));
     let contracts = Contracts::new(rules, block.in_force());
     Evm::new_with_inspector(context, None, instructions(rules.spec()), contracts)

@@ -38,7 +38,7 @@ pub fn genesis_changes(genesis: &Genesis, hash: B256) -> ChangeSet {
     changes.storage.extend(crate::system::genesis_storage(&governance));
     let evm_hash = hash_of(genesis.evm_hash);
     add_accounts(&mut changes, evm_hash, &genesis.accounts);
-    for address in crate::system::stub_addresses(genesis.protocol_version, genesis.evm_options) {
+    for address in crate::system::system_addresses(genesis.protocol_version, genesis.evm_options) {
         install(&mut changes, evm_hash, address, &STUB);
     }
     for predeploy in &genesis.predeploys {

@@ -49,7 +49,7 @@ pub(crate) struct HostContext<'a> {
     pub(crate) traces_transfers: bool,
     /// The bytes of loaded code, those of the block's earlier transactions included, at which this one has loaded too much.
     pub(crate) code_bytes_max: u64,
-    /// The limit on the memory of call frames, and that on handles. Only a speculation has less than the protocol gives.
+    /// The limit on the one count of `footprint`. Only a speculation has less than the protocol gives.
     pub(crate) memory_bytes_max: usize,
     /// This cache and the next are bounded by work: each entry needs a contract that was cold.
     pub(crate) slots: SlotCache,

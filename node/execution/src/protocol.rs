@@ -154,9 +154,9 @@ impl Rules {
         all.iter().map(|(address, it)| (it.id().name().to_owned(), *address))
     }
 
-    /// Whether an address answers without code under these rules.
+    /// Whether the group has a built-in contract at an address, which is then warm.
     pub(crate) fn is_precompile(&self, address: &Address) -> bool {
-        crate::system::is_contract(self.version, address) || EthPrecompiles::new(self.spec).contains(address)
+        crate::system::is_contract(self, address) || EthPrecompiles::new(self.spec).contains(address)
     }
 }
 

@@ -32,7 +32,7 @@ pub(crate) fn check_frame(host: &mut Host<'_>, frame: &FrameInit) -> Result<Opti
             if needs_code && inputs.known_bytecode.1.is_empty() && !is_native() {
                 return Ok(Some(DenialReason::NoContract(contract)));
             }
-            let has_code = !inputs.known_bytecode.1.is_empty() && !system::is_contract(host.chain.version, &contract);
+            let has_code = !inputs.known_bytecode.1.is_empty() && !host.chain.system_addresses.contains(&contract);
             // revm names the account here, and has the code of its delegate.
             if has_code && let Some(delegate) = delegate_of(host, &contract) {
                 host.chain.meter.count(prices::DELEGATED_CALL_WORK);

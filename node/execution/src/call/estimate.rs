@@ -110,7 +110,8 @@ fn succeeds(context: &CallContext<'_>, request: &CallRequest, gas: u64) -> Resul
 /// Whether only value moves: no input, no list, and no code at the recipient.
 fn is_plain_transfer(context: &CallContext<'_>, request: &CallRequest) -> Result<bool, CallError> {
     let Some(to) = request.to else { return Ok(false) };
-    if !request.input.is_empty() || request.access_list != AccessList::default() || context.rules.is_precompile(&to) {
+    let is_native = context.rules.is_precompile(&to) || crate::system::is_refused(context.rules, &to);
+    if !request.input.is_empty() || request.access_list != AccessList::default() || is_native {
         return Ok(false);
     }
     let account =

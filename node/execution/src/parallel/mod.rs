@@ -42,7 +42,7 @@ pub struct ParallelReport {
     pub discarded: usize,
     /// The time of those.
     pub wasted: Duration,
-    /// The time of all threads but the caller's.
+    /// The time of the pool's threads, adopted or not. The calling thread's clock misses it, so add it to get the block's whole time.
     pub elsewhere: Duration,
 }
 

@@ -38,7 +38,7 @@ struct Head {
 
 impl Table {
     /// One of FISCO's own, or a user's by its stored name.
-    pub(super) fn system(name: &str) -> Self {
+    pub(super) fn named(name: &str) -> Self {
         Self {
             head: slot_of(&[name.as_bytes()]),
             is_contract: false,

@@ -64,7 +64,7 @@ pub(super) fn is_frozen<W: StorageReader>(storage: &mut W, account: Address) -> 
 
 /// Applies a vote on operators to FISCO's tables: an operator has a row of both.
 fn write_operator(storage: &mut Storage<'_, '_>, account: Address, is_operator: bool) -> Result<(), ContractError> {
-    for table in [DEPLOY_TABLE, CNS_TABLE].map(Table::system) {
+    for table in [DEPLOY_TABLE, CNS_TABLE].map(Table::named) {
         match (table.has(storage, account)?, is_operator) {
             (false, true) => table.insert(storage, account)?,
             (true, false) => table.remove(storage, account)?,

@@ -3,8 +3,6 @@
 use althing_types::StateError;
 use revm::interpreter::InstructionResult;
 
-use crate::tables::Exception;
-
 /// Why a call has no answer.
 pub(super) enum ContractError {
     /// Its frame ends as an exception.
@@ -18,12 +16,6 @@ pub(super) enum ContractError {
 impl From<StateError> for ContractError {
     fn from(error: StateError) -> Self {
         Self::State(error)
-    }
-}
-
-impl From<Exception> for ContractError {
-    fn from(exception: Exception) -> Self {
-        Self::Exception(exception.to_string())
     }
 }
 

@@ -1,7 +1,7 @@
 //! The one shape of a system contract and of a call to it.
 
 use althing_crypto::Suite;
-use althing_governance::{BlockTime, SystemConfig};
+use althing_governance::{BlockTime, Governance, GovernanceRefusal, SystemConfig};
 use althing_types::{Address, B256, NodeId, StateError};
 use revm::context::{Block, ContextTr, Transaction};
 
@@ -9,6 +9,9 @@ use super::addresses::GOVERNANCE;
 use super::budget::{Budget, ContractError};
 use super::storage::{AddressKind, Storage, address_kind};
 use crate::host::Host;
+
+/// The base price, as gas and as work, of a contract that pays for each word and value that it uses.
+pub(super) const CALL_GAS: u64 = 400;
 
 pub(super) struct Contract {
     pub address: Address,
@@ -69,10 +72,20 @@ impl<'a> Call<'_, 'a> {
         }
     }
 
-    /// The signer of the transaction, also when a contract calls, as in FISCO. Any code that the signer runs acts in its name, so a new
-    /// contract should authorise `caller` instead.
+    /// The signer of the transaction, also when a contract calls. Any code that the signer runs can use a right that is checked against
+    /// it, so a new contract should authorise `caller` instead.
     pub(super) fn signer(&self) -> Address {
         self.context.tx().caller()
+    }
+
+    /// The account whose seat, if it has one, counts in this call: the signer, and only where it is the caller too (ADR 0068).
+    /// Without a committee every account decides, so a contract in between gains nothing and is let through.
+    pub(super) fn voter(&self, governance: &Governance) -> Result<Address, GovernanceRefusal> {
+        if self.caller == self.signer() || governance.seats().is_empty() {
+            Ok(self.signer())
+        } else {
+            Err(GovernanceRefusal::NoSeat(self.caller))
+        }
     }
 
     /// The hash of an earlier block, and its time in milliseconds since 1970.

@@ -40,7 +40,7 @@ pub(crate) fn is_contract_frozen(host: &mut Host<'_>, contract: Address) -> Resu
 
 /// Whether an account may create contracts.
 pub(crate) fn may_deploy(host: &mut Host<'_>, account: Address, height: u64) -> Result<bool, StateError> {
-    Table::system(DEPLOY_TABLE).admits(&mut UnmeteredReader(host), account, height)
+    Table::named(DEPLOY_TABLE).admits(&mut UnmeteredReader(host), account, height)
 }
 
 /// Whether any contract restricts its writers.

@@ -9,7 +9,7 @@ use revm::primitives::hardfork::SpecId;
 
 use super::budget::{Budget, ContractError};
 use super::call::{Call, Contract, Reply};
-use super::contracts::{self, privacy};
+use super::contracts;
 use super::selectors::canonical;
 use crate::evm_hash::error_output;
 use crate::host::Host;
@@ -18,6 +18,8 @@ use crate::{Rules, precompiles, prices};
 
 /// The work of wording and encoding an exception's message.
 const EXCEPTION_WORK: u64 = 600;
+/// The work of a call to a contract whose option the group lacks.
+const REFUSAL_WORK: u64 = 500;
 
 /// Ethereum's precompiled contracts and ours.
 pub(crate) struct Contracts {
@@ -35,8 +37,7 @@ impl Contracts {
     pub(crate) fn new(rules: &Rules, in_force: SystemConfig) -> Self {
         let ethereum = EthPrecompiles::new(rules.spec());
         let mut addresses = ethereum.warm_addresses().clone();
-        addresses.extend(contracts::contracts(rules.version()).map(|contract| contract.address));
-        addresses.retain(|address| !privacy::is_off(rules.options(), address));
+        addresses.extend(contracts::contracts(rules.version(), rules.options()).map(|contract| contract.address));
         Self {
             ethereum,
             addresses,
@@ -93,13 +94,17 @@ impl<'a> PrecompileProvider<Host<'a>> for Contracts {
             return precompiles::run_moved(&mut self.ethereum, context, inputs, *original);
         }
         let handle = context.chain.handles.get(&inputs.bytecode_address);
-        let of_handle = handle.map(|_| &contracts::handles::CONTRACT);
-        let Some(contract) = contracts::find(context.chain.version, &inputs.bytecode_address).or(of_handle) else {
-            return precompiles::run(&mut self.ethereum, context, inputs);
+        let of_handle = handle.map(|_| Ok(&contracts::handles::CONTRACT));
+        let listed = contracts::find(context.chain.version, self.rules.options(), &inputs.bytecode_address);
+        let contract = match listed.or(of_handle) {
+            None => return precompiles::run(&mut self.ethereum, context, inputs),
+            Some(Ok(contract)) => contract,
+            Some(Err(refusal)) => {
+                context.chain.meter.count(REFUSAL_WORK);
+                let (output, gas) = (error_output(refusal, context.chain.hash), Gas::new(inputs.gas_limit));
+                return Ok(Some(InterpreterResult::new(InstructionResult::Revert, output, gas)));
+            }
         };
-        if privacy::is_off(self.rules.options(), &inputs.bytecode_address) {
-            return Ok(Some(privacy::refusal(context, inputs.gas_limit)));
-        }
         let mut budget = Budget::new(inputs.gas_limit, context.chain.meter.left());
         let outcome = self.call(contract, context, inputs, &mut budget);
         context.chain.meter.count(budget.work_used);

@@ -111,5 +111,6 @@ pub(super) fn vote(
         force: false,
     };
     let now = env.now();
-    governance.vote(now, env.signer(), &ballot, now.height)
+    let account = env.voter(governance)?;
+    governance.vote(now, account, &ballot, now.height)
 }

@@ -39,7 +39,7 @@ pub(crate) use checks::{
     record_creation,
 };
 pub(crate) use contracts::parallel_config::Declaration;
-pub(crate) use contracts::{is_contract, stub_addresses};
+pub(crate) use contracts::{is_contract, is_refused};
 pub(crate) use dispatch::Contracts;
 pub(crate) use governance_state::genesis_storage;
 pub(crate) use selectors::canonical;

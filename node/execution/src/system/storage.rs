@@ -150,7 +150,7 @@ impl Storage<'_, '_> {
         self.context.block().number().saturating_to()
     }
 
-    /// The transaction's signer.
+    /// The transaction's signer, for write lists and managers. A seat's authority needs `Call::voter`.
     pub(super) fn signer(&self) -> Address {
         self.context.tx().caller()
     }

@@ -8,6 +8,7 @@ use alloy_primitives::U160;
 use alloy_sol_types::{SolCall, SolValue};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_governance::{SystemConfig, abi};
+use althing_types::genesis::EvmOptions;
 use althing_types::{Address, B256, Bytes, Genesis, GroupId, NodeId, SealerSet, U256};
 
 use super::contracts::contracts;
@@ -17,6 +18,10 @@ use crate::memory::MemoryState;
 use crate::{BlockContext, BlockLimits, CallContext, CallOutcome, CallRequest, ChainIds, Rules, genesis_changes};
 
 const LATER: u32 = super::PROTOCOL_VERSION_MAX;
+const ALL: EvmOptions = EvmOptions {
+    millisecond_timestamps: true,
+    privacy_contracts: true,
+};
 
 fn genesis(protocol_version: u32) -> Genesis {
     let sealers = SealerSet::new(vec![NodeId::new([1; 64])]);
@@ -64,7 +69,7 @@ fn output(version: u32, to: Address, input: &[u8]) -> Option<Vec<u8>> {
 
 #[test]
 fn governance_answers_only_at_its_own_address() {
-    let answering = contracts(LATER)
+    let answering = contracts(LATER, ALL)
         .map(|contract| contract.address)
         .filter(|address| output(LATER, *address, &abi::state()).is_some_and(|output| output.len() > 32));
     assert_eq!(answering.collect::<Vec<_>>(), [abi::ADDRESS]);
@@ -91,16 +96,37 @@ fn block_0_has_a_stub_only_from_the_contract_s_version_on() {
 
 #[test]
 fn contracts_have_distinct_addresses() {
-    let addresses: BTreeSet<_> = contracts(u32::MAX).map(|contract| contract.address).collect();
-    assert_eq!(addresses.len(), contracts(u32::MAX).count());
+    let addresses: BTreeSet<_> = contracts(u32::MAX, ALL).map(|contract| contract.address).collect();
+    assert_eq!(addresses.len(), contracts(u32::MAX, ALL).count());
 }
 
 #[test]
 fn contracts_of_version_1_never_change() {
-    let found: Vec<_> = contracts(1).map(|contract| contract.address).collect();
+    let found: Vec<_> = contracts(1, ALL).map(|contract| contract.address).collect();
     let released = [
         0x1000, 0x1001, 0x1002, 0x1003, 0x1004, 0x1005, 0x1007, 0x1008, 0x1010, 0x5006, 0x1100, 0x5003, 0x5004, 0x5005,
         0x1006, 0x5002,
     ];
     assert_eq!(found, released.map(|number| Address::from(U160::from(number))));
+}
+
+#[test]
+fn optional_contract_is_built_in_only_with_its_option() {
+    let paillier = Address::from(U160::from(0x5003));
+    for (evm_options, is_there) in [(ALL, true), (EvmOptions::default(), false)] {
+        let rules = Rules::of_genesis(
+            &Genesis {
+                evm_options,
+                ..genesis(1)
+            },
+            Arc::new(StandardSuite),
+        )
+        .unwrap();
+        assert_eq!(rules.is_precompile(&paillier), is_there);
+        assert_eq!(super::is_refused(&rules, &paillier), !is_there);
+        assert_eq!(
+            super::system_addresses(1, evm_options).any(|address| address == paillier),
+            is_there
+        );
+    }
 }

@@ -9,14 +9,20 @@ use super::codes::{DONE, NO_PERMISSION};
 use super::rows::Rows;
 use super::storage::Storage;
 use crate::tables::prices::{CREATION_GAS, PRINTED_BYTE_GAS, fields_gas};
-use crate::tables::{Condition, Fields, Schema, check_key, json, stored_name};
+use crate::tables::{Condition, Exception, Fields, Schema, check_key, json, stored_name};
 
 const TABLE_EXISTS: i32 = -50_001;
+
+impl From<Exception> for ContractError {
+    fn from(exception: Exception) -> Self {
+        Self::Exception(exception.to_string())
+    }
+}
 
 /// Whether the signer may write to the table of this stored name.
 pub(super) fn is_writable(storage: &mut Storage<'_, '_>, table: &str) -> Result<bool, ContractError> {
     let (signer, height) = (storage.signer(), storage.height());
-    Table::system(table).admits(storage, signer, height)
+    Table::named(table).admits(storage, signer, height)
 }
 
 /// Returns 0 for a new table.

@@ -44,8 +44,6 @@ pub(crate) enum Exception {
     NoHandle(&'static str),
     #[error("no contract is registered under this name and version")]
     NotRegistered,
-    #[error("the arguments do not fit the function's signature")]
-    Arguments,
 }
 
 /// A caller's text in a message: its beginning, in printable characters.

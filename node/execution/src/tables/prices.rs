@@ -2,7 +2,6 @@
 
 use super::row::{Fields, text_bytes};
 
-pub(crate) const CALL_GAS: u64 = 400;
 pub(crate) const HANDLE_GAS: u64 = 300;
 /// For each field of a row, an entry or a schema that is decoded, checked or copied.
 pub(crate) const FIELD_GAS: u64 = 64;

@@ -356,6 +356,10 @@ fn delegation_lends_neither_a_write_right_nor_a_seat() {
     let (before, vote) = (chain.group(), grantOperatorCall { user: sender(9) }.abi_encode());
     chain.call(sender(8), owner(), vote.clone());
     assert_eq!(chain.group(), before);
+    // The proxy reverts because the word at 64 is not zero, and the vote with it.
+    let reverting = [vote.clone(), vec![1; 60]].concat();
+    assert_eq!(chain.call(owner(), owner(), reverting).0, status::REVERT);
+    assert_eq!(chain.group(), before);
     chain.call(owner(), owner(), vote);
     assert_ne!(chain.group(), before);
 }

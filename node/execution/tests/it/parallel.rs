@@ -4,15 +4,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use alloy_consensus::SignableTransaction;
-use alloy_primitives::{TxKind, hex};
-use alloy_sol_types::SolCall;
+use alloy_primitives::{I256, TxKind, hex};
+use alloy_sol_types::{SolCall, sol};
 use althing_execution::memory::MemoryState;
 use althing_execution::{
     BlockBuilder, BlockContext, ExecutedBlock, ExecutionError, LIFE_CYCLE, Limit, PERMISSION, ParallelReport,
     PushOutcome, Workers, execute_block, execute_block_on, status,
 };
 use althing_governance::fisco_abi::{
-    CRUD, Crud, DAG_TRANSFER, DagTransfer, PARALLEL_CONFIG, ParallelConfig, TABLE_FACTORY, TableFactory,
+    CNS, CRUD, Cns, Crud, DAG_TRANSFER, DagTransfer, PARALLEL_CONFIG, ParallelConfig, Permission, TABLE_FACTORY,
+    TableFactory,
 };
 use althing_types::{Account, Address, B256, Bytes, FiscoRequest, RecoveredTransaction, StateError, StateReader, U256};
 use proptest::prelude::Rng as _;
@@ -21,7 +22,7 @@ use proptest::test_runner::{RngAlgorithm, TestRng};
 use crate::delegation::{owner, to as authorise, unsigned};
 use crate::standard::suite::fisco::{request, with_sender};
 use crate::standard::suite::lifecycle::{freeze, unfreeze};
-use crate::standard::suite::permission::grant_write;
+use crate::standard::suite::permission::{grant_write, insert as grant};
 use crate::standard::suite::support::*;
 use crate::standard::suite::system::Chain;
 use crate::standard::suite::token;
@@ -38,6 +39,36 @@ const PROBE: &[u8] = &hex!("5f35 8031 5f52 803b 602052 3f 604052 60605ff3");
 const TRAP: &[u8] = &hex!("36600b57 5b5f5415600457 5b60015f55");
 /// Loads the code of the addresses from its first word up to its second.
 const LOADER: &[u8] = &hex!("5f35 5b 803b50 600101 80602035 11 600257");
+
+/// It uses a table and a key-value table through handles.
+const SHOP: &str = include_str!("fixtures/tables/ecdsa-0.5.2.0.hex");
+
+sol! {
+    function add(string name, int256 price) returns (int256);
+    function total(int256 above, int256 below) view returns (int256);
+    function reprice(string name, int256 price) returns (int256);
+    function drop(string name) returns (int256);
+    function write(string text) returns (int256);
+    function read() view returns (string, address);
+}
+
+/// The kinds of [`World::table_call`].
+const TABLE_CALLS: u64 = 7;
+
+/// A seat's call that lists `user(0)` as a writer of a table, or takes it off the list.
+fn table_grant(table: &str, is_granted: bool) -> Vec<u8> {
+    if is_granted {
+        grant(table, &user(0).to_string())
+    } else {
+        Permission::removeCall::new((table.into(), user(0).to_string())).abi_encode()
+    }
+}
+
+/// Whether a call returned a positive number, such as a count of rows, and no code of a refusal.
+fn has_effect(receipt: &althing_types::Receipt) -> bool {
+    let first = receipt.output.get(..32).and_then(I256::try_from_be_slice);
+    receipt.succeeded() && first.is_some_and(|number| number.is_positive())
+}
 
 fn workers(threads: usize) -> Workers {
     Workers::new(threads, Duration::default).unwrap()
@@ -117,6 +148,7 @@ struct World {
     random: TestRng,
     chain: Chain,
     token: Address,
+    shop: Address,
     counters: [Address; 2],
     /// Users, keys and slots are drawn from so many, which sets how often transactions conflict.
     spread: u64,
@@ -130,6 +162,8 @@ impl World {
         let mut chain = Chain::new();
         let (_, _, created) = chain.transact(Self::MANAGER, None, token::creation(Self::MANAGER));
         let token = created.receipts[0].contract_address().unwrap();
+        let (_, _, created) = chain.transact(Self::MANAGER, None, hex::decode(SHOP.trim()).unwrap());
+        let shop = created.receipts[0].contract_address().unwrap();
         let counters = [(); 2].map(|()| chain.deploy(Self::MANAGER, COUNTER));
         let table = TableFactory::createTableCall::new(("t".into(), "id".into(), "a".into()));
         chain.call(Self::MANAGER, TABLE_FACTORY, table.abi_encode());
@@ -147,6 +181,7 @@ impl World {
             random: TestRng::from_seed(RngAlgorithm::ChaCha, &word(seed)),
             chain,
             token,
+            shop,
             counters,
             spread: 1,
         }
@@ -156,9 +191,32 @@ impl World {
         self.random.next_u64() % bound
     }
 
+    /// In the order of their kinds, each has an effect.
+    fn table_call(&self, kind: u64, a: u64, b: u64) -> (Address, Vec<u8>) {
+        // Few names, so that the shop's rows stay few.
+        let (name, price) = ((a % 3).to_string(), I256::unchecked_from(b + 1));
+        match kind {
+            0 => (self.shop, addCall { name, price }.abi_encode()),
+            1 => (self.shop, totalCall::new((I256::ZERO, price + price)).abi_encode()),
+            2 => (self.shop, repriceCall { name, price }.abi_encode()),
+            3 => (self.shop, dropCall { name }.abi_encode()),
+            4 => (self.shop, writeCall::new((b.to_string(),)).abi_encode()),
+            5 => (self.shop, readCall {}.abi_encode()),
+            _ => {
+                let row = (a.to_string(), b.to_string(), self.shop.to_string(), String::new());
+                (CNS, Cns::insertCall::new(row).abi_encode())
+            }
+        }
+    }
+
     /// Some have an effect on code, which is never adopted; `rare` is how seldom.
     fn call(&mut self, rare: u64) -> (Option<Address>, Vec<u8>, u64) {
         let [a, b, small] = [self.spread, self.spread, 4].map(|bound| self.below(bound));
+        if self.below(8) == 0 {
+            let kind = self.below(TABLE_CALLS);
+            let (to, input) = self.table_call(kind, a, b);
+            return (Some(to), input, 0);
+        }
         let (counter, amount) = (self.counters[self.below(2) as usize], U256::from(small));
         let init = [
             init_code(COUNTER),
@@ -244,6 +302,7 @@ impl World {
             let from = match kind {
                 0 => Self::MANAGER,
                 1 => owner(),
+                5 => sender(1),
                 _ => user(self.below(Self::USERS.min(4 * self.spread))),
             };
             let nonce_of = |state: &MemoryState, address| state.account(&address).unwrap().map_or(0, |it| it.nonce);
@@ -255,6 +314,10 @@ impl World {
                     1..=6 => (Some(LIFE_CYCLE), freeze(counter)),
                     _ => (Some(LIFE_CYCLE), unfreeze(counter)),
                 };
+            }
+            if from == sender(1) {
+                let table = ["t", "goods", "notes", "_sys_cns_"][self.below(4) as usize];
+                (to, input) = (Some(PERMISSION), table_grant(table, self.below(4) == 0));
             }
             if let (Some(to), 40..) = (to, kind) {
                 offered.push(fisco(from, if kind == 40 { 0 } else { index }, to, input));
@@ -289,6 +352,7 @@ fn serial_and_parallel_execution_agree_in_random_blocks() {
     let pools = [2, 3, 8].map(workers);
     let (mut adopted, mut discarded, mut included, mut reverted) = (0, 0, 0, 0);
     let mut world = World::new(0);
+    let mut effects = [0; 3];
     for number in 0..blocks {
         if number % 40 == 0 {
             world = World::new(number);
@@ -319,10 +383,36 @@ fn serial_and_parallel_execution_agree_in_random_blocks() {
         state.apply(&built.changes);
         (adopted, discarded) = (adopted + report.adopted, discarded + report.discarded);
         included += transactions.len();
+        for (recovered, receipt) in transactions.iter().zip(&built.receipts) {
+            let to = recovered.transaction.to();
+            let kinds = [to == Some(world.shop), to == Some(CNS), recovered.sender == sender(1)];
+            for (count, is_kind) in effects.iter_mut().zip(kinds) {
+                *count += u64::from(is_kind && has_effect(receipt));
+            }
+        }
         reverted += built.receipts.iter().filter(|it| it.status == status::REVERT).count();
     }
     println!("{blocks} blocks, {included} transactions: {adopted} adopted, {discarded} discarded, {reverted} reverted");
+    println!("with an effect, of the shop, names and grants: {effects:?}");
+    assert!(effects.iter().all(|count| *count > blocks / 20));
     assert!(adopted > included / 3 && discarded > included / 25 && reverted > included / 50);
+}
+
+#[test]
+fn handles_names_and_table_grants_succeed_and_are_adopted() {
+    let (workers, mut world) = (workers(2), World::new(0));
+    let calls = (0..TABLE_CALLS).map(|kind| world.table_call(kind, 1, 1));
+    let grants = [true, false].map(|is_granted| (PERMISSION, table_grant("goods", is_granted)));
+    for (nonce, (to, input)) in (0..).zip(calls.chain(grants).collect::<Vec<_>>()) {
+        let other = |number| Tx::call(user(number), nonce, world.counters[1], count(number, 0)).make();
+        let mut transactions: Vec<_> = (0..32).map(other).collect();
+        transactions.insert(5, Tx::call(sender(1), nonce, to, input).gas(1_000_000).make());
+        let (executed, report) = verify(&workers, &world.chain.state, &transactions).unwrap();
+        assert!(has_effect(&executed.receipts[5]), "call {nonce}");
+        // The first transaction of a block never runs ahead.
+        assert_eq!((report.adopted, report.discarded), (32, 0), "call {nonce}");
+        world.chain.state.apply(&executed.changes);
+    }
 }
 
 /// Calls of a counter at `place(1)`, each by another account.

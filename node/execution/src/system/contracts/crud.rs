@@ -7,12 +7,12 @@ use althing_governance::fisco_abi::{CRUD, DEPLOY_TABLE};
 
 use crate::system::arguments::arguments;
 use crate::system::budget::ContractError;
-use crate::system::call::{Call, Contract, Reply, selector};
+use crate::system::call::{CALL_GAS, Call, Contract, Reply, selector};
 use crate::system::codes::{NO_TABLE, encode_code};
 use crate::system::rows::Rows;
 use crate::system::storage::Storage;
 use crate::system::user_table;
-use crate::tables::prices::{CALL_GAS, PARSED_BYTE_GAS};
+use crate::tables::prices::PARSED_BYTE_GAS;
 use crate::tables::{Schema, check_key, json};
 
 pub(super) const CONTRACT: Contract = Contract {

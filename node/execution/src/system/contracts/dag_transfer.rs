@@ -10,11 +10,10 @@ use althing_types::U256;
 
 use crate::system::arguments::arguments;
 use crate::system::budget::ContractError;
-use crate::system::call::{Call, Contract, Reply, selector};
+use crate::system::call::{CALL_GAS, Call, Contract, Reply, selector};
 use crate::system::codes::encode_code;
 use crate::system::storage::{Storage, StorageReader, slot_of};
 use crate::tables::check_key;
-use crate::tables::prices::CALL_GAS;
 
 pub(super) const CONTRACT: Contract = Contract {
     address: DAG_TRANSFER,

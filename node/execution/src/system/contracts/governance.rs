@@ -102,10 +102,12 @@ fn run_seat_function(
     env: &Call<'_, '_>,
     input: &[u8],
 ) -> Result<CallResult, alloy_sol_types::Error> {
-    let (now, account) = (env.now(), env.signer());
+    let now = env.now();
     let mut vote = |request, number, force, seen| {
         let ballot = Ballot { request, number, force };
-        Ok(governance.vote(now, account, &ballot, seen))
+        Ok(env
+            .voter(governance)
+            .and_then(|account| governance.vote(now, account, &ballot, seen)))
     };
     Ok(match selector(input) {
         Some(voteRoleCall::SELECTOR) => {
@@ -147,7 +149,12 @@ fn run_seat_function(
                 call.seen,
             )
         }
-        Some(advanceCall::SELECTOR) => Ok(governance.advance(now, account, advanceCall::abi_decode(input)?.id)),
+        Some(advanceCall::SELECTOR) => {
+            let id = advanceCall::abi_decode(input)?.id;
+            Ok(env
+                .voter(governance)
+                .and_then(|account| governance.advance(now, account, id)))
+        }
         Some(askLeaseCall::SELECTOR) => {
             let call = askLeaseCall::abi_decode(input)?;
             with_node(&call.node, |node| {
@@ -158,13 +165,13 @@ fn run_seat_function(
                     pause: call.pause,
                     asked_in: call.askedIn,
                 };
-                governance.ask_lease(now, account, &request)
+                governance.ask_lease(now, env.voter(governance)?, &request)
             })
         }
         Some(returnLeaseCall::SELECTOR) => {
             let call = returnLeaseCall::abi_decode(input)?;
             with_node(&call.node, |node| {
-                governance.return_lease(now, account, node, call.askedIn)
+                governance.return_lease(now, env.voter(governance)?, node, call.askedIn)
             })
         }
         _ => return withdraw(governance, env, input),
@@ -176,34 +183,33 @@ fn withdraw(
     env: &Call<'_, '_>,
     input: &[u8],
 ) -> Result<CallResult, alloy_sol_types::Error> {
-    let (now, account) = (env.now(), env.signer());
-    let mut withdraw = |subject: &Subject, voted_in| Ok(governance.withdraw(now, account, subject, voted_in));
+    let now = env.now();
+    let mut withdraw =
+        |subject: &Subject, voted_in| governance.withdraw(now, env.voter(governance)?, subject, voted_in);
     Ok(match selector(input) {
         Some(withdrawRoleCall::SELECTOR) => {
             let call = withdrawRoleCall::abi_decode(input)?;
-            with_node(&call.node, |node| {
-                governance.withdraw(now, account, &Subject::Node(node), call.votedIn)
-            })
+            with_node(&call.node, |node| withdraw(&Subject::Node(node), call.votedIn))
         }
         Some(withdrawWeightCall::SELECTOR) => {
             let call = withdrawWeightCall::abi_decode(input)?;
-            withdraw(&Subject::Seat(call.account), call.votedIn)
+            Ok(withdraw(&Subject::Seat(call.account), call.votedIn))
         }
         Some(withdrawThresholdCall::SELECTOR) => {
             let call = withdrawThresholdCall::abi_decode(input)?;
-            withdraw(&Subject::Threshold, call.votedIn)
+            Ok(withdraw(&Subject::Threshold, call.votedIn))
         }
         Some(withdrawSettingCall::SELECTOR) => {
             let call = withdrawSettingCall::abi_decode(input)?;
-            withdraw(&Subject::Config(call.key), call.votedIn)
+            Ok(withdraw(&Subject::Config(call.key), call.votedIn))
         }
         Some(withdrawOperatorCall::SELECTOR) => {
             let call = withdrawOperatorCall::abi_decode(input)?;
-            withdraw(&Subject::Operator(call.account), call.votedIn)
+            Ok(withdraw(&Subject::Operator(call.account), call.votedIn))
         }
         Some(withdrawAccountCall::SELECTOR) => {
             let call = withdrawAccountCall::abi_decode(input)?;
-            withdraw(&Subject::Account(call.account), call.votedIn)
+            Ok(withdraw(&Subject::Account(call.account), call.votedIn))
         }
         _ => return Err(alloy_sol_types::Error::custom("no such function")),
     })
@@ -233,7 +239,10 @@ fn vote_account(
         number: call.number,
         force: false,
     };
-    Ok(Ok(governance.vote(env.now(), env.signer(), &ballot, call.seen)))
+    let voter = env.voter(governance);
+    Ok(Ok(voter.and_then(|account| {
+        governance.vote(env.now(), account, &ballot, call.seen)
+    })))
 }
 
 /// A proof is checked here against the chain and the node's key; the rules are asked afterwards.

@@ -11,10 +11,10 @@ use althing_types::{Address, B256, Bytes, U256};
 use crate::system::access_table::Table;
 use crate::system::arguments::arguments;
 use crate::system::budget::ContractError;
-use crate::system::call::{Call, Contract, Reply, selector};
+use crate::system::call::{CALL_GAS, Call, Contract, Reply, selector};
 use crate::system::codes::{NO_PERMISSION, encode_code};
 use crate::system::user_table;
-use crate::tables::prices::{CALL_GAS, FIELD_BYTES, HANDLE_BYTES, HANDLE_GAS, fields_gas, held_bytes};
+use crate::tables::prices::{FIELD_BYTES, HANDLE_BYTES, HANDLE_GAS, fields_gas, held_bytes};
 use crate::tables::{Comparison, Condition, Exception, Fields, Handle, Schema, check_key, row, text};
 use crate::values::READ_BYTE_GAS;
 

@@ -1,5 +1,5 @@
 //! 0x1007: FISCO's managers of contracts, who freeze and unfreeze them (FISCO BCOS 2.x, `ContractLifeCyclePrecompiled`). A seat of the
-//! committee may do what a manager may.
+//! committee may do what a manager may, if it calls directly.
 //!
 //! ```text
 //! H = hash of the contract's address     H     whether it is frozen, how many managers it has, the first of them
@@ -10,7 +10,6 @@
 
 use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue};
-use althing_governance::Governance;
 use althing_governance::fisco_abi::LifeCycle::*;
 use althing_types::{Address, U256};
 
@@ -25,7 +24,13 @@ pub(super) const CONTRACT: Contract = Contract {
     address: LIFE_CYCLE,
     interfaces: &[LifeCycleCalls::SIGNATURES],
     gas: governance_state::gas,
-    run: |call, input| run(&governance_state::load(call)?, &mut call.storage(), input),
+    run: |call, input| {
+        let governance = governance_state::load(call)?;
+        let is_seat = call
+            .voter(&governance)
+            .is_ok_and(|account| governance.seats().contains_key(&account));
+        run(is_seat, &mut call.storage(), input)
+    },
 };
 
 const FROZEN_ALREADY: i32 = -51_900;
@@ -84,23 +89,23 @@ fn manager_slot(contract: Address, index: u64) -> U256 {
     record_slot(contract).wrapping_add(U256::from(index))
 }
 
-fn run(governance: &Governance, storage: &mut Storage<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
+fn run(is_seat: bool, storage: &mut Storage<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
     let code = |code| Ok(Reply::Output(encode_code(code)));
     match selector(input) {
         Some(freezeCall::SELECTOR) => match freezeCall::abi_decode(input) {
-            Ok(call) => code(set_frozen(governance, storage, call.target, true)?),
+            Ok(call) => code(set_frozen(is_seat, storage, call.target, true)?),
             Err(_) => Ok(Reply::Unknown),
         },
         Some(unfreezeCall::SELECTOR) => match unfreezeCall::abi_decode(input) {
-            Ok(call) => code(set_frozen(governance, storage, call.target, false)?),
+            Ok(call) => code(set_frozen(is_seat, storage, call.target, false)?),
             Err(_) => Ok(Reply::Unknown),
         },
         Some(grantManagerCall::SELECTOR) => match grantManagerCall::abi_decode(input) {
-            Ok(call) => code(grant(governance, storage, call.target, call.account)?),
+            Ok(call) => code(grant(is_seat, storage, call.target, call.account)?),
             Err(_) => Ok(Reply::Unknown),
         },
         Some(revokeManagerCall::SELECTOR) => match revokeManagerCall::abi_decode(input) {
-            Ok(call) => code(revoke(governance, storage, call.target, call.account)?),
+            Ok(call) => code(revoke(is_seat, storage, call.target, call.account)?),
             Err(_) => Ok(Reply::Unknown),
         },
         Some(getStatusCall::SELECTOR) => match getStatusCall::abi_decode(input) {
@@ -119,16 +124,12 @@ fn run(governance: &Governance, storage: &mut Storage<'_, '_>, input: &[u8]) -> 
 }
 
 /// Checks the kind of the address first, then the right of the signer.
-fn check(
-    governance: &Governance,
-    storage: &mut Storage<'_, '_>,
-    contract: Address,
-) -> Result<Result<(), i32>, ContractError> {
+fn check(is_seat: bool, storage: &mut Storage<'_, '_>, contract: Address) -> Result<Result<(), i32>, ContractError> {
     if let Err(code) = check_is_contract(storage, contract)? {
         return Ok(Err(code));
     }
     let signer = storage.signer();
-    let may = governance.seats().contains_key(&signer) || is_manager(storage, contract, signer)?;
+    let may = is_seat || is_manager(storage, contract, signer)?;
     Ok(if may { Ok(()) } else { Err(NO_AUTHORITY) })
 }
 
@@ -141,12 +142,12 @@ fn check_is_contract(storage: &mut Storage<'_, '_>, contract: Address) -> Result
 }
 
 fn set_frozen(
-    governance: &Governance,
+    is_seat: bool,
     storage: &mut Storage<'_, '_>,
     contract: Address,
     is_frozen: bool,
 ) -> Result<i32, ContractError> {
-    if let Err(code) = check(governance, storage, contract)? {
+    if let Err(code) = check(is_seat, storage, contract)? {
         return Ok(code);
     }
     let record = Record::load(storage, contract)?;
@@ -171,12 +172,12 @@ fn update_frozen_count(storage: &mut Storage<'_, '_>, is_frozen: bool) -> Result
 }
 
 fn grant(
-    governance: &Governance,
+    is_seat: bool,
     storage: &mut Storage<'_, '_>,
     contract: Address,
     account: Address,
 ) -> Result<i32, ContractError> {
-    if let Err(code) = check(governance, storage, contract)? {
+    if let Err(code) = check(is_seat, storage, contract)? {
         return Ok(code);
     }
     if is_manager(storage, contract, account)? {
@@ -202,12 +203,12 @@ fn grant(
 }
 
 fn revoke(
-    governance: &Governance,
+    is_seat: bool,
     storage: &mut Storage<'_, '_>,
     contract: Address,
     account: Address,
 ) -> Result<i32, ContractError> {
-    if let Err(code) = check(governance, storage, contract)? {
+    if let Err(code) = check(is_seat, storage, contract)? {
         return Ok(code);
     }
     let mut managers = managers(storage, contract)?;

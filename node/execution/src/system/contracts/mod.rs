@@ -15,7 +15,7 @@ pub(super) mod handles;
 pub(super) mod lifecycle;
 pub(super) mod parallel_config;
 mod permission;
-pub(super) mod privacy;
+mod privacy;
 mod table_factory;
 
 use althing_types::Address;
@@ -23,33 +23,43 @@ use althing_types::genesis::EvmOptions;
 
 use super::addresses::RESERVED;
 use super::call::Contract;
+use crate::Rules;
 
-/// Each with the first protocol version that has it. A row in a released version would change the blocks of existing groups.
-const CONTRACTS: &[(u32, Contract)] = &[
-    (1, configuration::CONTRACT),
-    (1, table_factory::CONTRACT),
-    (1, crud::CONTRACT),
-    (1, consensus::CONTRACT),
-    (1, cns::CONTRACT),
-    (1, permission::CONTRACT),
-    (1, lifecycle::CONTRACT),
-    (1, committee::CONTRACT),
-    (1, table_factory::KV_CONTRACT),
-    (1, crypto::CONTRACT),
-    (1, governance::CONTRACT),
-    (1, privacy::PAILLIER),
-    (1, privacy::GROUP_SIGNATURE),
-    (1, privacy::RING_SIGNATURE),
-    (1, parallel_config::CONTRACT),
-    (1, dag_transfer::CONTRACT),
+/// An option of the genesis without which a group lacks a contract. Its address then has no stub and is cold, and a call reverts:
+/// as an empty account it would succeed, which a caller could take for an answer.
+struct GenesisOption {
+    is_set: fn(EvmOptions) -> bool,
+    /// The message of that revert. Contracts can read it, so it is part of the protocol version.
+    refusal: &'static str,
+}
+
+/// Each with the first protocol version that has it, and the option that it needs.
+/// A row in a released version would change the blocks of existing groups.
+const CONTRACTS: &[(u32, Option<GenesisOption>, Contract)] = &[
+    (1, None, configuration::CONTRACT),
+    (1, None, table_factory::CONTRACT),
+    (1, None, crud::CONTRACT),
+    (1, None, consensus::CONTRACT),
+    (1, None, cns::CONTRACT),
+    (1, None, permission::CONTRACT),
+    (1, None, lifecycle::CONTRACT),
+    (1, None, committee::CONTRACT),
+    (1, None, table_factory::KV_CONTRACT),
+    (1, None, crypto::CONTRACT),
+    (1, None, governance::CONTRACT),
+    (1, Some(privacy::OPTION), privacy::PAILLIER),
+    (1, Some(privacy::OPTION), privacy::GROUP_SIGNATURE),
+    (1, Some(privacy::OPTION), privacy::RING_SIGNATURE),
+    (1, None, parallel_config::CONTRACT),
+    (1, None, dag_transfer::CONTRACT),
     #[cfg(test)]
-    (1000, example::CONTRACT),
+    (1000, None, example::CONTRACT),
 ];
 
 /// The newest protocol version that this program can execute.
 pub const PROTOCOL_VERSION_MAX: u32 = {
     let (mut newest, mut rows) = (1, CONTRACTS);
-    while let [(since, _), rest @ ..] = rows {
+    while let [(since, ..), rest @ ..] = rows {
         if *since > newest {
             newest = *since;
         }
@@ -58,37 +68,49 @@ pub const PROTOCOL_VERSION_MAX: u32 = {
     newest
 };
 
-pub(super) fn contracts(version: u32) -> impl Iterator<Item = &'static Contract> {
-    CONTRACTS
-        .iter()
-        .filter(move |(since, _)| *since <= version)
-        .map(|(_, contract)| contract)
+/// Each address of a version with its contract, or with the refusal of a group that lacks the option.
+fn rows(version: u32, options: EvmOptions) -> impl Iterator<Item = (Address, Result<&'static Contract, &'static str>)> {
+    let rows = CONTRACTS.iter().filter(move |(since, ..)| *since <= version);
+    rows.map(move |(_, option, contract)| match option {
+        Some(option) if !(option.is_set)(options) => (contract.address, Err(option.refusal)),
+        _ => (contract.address, Ok(contract)),
+    })
 }
 
-pub(super) fn find(version: u32, address: &Address) -> Option<&'static Contract> {
-    contracts(version).find(|contract| contract.address == *address)
+pub(super) fn contracts(version: u32, options: EvmOptions) -> impl Iterator<Item = &'static Contract> {
+    rows(version, options).filter_map(|(_, contract)| contract.ok())
 }
 
-/// False for an address that is only reserved.
-pub(crate) fn is_contract(version: u32, address: &Address) -> bool {
-    find(version, address).is_some()
+/// The error is the refusal of a group that lacks the contract's option.
+pub(super) fn find(
+    version: u32,
+    options: EvmOptions,
+    address: &Address,
+) -> Option<Result<&'static Contract, &'static str>> {
+    rows(version, options).find_map(|(at, contract)| (at == *address).then_some(contract))
 }
 
-/// The addresses with a stub in block 0 of every group of a protocol version.
-pub fn system_addresses(version: u32) -> impl Iterator<Item = Address> {
-    stub_addresses(version, EvmOptions::default())
+/// False for an address that is only reserved, and for one that [`is_refused`].
+pub(crate) fn is_contract(rules: &Rules, address: &Address) -> bool {
+    matches!(find(rules.version(), rules.options(), address), Some(Ok(_)))
+}
+
+/// Whether every call of this address reverts, because the group lacks the option of its contract.
+pub(crate) fn is_refused(rules: &Rules, address: &Address) -> bool {
+    matches!(find(rules.version(), rules.options(), address), Some(Err(_)))
 }
 
 /// The addresses with a stub in block 0 of a group: its system contracts, and those that are reserved for FISCO's others.
-pub(crate) fn stub_addresses(version: u32, options: EvmOptions) -> impl Iterator<Item = Address> {
-    let own = contracts(version).map(|contract| contract.address);
-    let own = own.filter(move |address| !privacy::is_off(options, address));
+pub fn system_addresses(version: u32, options: EvmOptions) -> impl Iterator<Item = Address> {
+    let own = contracts(version, options).map(|contract| contract.address);
     own.filter(|address| !RESERVED.contains(address)).chain(RESERVED)
 }
 
-/// The signatures of all versions.
+/// The signatures of all versions and options.
 pub(super) fn functions() -> impl Iterator<Item = &'static str> {
-    contracts(PROTOCOL_VERSION_MAX)
+    CONTRACTS
+        .iter()
+        .map(|(.., contract)| contract)
         .chain([&handles::CONTRACT])
         .flat_map(|contract| contract.interfaces)
         .copied()

@@ -12,10 +12,9 @@ use althing_types::{Address, StateReader, U256};
 use crate::prices::WORD_WORK;
 use crate::system::arguments::arguments;
 use crate::system::budget::ContractError;
-use crate::system::call::{Call, Contract, Reply, selector};
+use crate::system::call::{CALL_GAS, Call, Contract, Reply, selector};
 use crate::system::codes::encode_code;
 use crate::system::storage::number_in;
-use crate::tables::prices::CALL_GAS;
 
 pub(super) const CONTRACT: Contract = Contract {
     address: PARALLEL_CONFIG,

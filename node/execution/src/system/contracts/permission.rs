@@ -21,7 +21,13 @@ pub(super) const CONTRACT: Contract = Contract {
     address: PERMISSION,
     interfaces: &[PermissionCalls::SIGNATURES],
     gas: governance_state::gas,
-    run: |call, input| run(&governance_state::load(call)?, &mut call.storage(), input),
+    run: |call, input| {
+        let governance = governance_state::load(call)?;
+        let may_decide = call
+            .voter(&governance)
+            .is_ok_and(|account| governance.may_decide(&account));
+        run(&governance, may_decide, &mut call.storage(), input)
+    },
 };
 
 /// Tables for matters that only votes decide.
@@ -44,15 +50,20 @@ const ROWS_BY_SEATS: u64 = 768;
 /// Rows of a contract.
 const ROWS_OF_A_CONTRACT: u64 = 64;
 
-fn run(governance: &Governance, storage: &mut Storage<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
+fn run(
+    governance: &Governance,
+    may_decide: bool,
+    storage: &mut Storage<'_, '_>,
+    input: &[u8],
+) -> Result<Reply, ContractError> {
     let code = |code| Ok(Reply::Output(encode_code(code)));
     match selector(input) {
         Some(insertCall::SELECTOR) => match insertCall::abi_decode(input) {
-            Ok(call) => code(insert(governance, storage, &call.table, &call.account)?),
+            Ok(call) => code(insert(governance, may_decide, storage, &call.table, &call.account)?),
             Err(_) => Ok(Reply::Unknown),
         },
         Some(removeCall::SELECTOR) => match removeCall::abi_decode(input) {
-            Ok(call) => code(remove(governance, storage, &call.table, &call.account)?),
+            Ok(call) => code(remove(governance, may_decide, storage, &call.table, &call.account)?),
             Err(_) => Ok(Reply::Unknown),
         },
         Some(queryByNameCall::SELECTOR) => match queryByNameCall::abi_decode(input) {
@@ -89,7 +100,7 @@ fn parse_row(table: &str, account: &str) -> Result<(Table, Address), i32> {
         NO_TABLE
     })?;
     let account = account.parse().map_err(|_| NO_ADDRESS)?;
-    Ok((Table::system(&name), account))
+    Ok((Table::named(&name), account))
 }
 
 /// None for a name that no table can have. A user's table need not exist yet, so that it can be closed from its first block on.
@@ -103,6 +114,7 @@ fn full_name(table: &str) -> Option<String> {
 
 fn insert(
     governance: &Governance,
+    may_decide: bool,
     storage: &mut Storage<'_, '_>,
     table: &str,
     account: &str,
@@ -119,7 +131,7 @@ fn insert(
         return Ok(ROW_EXISTS);
     }
     let is_full = table.len(storage)? >= ROWS_BY_SEATS;
-    if !governance.may_decide(&storage.signer()) || is_full {
+    if !may_decide || is_full {
         return Ok(NO_PERMISSION);
     }
     table.insert(storage, account)?;
@@ -128,6 +140,7 @@ fn insert(
 
 fn remove(
     governance: &Governance,
+    may_decide: bool,
     storage: &mut Storage<'_, '_>,
     table: &str,
     account: &str,
@@ -141,7 +154,7 @@ fn remove(
     if !table.has(storage, account)? {
         return Ok(ROW_MISSING);
     }
-    if !governance.may_decide(&storage.signer()) {
+    if !may_decide {
         return Ok(NO_PERMISSION);
     }
     // A single seat cannot undo the result of a vote.
@@ -164,7 +177,7 @@ fn by_name(governance: &Governance, storage: &mut Storage<'_, '_>, name: &str) -
         return Ok(json(name, &rows));
     }
     match full_name(name) {
-        Some(name) => Ok(json(&name, &Table::system(&name).rows(storage)?)),
+        Some(name) => Ok(json(&name, &Table::named(&name).rows(storage)?)),
         None => Ok(json("", &[])),
     }
 }

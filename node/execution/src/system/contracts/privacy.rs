@@ -2,18 +2,14 @@
 //! `privacyContracts` (docs/privacy.md). Not audited. They read and write no state, and are the same in both editions.
 
 use alloy_primitives::{I256, address};
-use alloy_sol_types::abi::decode_sequence;
-use alloy_sol_types::abi::token::{FixedSeqToken, PackedSeqToken};
+use alloy_sol_types::abi::token::PackedSeqToken as Text;
 use alloy_sol_types::{SolCall, SolValue, sol};
 use althing_privacy::{Malformed, group, paillier, ring};
-use althing_types::Address;
-use althing_types::genesis::EvmOptions;
-use revm::interpreter::{Gas, InstructionResult, InterpreterResult};
 
-use crate::evm_hash::error_output;
-use crate::host::Host;
+use super::GenesisOption;
+use crate::system::arguments::arguments;
 use crate::system::budget::ContractError;
-use crate::system::call::{Call, Contract, Reply};
+use crate::system::call::{Call, Contract, Reply, selector};
 use crate::system::codes::encode_code;
 
 sol! {
@@ -31,8 +27,11 @@ const BAD_RING_SIGNATURE: i32 = -51_800;
 const PAILLIER_GAS: u64 = 40_000;
 const GROUP_GAS: u64 = 2_500_000;
 const RING_KEY_GAS: u64 = 60_000;
-/// The work of a call in a group without these contracts.
-const REFUSAL_WORK: u64 = 500;
+
+pub(super) const OPTION: GenesisOption = GenesisOption {
+    is_set: |options| options.privacy_contracts,
+    refusal: "this group has no privacy contracts: they need privacyContracts in the genesis of a new group",
+};
 
 pub(super) const PAILLIER: Contract = Contract {
     address: address!("0000000000000000000000000000000000005003"),
@@ -56,27 +55,10 @@ pub(super) const RING_SIGNATURE: Contract = Contract {
     run: verify_ring,
 };
 
-/// Whether this is the address of a privacy contract, in a group without them.
-pub(in crate::system) fn is_off(options: EvmOptions, address: &Address) -> bool {
-    !options.privacy_contracts && [PAILLIER.address, GROUP_SIGNATURE.address, RING_SIGNATURE.address].contains(address)
-}
-
-/// The result of a call to such an address. As an empty account it would succeed, which a caller could take for a valid signature.
-pub(in crate::system) fn refusal(host: &mut Host<'_>, gas: u64) -> InterpreterResult {
-    host.chain.meter.count(REFUSAL_WORK);
-    let message = "this group has no privacy contracts: they need privacyContracts in the genesis of a new group";
-    let output = error_output(message, host.chain.hash);
-    InterpreterResult::new(InstructionResult::Revert, output, Gas::new(gas))
-}
-
-/// The strings that `C` is called with, as they are. Decoded as text, different messages that are not UTF-8 would become the same.
-fn arguments<C: SolCall, const N: usize>(input: &[u8]) -> Option<[&[u8]; N]> {
-    let strings: FixedSeqToken<PackedSeqToken<'_>, N> = decode_sequence(input.strip_prefix(&C::SELECTOR)?).ok()?;
-    Some(strings.0.map(|string| string.0))
-}
-
 fn add(_: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
-    let Some([left, right]) = arguments::<paillierAddCall, 2>(input) else {
+    let (Some(paillierAddCall::SELECTOR), Ok((Text(left), Text(right)))) =
+        (selector(input), arguments::<paillierAddCall>(input))
+    else {
         return Ok(Reply::Unknown);
     };
     Ok(Reply::Output(match paillier::add(left, right) {
@@ -86,7 +68,9 @@ fn add(_: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
 }
 
 fn verify_group(_: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
-    let Some([signature, message, issuer, label]) = arguments::<groupSigVerifyCall, 4>(input) else {
+    let (Some(groupSigVerifyCall::SELECTOR), Ok((Text(signature), Text(message), Text(issuer), Text(label)))) =
+        (selector(input), arguments::<groupSigVerifyCall>(input))
+    else {
         return Ok(Reply::Unknown);
     };
     Ok(reply(
@@ -96,7 +80,9 @@ fn verify_group(_: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractErr
 }
 
 fn verify_ring(call: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
-    let Some([signature, message, keys]) = arguments::<ringSigVerifyCall, 3>(input) else {
+    let (Some(ringSigVerifyCall::SELECTOR), Ok((Text(signature), Text(message), Text(keys)))) =
+        (selector(input), arguments::<ringSigVerifyCall>(input))
+    else {
         return Ok(Reply::Unknown);
     };
     call.charge(RING_KEY_GAS * ring::size(keys) as u64)?;

@@ -12,10 +12,10 @@ use althing_types::Address;
 use super::handles::{check_caller, new_handle};
 use crate::system::arguments::arguments;
 use crate::system::budget::ContractError;
-use crate::system::call::{Call, Contract, Reply, selector};
+use crate::system::call::{CALL_GAS, Call, Contract, Reply, selector};
 use crate::system::codes::{NO_PERMISSION, encode_code};
 use crate::system::user_table;
-use crate::tables::prices::{CALL_GAS, FIELD_BYTES};
+use crate::tables::prices::FIELD_BYTES;
 use crate::tables::{Exception, Handle};
 
 pub(super) const CONTRACT: Contract = Contract {

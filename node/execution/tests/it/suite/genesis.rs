@@ -7,7 +7,7 @@ use althing_execution::{
     SYSTEM_CONFIG, genesis_changes, status, system_addresses,
 };
 use althing_governance::fisco_abi::{CNS, CRUD, DAG_TRANSFER, KV_TABLE_FACTORY, PARALLEL_CONFIG, TABLE_FACTORY};
-use althing_types::genesis::{AccountText, Accounts, Predeploy, is_precompile};
+use althing_types::genesis::{AccountText, Accounts, EvmOptions, Predeploy, is_precompile};
 use althing_types::{Address, B256, ChangeSet, Genesis, GroupId, NodeId, SealerSet, StateReader, U256};
 
 use super::support::*;
@@ -72,7 +72,11 @@ fn accounts_of_the_genesis_pay_and_run() {
 /// The rules of a genesis cannot see the list of contracts, which is in this crate.
 #[test]
 fn genesis_accounts_cannot_replace_a_built_in_contract() {
-    for address in system_addresses(althing_execution::PROTOCOL_VERSION_MAX) {
+    let options = EvmOptions {
+        privacy_contracts: true,
+        ..EvmOptions::default()
+    };
+    for address in system_addresses(althing_execution::PROTOCOL_VERSION_MAX, options) {
         assert!(Accounts::try_from(vec![account(address, 1, &[])]).is_err(), "{address}");
     }
     assert!(revm::precompile::Precompiles::latest().addresses().all(is_precompile));
@@ -96,7 +100,7 @@ fn multicall3_and_the_create2_deployer_work() {
 #[test]
 fn system_contracts_have_stub_code_that_never_succeeds() {
     let state = MemoryState::new(&changes(&[]));
-    for address in system_addresses(1) {
+    for address in system_addresses(1, EvmOptions::default()) {
         let there = [
             SYSTEM_CONFIG,
             CONSENSUS,

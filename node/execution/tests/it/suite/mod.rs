@@ -18,6 +18,7 @@ mod options;
 pub(crate) mod permission;
 mod recovery;
 mod rights;
+mod seats;
 mod selectors;
 mod simulation;
 pub(crate) mod support;

@@ -379,15 +379,6 @@ fn open_votes_are_shown_as_fisco_shows_them() {
     assert_eq!(text(&mut chain, queryVotesOfThresholdCall {}.abi_encode()), voted);
 }
 
-#[test]
-fn a_vote_that_is_reverted_was_never_given() {
-    let mut chain = Chain::new();
-    // The proxy reverts because the word at 64 is not zero; called through it, the signer still is who votes.
-    let (status, ..) = chain.call(sender(1), place(1), observer(7));
-    assert_eq!(status, status::REVERT);
-    assert!(chain.group().votes().is_empty());
-}
-
 /// A state that counts the slots of the governance contract that are read.
 struct CountingState<'a> {
     state: &'a MemoryState,

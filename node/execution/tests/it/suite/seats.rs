@@ -1,0 +1,134 @@
+//! A seat's authority counts only where its account is the caller (ADR 0068).
+
+use alloy_primitives::{I256, hex};
+use alloy_sol_types::{SolCall, SolValue};
+use althing_execution::memory::MemoryState;
+use althing_execution::{
+    CHAIN_GOVERNANCE, CONSENSUS, GOVERNANCE, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG, alive_call, alive_digest,
+    genesis_changes, status,
+};
+use althing_governance::fisco_abi::{Accounts, Committee, Configuration, LifeCycle, Permission};
+use althing_governance::{LeaseRequest, Subject, abi};
+use althing_types::{Address, B256};
+
+use super::genesis::genesis;
+use super::lifecycle::{freeze, unfreeze};
+use super::permission::{grant_write, insert};
+use super::support::*;
+use super::system::{BLOCK, Chain, GENESIS, NOW, key, node, observer};
+
+/// Calls the address in its first word with the rest of its input, and returns the output.
+const RELAY: &[u8] = &hex!("60203603 8060205f37 5f5f825f5f5f355af1 3d5f5f3e 3d5ff3");
+
+/// The code that a call returns, made directly or through a relay.
+fn code(chain: &mut Chain, from: u8, relay: Option<Address>, to: Address, input: &[u8]) -> i64 {
+    let (status, output, _) = match relay {
+        Some(relay) => chain.call(sender(from), relay, [&to.into_word()[..], input].concat()),
+        None => chain.call(sender(from), to, input),
+    };
+    assert_eq!(status, status::OK);
+    I256::abi_decode(&output[..32]).unwrap().as_i64()
+}
+
+#[test]
+fn seat_acts_directly_and_never_through_a_contract() {
+    let mut chain = Chain::new();
+    let [relay, contract] = [RELAY, STORE].map(|code| chain.deploy(sender(7), code));
+    (1..=4).for_each(|number| assert!(chain.prove(number).0 >= 0));
+    let (stranger, seen) = (sender(9), chain.height);
+    let lease = LeaseRequest {
+        node: node(1),
+        reason: "restart".into(),
+        until_ms: (NOW + seen + 100) * 1_000,
+        pause: false,
+        asked_in: 0,
+    };
+    let mut check = |to, input: &[u8], refusal| {
+        let before = chain.group();
+        assert_eq!(code(&mut chain, 1, Some(relay), to, input), refusal, "{to}");
+        assert_eq!(chain.group(), before);
+        // A grant or a freeze that had been made above would be refused here.
+        assert!(code(&mut chain, 1, None, to, input) >= 0, "{to} {}", hex::encode(input));
+        chain.height
+    };
+    let asked_in = check(GOVERNANCE, &abi::ask_lease(&lease), -50_000);
+    check(GOVERNANCE, &abi::return_lease(&node(1), asked_in), -50_000);
+    let voted_in = check(
+        GOVERNANCE,
+        &abi::voteThresholdCall::new((60, 1, seen)).abi_encode(),
+        -50_000,
+    );
+    check(GOVERNANCE, &abi::withdraw(&Subject::Threshold, voted_in), -50_000);
+    check(
+        GOVERNANCE,
+        &abi::voteAccountCall::new((sender(8), true, 1, seen)).abi_encode(),
+        -50_000,
+    );
+    let setting = Configuration::setValueByKeyCall::new(("tx_count_limit".into(), "77".into()));
+    check(SYSTEM_CONFIG, &setting.abi_encode(), -50_000);
+    check(CONSENSUS, &observer(7), -50_000);
+    check(
+        CHAIN_GOVERNANCE,
+        &Committee::grantCommitteeMemberCall::new((stranger,)).abi_encode(),
+        -52_002,
+    );
+    check(
+        CHAIN_GOVERNANCE,
+        &Accounts::grantOperatorCall::new((stranger,)).abi_encode(),
+        -52_002,
+    );
+    check(PERMISSION, &insert("t", &stranger.to_string()), -50_000);
+    check(
+        PERMISSION,
+        &Permission::removeCall::new(("t".into(), stranger.to_string())).abi_encode(),
+        -50_000,
+    );
+    check(LIFE_CYCLE, &freeze(contract), -51_905);
+    check(LIFE_CYCLE, &unfreeze(contract), -51_905);
+    check(
+        LIFE_CYCLE,
+        &LifeCycle::grantManagerCall::new((contract, stranger)).abi_encode(),
+        -51_905,
+    );
+    check(
+        LIFE_CYCLE,
+        &LifeCycle::revokeManagerCall::new((contract, stranger)).abi_encode(),
+        -51_905,
+    );
+
+    let advance = [
+        &GOVERNANCE.into_word()[..],
+        &abi::advanceCall::new((B256::ZERO,)).abi_encode(),
+    ]
+    .concat();
+    let (_, output, _) = chain.call(sender(1), relay, advance);
+    assert_eq!(<(I256, String)>::abi_decode_params(&output).unwrap().1, "NoSeat");
+}
+
+#[test]
+fn managers_proofs_and_reads_pass_through_a_contract() {
+    let mut chain = Chain::new();
+    let [relay, contract] = [RELAY, STORE].map(|code| chain.deploy(sender(7), code));
+    let digest = alive_digest(suite().hash_fn(), &GENESIS, &node(1), chain.height, &BLOCK);
+    let proof = alive_call(&node(1), chain.height, BLOCK, &key(1).sign(&digest));
+    let mut relayed = |to, input: &[u8]| code(&mut chain, 7, Some(relay), to, input);
+    assert!(relayed(GOVERNANCE, &proof) >= 0);
+    assert_eq!(relayed(PERMISSION, &grant_write(contract, sender(9))), 1);
+    assert_eq!(relayed(LIFE_CYCLE, &freeze(contract)), 1);
+    assert_eq!(
+        relayed(CHAIN_GOVERNANCE, &Committee::queryThresholdCall {}.abi_encode()),
+        50
+    );
+}
+
+#[test]
+fn group_without_a_committee_decides_through_a_contract() {
+    let mut chain = Chain::new();
+    chain.state = MemoryState::new(&genesis_changes(&genesis(&[]), GENESIS));
+    let relay = Some(chain.deploy(sender(7), RELAY));
+    assert_eq!(code(&mut chain, 9, relay, CONSENSUS, &observer(7)), 1);
+    assert_eq!(
+        code(&mut chain, 9, relay, PERMISSION, &insert("t", &sender(9).to_string())),
+        1
+    );
+}
