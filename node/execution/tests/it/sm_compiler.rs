@@ -9,7 +9,6 @@ use althing_execution::{
     AccountOverride, BlockOverrides, CallContext, CallOutcome, CallRequest, GasEstimate, StateOverrides, call,
     create_access_list, decode_revert_reason, estimate_gas, status,
 };
-use althing_governance::ChangeRequest;
 use althing_types::{Address, B256, Bytes, StateReader, U256};
 
 use crate::sm_evm::suite::compilers::encode_call;
@@ -84,18 +83,14 @@ fn its_reasons_are_read() {
 }
 
 #[test]
-fn it_calls_contracts_of_the_ledger_and_whoever_signed_acts() {
+fn it_calls_system_contracts_without_its_caller_s_seat() {
     let (mut chain, contract) = deployed();
     let observe = observeCall {
         node: node(7).to_string(),
     };
-    assert_eq!(ok(&mut chain, 1, contract, &observe)[..], I256::ZERO.abi_encode());
-    let votes = chain.group();
-    let request = ChangeRequest::Role(node(7), althing_governance::Role::Observer);
-    assert_eq!(
-        votes.votes()[&request.subject()].keys().collect::<Vec<_>>(),
-        [&sender(1)]
-    );
+    let refusal = I256::try_from(-50_000).unwrap().abi_encode();
+    assert_eq!(ok(&mut chain, 1, contract, &observe)[..], refusal);
+    assert!(chain.group().votes().is_empty());
     let data = Bytes::from_static(b"abc");
     assert_eq!(ok(&mut chain, 7, contract, &sm3Call { data })[..], sm3_of(b"abc")[..]);
 }
