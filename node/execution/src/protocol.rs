@@ -156,7 +156,8 @@ impl Rules {
 
     /// Whether the group has a built-in contract at an address, which is then warm.
     pub(crate) fn is_precompile(&self, address: &Address) -> bool {
-        crate::system::is_contract(self, address) || EthPrecompiles::new(self.spec).contains(address)
+        crate::system::is_contract(self.version, self.options, address)
+            || EthPrecompiles::new(self.spec).contains(address)
     }
 }
 

@@ -83,7 +83,7 @@ fn touched(
             .collect();
         // The ledger's own contracts take the same for every word.
         if account.is_created()
-            || crate::system::is_contract(context.rules, address)
+            || crate::system::is_contract(context.rules.version(), context.rules.options(), address)
             || (slots.is_empty() && warm_anyway(address))
         {
             continue;

@@ -110,7 +110,8 @@ fn succeeds(context: &CallContext<'_>, request: &CallRequest, gas: u64) -> Resul
 /// Whether only value moves: no input, no list, and no code at the recipient.
 fn is_plain_transfer(context: &CallContext<'_>, request: &CallRequest) -> Result<bool, CallError> {
     let Some(to) = request.to else { return Ok(false) };
-    let is_native = context.rules.is_precompile(&to) || crate::system::is_refused(context.rules, &to);
+    let rules = context.rules;
+    let is_native = rules.is_precompile(&to) || crate::system::is_refused(rules.version(), rules.options(), &to);
     if !request.input.is_empty() || request.access_list != AccessList::default() || is_native {
         return Ok(false);
     }

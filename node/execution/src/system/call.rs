@@ -2,6 +2,7 @@
 
 use althing_crypto::Suite;
 use althing_governance::{BlockTime, Governance, GovernanceRefusal, SystemConfig};
+use althing_types::genesis::EvmOptions;
 use althing_types::{Address, B256, NodeId, StateError};
 use revm::context::{Block, ContextTr, Transaction};
 
@@ -21,6 +22,14 @@ pub(super) struct Contract {
     pub gas: fn(&[u8]) -> u64,
     /// The input begins with the Keccak-256 selector in both editions.
     pub run: fn(&mut Call<'_, '_>, &[u8]) -> Result<Reply, ContractError>,
+}
+
+/// An option of the genesis without which a group lacks a contract. Its address then has no stub and is cold, and a call reverts:
+/// as an empty account it would succeed, which a caller could take for an answer.
+pub(super) struct GenesisOption {
+    pub is_set: fn(EvmOptions) -> bool,
+    /// The message of that revert. Contracts can read it, so it is part of the protocol version.
+    pub refusal: &'static str,
 }
 
 pub(super) enum Reply {

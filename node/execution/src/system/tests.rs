@@ -123,7 +123,7 @@ fn optional_contract_is_built_in_only_with_its_option() {
         )
         .unwrap();
         assert_eq!(rules.is_precompile(&paillier), is_there);
-        assert_eq!(super::is_refused(&rules, &paillier), !is_there);
+        assert_eq!(super::is_refused(1, evm_options, &paillier), !is_there);
         assert_eq!(
             super::system_addresses(1, evm_options).any(|address| address == paillier),
             is_there

@@ -22,16 +22,7 @@ use althing_types::Address;
 use althing_types::genesis::EvmOptions;
 
 use super::addresses::RESERVED;
-use super::call::Contract;
-use crate::Rules;
-
-/// An option of the genesis without which a group lacks a contract. Its address then has no stub and is cold, and a call reverts:
-/// as an empty account it would succeed, which a caller could take for an answer.
-struct GenesisOption {
-    is_set: fn(EvmOptions) -> bool,
-    /// The message of that revert. Contracts can read it, so it is part of the protocol version.
-    refusal: &'static str,
-}
+use super::call::{Contract, GenesisOption};
 
 /// Each with the first protocol version that has it, and the option that it needs.
 /// A row in a released version would change the blocks of existing groups.
@@ -91,13 +82,13 @@ pub(super) fn find(
 }
 
 /// False for an address that is only reserved, and for one that [`is_refused`].
-pub(crate) fn is_contract(rules: &Rules, address: &Address) -> bool {
-    matches!(find(rules.version(), rules.options(), address), Some(Ok(_)))
+pub(crate) fn is_contract(version: u32, options: EvmOptions, address: &Address) -> bool {
+    matches!(find(version, options, address), Some(Ok(_)))
 }
 
 /// Whether every call of this address reverts, because the group lacks the option of its contract.
-pub(crate) fn is_refused(rules: &Rules, address: &Address) -> bool {
-    matches!(find(rules.version(), rules.options(), address), Some(Err(_)))
+pub(crate) fn is_refused(version: u32, options: EvmOptions, address: &Address) -> bool {
+    matches!(find(version, options, address), Some(Err(_)))
 }
 
 /// The addresses with a stub in block 0 of a group: its system contracts, and those that are reserved for FISCO's others.

@@ -6,10 +6,9 @@ use alloy_sol_types::abi::token::PackedSeqToken as Text;
 use alloy_sol_types::{SolCall, SolValue, sol};
 use althing_privacy::{Malformed, group, paillier, ring};
 
-use super::GenesisOption;
 use crate::system::arguments::arguments;
 use crate::system::budget::ContractError;
-use crate::system::call::{Call, Contract, Reply, selector};
+use crate::system::call::{Call, Contract, GenesisOption, Reply, selector};
 use crate::system::codes::encode_code;
 
 sol! {
