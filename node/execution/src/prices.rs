@@ -6,7 +6,8 @@
 use althing_types::Address;
 use althing_types::genesis::StateKind;
 use revm::bytecode::opcode::{
-    ADDMOD, CALL, CALLCODE, DELEGATECALL, DIV, KECCAK256, MOD, MULMOD, SDIV, SELFBALANCE, SMOD, SSTORE, STATICCALL,
+    ADDMOD, CALL, CALLCODE, DELEGATECALL, DIV, JUMPDEST, KECCAK256, MOD, MULMOD, SDIV, SELFBALANCE, SMOD, SSTORE,
+    STATICCALL,
 };
 
 /// The work of each opcode beside its gas. docs/contracts.md has the sums.
@@ -15,6 +16,8 @@ pub(crate) const SURCHARGES: [u8; 256] = {
     let mut opcode = 0;
     while opcode < all.len() {
         all[opcode] = match opcode as u8 {
+            // It looks at the flag that stops an execution.
+            JUMPDEST => 1,
             SELFBALANCE => 9,
             DIV | SDIV | MOD | SMOD => 11,
             ADDMOD => 16,

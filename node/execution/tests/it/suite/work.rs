@@ -346,8 +346,9 @@ fn receipt_has_no_output_when_work_does_not_cover_it() {
 
 #[test]
 fn instructions_do_their_documented_work() {
-    // DIV, ADDMOD, MULMOD, SELFBALANCE and a CALL of a cold address, each after seven PUSH0.
+    // JUMPDEST, DIV, ADDMOD, MULMOD, SELFBALANCE and a CALL of a cold address, each after seven PUSH0.
     for (opcode, gas, work) in [
+        (0x5b, 1, 2),
         (0x04, 5, 16),
         (0x08, 8, 24),
         (0x09, 8, 36),
