@@ -71,7 +71,7 @@ async fn ethers_works_behind_a_round_robin_load_balancer() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn viem_deploys_trades_reads_subscribes_and_decodes() {
-    keeps_its_promises(node_script("viem.mjs"), "viem: 14 promises kept").await;
+    keeps_its_promises(node_script("viem.mjs"), "viem: 15 promises kept").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
