@@ -23,6 +23,8 @@ use crate::suite;
 const TIMEOUT: (SignedDuration, SignedDuration) = (SignedDuration::from_millis(100), SignedDuration::from_secs(60));
 /// The shortest and longest heartbeat.
 const HEARTBEAT: (SignedDuration, SignedDuration) = (SignedDuration::from_millis(100), SignedDuration::from_hours(1));
+/// The shortest and longest step of Aura.
+const STEP: (SignedDuration, SignedDuration) = (SignedDuration::from_millis(100), SignedDuration::from_secs(10));
 
 /// A genesis with its document.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -165,6 +167,7 @@ fn consensus(spec: &GroupGenesis) -> Outcome<ConsensusConfig> {
         u64::try_from(parsed.as_millis()).map_err(|_| Hold::field(field, text, "a duration"))
     };
     let heartbeat = spec.consensus.heartbeat.as_deref();
+    let step = spec.consensus.step_duration.as_deref();
     let max = spec.consensus.max_transactions;
     Ok(ConsensusConfig {
         kind: consensus_kind(spec.consensus.kind),
@@ -173,6 +176,9 @@ fn consensus(spec: &GroupGenesis) -> Outcome<ConsensusConfig> {
         timeout_ms: milliseconds("spec.genesis.consensus.timeout", &spec.consensus.timeout, TIMEOUT)?,
         heartbeat_ms: heartbeat
             .map(|text| milliseconds("spec.genesis.consensus.heartbeat", text, HEARTBEAT))
+            .transpose()?,
+        step_ms: step
+            .map(|text| milliseconds("spec.genesis.consensus.stepDuration", text, STEP))
             .transpose()?,
     })
 }

@@ -177,10 +177,15 @@ const fn block_bytes() -> i64 {
 
 /// The consensus protocol and its parameters.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
-#[x_kube(cel, validation = Rule::new("self.type != 'Aura' || has(self.heartbeat)").message("Aura needs heartbeat: its blocks are made by the clock"))]
+#[x_kube(
+    cel,
+    validation = Rule::new("self.type != 'Aura' || has(self.stepDuration)").message("Aura needs stepDuration, such as 2s: its blocks are made by the clock"),
+    validation = Rule::new("self.type == 'Aura' || !has(self.stepDuration)").message("only Aura has a stepDuration: remove it, or set type: Aura"),
+    validation = Rule::new("self.type != 'Aura' || !has(self.heartbeat)").message("Aura makes a block in every step: remove heartbeat")
+)]
 #[serde(rename_all = "camelCase")]
 pub struct GenesisConsensus {
-    /// The consensus protocol. Only `PBFT` is implemented so far.
+    /// The consensus protocol. `Raft` is not implemented so far.
     #[serde(default, rename = "type")]
     pub kind: ConsensusType,
     /// The maximum number of transactions in a block.
@@ -191,10 +196,14 @@ pub struct GenesisConsensus {
     #[serde(default = "timeout")]
     #[schemars(length(min = 2, max = 16), regex(pattern = "^([0-9]{1,9}(ms|s|m|h|d))+$"))]
     pub timeout: String,
-    /// The idle time after which an empty block is sealed, such as `10s`. If unset, blocks are sealed only on demand. Required for Aura.
+    /// The idle time after which an empty block is sealed, such as `10s`. If unset, blocks are sealed only on demand. Not for Aura.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 2, max = 16), regex(pattern = "^([0-9]{1,9}(ms|s|m|h|d))+$"))]
     pub heartbeat: Option<String>,
+    /// The time between two blocks of Aura, such as `2s`; from 100 ms to 10 s. Required for Aura, and only for it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 2, max = 16), regex(pattern = "^([0-9]{1,9}(ms|s|m|h|d))+$"))]
+    pub step_duration: Option<String>,
 }
 
 const fn max_transactions() -> i32 {
@@ -212,6 +221,7 @@ impl Default for GenesisConsensus {
             max_transactions: max_transactions(),
             timeout: timeout(),
             heartbeat: None,
+            step_duration: None,
         }
     }
 }
@@ -224,7 +234,7 @@ pub enum ConsensusType {
     PBFT,
     /// Tolerates crash faults only.
     Raft,
-    /// Authority round; a block is final once two thirds of the sealers confirm it.
+    /// Authority round: the sealers make a block in turn, one in every step. Quorum and finality are PBFT's.
     Aura,
 }
 

@@ -140,12 +140,15 @@ fn rule_and_tests_cover_every_genesis_field() {
 }
 
 #[test]
-fn aura_needs_a_heartbeat() {
+fn only_aura_has_steps_and_it_has_no_heartbeat() {
+    let step = [("/spec/genesis/consensus/stepDuration", json!("2s"))];
+    refused(with(&recorded(), &step).validate_cel(), "only Aura has a stepDuration");
     let aura = with(&recorded(), &[("/spec/genesis/consensus/type", json!("Aura"))]);
-    refused(aura.validate_cel(), "Aura needs heartbeat");
-    with(&aura, &[("/spec/genesis/consensus/heartbeat", json!("1s"))])
-        .validate_cel()
-        .unwrap();
+    refused(aura.validate_cel(), "Aura needs stepDuration");
+    let aura = with(&aura, &step);
+    aura.validate_cel().unwrap();
+    let beating = with(&aura, &[("/spec/genesis/consensus/heartbeat", json!("1s"))]);
+    refused(beating.validate_cel(), "remove heartbeat");
     with(&recorded(), &[("/spec/genesis/consensus/type", json!("Raft"))])
         .validate_cel()
         .unwrap();

@@ -142,6 +142,7 @@ values:
     genesis.committee.threshold: {usual: 66, large: 99}
     genesis.consensus.heartbeat: {usual: 10s, small: 0ms, large: 999999999d}
     genesis.consensus.maxTransactions: {usual: 500, small: 1, large: 100000}
+    genesis.consensus.stepDuration: {wrong: 2s, small: 0ms, large: 11s}
     genesis.consensus.timeout: {usual: 2s, small: 1ms, large: 61s}
     genesis.consensus.type: {usual: Raft, wrong: Aura}
     genesis.evmChainId: {usual: 31337, others: "$ledgergroup/group-1/spec/groupId"}

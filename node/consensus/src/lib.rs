@@ -15,6 +15,7 @@
 //! Liskov, OSDI 1999, section 4.5.2) as spec/ledger.md 3 bounds them.
 
 mod abstention;
+mod aura;
 mod candidate;
 mod domain;
 mod input;
@@ -30,6 +31,7 @@ mod status;
 pub use abstention::{Standing, Witnesses};
 use althing_types::genesis::ConsensusKind;
 pub use althing_types::recovery::RecoveredHeight;
+pub use aura::AuraProtocol;
 pub use candidate::{BlockDecoder, BlockSummary, Candidate};
 pub use domain::{Domains, open_envelope};
 pub use input::{BuiltBlock, Head, Input, Now, Outcome, PersistId, Slot, Start, Timer, WorkReason};
@@ -42,7 +44,7 @@ pub use settings::Settings;
 pub use status::ConsensusStatus;
 
 /// Every protocol that the node runs.
-pub const PROTOCOLS: &[&dyn Protocol] = &[&pbft::PbftProtocol];
+pub const PROTOCOLS: &[&dyn Protocol] = &[&pbft::PbftProtocol, &AuraProtocol];
 
 /// `None` for a kind that is not implemented.
 pub fn protocol_of(kind: ConsensusKind) -> Option<&'static dyn Protocol> {

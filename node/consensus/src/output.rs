@@ -41,13 +41,13 @@ pub struct Evidence {
 pub enum Refusal {
     /// The sender is not a sealer at this height. It may be honest around a membership change.
     NotASealer,
-    /// A proposal from a sealer that does not lead that view.
+    /// A proposal from a sealer that does not lead that view, or of a new block in the step of another.
     NotTheLeader,
     /// A proposal or round change without the proof it needs.
     Unjustified,
     /// A proposal that does not extend this node's head, or whose height is not its own.
     WrongParent,
-    /// A proposal whose time is more than 15 s ahead of this node's clock.
+    /// A proposal whose time is more than 15 s ahead of this node's clock, or that skips steps which are not over.
     TooFarInTheFuture,
     /// More than two heights ahead: not kept. A hint that this node is behind, not an offence by itself.
     TooFarAhead,

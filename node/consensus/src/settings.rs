@@ -1,5 +1,7 @@
 //! Consensus settings from genesis, votes and the node's configuration.
 
+use althing_types::Steps;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// How long round 0 may last, in milliseconds (genesis `timeout`, or what was voted on since). Each later view of a height lasts half as long
@@ -15,6 +17,8 @@ pub struct Settings {
     pub resend_ms: u64,
     /// How far ahead of this node's clock a proposal's time may be, in milliseconds.
     pub ahead_ms_max: u64,
+    /// Aura's schedule, from the genesis; none for other protocols. It takes the place of `seal_pause_ms`.
+    pub steps: Option<Steps>,
 }
 
 impl Default for Settings {
@@ -27,6 +31,7 @@ impl Default for Settings {
             seal_pause_ms: 100,
             resend_ms: 1_000,
             ahead_ms_max: 15_000,
+            steps: None,
         }
     }
 }

@@ -267,14 +267,18 @@ impl Cluster {
 fn new_node(identity: usize, plan: &Plan, random: &mut Random, options: &Options, genesis: B256) -> Option<Node> {
     let hash = options.crypto.suite.hash_fn();
     let key = options.crypto.keys.get(identity)?.clone();
-    let core = plan.protocol.create(key.clone(), hash, genesis, Settings::default());
+    let settings = Settings {
+        steps: plan.steps,
+        ..Settings::default()
+    };
+    let core = plan.protocol.create(key.clone(), hash, genesis, settings);
     let core = crate::planted::plant(options.planted, core, key, hash, genesis);
     let mut node = Node::new(identity, core, hash);
     node.log.forgets_locks = options.planted == Some(PlantedBug::LockNotPersisted);
     match plan.faults.get(identity) {
         Some(NodeFault::Liar(kind)) => {
             node.faulty = true;
-            node.liar = kind.liar(random, plan.ids.len());
+            node.liar = kind.liar(random, plan);
         }
         Some(NodeFault::Forgetful) => node.forgetful = true,
         _ => {}

@@ -12,6 +12,7 @@
 
 mod abstention;
 mod adversity;
+mod aura;
 pub mod block;
 pub mod byzantine;
 mod clock;

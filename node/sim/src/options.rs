@@ -16,6 +16,8 @@ pub enum PlantedBug {
     SignatureUnchecked,
     /// Proposals of abandoned views get a vote.
     StaleView,
+    /// Every proposal of the current view gets a vote, also a second one.
+    SecondProposal,
     /// A new view needs no justification.
     UnjustifiedView,
     /// The body of a block is not compared with its header.
@@ -23,11 +25,12 @@ pub enum PlantedBug {
 }
 
 impl PlantedBug {
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 7] = [
         Self::QuorumTooSmall,
         Self::LockNotPersisted,
         Self::SignatureUnchecked,
         Self::StaleView,
+        Self::SecondProposal,
         Self::UnjustifiedView,
         Self::BodyUnchecked,
     ];
@@ -35,7 +38,7 @@ impl PlantedBug {
 
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Byzantine behaviours and injected bugs exist for PBFT only.
+    /// Byzantine behaviours and injected bugs exist for PBFT and Aura only.
     pub protocol: &'static dyn Protocol,
 
     /// The suite and the keys.

@@ -9,7 +9,7 @@ use althing_types::NodeId;
 
 use crate::counts::Counts;
 use crate::invariants::{
-    Agreement, CertificateQuorum, Commitment, NoDoubleVote, NoFalseAccusation, Validity, Verdict, Violation,
+    Agreement, CertificateQuorum, Commitment, NoDoubleVote, NoFalseAccusation, Schedule, Validity, Verdict, Violation,
 };
 use crate::plan::Plan;
 use crate::suite::Crypto;
@@ -23,6 +23,7 @@ pub struct Oracle {
     no_double_vote: NoDoubleVote,
     certificate_quorum: CertificateQuorum,
     no_false_accusation: NoFalseAccusation,
+    pub(crate) schedule: Schedule,
     /// Which set of sealers follows each height.
     epochs: BTreeMap<u64, usize>,
     /// The first violation of an invariant.
@@ -39,6 +40,7 @@ impl Oracle {
             no_double_vote: NoDoubleVote::default(),
             certificate_quorum: CertificateQuorum::new(crypto, genesis),
             no_false_accusation: NoFalseAccusation::new(plan),
+            schedule: Schedule::default(),
             epochs: BTreeMap::from([(0, 0)]),
             violation: None,
             counts: Counts::default(),
@@ -104,6 +106,7 @@ impl Oracle {
             self.certificate_quorum.committed(&commitment, &sealers, plan.protocol),
             self.agreement.committed(&commitment),
             self.validity.committed(&commitment, plan),
+            self.schedule.committed(&commitment, &sealers, plan),
         ] {
             self.note(verdict);
         }

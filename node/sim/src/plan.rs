@@ -3,7 +3,7 @@
 use althing_consensus::Protocol;
 use althing_types::codec::BLOCK_CONTENT_BYTES_MAX;
 use althing_types::genesis::ConsensusKind;
-use althing_types::{FaultModel, NodeId, SealerSet};
+use althing_types::{FaultModel, NodeId, SealerSet, Steps};
 
 use crate::block::Block;
 use crate::byzantine::LiarKind;
@@ -30,7 +30,8 @@ pub enum NodeFault {
 #[derive(Clone, Debug)]
 pub struct Plan {
     pub protocol: &'static dyn Protocol,
-
+    /// The schedule of Aura.
+    pub steps: Option<Steps>,
     /// The nodeID of each identity, ascending.
     pub ids: Vec<NodeId>,
     /// Indexed by identity.
@@ -75,7 +76,7 @@ impl Plan {
             .collect();
         let members = draw_members(random, sealing, count);
         let mut faults = draw_faults(random, &members, count, protocol.fault_model());
-        if protocol.kind() != ConsensusKind::Pbft {
+        if !matches!(protocol.kind(), ConsensusKind::Pbft | ConsensusKind::Aura) {
             // The liars rewrite PBFT's messages.
             for fault in faults.iter_mut().filter(|fault| matches!(fault, NodeFault::Liar(_))) {
                 *fault = NodeFault::Honest;
@@ -109,7 +110,9 @@ impl Plan {
             ids,
             faults,
             chaos_ms,
+            steps: None,
         }
+        .with_steps(random)
     }
 
     /// The plan of a [`crate::Scenario`].
@@ -118,6 +121,7 @@ impl Plan {
         let ids: Vec<NodeId> = keys.map(|key| NodeId::new(key.public_key())).collect();
         Self {
             protocol: options.protocol,
+            steps: None,
             sets: vec![SealerSet::new(ids[..sealers].to_vec())],
             faults: faults.to_vec(),
             begins: false,

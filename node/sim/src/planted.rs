@@ -25,15 +25,18 @@ pub(crate) fn plant(
     genesis: B256,
 ) -> Box<dyn Consensus> {
     match bug {
-        Some(bug @ (PlantedBug::QuorumTooSmall | PlantedBug::StaleView | PlantedBug::UnjustifiedView)) => {
-            Box::new(Planted {
-                bug,
-                core,
-                key,
-                hash,
-                genesis,
-            })
-        }
+        Some(
+            bug @ (PlantedBug::QuorumTooSmall
+            | PlantedBug::StaleView
+            | PlantedBug::SecondProposal
+            | PlantedBug::UnjustifiedView),
+        ) => Box::new(Planted {
+            bug,
+            core,
+            key,
+            hash,
+            genesis,
+        }),
         _ => core,
     }
 }
@@ -123,6 +126,12 @@ impl Consensus for Planted {
             }
             (PlantedBug::StaleView, Some(Message::Proposal(proposal))) if votes && proposal.view < status.view => {
                 vec![self.prepare(&proposal)]
+            }
+            (PlantedBug::SecondProposal, Some(Message::Proposal(proposal))) if votes => {
+                let mut outputs = self.core.step(now, input);
+                let is_second = outputs.iter().any(|it| matches!(it, Output::Evidence(_)));
+                outputs.extend(is_second.then(|| self.prepare(&proposal)));
+                outputs
             }
             _ => self.core.step(now, input),
         };

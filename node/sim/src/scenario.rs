@@ -15,7 +15,7 @@ use crate::workload::REPLACE_MS;
 use crate::{Counts, OldRules, Options, Violation, transaction};
 
 #[derive(Debug)]
-pub struct Scenario(Cluster);
+pub struct Scenario(pub(crate) Cluster);
 
 impl Scenario {
     /// Starts a group that has begun, with a node for each fault. The first `sealers` seal, and the others observe. The pairs in `apart`
@@ -30,7 +30,7 @@ impl Scenario {
         Self::of(Plan { begins: true, ..plan }, old_rules)
     }
 
-    fn of(plan: Plan, old_rules: OldRules) -> Self {
+    pub(crate) fn of(plan: Plan, old_rules: OldRules) -> Self {
         let options = Options::toy();
         let mut cluster = Cluster::with_plan(plan, Random::new(0), &options);
         (cluster.old_rules, cluster.is_healed) = (old_rules, true);

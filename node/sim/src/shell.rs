@@ -12,6 +12,8 @@ use crate::invariants::Commitment;
 impl Cluster {
     /// Records a final decision and queues the block for writing.
     pub(crate) fn decide(&mut self, n: usize, stored: StoredBlock) {
+        let clocks = (0..self.nodes.len()).map(|n| self.unix_ms(n));
+        self.oracle.schedule.latest_ms = clocks.max().unwrap_or_default();
         let Some(node) = self.nodes.get_mut(n) else { return };
         if !node.faulty {
             let StoredBlock {
@@ -72,6 +74,9 @@ impl Cluster {
         if block.corrupt || block.unix_ms <= head.unix_ms {
             return invalid("the state root differs");
         }
+        if !self.plan.is_in_step(&head, &block, node.ledger.epoch()) {
+            return invalid("it does not fit the schedule");
+        }
         let unknown = |transaction: &u64| !self.submitted.contains(transaction);
         if block
             .transactions
@@ -94,9 +99,10 @@ impl Cluster {
         let transactions = node.pool.offer(&self.plan);
         let current = node.ledger.head() == parent && parent.height + 1 == slot.height;
         let empty = transactions.is_empty() && slot.view == 0;
-        let built = (current && !empty).then(|| {
+        let built = (current && (!empty || self.plan.steps.is_some())).then(|| {
             let proposer = u8::try_from(node.identity).unwrap_or_default();
-            let unix_ms = unix_ms.max(parent.unix_ms + 1);
+            let sealers = self.plan.sealers(node.ledger.epoch());
+            let unix_ms = self.plan.block_ms(&parent, unix_ms, node.identity, &sealers);
             let height = slot.height;
             let block = Block {
                 height,
@@ -107,6 +113,7 @@ impl Cluster {
                 corrupt: false,
                 transactions,
             };
+            self.oracle.schedule.built(block.hash(hash));
             BuiltBlock {
                 candidate: block.candidate(hash),
                 next_sealers: self.plan.sealers(self.plan.epoch_after(node.ledger.epoch(), &block)),

@@ -49,7 +49,7 @@ impl Cluster {
 
     /// The liars and the check for double votes read the messages of PBFT.
     fn as_pbft(&self, bytes: &[u8]) -> Option<Message> {
-        let is_pbft = self.plan.protocol.kind() == ConsensusKind::Pbft;
+        let is_pbft = matches!(self.plan.protocol.kind(), ConsensusKind::Pbft | ConsensusKind::Aura);
         is_pbft.then(|| decode_message(bytes, LIMITS, &self.reader()).ok())?
     }
 

@@ -37,6 +37,7 @@ impl GroupRpc {
             genesis_hash: group.served().genesis_hash,
             own: group.own(),
             consensus: genesis.consensus.kind,
+            steps: genesis.consensus.steps(),
             state: genesis.state,
             gas_limit: genesis.gas_limit,
         };

@@ -25,6 +25,7 @@ pub(super) fn state_error(error: StateError) -> BackendError {
 pub(super) fn header(ledger: &Ledger, height: u64) -> Result<Option<HeaderView>, BackendError> {
     let stored = ledger.header(height).map_err(error)?;
     Ok(stored.map(|stored| HeaderView {
+        unix_ms: stored.section.unix_ms,
         hash: stored.hash,
         header: stored.header,
     }))

@@ -21,6 +21,7 @@ use althing_types::{
 use super::audience::members;
 use super::parallel::{ExecutionTime, Parallelism};
 use super::recovery::BlockRecovery;
+use super::schedule::{block_ms, check_turn};
 use super::time_budget::TimeBudget;
 use super::{ActiveConfig, UsedIds};
 use crate::cpu::CpuTimer;
@@ -235,7 +236,8 @@ impl Assembler {
         proposer: &NodeId,
         wall_ms: u64,
     ) -> Result<(SealedBlock, Exclusions, StageTimes), AssembleError> {
-        let unix_ms = wall_ms.max(parent.unix_ms + 1);
+        let carried = self.carried_in(ledger, parent, first.as_ref().map(|first| &first.transaction))?;
+        let unix_ms = block_ms(ledger, parent.unix_ms, carried.as_ref(), proposer, wall_ms);
         let config = self.active_config.config();
         let context = self.context(parent.height + 1, unix_ms, Some(proposer), &config);
         let budget = (self.time_budget)(context.limits.execution_ms());
@@ -269,24 +271,8 @@ impl Assembler {
             .section
             .proposer()
             .ok_or_else(|| invalid("it names no proposer"))?;
-        if block.section.unix_ms <= parent.unix_ms {
-            return Err(invalid(format!(
-                "its time {unix_ms} ms is not after its parent's {} ms",
-                parent.unix_ms
-            )));
-        }
         let carried = self.carried(ledger, parent, block)?;
-        let parent_sealers = &ledger.head().next_sealers;
-        if !carried
-            .as_ref()
-            .map_or(parent_sealers, |carried| &carried.sealers)
-            .contains(&proposer)
-        {
-            return Err(invalid(format!(
-                "its proposer {} does not seal at its height",
-                proposer.short()
-            )));
-        }
+        check_turn(ledger, parent.unix_ms, carried.as_ref(), &proposer, unix_ms).map_err(invalid)?;
         let context = self.context(
             parent.height + 1,
             unix_ms,

@@ -620,3 +620,16 @@ fn shortage_is_recognised_when_a_system_contract_cannot_read() {
     let reason = AssembleError::from(error).of_certified_block();
     assert_eq!(reason.cause, althing_types::HaltCause::TooManyOpenFiles);
 }
+
+#[test]
+fn second_block_of_a_step_is_invalid() {
+    let mut aura = genesis();
+    aura.consensus.kind = althing_types::genesis::ConsensusKind::Aura;
+    aura.consensus.step_ms = Some(2_000);
+    let fixture = Fixture::of(&aura);
+    let mut sealed = fixture.build(&fixture.assembler, &[]);
+    fixture.verify(&sealed).unwrap();
+    Arc::make_mut(&mut sealed.block).section.unix_ms -= 1;
+    let refusal = fixture.verify(&sealed).unwrap_err().to_string();
+    assert!(refusal.contains("is not after its parent's step"), "{refusal}");
+}

@@ -30,6 +30,7 @@ mod own_account;
 mod parallel;
 mod queue;
 mod recovery;
+mod schedule;
 mod start;
 mod status;
 #[cfg(test)]

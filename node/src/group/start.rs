@@ -65,6 +65,7 @@ pub(super) fn start(
 
     let settings = Settings {
         seal_pause_ms: open.spec.config.min_block_generation_ms,
+        steps: open.ledger.genesis().consensus.steps(),
         ..Settings::with_timeout_ms(context.active_config.config().timeout_ms)
     };
     let (hash, genesis) = (open.suite.hash_fn(), open.ledger.genesis_hash());

@@ -9,6 +9,7 @@ mod sm;
 #[path = "both/mod.rs"]
 mod standard;
 
+mod aura;
 mod ethereum;
 mod one_choice;
 mod ports;

@@ -23,6 +23,7 @@ pub mod receipt;
 pub mod recovery;
 pub mod sealers;
 pub mod state;
+pub mod steps;
 pub mod transaction;
 
 pub use alloy_consensus::Header;
@@ -39,6 +40,7 @@ pub use receipt::Receipt;
 pub use recovery::Recovery;
 pub use sealers::SealerSet;
 pub use state::{Account, ChangeSet, StateError, StateReader};
+pub use steps::Steps;
 pub use transaction::{RecoveredTransaction, Transaction};
 
 /// The hash of transactions, blocks, receipts and state in this ledger's edition (Keccak-256 or SM3).

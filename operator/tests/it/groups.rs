@@ -196,7 +196,10 @@ fn a_group_is_not_recorded_when_no_node_could_run_it() {
     edge.observed.protocol_versions.insert(node("node-0"), 1);
     for (genesis, field) in [
         (json!({"protocolVersion": 2}), "spec.genesis.protocolVersion"),
-        (json!({"consensus": {"type": "Aura"}}), "spec.genesis.consensus.type"),
+        (
+            json!({"consensus": {"type": "Aura", "stepDuration": "0s"}}),
+            "spec.genesis.consensus.stepDuration",
+        ),
         (json!({"consensus": {"type": "Raft"}}), "spec.genesis.consensus.type"),
         (
             json!({"consensus": {"heartbeat": "10ms"}}),

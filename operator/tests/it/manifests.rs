@@ -128,7 +128,7 @@ fn a_text_that_yaml_reads_as_a_number_asks_for_quotation_marks() {
 fn the_rules_of_the_definitions_hold_without_an_api_server() {
     check(
         &format!("{GROUP}    consensus: {{type: Aura}}\n"),
-        &["Aura needs heartbeat"],
+        &["Aura needs stepDuration"],
     );
     check(
         &format!("{NODE}  image: x\n  external: {{address: \"h:1\"}}\n"),

@@ -90,7 +90,7 @@ fn refused() -> Vec<(&'static str, String, &'static str)> {
         (
             "Aura without its clock",
             group("sealers: [node-0]\n    consensus: {type: Aura}"),
-            "Aura needs heartbeat",
+            "Aura needs stepDuration",
         ),
         (
             "a hash that is none",

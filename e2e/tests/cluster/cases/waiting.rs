@@ -335,7 +335,7 @@ fn refused() -> Vec<(String, &'static str)> {
             document("Node", "node-1", "{agency: agency-a, p2p: {advertise: nowhere}}"),
             "spec.p2p.advertise",
         ),
-        (group("node-0", aura), "Aura needs heartbeat"),
+        (group("node-0", aura), "Aura needs stepDuration"),
         (
             document("Node", "node-1", "{agency: agency-a, rpc: {port: 9545}}"),
             "rpc.port (8545), channel.port (20200) and metrics.port (9545) must differ",

@@ -176,8 +176,7 @@ impl Pbft {
     }
 
     pub(super) fn leader(&self) -> Option<NodeId> {
-        let Slot { height, view } = self.round.slot;
-        self.sealers.leader(height, view).copied()
+        self.leader_of(self.round.slot.view)
     }
 
     /// Whether this node takes part in this height: it seals, and has not lost its vote log.

@@ -9,6 +9,8 @@
 //!                                                  └─ f + 1 of a higher view: jump there
 //! ```
 //!
+//! `schedule` has the few places in which Aura differs: its leader follows from the parent's time, and proposes by the clock.
+//!
 //! A step takes one input into the state and then applies the rules until none applies; each rule reads only the
 //! state. So a rule cannot be missed because messages came in another order than expected.
 
@@ -26,6 +28,7 @@ mod record;
 mod round;
 mod round_change;
 mod round_changes;
+mod schedule;
 mod start;
 mod tag;
 mod timers;

@@ -62,6 +62,7 @@ impl Pbft {
         if slot.view == 0 {
             return match self.round.built {
                 Some(block) => self.propose(block, Vec::new(), None),
+                None if self.block_is_scheduled() => self.request_block(),
                 None => self.reasons.can_build() && self.pause_is_over() && self.request_block(),
             };
         }
@@ -95,7 +96,7 @@ impl Pbft {
 
     fn request_block(&mut self) -> bool {
         let slot = self.round.slot;
-        if self.round.build != Build::Open {
+        if self.round.build != Build::Open || self.until_step_ms() > 0 {
             return false;
         }
         self.round.build = Build::Running;
@@ -136,12 +137,12 @@ impl Pbft {
 
     /// Accepts a proposal that comes from the view's leader, is justified, extends the head and has an acceptable timestamp.
     pub(super) fn on_proposal(&mut self, proposal: Proposal) {
-        let Slot { height, view } = proposal.slot();
+        let view = proposal.view;
         let sender = proposal.by.sealer;
         if !self.sealers.contains(&sender) {
             return self.refuse(sender, Refusal::NotASealer);
         }
-        if self.sealers.leader(height, view) != Some(&sender) {
+        if self.leader_of(view) != Some(sender) {
             return self.refuse(sender, Refusal::NotTheLeader);
         }
         if view < self.round.slot.view {
@@ -258,7 +259,7 @@ impl Pbft {
         } else if proposal.candidate.unix_ms > latest {
             Some(Refusal::TooFarInTheFuture)
         } else {
-            None
+            self.off_schedule(proposal)
         }
     }
 

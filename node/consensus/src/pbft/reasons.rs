@@ -15,6 +15,7 @@ pub const TIMEOUTS_MAX: u8 = 3;
 
 #[derive(Debug, Default)]
 pub(super) struct WorkReasons {
+    is_released: bool,
     pool: bool,
     full: bool,
     heartbeat: bool,
@@ -23,6 +24,7 @@ pub(super) struct WorkReasons {
 
 impl WorkReasons {
     pub(super) fn set(&mut self, reason: WorkReason, on: bool) {
+        self.is_released = true;
         match reason {
             WorkReason::Pool => self.pool = on,
             WorkReason::Full => self.full = on,
@@ -39,6 +41,11 @@ impl WorkReasons {
                 }
             }
         }
+    }
+
+    /// Whether the shell has reported on its pool, be it empty. It does not before a new group may begin (spec/ledger.md 3, "Abstention").
+    pub(super) const fn is_released(&self) -> bool {
+        self.is_released
     }
 
     /// Whether there is any reason to build a block.

@@ -28,7 +28,7 @@ impl Pbft {
             return self.refuse(sender, Refusal::Unjustified);
         }
         // Only the leader of that view needs the block. Without the proof a sealer could fill this node with blocks.
-        let leads = self.sealers.leader(change.slot.height, view) == Some(&self.me);
+        let leads = self.leader_of(view) == Some(self.me);
         if let Some(candidate) = candidate.filter(|_| leads && certificate.is_some() && view >= self.round.slot.view) {
             self.hold(&candidate, view);
         }
@@ -121,10 +121,7 @@ impl Pbft {
         };
         let core = self.change_message(&own, false);
         self.send(To::All, &core, own.after);
-        let leader = self
-            .sealers
-            .leader(own.change.slot.height, own.change.slot.view)
-            .copied();
+        let leader = self.leader_of(own.change.slot.view);
         if let Some(leader) = leader.filter(|leader| *leader != self.me && own.change.claim.is_some()) {
             let full = self.change_message(&own, true);
             self.send(To::One(leader), &full, own.after);

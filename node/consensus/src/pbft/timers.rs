@@ -145,18 +145,20 @@ impl Pbft {
         } else {
             self.timers.resend.cancel(Timer::Resend, &mut self.out);
         }
+        self.update_step_timer();
         self.update_behind_timer();
     }
 
     /// The round timer runs only if a valid proposal was seen at this height, a heartbeat or a forwarded transaction waits, or f + 1 round
     /// changes arrived. A view entered by a round change must also have been reached by a quorum (PBFT 4.5.2), so that an isolated node
-    /// does not keep advancing its view.
+    /// does not keep advancing its view. With steps a block is always due, and a leader's time begins with its step.
     fn round_timer_runs(&self) -> bool {
         let view = self.round.slot.view;
         let changed = self.round.round_changes.count_from(view.max(1)) >= self.weak_quorum();
-        let reason = self.round.proposal_seen || self.reasons.wait_for_leader() || changed;
+        let reason = self.round.proposal_seen || self.reasons.wait_for_leader() || changed || self.block_is_scheduled();
+        let has_begun = self.round.accepted.is_some() || self.until_step_ms() == 0;
         let quorum_in_view = view == 0 || self.round.accepted.is_some() || self.present_from(view) >= self.quorum();
-        self.may_vote() && reason && quorum_in_view
+        self.may_vote() && reason && has_begun && quorum_in_view
     }
 
     /// Counts the sealers, including this one, that have reached this view. Votes count as well as round changes, because a sealer that
@@ -180,15 +182,16 @@ impl Pbft {
         let full = self.settings.round_ms(view);
         let first_rotation = usize::try_from(view).is_ok_and(|view| view < self.sealers.len());
         let short = self.settings.timeout_ms_absent;
-        match self
+        let connected = match self
             .leader()
             .filter(|leader| *leader != self.me && first_rotation && self.round.accepted.is_none())
         {
-            Some(leader) if !self.connected.contains(&leader) => full.min(short),
+            Some(leader) if !self.connected.contains(&leader) => return full.min(short),
             // A leader that is back still pauses between blocks. With less time than that it would miss every later turn too.
             Some(leader) if self.missed.contains(&leader) => full.min(short.max(2 * self.settings.seal_pause_ms)),
             _ => full,
-        }
+        };
+        connected.max(self.turn_ms())
     }
 
     /// Restarts the round timer with its full duration, after a proposal.

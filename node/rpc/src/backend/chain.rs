@@ -17,6 +17,8 @@ pub struct HeaderView {
     /// The block hash.
     pub hash: B256,
     pub header: Header,
+    /// The block's time in milliseconds since 1970.
+    pub unix_ms: u64,
 }
 
 /// A block with what its readers need beside it.

@@ -64,6 +64,8 @@ pub struct GroupInfo {
     pub own: NodeId,
     /// How blocks are agreed on.
     pub consensus: ConsensusKind,
+    /// The schedule of an Aura group.
+    pub steps: Option<althing_types::Steps>,
     /// The commitment scheme of the state root.
     pub state: StateKind,
     /// Gas a call may use when it names none.

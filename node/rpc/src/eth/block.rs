@@ -23,18 +23,18 @@ pub(super) fn number(call: &Call<'_>) -> Answer {
 /// `eth_getBlockByNumber`, `eth_getBlockByHash`.
 pub(super) fn by_selector(call: &Call<'_>) -> Answer {
     let full = call.arguments.optional(1, "full transactions")?.unwrap_or(false);
-    let view = requested_block(call, &*call.group()?)?;
-    call.answer(&view.as_ref().map(|view| BlockObject::new(view, full)))
+    let group = call.group()?;
+    let (view, steps) = (requested_block(call, &*group)?, group.info().steps);
+    call.answer(&view.as_ref().map(|view| BlockObject::new(view, full, steps)))
 }
 
 /// `eth_getHeaderByNumber`, `eth_getHeaderByHash`, as in go-ethereum.
 pub(super) fn header(call: &Call<'_>) -> Answer {
-    let view = requested_block(call, &*call.group()?)?;
-    call.answer(
-        &view
-            .as_ref()
-            .map(|view| HeaderObject::new(view.hash, &view.block.header)),
-    )
+    let group = call.group()?;
+    let view = requested_block(call, &*group)?;
+    call.answer(&view.as_ref().map(|view| {
+        HeaderObject::new(view.hash, &view.block.header).with_step(group.info().steps, view.block.section.unix_ms)
+    }))
 }
 
 /// `eth_getBlockTransactionCountByNumber`, `eth_getBlockTransactionCountByHash`.

@@ -5,7 +5,7 @@ use alloy_consensus::{EMPTY_OMMER_ROOT_HASH, Header, Transaction as _, TxEnvelop
 use alloy_eips::eip7702::SignedAuthorization;
 use alloy_rlp::Encodable;
 use althing_types::transaction::Envelope;
-use althing_types::{Address, B256, Bloom, Bytes, FiscoTransaction, Log, Receipt, RecoveredTransaction, U256};
+use althing_types::{Address, B256, Bloom, Bytes, FiscoTransaction, Log, Receipt, RecoveredTransaction, Steps, U256};
 use serde::Serialize;
 
 use crate::backend::{BlockView, LogEntry, MinedReceipt, TransactionLocation};
@@ -42,6 +42,16 @@ pub(crate) struct HeaderObject<'a> {
     parent_beacon_block_root: Option<B256>,
     #[serde(skip_serializing_if = "Option::is_none")]
     requests_hash: Option<B256>,
+    #[serde(flatten)]
+    aura: Option<AuraFields>,
+}
+
+/// The fields that Parity adds to a block of Aura.
+#[derive(Serialize)]
+struct AuraFields {
+    author: Address,
+    /// In decimal, unlike all other numbers.
+    step: String,
 }
 
 impl<'a> HeaderObject<'a> {
@@ -70,7 +80,17 @@ impl<'a> HeaderObject<'a> {
             excess_blob_gas: header.excess_blob_gas.map(Quantity),
             parent_beacon_block_root: header.parent_beacon_block_root,
             requests_hash: header.requests_hash,
+            aura: None,
         }
+    }
+
+    /// Adds `author` and `step` if the group has steps.
+    pub(crate) fn with_step(mut self, steps: Option<Steps>, unix_ms: u64) -> Self {
+        self.aura = steps.map(|steps| AuraFields {
+            author: self.miner,
+            step: steps.at(unix_ms).to_string(),
+        });
+        self
     }
 }
 
@@ -96,7 +116,7 @@ enum Transactions<'a> {
 
 impl<'a> BlockObject<'a> {
     /// A block with its transactions, or with their hashes.
-    pub(crate) fn new(view: &'a BlockView, full: bool) -> Self {
+    pub(crate) fn new(view: &'a BlockView, full: bool, steps: Option<Steps>) -> Self {
         let block = &*view.block;
         let transactions = if full {
             Transactions::Objects(
@@ -109,7 +129,7 @@ impl<'a> BlockObject<'a> {
         };
         let header = &block.header;
         Self {
-            header: HeaderObject::new(view.hash, header),
+            header: HeaderObject::new(view.hash, header).with_step(steps, block.section.unix_ms),
             // Every block of a chain has the same difficulty here.
             total_difficulty: header
                 .difficulty

@@ -45,7 +45,7 @@ impl<'a> SimulatedObject<'a> {
             CallObject::new(call, logs.collect())
         });
         Self {
-            block: BlockObject::new(view, full),
+            block: BlockObject::new(view, full, None),
             calls: calls.collect(),
         }
     }

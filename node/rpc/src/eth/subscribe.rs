@@ -227,7 +227,8 @@ fn read_blocks(
         Topic::Heads => {
             for height in next.height..=last {
                 let view = group.header(height)?.ok_or_else(|| RpcError::no_block(height))?;
-                messages.push(json(&HeaderObject::new(view.hash, &view.header))?);
+                let header = HeaderObject::new(view.hash, &view.header);
+                messages.push(json(&header.with_step(group.info().steps, view.unix_ms))?);
             }
             Ok((messages, LogCursor::at(last + 1)))
         }

@@ -23,7 +23,7 @@ const OBSERVER_INDEX: u64 = u16::MAX as u64;
 pub(super) fn pbft_view(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     match (group.info().consensus, group.consensus_status().view) {
-        (ConsensusKind::Pbft, Some(view)) => call.answer(&Quantity(view)),
+        (ConsensusKind::Pbft | ConsensusKind::Aura, Some(view)) => call.answer(&Quantity(view)),
         _ => Err(error::no_view()),
     }
 }
@@ -65,7 +65,10 @@ fn own_status(group: &dyn GroupBackend, status: &ConsensusStatus) -> Map<String,
     set("nodeId", json!(info.own));
     set("nodeNum", json!(status.sealers.len()));
     set("node_index", json!(index.map_or(OBSERVER_INDEX, |index| index as u64)));
-    set("omitEmptyBlock", json!(true));
+    set("omitEmptyBlock", json!(info.steps.is_none()));
+    if let Some(steps) = info.steps {
+        set("stepDuration", json!(steps.duration_ms()));
+    }
     set("protocolId", json!(info.group.get() << 16 | module));
     for (position, sealer) in status.sealers.iter().enumerate() {
         set(&format!("sealer.{position}"), json!(sealer));

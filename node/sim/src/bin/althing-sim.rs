@@ -7,12 +7,16 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
+use althing_consensus::{PROTOCOLS, Protocol};
 use althing_sim::{Counts, Options, PlantedBug, Report, run};
 use clap::{Parser, ValueEnum};
 
 /// Runs the consensus with seeded faults and Byzantine nodes, and checks its invariants.
 #[derive(Debug, Parser)]
 struct Arguments {
+    /// The consensus protocol.
+    #[arg(long, value_parser = protocol, default_value = "pbft")]
+    protocol: &'static dyn Protocol,
     /// The seeds to run, the last excluded.
     #[arg(long, value_parser = range, default_value = "0..1000")]
     seeds: std::ops::Range<u64>,
@@ -33,6 +37,7 @@ enum BugName {
     LockNotPersisted,
     SignatureUnchecked,
     StaleView,
+    SecondProposal,
     UnjustifiedView,
     BodyUnchecked,
 }
@@ -44,10 +49,21 @@ impl From<BugName> for PlantedBug {
             BugName::LockNotPersisted => Self::LockNotPersisted,
             BugName::SignatureUnchecked => Self::SignatureUnchecked,
             BugName::StaleView => Self::StaleView,
+            BugName::SecondProposal => Self::SecondProposal,
             BugName::UnjustifiedView => Self::UnjustifiedView,
             BugName::BodyUnchecked => Self::BodyUnchecked,
         }
     }
+}
+
+fn name(protocol: &dyn Protocol) -> String {
+    format!("{:?}", protocol.kind()).to_lowercase()
+}
+
+fn protocol(text: &str) -> Result<&'static dyn Protocol, String> {
+    let names: Vec<String> = PROTOCOLS.iter().map(|it| name(*it)).collect();
+    let found = PROTOCOLS.iter().copied().find(|it| name(*it) == text);
+    found.ok_or_else(|| format!("accepted is {}", names.join(", ")))
 }
 
 fn range(text: &str) -> Result<std::ops::Range<u64>, String> {
@@ -62,6 +78,7 @@ fn range(text: &str) -> Result<std::ops::Range<u64>, String> {
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
     let options = Options {
+        protocol: arguments.protocol,
         planted: arguments.planted.map(Into::into),
         ..Options::toy()
     };
@@ -110,7 +127,11 @@ fn print(out: &mut impl Write, report: &Report, arguments: &Arguments) -> std::i
         )?;
         let planted = arguments.planted.and_then(|bug| bug.to_possible_value());
         let planted = planted.map_or_else(String::new, |value| format!(" --planted {}", value.get_name()));
-        writeln!(out, "seed {seed}: to see it: althing-sim --replay {seed}{planted}")?;
+        let protocol = name(arguments.protocol);
+        writeln!(
+            out,
+            "seed {seed}: to see it: althing-sim --protocol {protocol} --replay {seed}{planted}"
+        )?;
     }
     Ok(())
 }

@@ -47,9 +47,13 @@ impl LiarContext<'_> {
 
     /// The first view at or above `from` that this node leads at the current height.
     pub fn view_it_leads(&self, from: u64) -> Option<u64> {
-        let height = self.slot.height;
         let end = from.checked_add(8)?;
-        (from..end).find(|view| self.sealers.leader(height, *view) == Some(&self.id()))
+        (from..end).find(|view| self.leads(*view))
+    }
+
+    /// Whether this node leads a view of the current height.
+    pub fn leads(&self, view: u64) -> bool {
+        self.sealers.leader(self.plan.first_turn(&self.head), view) == Some(&self.id())
     }
 
     /// A valid signature with this node's key.
@@ -140,7 +144,7 @@ impl LiarContext<'_> {
         Block {
             height: self.head.height + 1,
             parent: self.head.hash,
-            unix_ms: self.unix_ms.max(self.head.unix_ms + 1),
+            unix_ms: self.plan.block_ms(&self.head, self.unix_ms, self.me, &self.sealers),
             proposer: u8::try_from(self.me).unwrap_or_default(),
             salt: self.random.any(),
             corrupt: false,

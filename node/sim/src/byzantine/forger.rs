@@ -120,9 +120,7 @@ impl Forger {
     /// A second proposal for an abandoned view, which only a node with the stale-view bug accepts.
     fn stale_proposal(context: &mut LiarContext<'_>) -> Option<Bytes> {
         let Slot { height, view } = context.slot;
-        let led = (0..view)
-            .rev()
-            .find(|view| context.sealers.leader(height, *view) == Some(&context.id()))?;
+        let led = (0..view).rev().find(|view| context.leads(*view))?;
         let block = context.block().candidate(context.hash);
         let changes = if led == 0 {
             Vec::new()

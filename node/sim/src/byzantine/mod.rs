@@ -9,6 +9,7 @@ mod forger;
 mod kind;
 mod liar;
 mod lying_sync;
+mod out_of_turn;
 mod silent;
 mod usurper;
 mod withholder;
@@ -22,17 +23,22 @@ pub use forger::Forger;
 pub use kind::LiarKind;
 pub use liar::{Liar, Outbox, Recipient};
 pub use lying_sync::LyingSync;
+pub use out_of_turn::OutOfTurn;
 pub use silent::Silent;
 pub use usurper::Usurper;
 pub use withholder::Withholder;
 
+use crate::plan::Plan;
 use crate::random::Random;
 
 impl LiarKind {
     /// `None` for twins, which are two honest nodes with one key.
-    pub fn liar(self, random: &mut Random, identities: usize) -> Option<Box<dyn Liar>> {
+    pub fn liar(self, random: &mut Random, plan: &Plan) -> Option<Box<dyn Liar>> {
         match self {
-            Self::Silent => Some(Box::new(Silent::new(random, identities))),
+            Self::Silent | Self::BadBlocks | Self::BodySwapper if plan.steps.is_some() && random.per_mille(500) => {
+                Some(Box::new(OutOfTurn))
+            }
+            Self::Silent => Some(Box::new(Silent::new(random, plan.ids.len()))),
             Self::Equivocator => Some(Box::<Equivocator>::default()),
             Self::Twins => None,
             Self::Forger => Some(Box::<Forger>::default()),

@@ -22,6 +22,8 @@ pub struct Withholder {
     /// Whether it hands blocks to every peer that is behind, and often admits its height, so that it is asked for what it withholds.
     is_eager: bool,
     sealers: BTreeMap<u64, SealerSet>,
+    /// Where the rotation of leaders begins at each height.
+    first_turns: BTreeMap<u64, u64>,
     blocks: BTreeMap<B256, Candidate>,
     votes: BTreeMap<(Slot, Phase, B256), BTreeMap<NodeId, SignedBy>>,
 }
@@ -37,6 +39,8 @@ impl Withholder {
     fn record(&mut self, context: &LiarContext<'_>, message: &Message) {
         let sealers = || context.sealers.clone();
         self.sealers.entry(context.slot.height).or_insert_with(sealers);
+        let first_turn = context.plan.first_turn(&context.head);
+        self.first_turns.insert(context.slot.height, first_turn);
         match message {
             Message::Proposal(proposal) => {
                 self.blocks.insert(proposal.candidate.hash, proposal.candidate.clone());
@@ -72,7 +76,8 @@ impl Withholder {
         let prepared = self.certificate(context, height, Phase::Prepare)?;
         let certificate = self.certificate(context, height, Phase::Commit)?;
         let (sealers, locked) = (self.sealers.get(&height)?, prepared.slot.view);
-        let view = (locked + 1..locked + 9).find(|view| sealers.leader(height, *view) == context.plan.ids.get(peer))?;
+        let first = *self.first_turns.get(&height)?;
+        let view = (locked + 1..locked + 9).find(|view| sealers.leader(first, *view) == context.plan.ids.get(peer))?;
         let claim = PreparedClaim {
             view: locked,
             block: prepared.block,

@@ -5,6 +5,7 @@ mod certificate_quorum;
 mod no_double_vote;
 mod no_false_accusation;
 mod progress;
+mod schedule;
 mod validity;
 mod verdict;
 
@@ -13,5 +14,6 @@ pub use certificate_quorum::CertificateQuorum;
 pub use no_double_vote::NoDoubleVote;
 pub use no_false_accusation::NoFalseAccusation;
 pub use progress::Progress;
+pub use schedule::Schedule;
 pub use validity::Validity;
 pub use verdict::{Commitment, Verdict, Violation};

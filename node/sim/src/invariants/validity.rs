@@ -1,5 +1,5 @@
 //! Validity: a committed block extends the chain, executes to the result in its header, and contains only submitted transactions, each
-//! once. An honest leader's block of view 0 is never empty (spec/ledger.md 2).
+//! once. An honest leader's block of view 0 is never empty, unless the group has steps (spec/ledger.md 2).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -68,7 +68,8 @@ impl Validity {
                 ));
             }
         }
-        if certificate.view == 0 && block.transactions.is_empty() && plan.is_honest(usize::from(block.proposer)) {
+        let is_needless = block.transactions.is_empty() && plan.steps.is_none();
+        if certificate.view == 0 && is_needless && plan.is_honest(usize::from(block.proposer)) {
             return broken("it is empty and of view 0".to_owned());
         }
         self.chain.insert(height, (hash, block.unix_ms));

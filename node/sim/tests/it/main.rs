@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "functions that tests share fail the test")]
 
+mod aura;
 mod beginning;
 mod compact;
 mod recovery;

@@ -110,6 +110,7 @@ impl Executor {
         let count = context.assembler.active_config().config().transactions;
         let offered = context.pool.offer(count as usize);
         let first = self.first(slot);
+        let may_be_empty = may_be_empty || context.ledger.genesis().consensus.steps().is_some();
         if offered.is_empty() && !may_be_empty && first.is_none() {
             return self.notify(DriverEvent::Built { slot, built: None });
         }

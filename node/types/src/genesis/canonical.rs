@@ -63,6 +63,8 @@ struct SeatDocument {
 struct ConsensusDocument {
     heartbeat_ms: Option<u64>,
     max_transactions: u32,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    step_ms: Option<u64>,
     timeout_ms: u64,
     r#type: ConsensusKind,
 }
@@ -179,6 +181,7 @@ impl From<&Genesis> for Document {
             consensus: ConsensusDocument {
                 heartbeat_ms: genesis.consensus.heartbeat_ms,
                 max_transactions: genesis.consensus.max_transactions,
+                step_ms: genesis.consensus.step_ms,
                 timeout_ms: genesis.consensus.timeout_ms,
                 r#type: genesis.consensus.kind,
             },
@@ -224,6 +227,7 @@ impl Document {
                 max_transactions: self.consensus.max_transactions,
                 timeout_ms: self.consensus.timeout_ms,
                 heartbeat_ms: self.consensus.heartbeat_ms,
+                step_ms: self.consensus.step_ms,
             },
             sealers: SealerSet::new(self.sealers),
             state: self.state,

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use super::{AccountsError, ConsensusKind, Genesis, GenesisError};
+use super::{AccountsError, ConsensusConfig, ConsensusKind, Genesis, GenesisError};
 use crate::codec::{BLOCK_CONTENT_BYTES_MAX, SEALERS_MAX};
 
 /// Numbers that JavaScript clients read without loss.
@@ -22,6 +22,8 @@ pub(super) const TRANSACTIONS: RangeInclusive<u32> = 1..=crate::codec::BLOCK_TRA
 pub(super) const TIMEOUTS: RangeInclusive<u64> = 100..=60_000;
 /// Milliseconds between empty blocks.
 pub(super) const HEARTBEATS: RangeInclusive<u64> = 100..=3_600_000;
+/// Milliseconds of a step. With longer ones, two skipped steps would outlast half a proof of life and count as a standstill.
+pub(super) const STEPS: RangeInclusive<u64> = 100..=10_000;
 /// Gas; the lower bound is FISCO's for `tx_gas_limit`.
 pub(super) const GAS_LIMITS: RangeInclusive<u64> = 100_000..=SAFE_INTEGER;
 /// Bytes of a block.
@@ -69,14 +71,7 @@ pub(super) fn check(source: &str, genesis: &Genesis) -> Result<(), GenesisError>
     range("evmChainId", genesis.evm_chain_id, EVM_CHAIN_IDS)?;
     range("gasLimit", genesis.gas_limit, GAS_LIMITS)?;
     range("blockBytes", genesis.block_bytes, BLOCK_BYTES)?;
-    if genesis.consensus.kind == ConsensusKind::Aura && genesis.consensus.heartbeat_ms.is_none() {
-        return Err(rule(
-            source,
-            "consensus.heartbeatMs",
-            "none",
-            "a heartbeat, because Aura seals by the clock",
-        ));
-    }
+    check_steps(source, &genesis.consensus)?;
     if !(1..=SEALERS_MAX).contains(&genesis.sealers.len()) {
         return Err(rule(
             source,
@@ -87,6 +82,24 @@ pub(super) fn check(source: &str, genesis: &Genesis) -> Result<(), GenesisError>
     }
     check_accounts(genesis).map_err(|error| GenesisError::Accounts(source.to_owned(), error))?;
     check_committee(source, genesis)
+}
+
+fn check_steps(source: &str, consensus: &ConsensusConfig) -> Result<(), GenesisError> {
+    let field = "consensus.stepMs";
+    let durations = format!("{} to {}", STEPS.start(), STEPS.end());
+    match (consensus.kind, consensus.step_ms, consensus.heartbeat_ms) {
+        (ConsensusKind::Aura, None, _) => {
+            let accepted = format!("{durations}, because Aura seals by the clock: set step_duration, in seconds");
+            Err(rule(source, field, "none", accepted))
+        }
+        (ConsensusKind::Aura, Some(found), _) if !STEPS.contains(&found) => Err(rule(source, field, found, durations)),
+        (ConsensusKind::Aura, _, Some(found)) => {
+            let accepted = "none, because Aura makes a block in every step";
+            Err(rule(source, "consensus.heartbeatMs", found, accepted))
+        }
+        (ConsensusKind::Aura, ..) | (_, None, _) => Ok(()),
+        (_, Some(found), _) => Err(rule(source, field, found, "none, because only Aura has steps")),
+    }
 }
 
 /// Refuses accounts that would replace a predeploy or disable a seat.

@@ -24,7 +24,7 @@ use std::collections::BTreeSet;
 use alloy_primitives::address;
 use serde::{Deserialize, Serialize};
 
-use crate::{Address, FaultModel, GroupId, SealerSet};
+use crate::{Address, FaultModel, GroupId, SealerSet, Steps};
 
 /// The format version of the canonical document.
 pub const FORMAT_VERSION: u32 = 1;
@@ -89,6 +89,7 @@ impl Genesis {
                 max_transactions: TRANSACTIONS_DEFAULT,
                 timeout_ms: TIMEOUT_MS_DEFAULT,
                 heartbeat_ms: None,
+                step_ms: None,
             },
             sealers,
             state: StateKind::Storage,
@@ -145,8 +146,17 @@ pub struct ConsensusConfig {
     pub max_transactions: u32,
     /// The timeout of view 0, milliseconds.
     pub timeout_ms: u64,
-    /// Seal an empty block after this many idle milliseconds; none is on demand only. Aura needs it.
+    /// Seal an empty block after this many idle milliseconds; none is on demand only.
     pub heartbeat_ms: Option<u64>,
+    /// The duration of a step, milliseconds. Aura has one, and no other protocol.
+    pub step_ms: Option<u64>,
+}
+
+impl ConsensusConfig {
+    /// The schedule of an Aura group.
+    pub fn steps(&self) -> Option<Steps> {
+        self.step_ms.and_then(Steps::new)
+    }
 }
 
 /// The consensus protocols.
@@ -157,13 +167,13 @@ pub enum ConsensusKind {
     Pbft,
     /// Raft: crash faults only.
     Raft,
-    /// Authority round, final by two thirds.
+    /// Authority round: a block in every step, made final by PBFT's votes.
     Aura,
 }
 
 impl ConsensusKind {
     /// The protocols that the node runs. The others only have a name in the file formats.
-    pub const IMPLEMENTED: &[Self] = &[Self::Pbft];
+    pub const IMPLEMENTED: &[Self] = &[Self::Pbft, Self::Aura];
 
     pub const fn fault_model(self) -> FaultModel {
         match self {

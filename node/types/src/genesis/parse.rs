@@ -92,6 +92,7 @@ fn read_consensus(file: &str, mut section: SectionReader) -> Result<(ConsensusCo
     let keys = ["max_trans_num", "block_tx_count_limit"];
     let max_transactions = section.value_or(&keys, number(limits::TRANSACTIONS), TRANSACTIONS_DEFAULT)?;
     let timeout = section.value(&["consensus_timeout"], thousandths(limits::TIMEOUTS))?;
+    let step_ms = section.value(&["step_duration"], thousandths(limits::STEPS))?;
     let accepted = "a nodeID of 128 hex digits";
     let nodes: Vec<NodeId> = section.list("node", accepted, |text| text.parse().ok())?;
     if nodes.is_empty() {
@@ -118,6 +119,7 @@ fn read_consensus(file: &str, mut section: SectionReader) -> Result<(ConsensusCo
             max_transactions,
             timeout_ms,
             heartbeat_ms: None,
+            step_ms,
         },
         SealerSet::new(nodes),
     ))

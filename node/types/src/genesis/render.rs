@@ -57,6 +57,9 @@ fn write_consensus(ini: &mut IniWriter, genesis: &Genesis) {
         .plain("consensus_type", kind_word(genesis.consensus.kind))
         .plain("max_trans_num", genesis.consensus.max_transactions)
         .plain("consensus_timeout", thousandths_text(genesis.consensus.timeout_ms));
+    if let Some(step_ms) = genesis.consensus.step_ms {
+        ini.plain("step_duration", thousandths_text(step_ms));
+    }
     for (index, sealer) in genesis.sealers.as_slice().iter().enumerate() {
         ini.plain(&format!("node.{index}"), sealer);
     }

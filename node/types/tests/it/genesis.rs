@@ -36,7 +36,8 @@ fn consensus() -> impl Strategy<Value = ConsensusConfig> {
             kind,
             max_transactions,
             timeout_ms,
-            heartbeat_ms: heartbeat.or_else(|| (kind == ConsensusKind::Aura).then_some(1000)),
+            heartbeat_ms: heartbeat.filter(|_| kind != ConsensusKind::Aura),
+            step_ms: (kind == ConsensusKind::Aura).then_some(timeout_ms.min(10_000)),
         })
 }
 
@@ -209,19 +210,22 @@ fn genesis_error_names_location_found_and_accepted() {
 }
 
 #[test]
-fn aura_needs_a_heartbeat() {
-    let aura = SEED.replacen("=pbft\n", "=aura\n", 1);
-    assert!(
-        parse_genesis("group.1.genesis", &aura)
-            .unwrap_err()
-            .to_string()
-            .contains("Aura seals by the clock")
-    );
-    let with = format!("{aura}[block]\nheartbeat_ms=1000\n");
-    assert_eq!(
-        parse_genesis("group.1.genesis", &with).unwrap().consensus.heartbeat_ms,
-        Some(1000)
-    );
+fn only_aura_has_steps_and_it_has_no_heartbeat() {
+    let parse = |consensus: &str, more: &str| {
+        let text = SEED.replacen("=pbft\n", consensus, 1) + more;
+        parse_genesis("group.1.genesis", &text).map_err(|error| error.to_string())
+    };
+    let aura = "=aura\nstep_duration=2\n";
+    assert_eq!(parse(aura, "").unwrap().consensus.step_ms, Some(2_000));
+    for (consensus, more, words) in [
+        ("=aura\n", "", "Aura seals by the clock"),
+        ("=aura\nstep_duration=0\n", "", "step_duration"),
+        ("=pbft\nstep_duration=2\n", "", "only Aura has steps"),
+        (aura, "[block]\nheartbeat_ms=1000\n", "a block in every step"),
+    ] {
+        let refusal = parse(consensus, more).unwrap_err();
+        assert!(refusal.contains(words), "{refusal}");
+    }
 }
 
 #[test]

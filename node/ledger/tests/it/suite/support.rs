@@ -60,6 +60,7 @@ pub(crate) fn genesis(state: StateKind) -> Genesis {
             max_transactions: 1000,
             timeout_ms: 3000,
             heartbeat_ms: None,
+            step_ms: None,
         },
         sealers: SealerSet::new((1..=4).map(node).collect()),
         state,

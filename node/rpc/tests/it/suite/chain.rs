@@ -74,6 +74,7 @@ impl MemoryGroup {
             } else {
                 ConsensusKind::Pbft
             },
+            steps: None,
             state,
             gas_limit: 300_000_000,
         };
@@ -210,6 +211,7 @@ impl GroupBackend for MemoryGroup {
 
     fn header(&self, height: u64) -> Result<Option<HeaderView>, BackendError> {
         let view = |b: &BlockView| HeaderView {
+            unix_ms: b.block.section.unix_ms,
             hash: b.hash,
             header: b.block.header.clone(),
         };

@@ -1,0 +1,70 @@
+//! The seam between voting and schedule: who leads a view, from when, and which block times fit it. Without [`Settings::steps`] the
+//! leader follows from the height and a block is made on demand. With them the schedule is Aura's (ADR 0075).
+//!
+//! Under both a view counts failed rounds, never steps: it does not depend on a clock, so the rules for changing it are the same. View `v`
+//! belongs to the step `parent's + 1 + v`. If that step is long past, its leader has had a later one too, and puts its block there.
+//!
+//! [`Settings::steps`]: crate::Settings::steps
+
+use althing_types::{NodeId, Steps};
+
+use super::{Pbft, Proposal};
+use crate::{Refusal, Timer};
+
+impl Pbft {
+    /// The leader of a view of the height in flight.
+    pub(super) fn leader_of(&self, view: u64) -> Option<NodeId> {
+        let steps = self.settings.steps;
+        let first = steps.map_or(self.round.slot.height, |steps| steps.after(self.head.unix_ms));
+        self.sealers.leader(first, view).copied()
+    }
+
+    fn step_of(&self, steps: Steps, view: u64) -> u64 {
+        steps.after(self.head.unix_ms).saturating_add(view)
+    }
+
+    /// How long it is until the step of the current view begins, by this node's clock. Until then its leader builds nothing, and is not
+    /// waited for.
+    pub(super) fn until_step_ms(&self) -> u64 {
+        self.settings.steps.map_or(0, |steps| {
+            let step = self.step_of(steps, self.round.slot.view);
+            steps.start_ms(step).saturating_sub(self.now.unix_ms)
+        })
+    }
+
+    /// Whether the schedule wants a block at this height, with or without transactions.
+    pub(super) const fn block_is_scheduled(&self) -> bool {
+        self.settings.steps.is_some() && self.reasons.is_released()
+    }
+
+    /// Wakes the rules when the step begins.
+    pub(super) fn update_step_timer(&mut self) {
+        let left_ms = self.until_step_ms();
+        if let Some(steps) = self.settings.steps.filter(|_| left_ms > 0 && self.may_vote()) {
+            // Timers are monotonic, and the wall clock may be set meanwhile.
+            let after_ms = left_ms.min(steps.duration_ms());
+            self.timers
+                .seal
+                .set_if_idle(self.now, after_ms, Timer::Seal, &mut self.out);
+        }
+    }
+
+    /// The least time for a connected leader to propose: its whole step, also if its clock is a step behind.
+    pub(super) fn turn_ms(&self) -> u64 {
+        let grace_ms = self.settings.timeout_ms_absent;
+        self.settings.steps.map_or(0, |steps| steps.duration_ms() + grace_ms)
+    }
+
+    /// The part of the schedule that only a voter can check; [`Steps::check`] is the rest.
+    pub(super) fn off_schedule(&self, proposal: &Proposal) -> Option<Refusal> {
+        let steps = self.settings.steps?;
+        let step = steps.at(proposal.candidate.unix_ms);
+        // A block is not signed by its author, so a leader could make one in another's name. A prepared block keeps its step and author.
+        if proposal.certificate.is_none() && Steps::primary(step, &self.sealers) != Some(&proposal.by.sealer) {
+            return Some(Refusal::NotTheLeader);
+        }
+        // A block in a later rotation takes the steps of all other sealers, so those must really be over.
+        let latest = self.step_of(steps, proposal.view).max(steps.after(self.now.unix_ms));
+        (step > latest).then_some(Refusal::TooFarInTheFuture)
+    }
+}

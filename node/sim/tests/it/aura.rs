@@ -1,0 +1,129 @@
+//! Aura's schedule, by seeds and by scripts. The simulator's invariant checks the step and the author of every block.
+
+use althing_consensus::AuraProtocol;
+use althing_sim::byzantine::{LiarKind, OutOfTurn, Silent};
+use althing_sim::plan::NodeFault;
+use althing_sim::random::Random;
+use althing_sim::{Options, PlantedBug, Scenario, run};
+
+use super::first_violation;
+
+const STEP_MS: u64 = 2_000;
+const HONEST: [NodeFault; 5] = [NodeFault::Honest; 5];
+
+fn aura() -> Options {
+    Options {
+        protocol: &AuraProtocol,
+        ..Options::toy()
+    }
+}
+
+/// Five authorities, of which the last has this fault.
+fn with_liar(kind: LiarKind) -> Scenario {
+    let mut faults = HONEST;
+    faults[4] = NodeFault::Liar(kind);
+    Scenario::aura(STEP_MS, &faults, &[0; 5])
+}
+
+/// Runs for 30 steps, and returns those that node 0 has no block of, modulo 5.
+fn skipped(group: &mut Scenario) -> Vec<u64> {
+    let first = group.step(0).unwrap() + 1;
+    group.run(33 * STEP_MS);
+    assert_eq!(group.violation(), None);
+    let steps = group.steps(0, 0);
+    let skipped = (first..first + 30).filter(|step| !steps.contains(step));
+    skipped.map(|step| step % 5).collect()
+}
+
+#[test]
+fn no_seed_of_aura_breaks_an_invariant() {
+    let violated = first_violation(0..150, &aura()).map(|report| (report.seed, report.violation));
+    assert_eq!(violated, None, "to see it: althing-sim --protocol aura --replay SEED");
+}
+
+#[test]
+fn planted_double_vote_is_found_in_aura() {
+    let planted = Options {
+        planted: Some(PlantedBug::SecondProposal),
+        ..aura()
+    };
+    let report = first_violation(0..100, &planted).unwrap();
+    assert_eq!(report.violation.unwrap().invariant, "no double vote");
+    assert_eq!(run(report.seed, &aura()).violation, None);
+}
+
+#[test]
+fn one_clock_that_is_five_minutes_off_stops_no_node() {
+    for clock_off_ms in [Some(300_000), Some(-300_000)] {
+        let violated = first_violation(0..15, &Options { clock_off_ms, ..aura() });
+        assert_eq!(violated.map(|report| (report.seed, report.violation)), None);
+    }
+}
+
+#[test]
+fn idle_group_has_a_block_in_every_step() {
+    // The genesis is of 1970, and some clocks are a whole step apart.
+    for skews_ms in [[0; 5], [0, 2_000, 0, 2_000, 1_000], [2_000, 2_000, 0, 2_000, 2_000]] {
+        let mut group = Scenario::aura(STEP_MS, &HONEST, &skews_ms);
+        assert_eq!(skipped(&mut group), [0; 0], "{skews_ms:?}");
+        assert_eq!(group.counts().later_views, 0, "{skews_ms:?}");
+    }
+}
+
+#[test]
+fn primary_that_is_down_silent_or_lying_costs_only_its_step() {
+    let mut down = Scenario::aura(STEP_MS, &HONEST, &[0; 5]);
+    down.stop(4);
+    let (mut silent, mut lying) = (with_liar(LiarKind::Silent), with_liar(LiarKind::Silent));
+    silent.set_liar(4, Silent::new(&mut Random::new(0), 0));
+    lying.set_liar(4, OutOfTurn);
+    for mut group in [down, silent, lying] {
+        // The first blocks fill the steps before the start.
+        group.run(5 * STEP_MS);
+        assert_eq!(skipped(&mut group), [4; 6]);
+    }
+}
+
+#[test]
+fn group_reaches_the_present_at_once_after_an_hour() {
+    let mut group = Scenario::aura(STEP_MS, &HONEST, &[0; 5]);
+    group.run(5 * STEP_MS + 500);
+    group.stop(3);
+    group.stop(4);
+    let height = group.heights()[0];
+    group.run(3_600_000);
+    assert_eq!(group.heights()[0], height, "three of five are no quorum");
+    group.start(3);
+    group.start(4);
+    group.run(3 * STEP_MS);
+    let steps = group.steps(0, height);
+    assert_eq!(steps.last().copied(), group.step(0));
+    assert!(steps.len() <= 8, "only one rotation is made up for: {steps:?}");
+    assert_eq!(group.violation(), None);
+}
+
+#[test]
+fn blocks_come_when_messages_take_many_steps() {
+    for delay_ms in [300, 4_000] {
+        let mut group = Scenario::aura(100, &HONEST, &[0; 5]);
+        group.set_delay(delay_ms);
+        group.run(75 * delay_ms);
+        assert!(group.heights()[0] >= 3, "{delay_ms} ms: {:?}", group.heights());
+        assert_eq!(group.violation(), None);
+    }
+}
+
+#[test]
+fn cloned_key_in_two_partitions_makes_no_fork() {
+    // Instance 5 is the clone of 4. With its own majority rule, Aura would finalise on both sides of the first split.
+    for (side, goes_on) in [(&[0, 1, 4][..], false), (&[0, 1, 2, 4], true)] {
+        let mut group = with_liar(LiarKind::Twins);
+        group.split(side);
+        group.run(20 * STEP_MS);
+        assert_eq!((group.heights()[0] > 0, group.heights()[3]), (goes_on, 0));
+        group.mend_links();
+        group.run(20 * STEP_MS);
+        assert!(group.heights()[3] > 5);
+        assert_eq!(group.violation(), None);
+    }
+}
