@@ -71,7 +71,7 @@ chart: ## Run the benchmark `peers`, and draw the README's chart from its output
 dist: ## Build release binaries, images, charts, checksums and SBOM, in dist/
 	@scripts/dist.sh
 
-sim: ## Run the consensus simulator over many seeds; SEEDS=20000, PROTOCOL=pbft
+sim: ## Run the consensus simulator over many seeds; SEEDS=20000 PROTOCOL=pbft
 	@scripts/setup.sh build
 	@cargo build --workspace --bins
 	@$(BIN)/althing-sim --protocol $(or $(PROTOCOL),pbft) --seeds 0..$(or $(SEEDS),20000)

@@ -294,7 +294,7 @@ spec:
                       heartbeat:
                         description: >-
                           The idle time after which an empty block is sealed, such as `10s`. If unset,
-                          blocks are sealed only on demand. Required for Aura.
+                          blocks are sealed only on demand. Not for Aura.
                         maxLength: 16
                         minLength: 2
                         nullable: true
@@ -307,6 +307,15 @@ spec:
                         maximum: 100000.0
                         minimum: 1.0
                         type: integer
+                      stepDuration:
+                        description: >-
+                          The time between two blocks of Aura, such as `2s`; from 100 ms to 10 s.
+                          Required for Aura, and only for it.
+                        maxLength: 16
+                        minLength: 2
+                        nullable: true
+                        pattern: ^([0-9]{1,9}(ms|s|m|h|d))+$
+                        type: string
                       timeout:
                         default: 3s
                         description: The timeout of the first round, such as `3s`; from 100 ms to 60 s.
@@ -316,7 +325,7 @@ spec:
                         type: string
                       type:
                         default: PBFT
-                        description: The consensus protocol. Only `PBFT` is implemented so far.
+                        description: The consensus protocol. `Raft` is not implemented so far.
                         enum:
                         - PBFT
                         - Raft
@@ -324,8 +333,12 @@ spec:
                         type: string
                     type: object
                     x-kubernetes-validations:
-                    - message: "Aura needs heartbeat: its blocks are made by the clock"
-                      rule: self.type != 'Aura' || has(self.heartbeat)
+                    - message: "Aura needs stepDuration, such as 2s: its blocks are made by the clock"
+                      rule: self.type != 'Aura' || has(self.stepDuration)
+                    - message: "only Aura has a stepDuration: remove it, or set type: Aura"
+                      rule: self.type == 'Aura' || !has(self.stepDuration)
+                    - message: "Aura makes a block in every step: remove heartbeat"
+                      rule: self.type != 'Aura' || !has(self.heartbeat)
                   evmChainId:
                     description: The chain id Ethereum clients see. Defaults to `chainId · 32768 + groupId`.
                     format: int64

@@ -33,7 +33,9 @@ impl Plan {
     /// The time that an identity gives its block.
     pub(crate) fn block_ms(&self, parent: &Head, wall_ms: u64, identity: usize, sealers: &SealerSet) -> u64 {
         let in_step = |steps: Steps| steps.block_ms(parent.unix_ms, wall_ms, &self.ids[identity], sealers);
-        self.steps.and_then(in_step).unwrap_or(wall_ms.max(parent.unix_ms + 1))
+        self.steps
+            .and_then(in_step)
+            .unwrap_or_else(|| wall_ms.max(parent.unix_ms + 1))
     }
 
     pub(crate) fn is_in_step(&self, parent: &Head, block: &Block, epoch: usize) -> bool {

@@ -15,7 +15,7 @@ pub(super) fn block_ms(
 ) -> u64 {
     let steps = ledger.genesis().consensus.steps();
     let in_step = steps.and_then(|steps| steps.block_ms(parent_ms, wall_ms, proposer, &sealers(ledger, carried)));
-    in_step.unwrap_or(wall_ms.max(parent_ms + 1))
+    in_step.unwrap_or_else(|| wall_ms.max(parent_ms + 1))
 }
 
 /// Requires that `proposer` may make a block with this time. It reads no clock, so that an old block stays valid.

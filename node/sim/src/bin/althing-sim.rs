@@ -14,15 +14,15 @@ use clap::{Parser, ValueEnum};
 /// Runs the consensus with seeded faults and Byzantine nodes, and checks its invariants.
 #[derive(Debug, Parser)]
 struct Arguments {
-    /// The consensus protocol.
-    #[arg(long, value_parser = protocol, default_value = "pbft")]
-    protocol: &'static dyn Protocol,
     /// The seeds to run, the last excluded.
     #[arg(long, value_parser = range, default_value = "0..1000")]
     seeds: std::ops::Range<u64>,
     /// Run one seed and print its trace.
     #[arg(long)]
     replay: Option<u64>,
+    /// The consensus, such as pbft or raft.
+    #[arg(long, value_parser = protocol, default_value = "pbft")]
+    protocol: &'static dyn Protocol,
     /// Inject a bug, to check that the simulator detects it.
     #[arg(long, value_enum)]
     planted: Option<BugName>,
@@ -56,14 +56,16 @@ impl From<BugName> for PlantedBug {
     }
 }
 
-fn name(protocol: &dyn Protocol) -> String {
+fn name_of(protocol: &dyn Protocol) -> String {
     format!("{:?}", protocol.kind()).to_lowercase()
 }
 
 fn protocol(text: &str) -> Result<&'static dyn Protocol, String> {
-    let names: Vec<String> = PROTOCOLS.iter().map(|it| name(*it)).collect();
-    let found = PROTOCOLS.iter().copied().find(|it| name(*it) == text);
-    found.ok_or_else(|| format!("accepted is {}", names.join(", ")))
+    let names: Vec<String> = PROTOCOLS.iter().copied().map(name_of).collect();
+    let index = names.iter().position(|name| name.eq_ignore_ascii_case(text));
+    index
+        .map(|index| PROTOCOLS[index])
+        .ok_or_else(|| format!("accepted are {}", names.join(", ")))
 }
 
 fn range(text: &str) -> Result<std::ops::Range<u64>, String> {
@@ -127,7 +129,7 @@ fn print(out: &mut impl Write, report: &Report, arguments: &Arguments) -> std::i
         )?;
         let planted = arguments.planted.and_then(|bug| bug.to_possible_value());
         let planted = planted.map_or_else(String::new, |value| format!(" --planted {}", value.get_name()));
-        let protocol = name(arguments.protocol);
+        let protocol = name_of(arguments.protocol);
         writeln!(
             out,
             "seed {seed}: to see it: althing-sim --protocol {protocol} --replay {seed}{planted}"
