@@ -31,7 +31,8 @@ for name in sorted(names - {"sm_interop", "pki_peers"}):
 
 # The simulator's own tests have run the seeds before these.
 computing_tests() {
-  integration_tests computing && "$programs/althing-sim" --seeds 2000..2100
+  integration_tests computing && "$programs/althing-sim" --seeds 2000..2100 &&
+    "$programs/althing-sim" --protocol raft --seeds 2000..2100
 }
 export -f integration_tests computing_tests
 export programs computing

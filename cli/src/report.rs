@@ -218,7 +218,7 @@ async fn fetch_node(node: LocalNode) -> anyhow::Result<NodeReport> {
         }
     }
     for (id, name) in names {
-        let reported = status.groups.iter().filter(|(group, _)| group.get() == id);
+        let mut reported = status.groups.iter().filter(|(group, _)| group.get() == id);
         let mut member = MemberReport {
             group: id,
             name: name.map_or_else(|| "-".to_owned(), ToString::to_string),
@@ -234,12 +234,17 @@ async fn fetch_node(node: LocalNode) -> anyhow::Result<NodeReport> {
             removed: reaches(REMOVED, id, 1.0),
             sealers: Vec::new(),
             observers: Vec::new(),
-            live: reported.flat_map(|(_, it)| &it.live).map(ToString::to_string).collect(),
+            live: reported
+                .clone()
+                .flat_map(|(_, it)| &it.live)
+                .map(ToString::to_string)
+                .collect(),
             fault_model: fault_model(&node, id).unwrap_or_default(),
         };
         if node.pid.is_some() {
             member.height = client.quantity("/", "getBlockNumber", json!([id])).await.ok();
-            member.view = client.quantity("/", "getPbftView", json!([id])).await.ok();
+            // `getPbftView` would refuse to tell the term of Raft.
+            member.view = reported.next().map(|(_, it)| it.view);
             member.sealers = client.call("/", "getSealerList", json!([id])).await.unwrap_or_default();
             member.observers = client
                 .call("/", "getObserverList", json!([id]))

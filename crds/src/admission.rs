@@ -113,7 +113,7 @@ const LEDGERS: DeletionGuard = DeletionGuard {
         && !(has(oldObject.status) && has(oldObject.status.phase) && oldObject.status.phase == 'Pending')",
     message: "the claim holds a node's ledger and vote log; annotate it althing.dev/allow-delete=true",
     message_expression: "'PersistentVolumeClaim ' + oldObject.metadata.name + ' holds a ledger and the vote log of its node. Without it a \
-        group of two or three sealers stops for good, and a larger one may if its other sealers are not all in sync. \
+        group that tolerates no fault stops for good, and a larger one may if its other sealers are not all in sync. \
         Read docs/operations/lost.md first. To delete it anyway: kubectl annotate pvc ' + oldObject.metadata.name + ' -n ' + request.namespace \
         + ' althing.dev/allow-delete=true, then delete it again'",
 };

@@ -50,6 +50,8 @@ pub struct GroupPlan {
     /// Its sealers, by the numbers of the nodes.
     pub sealers: Vec<usize>,
     pub state: StateKind,
+    /// The fields of `genesis.consensus` that choose the protocol, such as `type: Raft`.
+    pub consensus: &'static str,
 }
 
 /// A consortium of one agency whose nodes are `node-0`, `node-1`, …
@@ -72,6 +74,7 @@ impl Manifests {
             id,
             sealers: (0..sealers).collect(),
             state: StateKind::Storage,
+            consensus: "type: PBFT",
         };
         Self {
             nodes: sealers,
@@ -84,7 +87,12 @@ impl Manifests {
 
     /// The sample's shape (spec/manifests.md 8): six nodes; group 1 is sealed by 0 to 3, group 2 by 3 and 4, node 5 is free.
     pub fn like_the_sample() -> Self {
-        let group = |id, sealers, state| GroupPlan { id, sealers, state };
+        let group = |id, sealers, state| GroupPlan {
+            id,
+            sealers,
+            state,
+            consensus: "type: PBFT",
+        };
         let groups = vec![
             group(1, vec![0, 1, 2, 3], StateKind::Storage),
             group(2, vec![3, 4], StateKind::Mpt),
@@ -114,11 +122,12 @@ impl Manifests {
                 StateKind::Mpt => "MPT",
             };
             let (id, sealers, limit) = (group.id, sealers.join(", "), self.max_transactions);
+            let consensus = group.consensus;
             let _ = write!(
                 text,
                 "---\n{API}\nkind: Group\nmetadata: {{name: group-{id}}}\nspec:\n  consortium: trade\n  groupId: {id}\n  genesis:\n    \
                  timestamp: \"2026-01-01T00:00:00Z\"\n    sealers: [{sealers}]\n    \
-                 consensus: {{type: PBFT, maxTransactions: {limit}, timeout: 3s}}\n    state: {state}\n    \
+                 consensus: {{{consensus}, maxTransactions: {limit}, timeout: 3s}}\n    state: {state}\n    \
                  committee: {{seats: [{{agency: agency-a, weight: 1}}], threshold: 50}}\n    predeploys: [multicall3, create2]\n"
             );
             if let Some(address) = self.funded {

@@ -290,7 +290,7 @@ impl Families {
         );
         r.register(
             "view",
-            "View of the consensus at the height being decided",
+            "View of the consensus at the height being decided, or Raft's term",
             self.view.clone(),
         );
         r.register("sealers", "Sealers of the next block", self.sealers.clone());
@@ -422,7 +422,7 @@ impl Metrics {
         self.families.commit.get_or_create(&self.label()).observe(seconds);
     }
 
-    /// The view a block was committed in: every view below it ended without one.
+    /// Counts the rounds of a decided height that ended without a block.
     pub fn view(&self, view: u64) {
         self.families.views.get_or_create(&self.label()).inc_by(view);
     }

@@ -180,7 +180,7 @@ const fn block_bytes() -> i64 {
 #[x_kube(cel, validation = Rule::new("self.type != 'Aura' || has(self.heartbeat)").message("Aura needs heartbeat: its blocks are made by the clock"))]
 #[serde(rename_all = "camelCase")]
 pub struct GenesisConsensus {
-    /// The consensus protocol. Only `PBFT` is implemented so far.
+    /// The consensus protocol, which determines how many sealers may fail, and whether they may lie.
     #[serde(default, rename = "type")]
     pub kind: ConsensusType,
     /// The maximum number of transactions in a block.
@@ -222,7 +222,7 @@ pub enum ConsensusType {
     /// Practical Byzantine fault tolerance: fewer than a third of the sealers may be faulty or malicious.
     #[default]
     PBFT,
-    /// Tolerates crash faults only.
+    /// Any minority of the sealers may stop, and none may lie.
     Raft,
     /// Authority round; a block is final once two thirds of the sealers confirm it.
     Aura,

@@ -21,6 +21,7 @@ mod lists;
 mod load;
 mod membership;
 mod privacy;
+mod protocols;
 mod recovery;
 mod room;
 mod rotation;

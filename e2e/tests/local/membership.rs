@@ -24,18 +24,18 @@ const CONSENSUS: Address = address!("0000000000000000000000000000000000001003");
 const CARRIED_OUT: Duration = Duration::from_secs(60);
 const GAS: u64 = 10_000_000;
 
-async fn listed(rpc: &Rpc, method: &str) -> Vec<String> {
+pub(crate) async fn listed(rpc: &Rpc, method: &str) -> Vec<String> {
     rpc.call(method, json!([1])).await.unwrap_or_default()
 }
 
-async fn send(rpc: &Rpc, account: &Account, nonce: u64, input: Vec<u8>) {
+pub(crate) async fn send(rpc: &Rpc, account: &Account, nonce: u64, input: Vec<u8>) {
     let (raw, hash) = account.sign(nonce, TxKind::Call(CONSENSUS), input.into(), GAS);
     rpc.send_raw(&raw).await.unwrap();
     let receipt = rpc.mined(hash, Duration::from_secs(20)).await.unwrap();
     assert_eq!(receipt.status, "0x1");
 }
 
-fn id(member: &Member) -> String {
+pub(crate) fn id(member: &Member) -> String {
     let file = member.folder.join("conf").join("node.nodeid");
     std::fs::read_to_string(file).unwrap().trim().to_owned()
 }

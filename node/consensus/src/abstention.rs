@@ -11,6 +11,8 @@ pub struct Standing {
     pub height: u64,
     /// Whether it has ever voted in this group, or has a block above 0.
     pub begun: bool,
+    /// Whether it may have lost votes above its last block.
+    pub abstains: bool,
 }
 
 /// The standings that peers have reported to this process.
@@ -60,23 +62,32 @@ impl Witnesses {
         let others = || sealers.as_slice().iter().filter(|sealer| *sealer != own);
         let quorum = model.quorum(sealers.len());
         let needed = quorum.min(others().count());
+        // Majorities may share a single sealer, which may have lost its disk too. So all others must be new, and heights count only from
+        // those that have their votes.
+        let is_tight = model == FaultModel::Crash;
+        let needed_fresh = if is_tight { others().count() } else { needed };
         // In a group of up to three the others are no quorum, and this node's own beginning is evidence against a new group.
         if needed == quorum || !standing.begun {
             let is_fresh = |peer: &&NodeId| self.fresh.contains(*peer);
-            if others().filter(is_fresh).count() >= needed {
+            if others().filter(is_fresh).count() >= needed_fresh {
                 return Some(0);
             }
             // Abstaining too early would stop a new group for good.
             let may_be_fresh = |peer: &&NodeId| is_fresh(peer) || !self.standings.contains_key(*peer);
-            if others().filter(may_be_fresh).count() >= needed {
+            if others().filter(may_be_fresh).count() >= needed_fresh {
                 return None;
             }
         }
         // Any quorum will do, so a false height that never comes with its blocks is left out.
-        let heights = others().filter_map(|peer| Some(self.standings.get(peer)?.height));
-        let reached: Vec<u64> = heights.filter(|height| *height <= standing.height + 1).collect();
-        // A vote at height h needs the certificate of h - 1. One honest witness signed that, and so has block h - 2.
-        (reached.len() >= needed).then(|| reached.into_iter().fold(standing.height, u64::max) + 2)
+        let witnesses = others().filter_map(|peer| self.standings.get(peer));
+        let heights = witnesses.filter(|it| !(is_tight && it.abstains)).map(|it| it.height);
+        // A majority meets those of the next sealer set, but not those of the set after it: no witness may be ahead.
+        let reach = standing.height + u64::from(!is_tight);
+        let reached: Vec<u64> = heights.filter(|height| *height <= reach).collect();
+        // A vote at height h needs the certificate of h - 1. One honest witness signed that, and so has block h - 2. Raft's
+        // acknowledgement also binds at the next height.
+        let margin = 2 + u64::from(is_tight);
+        (reached.len() >= needed).then(|| reached.into_iter().fold(standing.height, u64::max) + margin)
     }
 }
 
@@ -87,10 +98,15 @@ mod tests {
     const NEW: Standing = Standing {
         height: 0,
         begun: false,
+        abstains: false,
     };
 
     const fn at(height: u64) -> Standing {
-        Standing { height, begun: true }
+        Standing {
+            height,
+            begun: true,
+            abstains: false,
+        }
     }
 
     fn node(byte: u8) -> NodeId {
@@ -180,6 +196,20 @@ mod tests {
     fn wiped_sealer_abstains_when_two_of_four_had_begun() {
         let witnesses = reported(&[(2, at(0)), (3, at(0)), (4, NEW)]);
         assert_eq!(through(4, NEW, &witnesses), Some(2));
+    }
+
+    #[test]
+    fn second_lost_disk_is_no_witness_in_a_raft_group() {
+        let sealers = SealerSet::new((1..=5).map(node).collect());
+        let through =
+            |own, witnesses: &Witnesses| witnesses.abstain_through(&node(1), own, &sealers, FaultModel::Crash);
+        // Nodes 1, 2 and 3 made six blocks alone. Node 2 has lost its disk too.
+        let mut witnesses = reported(&[(2, Standing { abstains: true, ..NEW }), (4, NEW), (5, NEW)]);
+        assert_eq!(through(NEW, &witnesses), None);
+        assert_eq!(through(at(1), &witnesses), None);
+        witnesses.report(node(3), at(6));
+        assert_eq!(through(at(5), &witnesses), None);
+        assert_eq!(through(at(6), &witnesses), Some(9));
     }
 
     #[test]

@@ -43,6 +43,12 @@ impl Domains {
         Self { recovered, ..self }
     }
 
+    /// Adds the recovery, if any, under which a synced block was certified. It replaces an earlier one for that height.
+    pub(crate) fn imported(self, height: u64, recovery: Option<B256>) -> Self {
+        let known = self.recovered.filter(|known| known.height != height);
+        self.with(recovery.map(|digest| RecoveredHeight { height, digest }).or(known))
+    }
+
     pub const fn recovered(&self) -> Option<RecoveredHeight> {
         self.recovered
     }

@@ -28,7 +28,7 @@ pub struct Head {
 pub struct Slot {
     /// The height being decided.
     pub height: u64,
-    /// The view inside the height, from 0.
+    /// The number of the turn: PBFT's view inside the height, from 0, or Raft's term.
     pub view: u64,
 }
 
@@ -39,11 +39,11 @@ pub struct PersistId(pub u64);
 /// Each timer has at most one deadline; setting it again replaces that deadline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// The current round lasted too long.
+    /// The current round lasted too long; in Raft, leader or followers were silent for too long.
     Round,
     /// The pause after the parent's proposal is over, a block may be built.
     Seal,
-    /// Time to resend this node's messages of a later view.
+    /// Time to repeat messages: those of a later view, or a leader's sign of life.
     Resend,
     /// Peers appear to be at a higher height: time to fetch the missing blocks.
     Behind,
@@ -93,9 +93,12 @@ pub struct BuiltBlock {
 pub struct Start {
     /// The last block of the ledger.
     pub head: Head,
+    /// The view of its certificate; 0 for block 0.
+    pub head_view: u64,
     /// The sealers of `head.height + 1`.
     pub sealers: SealerSet,
     /// Every record of the vote log above `head.height`, in the order written. Lower ones may be given and are ignored.
+    /// A second `Start` has only the newest record of the height [`Record::LASTING`].
     pub log: Vec<Record>,
     /// Set when the vote log is absent or provably outdated: no vote is sent up to this height. [`crate::Witnesses`]
     /// determines it. It is 0 if the group has not begun, and `u64::MAX` until a second `Start` supplies the height.
@@ -116,8 +119,7 @@ pub enum Input {
     Message(Verified),
     /// The record of this id, and every record before it, is on the disk.
     Persisted(PersistId),
-    /// The answer to [`crate::Output::Build`]. Without a candidate in view 0 there was nothing to do; in a later view a
-    /// real empty block is to be built instead.
+    /// The answer to [`crate::Output::Build`]. Without a candidate there was nothing to do.
     Built {
         /// The slot of the request.
         slot: Slot,
@@ -149,7 +151,7 @@ pub enum Input {
     },
     /// A peer of this group was connected or lost.
     Peer { id: NodeId, up: bool },
-    /// The group has changed the timeout of view 0. A running round timer restarts with the new value.
+    /// The group has changed its timeout. A running round timer restarts with the new value.
     Timeout { timeout_ms: u64 },
     /// A timer expired. Stale wake-ups are harmless.
     Wake(Timer),

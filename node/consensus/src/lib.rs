@@ -12,16 +12,20 @@
 //!
 //! The rules are spec/ledger.md 3. The message rules of [`pbft`] are those of QBFT (Moniz, *The Istanbul BFT Consensus
 //! Algorithm*, 2020, with the justified round changes of its section 4), the timer rules those of PBFT (Castro and
-//! Liskov, OSDI 1999, section 4.5.2) as spec/ledger.md 3 bounds them.
+//! Liskov, OSDI 1999, section 4.5.2) as spec/ledger.md 3 bounds them. [`raft`] follows Ongaro, *Consensus: Bridging Theory and
+//! Practice*, 2014, with the pre-vote of its section 9.6.
 
 mod abstention;
 mod candidate;
+mod candidates;
+mod certificate;
 mod domain;
 mod input;
 mod message;
 mod output;
 pub mod pbft;
 mod protocol;
+pub mod raft;
 mod record;
 mod recovery;
 mod settings;
@@ -42,7 +46,7 @@ pub use settings::Settings;
 pub use status::ConsensusStatus;
 
 /// Every protocol that the node runs.
-pub const PROTOCOLS: &[&dyn Protocol] = &[&pbft::PbftProtocol];
+pub const PROTOCOLS: &[&dyn Protocol] = &[&pbft::PbftProtocol, &raft::RaftProtocol];
 
 /// `None` for a kind that is not implemented.
 pub fn protocol_of(kind: ConsensusKind) -> Option<&'static dyn Protocol> {

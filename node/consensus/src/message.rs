@@ -34,7 +34,7 @@ pub enum BlockRole {
 
 /// A message that has been parsed up to its block.
 pub trait Unverified {
-    /// The only peer that may send it; `None` for a proof that any member may relay.
+    /// The only peer that may send it; `None` for a proof that any member may relay. The host must check it: not every message is signed.
     fn signer(&self) -> Option<NodeId>;
 
     /// Counts the signatures in its proofs that are not of `sealers`.
@@ -60,7 +60,7 @@ pub trait Unverified {
     ) -> Result<Verified, MessageRefusal>;
 }
 
-/// A message with valid signatures. Only the protocols of this crate can create or open one.
+/// A message whose signatures, if it has any, are valid. Only the protocols of this crate can create or open one.
 #[derive(Clone, Debug)]
 pub struct Verified(Arc<dyn Any + Send + Sync>);
 

@@ -101,12 +101,13 @@ pub enum Output {
     },
     /// Stop a timer.
     Cancel { timer: Timer },
-    /// Build a block on this parent and answer [`crate::Input::Built`]. In view 0 the block may be empty only for a heartbeat; a later view
-    /// requires a block even without transactions. A request for a newer slot replaces an older one.
+    /// Build a block on this parent and answer [`crate::Input::Built`]. A request for a newer slot replaces an older one.
     Build {
         slot: Slot,
         /// The block to build on.
         parent: Head,
+        /// Whether a block is needed even without transactions. Otherwise only a heartbeat permits an empty one.
+        may_be_empty: bool,
     },
     /// Execute a candidate over its parent, which is the ledger's head, and answer [`crate::Input::Executed`].
     Execute {

@@ -23,6 +23,9 @@ pub enum Record {
 }
 
 impl Record {
+    /// The height of a [`Self::Signed`] that binds at all heights, such as Raft's term. Only a newer one replaces it.
+    pub const LASTING: u64 = u64::MAX - 1;
+
     /// The record may be dropped once the ledger has reached this height. An abstention is never dropped (`u64::MAX`).
     pub const fn height(&self) -> u64 {
         match self {

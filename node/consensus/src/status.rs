@@ -11,9 +11,11 @@ pub struct ConsensusStatus {
     pub head: Head,
     /// The height being decided.
     pub height: u64,
-    /// The view inside it.
+    /// PBFT's view inside it, or Raft's term.
     pub view: u64,
-    /// The leader of this view; `None` if there are no sealers.
+    /// The attempts at this height before the current one. Hosts are more patient after each.
+    pub failed_rounds: u64,
+    /// The leader of this view; `None` if there are no sealers, or none is elected.
     pub leader: Option<NodeId>,
     /// The sealers of this height.
     pub sealers: SealerSet,

@@ -163,17 +163,23 @@ impl VoteLog {
     /// atomic replacement; until then they cost nothing, and a reopened log may still show them.
     pub fn reset_below(&mut self, height: u64) -> Result<(), VoteLogError> {
         self.check_usable()?;
-        let obsolete = &mut self.obsolete_bytes;
-        self.live.retain(|(of, place)| {
-            let keep = *of >= height;
-            *obsolete += if keep { 0 } else { place.end - place.start };
-            keep
-        });
+        self.forget(|of| of < height);
         if self.obsolete_bytes < COMPACT_BYTES {
             return Ok(());
         }
         let compacted = self.compact();
         self.record_failure("write anew", compacted)
+    }
+
+    /// Appends a record that makes the earlier ones of its height obsolete.
+    pub fn supersede(&mut self, height: u64, payload: &[u8]) -> Result<(), VoteLogError> {
+        self.forget(|of| of == height);
+        self.append(height, payload)
+    }
+
+    fn forget(&mut self, is_obsolete: impl Fn(u64) -> bool) {
+        let obsolete = self.live.extract_if(.., |(of, _)| is_obsolete(*of));
+        self.obsolete_bytes += obsolete.map(|(_, place)| place.end - place.start).sum::<u64>();
     }
 
     /// Bytes of the file.
@@ -454,6 +460,18 @@ mod tests {
         let heights: Vec<u64> = VoteLog::open(&path).unwrap().records.iter().map(|r| r.height).collect();
         assert_eq!(heights, [5, 6]);
         assert!(!temporary(&path).exists());
+    }
+
+    #[test]
+    fn newest_superseding_record_outlives_the_pruning() {
+        let folder = folder();
+        let path = folder.path().join("votes.log");
+        let mut log = VoteLog::open(&path).unwrap().log;
+        log.supersede(99, b"term 1").unwrap();
+        log.supersede(99, b"term 2").unwrap();
+        log.append(1, &vec![7; COMPACT_BYTES as usize]).unwrap();
+        log.reset_below(2).unwrap();
+        assert_eq!(VoteLog::open(&path).unwrap().records, [record(99, b"term 2")]);
     }
 
     #[test]

@@ -29,7 +29,10 @@ impl Abstention {
     pub fn new(log: &[Record], height: u64) -> Self {
         let signed = log.iter().filter(|record| record.is_signed());
         Self {
-            voted_through: signed.map(Record::height).fold(height, u64::max),
+            voted_through: signed
+                .map(Record::height)
+                .filter(|of| *of != Record::LASTING)
+                .fold(height, u64::max),
             deferred: None,
         }
     }
@@ -42,11 +45,10 @@ impl Abstention {
 
     /// Notes a new record of this height, and returns whether it is a vote.
     pub fn persisted(&mut self, height: u64) -> bool {
-        let is_vote = height != OPEN;
-        if is_vote {
+        if height < Record::LASTING {
             self.voted_through = self.voted_through.max(height);
         }
-        is_vote
+        height != OPEN
     }
 
     /// Notes the greatest height at which an imported certificate or a verified message holds this node's signature. `is_writing` says

@@ -49,10 +49,13 @@ impl Cluster {
         node.saved = None;
         node.withheld.clear();
         node.timers.clear();
+        let lasting = node.log.lasting(self.plan.protocol);
+        let head = node.ledger.head();
         let start = Start {
-            head: node.ledger.head(),
+            head,
+            head_view: node.ledger.block(head.height).map_or(0, |it| it.certificate.view),
             sealers: self.plan.sealers(node.ledger.epoch()),
-            log,
+            log: log.into_iter().chain(lasting).collect(),
             abstain_through,
             recovered: None,
         };

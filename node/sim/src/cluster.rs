@@ -178,7 +178,8 @@ impl Cluster {
                 life,
                 slot,
                 parent,
-            } if self.alive(node, life) => self.build(node, slot, parent),
+                may_be_empty,
+            } if self.alive(node, life) => self.build(node, slot, parent, may_be_empty),
             Event::Import {
                 node,
                 process,

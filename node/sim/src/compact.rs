@@ -101,7 +101,7 @@ impl Cluster {
         }
         let round_ms = match node.round_end {
             (setting, end_ms) if node.timers.get(&Timer::Round) == Some(&setting) && end_ms > now_ms => end_ms - now_ms,
-            _ => Settings::default().round_ms(status.view),
+            _ => Settings::default().round_ms(status.failed_rounds),
         };
         let source = Source {
             peer,
@@ -116,9 +116,11 @@ impl Cluster {
     }
 
     fn take_request(&mut self, n: usize, from: usize, request: Request) {
-        let (peer, view) = (self.id(from), self.nodes[n].core.status().view);
+        let (peer, failed_rounds) = (self.id(from), self.nodes[n].core.status().failed_rounds);
         let answer = self.with_machines(n, |it, host| {
-            it.offers.answer(peer, request, view, host.queued_bytes(&peer)).ok()?
+            it.offers
+                .answer(peer, request, failed_rounds, host.queued_bytes(&peer))
+                .ok()?
         });
         let Some(answer) = answer else { return };
         let Ok(Some(Message::Answer(decoded))) = Message::decode(&answer) else {

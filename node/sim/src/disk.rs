@@ -69,6 +69,12 @@ impl VoteLog {
         self.unsynced.clear();
     }
 
+    /// The newest record that binds at all heights.
+    pub fn lasting(&self, protocol: &dyn Protocol) -> Option<Record> {
+        let (_, record) = self.durable.iter().rfind(|(height, _)| *height == Record::LASTING)?;
+        protocol.decode_record(record).ok()
+    }
+
     /// The durable records, as read at start-up.
     pub fn read(&self, protocol: &dyn Protocol) -> Vec<Record> {
         self.durable

@@ -33,6 +33,7 @@ pub(crate) enum Event {
         life: u32,
         slot: Slot,
         parent: althing_consensus::Head,
+        may_be_empty: bool,
     },
     /// Fetched blocks are verified and written.
     Import {

@@ -20,22 +20,25 @@ pub enum PlantedBug {
     UnjustifiedView,
     /// The body of a block is not compared with its header.
     BodyUnchecked,
+    /// In Raft, every candidate gets a vote.
+    SecondVoteInTerm,
 }
 
 impl PlantedBug {
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 7] = [
         Self::QuorumTooSmall,
         Self::LockNotPersisted,
         Self::SignatureUnchecked,
         Self::StaleView,
         Self::UnjustifiedView,
         Self::BodyUnchecked,
+        Self::SecondVoteInTerm,
     ];
 }
 
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Byzantine behaviours and injected bugs exist for PBFT only.
+    /// A protocol of the crash model gets lost disks in place of Byzantine behaviours.
     pub protocol: &'static dyn Protocol,
 
     /// The suite and the keys.

@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 
 use alloy_primitives::B256;
 use althing_consensus::pbft::Message;
-use althing_consensus::{Evidence, Refusal};
+use althing_consensus::{Evidence, Refusal, raft};
 use althing_types::NodeId;
 
 use crate::counts::Counts;
 use crate::invariants::{
-    Agreement, CertificateQuorum, Commitment, NoDoubleVote, NoFalseAccusation, Validity, Verdict, Violation,
+    Agreement, CertificateQuorum, Commitment, NoDoubleVote, NoFalseAccusation, OneVoteATerm, Validity, Verdict,
+    Violation,
 };
 use crate::plan::Plan;
 use crate::suite::Crypto;
@@ -21,6 +22,7 @@ pub struct Oracle {
     agreement: Agreement,
     validity: Validity,
     no_double_vote: NoDoubleVote,
+    one_vote_a_term: OneVoteATerm,
     certificate_quorum: CertificateQuorum,
     no_false_accusation: NoFalseAccusation,
     /// Which set of sealers follows each height.
@@ -37,6 +39,7 @@ impl Oracle {
             agreement: Agreement::default(),
             validity: Validity::new(genesis),
             no_double_vote: NoDoubleVote::default(),
+            one_vote_a_term: OneVoteATerm::default(),
             certificate_quorum: CertificateQuorum::new(crypto, genesis),
             no_false_accusation: NoFalseAccusation::new(plan),
             epochs: BTreeMap::from([(0, 0)]),
@@ -62,6 +65,12 @@ impl Oracle {
                 what: format!("node {node} relayed a message of {}", sender.short()),
             }),
         };
+        self.note(verdict);
+    }
+
+    /// Checks a message of Raft.
+    pub fn sent_raft(&mut self, node: usize, message: &raft::Message) {
+        let verdict = self.one_vote_a_term.sent(node, message);
         self.note(verdict);
     }
 

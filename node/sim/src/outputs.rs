@@ -26,13 +26,18 @@ impl Cluster {
                     *setting += 1;
                 }
             }
-            Output::Build { slot, parent } => {
+            Output::Build {
+                slot,
+                parent,
+                may_be_empty,
+            } => {
                 let (node, after) = (n, self.random.between(1, 10));
                 let event = Event::Build {
                     node,
                     life,
                     slot,
                     parent,
+                    may_be_empty,
                 };
                 self.clock.after(after, event);
             }

@@ -63,9 +63,14 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// The plan of this seed, for 4 to 7 sealers.
+    /// The plan of this seed, for up to 7 sealers, and at least as many as tolerate a fault.
     pub fn draw(random: &mut Random, crypto: &Crypto, protocol: &'static dyn Protocol) -> Self {
-        let sealing = usize::try_from(random.between(4, 7)).unwrap_or(4);
+        let least = if protocol.fault_model() == FaultModel::Crash {
+            3
+        } else {
+            4
+        };
+        let sealing = usize::try_from(random.between(least as u64, 7)).unwrap_or(least);
         let count = (sealing + random.index(3)).min(IDENTITIES_MAX).min(crypto.keys.len());
         let ids: Vec<NodeId> = crypto
             .keys
@@ -73,7 +78,7 @@ impl Plan {
             .take(count)
             .map(|key| NodeId::new(key.public_key()))
             .collect();
-        let members = draw_members(random, sealing, count);
+        let members = draw_members(random, least, sealing, count);
         let mut faults = draw_faults(random, &members, count, protocol.fault_model());
         if protocol.kind() != ConsensusKind::Pbft {
             // The liars rewrite PBFT's messages.
@@ -194,8 +199,8 @@ impl Plan {
     }
 }
 
-/// Membership changes by one at a time, between 4 and 7 sealers.
-fn draw_members(random: &mut Random, sealing: usize, count: usize) -> Vec<Vec<usize>> {
+/// Membership changes by one at a time, between `least` and 7 sealers.
+fn draw_members(random: &mut Random, least: usize, sealing: usize, count: usize) -> Vec<Vec<usize>> {
     let mut order: Vec<usize> = (0..count).collect();
     for n in (1..count).rev() {
         order.swap(n, random.index(n + 1));
@@ -204,10 +209,10 @@ fn draw_members(random: &mut Random, sealing: usize, count: usize) -> Vec<Vec<us
     let mut sets = vec![members.clone()];
     for _ in 0..random.index(4) {
         let outside: Vec<usize> = (0..count).filter(|n| !members.contains(n)).collect();
-        let grow = members.len() < 7 && !outside.is_empty() && (members.len() <= 4 || random.per_mille(500));
+        let grow = members.len() < 7 && !outside.is_empty() && (members.len() <= least || random.per_mille(500));
         if grow {
             members.extend(outside.get(random.index(outside.len())));
-        } else if members.len() > 4 {
+        } else if members.len() > least {
             members.swap_remove(random.index(members.len()));
         }
         sets.push(members.clone());
@@ -230,7 +235,7 @@ fn draw_faults(random: &mut Random, members: &[Vec<usize>], count: usize, model:
     for _ in 0..random.index(6) {
         let chosen = random.index(count);
         let mut with = faults.clone();
-        let fault = if random.per_mille(200) {
+        let fault = if model == FaultModel::Crash || random.per_mille(200) {
             NodeFault::Forgetful
         } else {
             NodeFault::Liar(LiarKind::draw(random))

@@ -6,7 +6,7 @@ use alloy_primitives::B256;
 use althing_consensus::pbft::{
     Message, Phase, Proposal, RoundChange, SignedBy, Tag, Vote, encode_message, message_in, verify_message,
 };
-use althing_consensus::{Consensus, ConsensusStatus, Input, Now, Output, Slot, To};
+use althing_consensus::{Consensus, ConsensusStatus, Input, Now, Output, Slot, To, raft};
 use althing_crypto::{HashFn, NodeKey};
 use althing_types::NodeId;
 
@@ -34,7 +34,56 @@ pub(crate) fn plant(
                 genesis,
             })
         }
+        Some(PlantedBug::SecondVoteInTerm) => Box::new(VotesForAll {
+            core,
+            own: NodeId::new(key.public_key()),
+        }),
         _ => core,
+    }
+}
+
+/// A core of Raft that forgets whom it has voted for.
+#[derive(Debug)]
+struct VotesForAll {
+    core: Box<dyn Consensus>,
+    own: NodeId,
+}
+
+impl Consensus for VotesForAll {
+    fn step(&mut self, now: Now, input: Input) -> Vec<Output> {
+        let status = self.core.status();
+        let request = match &input {
+            Input::Message(verified) => raft::message_in(verified),
+            _ => None,
+        };
+        let mut outputs = self.core.step(now, input);
+        if let Some(
+            request @ raft::Message {
+                body: raft::Body::Stand { .. },
+                sender: candidate,
+                ..
+            },
+        ) = request
+            && (request.height, request.term) == (status.height, status.view)
+            && status.sealing
+            && status.abstaining_through.is_none()
+        {
+            let vote = raft::Message {
+                sender: self.own,
+                body: raft::Body::Vote { candidate },
+                ..request
+            };
+            outputs.push(Output::Send {
+                to: To::One(candidate),
+                message: vote.encode(),
+                after: None,
+            });
+        }
+        outputs
+    }
+
+    fn status(&self) -> ConsensusStatus {
+        self.core.status()
     }
 }
 

@@ -2,6 +2,7 @@
 //! nodeIDs, so node `h mod n` leads height `h`.
 
 use alloy_primitives::B256;
+use althing_consensus::{ConsensusStatus, Protocol};
 use althing_replication::gossip::{ClientBatch, Frame, Wanted};
 use althing_replication::sync::live;
 
@@ -28,6 +29,18 @@ impl Scenario {
     pub fn new_group(faults: &[NodeFault], apart: &[(usize, usize)], old_rules: OldRules) -> Self {
         let plan = Plan::scripted(&Options::toy(), faults, faults.len(), apart);
         Self::of(Plan { begins: true, ..plan }, old_rules)
+    }
+
+    /// Starts a group of honest nodes with another consensus than PBFT.
+    pub fn with_protocol(protocol: &'static dyn Protocol, nodes: usize, sealers: usize) -> Self {
+        let options = Options {
+            protocol,
+            ..Options::toy()
+        };
+        Self::of(
+            Plan::scripted(&options, &vec![NodeFault::Honest; nodes], sealers, &[]),
+            OldRules::default(),
+        )
     }
 
     fn of(plan: Plan, old_rules: OldRules) -> Self {
@@ -59,6 +72,20 @@ impl Scenario {
 
     pub fn start(&mut self, node: usize) {
         self.0.restart(node);
+    }
+
+    /// Loses all packets between two nodes. Their connection seems to stay.
+    pub fn cut(&mut self, a: usize, b: usize) {
+        self.0.network.hide(a, b);
+    }
+
+    pub fn status(&self, node: usize) -> ConsensusStatus {
+        self.0.nodes[node].core.status()
+    }
+
+    /// The leader according to a node.
+    pub fn leader(&self, node: usize) -> Option<usize> {
+        self.0.plan.identity(&self.status(node).leader?)
     }
 
     /// Connects the pairs that were apart.

@@ -85,7 +85,7 @@ impl Cluster {
         }
     }
 
-    pub(crate) fn build(&mut self, n: usize, slot: Slot, parent: althing_consensus::Head) {
+    pub(crate) fn build(&mut self, n: usize, slot: Slot, parent: althing_consensus::Head, may_be_empty: bool) {
         let unix_ms = self.unix_ms(n);
         let salt = self.random.any();
         let hash = self.hash();
@@ -93,7 +93,7 @@ impl Cluster {
         let Some(node) = self.nodes.get(n) else { return };
         let transactions = node.pool.offer(&self.plan);
         let current = node.ledger.head() == parent && parent.height + 1 == slot.height;
-        let empty = transactions.is_empty() && slot.view == 0;
+        let empty = transactions.is_empty() && !may_be_empty;
         let built = (current && !empty).then(|| {
             let proposer = u8::try_from(node.identity).unwrap_or_default();
             let unix_ms = unix_ms.max(parent.unix_ms + 1);

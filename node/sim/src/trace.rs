@@ -1,11 +1,16 @@
 //! The trace of a run, as a hash and optionally as text.
 
+use althing_consensus::{Limits, raft};
+use althing_crypto::Suite;
 use althing_replication::sync::SyncMessage;
+use althing_types::genesis::ConsensusKind;
 
+use crate::block::Reader;
 use crate::disk::StoredBlock;
 use crate::event::Event;
 use crate::network::{Module, Packet};
 use crate::plan::Plan;
+use crate::suite::ToySuite;
 
 const PRIME: u64 = 0x0000_0100_0000_01B3;
 
@@ -14,6 +19,7 @@ pub(crate) struct Trace {
     hash: u64,
     events: u64,
     lines: Option<Vec<String>>,
+    is_raft: bool,
 }
 
 impl Trace {
@@ -23,6 +29,7 @@ impl Trace {
             hash: 0xCBF2_9CE4_8422_2325,
             events: 0,
             lines: lines.then(Vec::new),
+            is_raft: false,
         }
     }
 
@@ -51,6 +58,7 @@ impl Trace {
 
     /// Writes the plan to the text trace.
     pub(crate) fn plan(&mut self, plan: &Plan) {
+        self.is_raft = plan.protocol.kind() == ConsensusKind::Raft;
         if self.lines.is_some() {
             for (identity, what) in plan.faults.iter().enumerate() {
                 let sets = plan.sets.iter().enumerate();
@@ -97,7 +105,7 @@ impl Trace {
             Event::Wake { node } => self.mix_all(17, &[*node as u64]),
         }
         if self.lines.is_some() {
-            self.line(describe(now_ms, event));
+            self.line(describe(now_ms, event, self.is_raft));
         }
     }
 
@@ -133,8 +141,13 @@ impl Trace {
     }
 }
 
-fn describe(now_ms: u64, event: &Event) -> String {
+fn describe(now_ms: u64, event: &Event, is_raft: bool) -> String {
     match event {
+        Event::Packet {
+            from,
+            to,
+            packet: Packet::Consensus(bytes),
+        } if is_raft => format!("{now_ms:>7} {from} -> {to} {}", describe_raft(bytes)),
         Event::Packet {
             from,
             to,
@@ -162,8 +175,23 @@ fn describe(now_ms: u64, event: &Event) -> String {
     }
 }
 
+fn describe_raft(bytes: &[u8]) -> String {
+    match raft::decode_message(
+        bytes,
+        Limits { block_bytes: 4_096 },
+        &Reader::new(ToySuite::default().hash_fn()),
+    ) {
+        Ok(message) => format!(
+            "{}.{} {:.100}",
+            message.height,
+            message.term,
+            format!("{:?}", message.body)
+        ),
+        Err(error) => format!("{} bytes, kind {:?}: {error}", bytes.len(), bytes.first()),
+    }
+}
+
 fn describe_message(bytes: &[u8]) -> String {
-    use althing_consensus::Limits;
     use althing_consensus::pbft::{Message, decode_message};
     let any = |bytes: &alloy_primitives::Bytes| {
         let block = crate::block::Block::decode(bytes)?;

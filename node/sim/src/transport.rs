@@ -4,7 +4,7 @@ use std::cell::Cell;
 
 use alloy_primitives::Bytes;
 use althing_consensus::pbft::{Message, decode_message};
-use althing_consensus::{Input, MessageRefusal, PersistId, Slot, To, open_envelope};
+use althing_consensus::{Input, MessageRefusal, PersistId, Slot, To, open_envelope, raft};
 use althing_replication::MESSAGE_LIMIT_BYTES;
 use althing_types::genesis::ConsensusKind;
 
@@ -34,6 +34,11 @@ impl Cluster {
                 None => return,
             },
         };
+        if self.plan.protocol.kind() == ConsensusKind::Raft
+            && let Ok(message) = raft::decode_message(&bytes, LIMITS, &self.reader())
+        {
+            self.oracle.sent_raft(n, &message);
+        }
         let Some(message) = self.as_pbft(&bytes) else {
             return self.send_all(n, vec![(recipient, bytes)]);
         };
@@ -47,7 +52,7 @@ impl Cluster {
         self.send_all(n, lies.unwrap_or_else(|| vec![(recipient, bytes)]));
     }
 
-    /// The liars and the check for double votes read the messages of PBFT.
+    /// The liars and their check for double votes read the messages of PBFT.
     fn as_pbft(&self, bytes: &[u8]) -> Option<Message> {
         let is_pbft = self.plan.protocol.kind() == ConsensusKind::Pbft;
         is_pbft.then(|| decode_message(bytes, LIMITS, &self.reader()).ok())?

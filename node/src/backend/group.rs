@@ -11,6 +11,7 @@ use althing_rpc::backend::{
     Head, HeaderView, LogCursor, LogEntry, LogFilter, LogPage, LogSearch, MinedReceipt, MinedTransaction, PeerHead,
     PoolContent, PoolStatus, Simulation, SimulationOutcome, SubmitError, SyncStatus, Totals, TraceError, TraceOptions,
 };
+use althing_types::genesis::ConsensusKind;
 use althing_types::{
     Account, Address, B256, Bytes, CommitCertificate, NodeId, Receipt, RecoveredTransaction, StateReader, U256,
 };
@@ -241,16 +242,21 @@ impl GroupBackend for GroupRpc {
             .iter()
             .filter(|peer| status.sealers.contains(peer))
             .count();
+        // FISCO shows no views for Raft.
+        let view = Some(status.view).filter(|_| self.info.consensus != ConsensusKind::Raft);
         ConsensusStatus {
-            view: Some(status.view),
-            to_view: Some(status.view),
+            view,
+            to_view: view,
             leader: status.leader,
-            leader_failed: status.view > 0,
+            leader_failed: view.map_or_else(
+                || status.leader.is_none() && status.view > 0,
+                |_| status.failed_rounds > 0,
+            ),
             sealers: status.sealers.as_slice().to_vec(),
             connected: connected as u64,
-            views: status
-                .sealing
-                .then_some((self.info.own, status.view))
+            views: view
+                .filter(|_| status.sealing)
+                .map(|view| (self.info.own, view))
                 .into_iter()
                 .collect(),
         }

@@ -218,6 +218,7 @@ fn starting_status(ledger: &Ledger, own: &NodeId, log: &[Record]) -> ConsensusSt
         },
         height: head.height + 1,
         view: 0,
+        failed_rounds: 0,
         leader: None,
         fault_model: ledger.genesis().consensus.kind.fault_model(),
         sealers: head.next_sealers.clone(),

@@ -130,7 +130,7 @@ pub(super) fn unreadiness(own: &NodeId, height: u64, sync: &SyncView, consensus:
         return Some(missing_quorum(own, consensus));
     }
     let waits = consensus.sealing && consensus.abstaining_through == Some(u64::MAX);
-    waits.then(|| "waits for a quorum of the other sealers to report their heights before it votes; in a group of up to six that is all of them".to_owned())
+    waits.then(|| "waits for a quorum of the other sealers to report their heights before it votes; in a group of up to six, or a new one with Raft, that is all of them".to_owned())
 }
 
 fn missing_quorum(own: &NodeId, consensus: &ConsensusStatus) -> String {

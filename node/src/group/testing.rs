@@ -61,6 +61,7 @@ pub(super) fn consensus() -> ConsensusStatus {
         },
         height: 11,
         view: 0,
+        failed_rounds: 0,
         leader: None,
         fault_model: FaultModel::Byzantine,
         sealers: SealerSet::new((1..=4).map(node).collect::<Vec<_>>()),

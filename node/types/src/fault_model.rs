@@ -19,6 +19,14 @@ impl FaultModel {
         }
     }
 
+    /// How many of those faulty sealers may send false messages.
+    pub const fn liars_tolerated(self, sealers: usize) -> usize {
+        match self {
+            Self::Byzantine => self.faults_tolerated(sealers),
+            Self::Crash => 0,
+        }
+    }
+
     /// The number of sealers that must agree. It is 1 for an empty set, which therefore decides nothing.
     pub const fn quorum(self, sealers: usize) -> usize {
         match sealers {

@@ -197,7 +197,6 @@ fn a_group_is_not_recorded_when_no_node_could_run_it() {
     for (genesis, field) in [
         (json!({"protocolVersion": 2}), "spec.genesis.protocolVersion"),
         (json!({"consensus": {"type": "Aura"}}), "spec.genesis.consensus.type"),
-        (json!({"consensus": {"type": "Raft"}}), "spec.genesis.consensus.type"),
         (
             json!({"consensus": {"heartbeat": "10ms"}}),
             "spec.genesis.consensus.heartbeat",

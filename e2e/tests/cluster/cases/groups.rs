@@ -73,6 +73,7 @@ pub(crate) async fn a_new_group_over_running_nodes_restarts_nobody(case: Case) -
     let before = footprints(&case).await?;
 
     manifests.groups.push(GroupPlan {
+        consensus: "type: PBFT",
         id: 2,
         sealers: vec![0, 1, 2],
         state: StateKind::Mpt,

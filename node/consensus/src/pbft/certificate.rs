@@ -5,6 +5,7 @@ use althing_crypto::Suite;
 use althing_types::{CommitCertificate, SealerSet, certificate::SealerSignature};
 
 use super::{FAULT_MODEL, Phase, SignedBy, Tag};
+use crate::certificate::verify_quorum;
 use crate::{CertificateError, Domains, Slot};
 
 /// PREPARE or COMMIT signatures for one block of one round, ascending by sealer and each sealer at most once.
@@ -80,39 +81,8 @@ pub fn verify_certificate(
     sealers: &SealerSet,
 ) -> Result<(), CertificateError> {
     let CommitCertificate {
-        height,
-        view,
-        block,
-        ref signatures,
+        height, view, block, ..
     } = *certificate;
-    let quorum = FAULT_MODEL.quorum(sealers.len());
-    if signatures.len() < quorum {
-        return Err(CertificateError::TooFew {
-            height,
-            found: signatures.len(),
-            quorum,
-        });
-    }
-    // Strictly ascending indices rule out duplicates, so the length above counted distinct sealers.
-    let mut previous = None;
-    for signature in signatures {
-        let sealer = signature.sealer;
-        if previous.is_some_and(|previous| previous >= sealer) {
-            return Err(CertificateError::Unordered { height, sealer });
-        }
-        previous = Some(sealer);
-        if usize::try_from(sealer)
-            .ok()
-            .and_then(|index| sealers.get(index))
-            .is_none()
-        {
-            return Err(CertificateError::NoSuchSealer {
-                height,
-                sealer,
-                sealers: sealers.len(),
-            });
-        }
-    }
     let digest = Tag {
         genesis: domains.into().at(height, suite.hash_fn()),
         height,
@@ -121,19 +91,5 @@ pub fn verify_certificate(
         subject: block,
     }
     .digest(suite.hash_fn());
-    for signature in signatures {
-        let Some(node) = usize::try_from(signature.sealer)
-            .ok()
-            .and_then(|index| sealers.get(index))
-        else {
-            continue;
-        };
-        suite
-            .verify_node(node.as_bytes(), &digest, &signature.signature)
-            .map_err(|_| CertificateError::Signature {
-                height,
-                node: Box::new(*node),
-            })?;
-    }
-    Ok(())
+    verify_quorum(certificate, &digest, suite, sealers, FAULT_MODEL)
 }

@@ -7,7 +7,7 @@ use althing_types::{CommitCertificate, NodeId, SealerSet};
 
 use super::candidates::State;
 use super::{Pbft, Phase, VoteCertificate};
-use crate::{Head, Output, RecoveredHeight, Slot};
+use crate::{Head, Output, Slot};
 
 impl Pbft {
     /// Handles a relayed certificate of the height in flight. One below quorum is dropped without a refusal, because it does not identify
@@ -112,13 +112,6 @@ impl Pbft {
             .filter(|hash| Some(*hash) != kept)
             .collect();
         self.out.extend(obsolete.into_iter().map(Output::Discard));
-    }
-
-    /// Records the recovery, if any, under which a synced block was certified, replacing any earlier one for that height.
-    pub(super) fn set_recovery(&mut self, height: u64, recovery: Option<B256>) {
-        let known = self.domains.recovered().filter(|known| known.height != height);
-        let learnt = recovery.map(|digest| RecoveredHeight { height, digest });
-        self.domains = self.domains.with(learnt.or(known));
     }
 
     /// Continues above the blocks that sync wrote. Importing a committed block has no effect; a different block at the same height proves a

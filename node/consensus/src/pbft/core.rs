@@ -117,7 +117,7 @@ impl Pbft {
                 next_sealers,
                 recovery,
             } => {
-                self.set_recovery(head.height, recovery);
+                self.domains = self.domains.imported(head.height, recovery);
                 self.on_imported(head, &certificate, &sealers, next_sealers);
             }
             Input::Work { reason, on } => self.on_work(reason, on),
@@ -343,6 +343,7 @@ impl Consensus for Pbft {
             head: self.head,
             height,
             view,
+            failed_rounds: view,
             leader: self.leader(),
             sealers: self.sealers.clone(),
             fault_model: FAULT_MODEL,

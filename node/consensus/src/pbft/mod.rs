@@ -13,7 +13,6 @@
 //! state. So a rule cannot be missed because messages came in another order than expected.
 
 mod behind;
-mod candidates;
 mod certificate;
 mod commit;
 mod core;
@@ -33,6 +32,8 @@ mod verify;
 mod votes;
 mod voting;
 mod wire;
+
+use crate::candidates;
 
 pub use self::core::Pbft;
 pub use certificate::{VoteCertificate, verify_certificate};

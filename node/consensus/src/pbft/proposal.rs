@@ -103,6 +103,7 @@ impl Pbft {
         self.out.push(Output::Build {
             slot,
             parent: self.head,
+            may_be_empty: slot.view > 0,
         });
         true
     }

@@ -86,24 +86,6 @@ impl Round {
     }
 }
 
-#[cfg(test)]
-pub(super) mod tests {
-    use alloy_primitives::Bytes;
-
-    use super::*;
-    use crate::Candidate;
-
-    pub(in crate::pbft) fn candidate(height: u64) -> Candidate {
-        Candidate {
-            height,
-            parent: B256::ZERO,
-            hash: B256::ZERO,
-            unix_ms: 0,
-            bytes: Bytes::new(),
-        }
-    }
-}
-
 /// The leader's request for a block. One runs at a time: further ones would queue before the commit of the first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Build {

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use alloy_primitives::B256;
 use althing_types::SealerSet;
 
-use super::candidates::State;
 use super::core::UnsavedMessage;
 use super::round::{Round, SentMessage, SentRoundChange};
 use super::{Message, Pbft, Phase, Proposal, RoundChange, SignedRecord, Vote, VoteCertificate};
@@ -174,15 +173,6 @@ impl Pbft {
 
     /// Requests the execution of a stored candidate, at most once.
     pub(super) fn execute(&mut self, block: B256) {
-        if self.round.candidates.state(&block) != Some(&State::Held) {
-            return;
-        }
-        if let Some(candidate) = self.round.candidates.get(&block).cloned() {
-            self.round.candidates.set_state(&block, State::Executing);
-            self.out.push(Output::Execute {
-                parent: candidate.parent,
-                candidate,
-            });
-        }
+        self.out.extend(self.round.candidates.execute(&block));
     }
 }

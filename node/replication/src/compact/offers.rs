@@ -95,12 +95,12 @@ impl Offers {
     /// Fails if the message is forgotten, or the peer has had its answers. `queued_bytes` wait for the line to the peer, as for gossip.
     ///
     /// `None` for a large answer behind a long queue, which probably holds the same transactions: a second copy would delay both. Only
-    /// in view 0, so that a queue that never ends costs one round, and not the block.
+    /// in the first round, so that a queue that never ends costs one round, and not the block.
     pub fn answer(
         &mut self,
         peer: NodeId,
         request: Request,
-        view: u64,
+        failed_rounds: u64,
         queued_bytes: usize,
     ) -> Result<Option<Bytes>, MessageRefusal> {
         let offer = self.0.iter_mut().find(|offer| offer.digest == request.digest);
@@ -115,7 +115,7 @@ impl Offers {
                 .positions(offer.transactions.len())
                 .map(|it| &offer.transactions[it])
         };
-        if view == 0 && queued_bytes.min(wanted().map(|it| it.bytes).sum()) > CONGESTED_BYTES {
+        if failed_rounds == 0 && queued_bytes.min(wanted().map(|it| it.bytes).sum()) > CONGESTED_BYTES {
             return Ok(None);
         }
         let mut transactions = Vec::new();

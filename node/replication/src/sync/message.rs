@@ -34,6 +34,7 @@ impl Status {
         Standing {
             height: self.height,
             begun: self.begun,
+            abstains: self.abstains_through > self.height,
         }
     }
 }

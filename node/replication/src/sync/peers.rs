@@ -89,12 +89,12 @@ impl SyncPeers {
         &self.statuses
     }
 
-    /// The (f + 1)-th highest status among the sealers. Up to f may claim a false height, so an honest sealer has reached this one.
+    /// The highest status among the sealers, after as many as may lie. So an honest sealer has reached this one.
     pub(super) fn highest(&self, sealers: &SealerSet) -> Option<Status> {
         let announced = self.statuses.iter().filter(|(peer, _)| sealers.contains(peer));
         let mut announced: Vec<Status> = announced.map(|(_, status)| *status).collect();
         announced.sort_by_key(|status| std::cmp::Reverse(status.height));
-        announced.get(self.fault_model.faults_tolerated(sealers.len())).copied()
+        announced.get(self.fault_model.liars_tolerated(sealers.len())).copied()
     }
 
     /// The peers that claim more blocks than this node has and are not in back-off. Non-sealers are returned only if no sealer qualifies,

@@ -14,7 +14,7 @@ use crate::types::Quantity;
 /// FISCO numbers a protocol `group << 16 | module`; these are its module numbers of PBFT, block sync and Raft.
 const MODULE_PBFT: u32 = 8;
 const MODULE_SYNC: u32 = 9;
-const MODULE_RAFT: u32 = 10;
+const MODULE_RAFT: u32 = 11;
 
 /// The index FISCO shows of a node that does not seal.
 const OBSERVER_INDEX: u64 = u16::MAX as u64;

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
+use althing_consensus::{PROTOCOLS, Protocol};
 use althing_sim::{Counts, Options, PlantedBug, Report, run};
 use clap::{Parser, ValueEnum};
 
@@ -19,6 +20,9 @@ struct Arguments {
     /// Run one seed and print its trace.
     #[arg(long)]
     replay: Option<u64>,
+    /// The consensus, such as pbft or raft.
+    #[arg(long, value_parser = protocol, default_value = "pbft")]
+    protocol: &'static dyn Protocol,
     /// Inject a bug, to check that the simulator detects it.
     #[arg(long, value_enum)]
     planted: Option<BugName>,
@@ -35,6 +39,7 @@ enum BugName {
     StaleView,
     UnjustifiedView,
     BodyUnchecked,
+    SecondVoteInTerm,
 }
 
 impl From<BugName> for PlantedBug {
@@ -46,8 +51,21 @@ impl From<BugName> for PlantedBug {
             BugName::StaleView => Self::StaleView,
             BugName::UnjustifiedView => Self::UnjustifiedView,
             BugName::BodyUnchecked => Self::BodyUnchecked,
+            BugName::SecondVoteInTerm => Self::SecondVoteInTerm,
         }
     }
+}
+
+fn name_of(protocol: &dyn Protocol) -> String {
+    format!("{:?}", protocol.kind()).to_lowercase()
+}
+
+fn protocol(text: &str) -> Result<&'static dyn Protocol, String> {
+    let names: Vec<String> = PROTOCOLS.iter().copied().map(name_of).collect();
+    let index = names.iter().position(|name| name.eq_ignore_ascii_case(text));
+    index
+        .map(|index| PROTOCOLS[index])
+        .ok_or_else(|| format!("accepted are {}", names.join(", ")))
 }
 
 fn range(text: &str) -> Result<std::ops::Range<u64>, String> {
@@ -62,6 +80,7 @@ fn range(text: &str) -> Result<std::ops::Range<u64>, String> {
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
     let options = Options {
+        protocol: arguments.protocol,
         planted: arguments.planted.map(Into::into),
         ..Options::toy()
     };
@@ -110,7 +129,11 @@ fn print(out: &mut impl Write, report: &Report, arguments: &Arguments) -> std::i
         )?;
         let planted = arguments.planted.and_then(|bug| bug.to_possible_value());
         let planted = planted.map_or_else(String::new, |value| format!(" --planted {}", value.get_name()));
-        writeln!(out, "seed {seed}: to see it: althing-sim --replay {seed}{planted}")?;
+        let protocol = name_of(arguments.protocol);
+        writeln!(
+            out,
+            "seed {seed}: to see it: althing-sim --protocol {protocol} --replay {seed}{planted}"
+        )?;
     }
     Ok(())
 }
@@ -170,7 +193,7 @@ fn summary(out: &mut impl Write, sum: &Totals, threads: usize, seconds: f64) -> 
     let (rate, slowest) = (runs as f64 / seconds, sum.slowest.0 as f64 / 1_000.0);
     writeln!(
         out,
-        "{runs} seeds of 4 to 7 sealers on {threads} threads in {seconds:.1} s ({rate:.0} a second)"
+        "{runs} seeds of up to 7 sealers on {threads} threads in {seconds:.1} s ({rate:.0} a second)"
     )?;
     for (what, count) in [("events", events), ("heights decided", blocks)]
         .into_iter()

@@ -1,9 +1,10 @@
 //! Validity: a committed block extends the chain, executes to the result in its header, and contains only submitted transactions, each
-//! once. An honest leader's block of view 0 is never empty (spec/ledger.md 2).
+//! once. An honest leader's block of view 0, or of any term of Raft, is never empty (spec/ledger.md 2).
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::B256;
+use althing_types::genesis::ConsensusKind;
 
 use super::{Commitment, Verdict, Violation};
 use crate::plan::Plan;
@@ -68,8 +69,9 @@ impl Validity {
                 ));
             }
         }
-        if certificate.view == 0 && block.transactions.is_empty() && plan.is_honest(usize::from(block.proposer)) {
-            return broken("it is empty and of view 0".to_owned());
+        let is_first_round = certificate.view == 0 || plan.protocol.kind() == ConsensusKind::Raft;
+        if is_first_round && block.transactions.is_empty() && plan.is_honest(usize::from(block.proposer)) {
+            return broken("it is empty without need".to_owned());
         }
         self.chain.insert(height, (hash, block.unix_ms));
         Ok(())

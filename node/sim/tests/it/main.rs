@@ -4,6 +4,7 @@
 
 mod beginning;
 mod compact;
+mod raft;
 mod recovery;
 mod scenarios;
 

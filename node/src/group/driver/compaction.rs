@@ -79,8 +79,11 @@ impl Driver {
     }
 
     fn take_request(&mut self, peer: &NodeId, request: Request) -> Result<(), MessageRefusal> {
-        let (view, outlet) = (self.context.consensus.load().view, &self.context.outlet);
-        if let Some(answer) = self.offers.answer(*peer, request, view, outlet.queued_bytes(peer))? {
+        let (failed_rounds, outlet) = (self.context.consensus.load().failed_rounds, &self.context.outlet);
+        if let Some(answer) = self
+            .offers
+            .answer(*peer, request, failed_rounds, outlet.queued_bytes(peer))?
+        {
             outlet.consensus_to(peer, answer);
         }
         Ok(())
@@ -134,7 +137,7 @@ impl Driver {
         let now_ms = self.context.clock.monotonic_ms();
         let left_ms = match self.timers.deadline(Timer::Round) {
             Some(end_ms) => end_ms.saturating_sub(now_ms),
-            None => Settings::with_timeout_ms(self.timeout_ms).round_ms(self.context.consensus.load().view),
+            None => Settings::with_timeout_ms(self.timeout_ms).round_ms(self.context.consensus.load().failed_rounds),
         };
         (now_ms, left_ms)
     }

@@ -58,6 +58,8 @@ pub(super) struct Driver {
     heartbeat: Heartbeat,
     /// The records of the vote log that a restart of the consensus begins from.
     records: Vec<Record>,
+    /// The newest record that binds at all heights, which every restart of the consensus needs.
+    lasting: Option<Record>,
     peers: BTreeSet<NodeId>,
     pool_report: PoolReport,
     /// The last height that was decided; the executor may still be writing it.
@@ -91,6 +93,10 @@ impl Driver {
             vote_log,
             timers: Timers::default(),
             heartbeat: Heartbeat::default(),
+            lasting: records
+                .iter()
+                .rfind(|record| record.height() == Record::LASTING)
+                .cloned(),
             records,
             peers: BTreeSet::new(),
             pool_report: PoolReport::default(),
@@ -112,7 +118,7 @@ impl Driver {
         }
         loop {
             let status = self.consensus.status();
-            self.block_debts.set_view(status.view);
+            self.block_debts.set_view(status.failed_rounds);
             self.context.consensus.store(Arc::new(status));
             let event = match self.wait(events, inbox) {
                 Ok(Some(DriverEvent::Stop)) | Err(()) => return,
@@ -178,14 +184,19 @@ impl Driver {
         }
         let recovered = self.recovered()?;
         self.set_domains(recovered);
+        let certificate = self.context.ledger.certificate(head.height)?;
+        let log = std::mem::take(&mut self.records)
+            .into_iter()
+            .chain(self.lasting.clone());
         let start = Start {
             head: Head {
                 height: head.height,
                 hash: head.hash,
                 unix_ms: head.unix_ms(),
             },
+            head_view: certificate.map_or(0, |it| it.view),
             sealers: self.next_sealers(),
-            log: std::mem::take(&mut self.records),
+            log: log.collect(),
             abstain_through,
             recovered,
         };

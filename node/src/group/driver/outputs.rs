@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use althing_consensus::{Input, Output, PersistId, To};
+use althing_consensus::{Input, Output, PersistId, Record, To};
 use althing_types::{Bytes, HaltCause};
 use tracing::{debug, error};
 
@@ -20,7 +20,12 @@ impl Driver {
         for output in outputs {
             match output {
                 Output::Persist { id, height, record } => {
-                    self.vote_log.append(height, &record)?;
+                    if height == Record::LASTING {
+                        self.vote_log.supersede(height, &record)?;
+                        self.lasting = Some(Record::Signed { height, bytes: record });
+                    } else {
+                        self.vote_log.append(height, &record)?;
+                    }
                     if self.abstention.persisted(height) {
                         self.context.voted.store(true, Ordering::Relaxed);
                     }
@@ -67,12 +72,16 @@ impl Driver {
                 self.timers.set(timer, self.context.clock.monotonic_ms() + after_ms);
             }
             Output::Cancel { timer } => self.timers.cancel(timer),
-            Output::Build { slot, parent } => {
+            Output::Build {
+                slot,
+                parent,
+                may_be_empty,
+            } => {
                 let (period_ms, now_ms) = (
                     self.context.active_config.config().heartbeat_ms,
                     self.context.clock.monotonic_ms(),
                 );
-                let may_be_empty = slot.view > 0 || self.heartbeat.is_due(period_ms, now_ms);
+                let may_be_empty = may_be_empty || self.heartbeat.is_due(period_ms, now_ms);
                 self.job(Job::Build {
                     slot,
                     parent,
@@ -92,7 +101,7 @@ impl Driver {
                 self.block_debts.forgive(hash);
                 self.decided = candidate.height;
                 self.heartbeat.restart(self.context.clock.monotonic_ms());
-                self.context.metrics.view(certificate.view);
+                self.context.metrics.view(self.context.consensus.load().failed_rounds);
                 self.job(Job::Commit { candidate, certificate });
             }
             // Most of that block is here. If the rest does not come, sync fetches it a moment later unasked.

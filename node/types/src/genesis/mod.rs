@@ -163,7 +163,7 @@ pub enum ConsensusKind {
 
 impl ConsensusKind {
     /// The protocols that the node runs. The others only have a name in the file formats.
-    pub const IMPLEMENTED: &[Self] = &[Self::Pbft];
+    pub const IMPLEMENTED: &[Self] = &[Self::Pbft, Self::Raft];
 
     pub const fn fault_model(self) -> FaultModel {
         match self {

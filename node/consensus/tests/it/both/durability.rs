@@ -331,6 +331,7 @@ fn old_sealer_votes_again_under_the_recovery_domain() {
     let recovered = Some(RecoveredHeight { height: 1, digest });
     let old = prepare(&harness, 1, B256::repeat_byte(1));
     let start = Start {
+        head_view: 0,
         head: harness.head,
         sealers: harness.sealers(),
         log: vec![old, Record::Recovered(Box::new(recovery(&harness)))],

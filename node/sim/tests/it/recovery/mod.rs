@@ -12,7 +12,9 @@ mod world;
 use std::collections::BTreeSet;
 
 use alloy_primitives::B256;
-use althing_consensus::Record;
+use althing_consensus::pbft::PbftProtocol;
+use althing_consensus::raft::RaftProtocol;
+use althing_consensus::{Protocol, Record};
 
 use sync::Refusal;
 use world::{Event, World, carries};
@@ -27,12 +29,12 @@ struct Seen {
     refusals: BTreeSet<Refusal>,
 }
 
-fn run(seed: u64, overlooked: Option<Refusal>, seen: &mut Seen) {
-    let mut world = World::new(seed);
+fn run(seed: u64, protocol: &'static dyn Protocol, overlooked: Option<Refusal>, seen: &mut Seen) {
+    let mut world = World::new(seed, protocol);
     world.overlooked = overlooked;
     let count = world.peers.len();
     let (quorum, blocks) = (
-        althing_types::FaultModel::Byzantine.quorum(world.old_sealers().len()),
+        protocol.fault_model().quorum(world.old_sealers().len()),
         world.random.between(1, 4),
     );
     assert!(
@@ -159,7 +161,7 @@ fn check(seed: u64, world: &mut World, live: &[usize], before: &BTreeSet<usize>,
 fn recovery_resumes_group_without_fork_when_nodes_return() {
     let mut seen = Seen::default();
     for seed in 0..160 {
-        run(seed, None, &mut seen);
+        run(seed, &PbftProtocol, None, &mut seen);
     }
     assert!(
         seen.votes_before > 20,
@@ -190,16 +192,28 @@ fn recovery_resumes_group_without_fork_when_nodes_return() {
 }
 
 #[test]
+fn recovery_resumes_a_raft_group_without_fork() {
+    let mut seen = Seen::default();
+    (0..60).for_each(|seed| run(seed, &RaftProtocol, None, &mut seen));
+    assert!(seen.votes_before > 0 && seen.early_returns > 5);
+}
+
+#[test]
 #[should_panic(expected = "adopted the recovery and continued without it")]
 fn import_without_the_adopted_recovery_is_caught() {
     for seed in 0..160 {
-        run(seed, Some(Refusal::WithoutRecovery), &mut Seen::default());
+        run(
+            seed,
+            &PbftProtocol,
+            Some(Refusal::WithoutRecovery),
+            &mut Seen::default(),
+        );
     }
 }
 
 /// A recovery is signed and abandoned. Later a node with a new disk and no recovery file hears first from the holder of that branch.
 fn holder_dials_first(seed: u64, overlooked: Option<Refusal>) {
-    let mut world = World::new(seed);
+    let mut world = World::new(seed, &PbftProtocol);
     world.overlooked = overlooked;
     let (holder, fresh, others) = (0, 1, 1..world.peers.len());
     assert!(world.run_until(|world| world.head(holder).height >= 2));

@@ -1,9 +1,10 @@
 //! Delivery of messages between nodes.
 
 use alloy_primitives::Bytes;
-use althing_consensus::pbft::{Message, Phase, decode_message, verify_message};
-use althing_consensus::{Input, To, open_envelope};
+use althing_consensus::pbft::{Message, Phase, decode_message};
+use althing_consensus::{Input, MessageRefusal, Slot, To, open_envelope, raft};
 use althing_sim::block::Reader;
+use althing_types::genesis::ConsensusKind;
 
 use super::world::*;
 
@@ -32,23 +33,36 @@ impl World {
     /// Asserts that no node signs conflicting messages for one round in one domain.
     pub(super) fn assert_no_equivocation(&mut self, node: usize, bytes: &Bytes) {
         let (digest, bytes) = open_envelope(bytes);
-        let message = decode_message(&bytes, LIMITS, &Reader::new(self.crypto.suite.hash_fn())).unwrap();
+        let Some((slot, phase, what)) = self.statement(&bytes) else {
+            return;
+        };
+        let first = self
+            .signed
+            .entry((node, digest, slot, phase))
+            .or_insert_with(|| what.clone());
+        assert_eq!(
+            *first, what,
+            "node {node} signed twice: {phase:?} {slot:?} under {digest:?}"
+        );
+    }
+
+    fn statement(&self, bytes: &[u8]) -> Option<(Slot, Phase, String)> {
+        let reader = Reader::new(self.crypto.suite.hash_fn());
+        if self.protocol.kind() == ConsensusKind::Raft {
+            let raft::Message { height, term, body, .. } = raft::decode_message(bytes, LIMITS, &reader).unwrap();
+            let raft::Body::Ack { block, .. } = body else {
+                return None;
+            };
+            return Some((Slot { height, view: term }, Phase::Commit, block.to_string()));
+        }
+        let message = decode_message(bytes, LIMITS, &reader).unwrap();
         let (phase, what) = match &message {
             Message::Vote(vote) => (vote.phase, vote.block.to_string()),
             Message::Proposal(proposal) => (Phase::Propose, proposal.candidate.hash.to_string()),
             Message::RoundChange(change) => (Phase::RoundChange, format!("{:?}", change.change.claim)),
-            Message::Committed(_) => return,
+            Message::Committed(_) => return None,
         };
-        let first = self
-            .signed
-            .entry((node, digest, message.slot(), phase))
-            .or_insert_with(|| what.clone());
-        assert_eq!(
-            *first,
-            what,
-            "node {node} signed twice: {phase:?} {:?} under {digest:?}",
-            message.slot()
-        );
+        Some((message.slot(), phase, what))
     }
 
     pub(super) fn arrive(&mut self, from: usize, node: usize, bytes: &Bytes) {
@@ -57,13 +71,16 @@ impl World {
         }
         let (digest, bytes) = open_envelope(bytes);
         let suite = self.crypto.suite.clone();
-        let message = decode_message(&bytes, LIMITS, &Reader::new(suite.hash_fn())).unwrap();
-        let domains = self.peers[node].domains;
-        if domains.recovery_of(message.slot().height) != digest {
-            return;
+        let message = self.protocol.read_message(&bytes, LIMITS).unwrap();
+        match message.verify(
+            digest,
+            &Reader::new(suite.hash_fn()),
+            suite.as_ref(),
+            self.peers[node].domains,
+        ) {
+            Err(MessageRefusal::OtherRecovery) => {}
+            verified => self.feed(node, Input::Message(verified.expect("all nodes are honest"))),
         }
-        let verified = verify_message(message, suite.as_ref(), domains).expect("all nodes are honest");
-        self.feed(node, Input::Message(verified));
     }
 
     /// Sync relies on its connection: nothing is lost or overtaken while both nodes are up.

@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use alloy_primitives::B256;
-use althing_consensus::pbft::verify_certificate;
-use althing_consensus::{BlockDecoder, Consensus, Domains, Input, OtherBranch, Record, RecoveredHeight};
+use althing_consensus::{BlockDecoder, Domains, Input, OtherBranch, Record, RecoveredHeight};
 use althing_replication::import::{Misplaced, check_place};
 use althing_replication::sync::{BlockSync, Local, SyncEvent, SyncHost, SyncOutput, SyncedBlock};
 use althing_sim::block::{Block, Reader};
@@ -177,7 +176,9 @@ impl World {
             |digest: Option<B256>| Domains::new(GENESIS, digest.map(|digest| RecoveredHeight { height, digest }));
         for digest in [recovery, None, Some(B256::ZERO)] {
             assert_eq!(
-                verify_certificate(&certificate, suite.as_ref(), under(digest), &sealers).is_ok(),
+                self.protocol
+                    .verify_certificate(&certificate, suite.as_ref(), under(digest), &sealers)
+                    .is_ok(),
                 digest == recovery,
                 "a certificate is a proof in its own domain, and in no other"
             );

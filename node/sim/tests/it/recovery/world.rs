@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::{B256, Bytes};
-use althing_consensus::pbft::{Pbft, PbftProtocol, Phase};
+use althing_consensus::pbft::Phase;
 use althing_consensus::{
     Adoption, BuiltBlock, Consensus, Domains, Head, Input, Limits, Now, Outcome, Output, Protocol, Record,
     RecoveredHeight, RecoveryFacts, Settings, Slot, Start, Timer, WorkReason,
@@ -13,7 +13,7 @@ use althing_replication::sync::{BlockSync, SyncEvent, TICK_MS};
 use althing_sim::Crypto;
 use althing_sim::block::Block;
 use althing_sim::random::Random;
-use althing_types::{CommitCertificate, FaultModel, GroupId, NodeId, Recovery, SealerSet};
+use althing_types::{CommitCertificate, GroupId, NodeId, Recovery, SealerSet};
 
 use super::sync::Refusal;
 
@@ -33,7 +33,7 @@ pub(super) struct StoredBlock {
 }
 
 pub(super) struct Peer {
-    pub(super) core: Pbft,
+    pub(super) core: Box<dyn Consensus>,
     /// `None` while it is down.
     pub(super) sync: Option<BlockSync>,
     /// The time of the next [`Event::WakeSync`].
@@ -90,6 +90,7 @@ pub(super) enum Event {
 }
 
 pub(super) struct World {
+    pub(super) protocol: &'static dyn Protocol,
     pub(super) crypto: Crypto,
     pub(super) random: Random,
     pub(super) now_ms: u64,
@@ -125,7 +126,7 @@ pub(super) fn reasons(height: u64) -> [Input; 3] {
 }
 
 impl World {
-    pub(super) fn new(seed: u64) -> Self {
+    pub(super) fn new(seed: u64, protocol: &'static dyn Protocol) -> Self {
         let mut random = Random::new(seed);
         let crypto = Crypto::toy();
         let count = usize::try_from(random.between(4, 7)).unwrap();
@@ -137,7 +138,7 @@ impl World {
             .collect();
         let hash = crypto.suite.hash_fn();
         let peers = crypto.keys.iter().take(count).map(|key| Peer {
-            core: Pbft::new(key.clone(), hash, GENESIS, Settings::default()),
+            core: protocol.create(key.clone(), hash, GENESIS, Settings::default()),
             sync: None,
             wake_ms: None,
             up: false,
@@ -152,6 +153,7 @@ impl World {
         });
         let peers = peers.collect();
         let mut world = Self {
+            protocol,
             crypto,
             sync_delay_ms: random.between(1, 80),
             random,
@@ -238,7 +240,7 @@ impl World {
         peer.up = true;
         peer.sync = Some(BlockSync::new(
             self.ids[node],
-            FaultModel::Byzantine,
+            self.protocol.fault_model(),
             Abstention::is_open(&peer.log),
         ));
         self.start_core(node);
@@ -277,6 +279,7 @@ impl World {
         peer.domains = Domains::new(GENESIS, recovered);
         let start = Start {
             head,
+            head_view: self.peers[node].chain.last().map_or(0, |it| it.certificate.view),
             sealers,
             log,
             abstain_through: None,
@@ -321,7 +324,7 @@ impl World {
     pub(super) fn apply_output(&mut self, node: usize, output: Output) -> Vec<Input> {
         match output {
             Output::Persist { id, record, .. } => {
-                self.peers[node].log.push(PbftProtocol.decode_record(&record).unwrap());
+                self.peers[node].log.push(self.protocol.decode_record(&record).unwrap());
                 return vec![Input::Persisted(id)];
             }
             Output::Send { to, message, .. } => self.send(node, to, &message),
@@ -345,7 +348,7 @@ impl World {
                     *setting += 1;
                 }
             }
-            Output::Build { slot, parent } => return vec![self.build(node, slot, parent)],
+            Output::Build { slot, parent, .. } => return vec![self.build(node, slot, parent)],
             Output::Execute { candidate, .. } => {
                 let block = Block::decode(&candidate.bytes).unwrap();
                 let outcome = if carries(&block) == self.recovers(node).is_some() {

@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use alloy_primitives::B256;
 use althing_types::SealerSet;
 
-use crate::Candidate;
+use crate::{Candidate, Outcome, Output};
 
 /// Candidates kept at once: the locked one, the current one, and some that a late quorum may still decide.
-pub(super) const CANDIDATES_MAX: usize = 8;
+pub(crate) const CANDIDATES_MAX: usize = 8;
 
 /// The execution state of a candidate.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum State {
+pub(crate) enum State {
     /// Stored; execution has not been requested.
     Held,
     Executing,
@@ -20,6 +20,15 @@ pub(super) enum State {
     Valid(SealerSet),
     /// Holds a description of the mismatch.
     Invalid(String),
+}
+
+impl From<Outcome> for State {
+    fn from(outcome: Outcome) -> Self {
+        match outcome {
+            Outcome::Valid { next_sealers } => Self::Valid(next_sealers),
+            Outcome::Invalid { reason } => Self::Invalid(reason),
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -31,11 +40,11 @@ struct Entry {
 
 /// The candidates by hash.
 #[derive(Debug, Default)]
-pub(super) struct Candidates(BTreeMap<B256, Entry>);
+pub(crate) struct Candidates(BTreeMap<B256, Entry>);
 
 impl Candidates {
     /// Stores a candidate, or updates the last view that used it. Returns the hash of an evicted candidate, never one of `needed`.
-    pub(super) fn keep(&mut self, candidate: &Candidate, view: u64, needed: &[B256]) -> Option<B256> {
+    pub(crate) fn keep(&mut self, candidate: &Candidate, view: u64, needed: &[B256]) -> Option<B256> {
         if let Some(entry) = self.0.get_mut(&candidate.hash) {
             entry.last_view = entry.last_view.max(view);
             return None;
@@ -61,15 +70,15 @@ impl Candidates {
         evicted
     }
 
-    pub(super) fn get(&self, hash: &B256) -> Option<&Candidate> {
+    pub(crate) fn get(&self, hash: &B256) -> Option<&Candidate> {
         self.0.get(hash).map(|entry| &entry.candidate)
     }
 
-    pub(super) fn state(&self, hash: &B256) -> Option<&State> {
+    pub(crate) fn state(&self, hash: &B256) -> Option<&State> {
         self.0.get(hash).map(|entry| &entry.state)
     }
 
-    pub(super) fn set_state(&mut self, hash: &B256, state: State) -> bool {
+    pub(crate) fn set_state(&mut self, hash: &B256, state: State) -> bool {
         let entry = self.0.get_mut(hash);
         let found = entry.is_some();
         if let Some(entry) = entry {
@@ -78,11 +87,21 @@ impl Candidates {
         found
     }
 
-    pub(super) fn hashes(&self) -> impl Iterator<Item = B256> + '_ {
+    /// The request to execute a stored candidate, unless it was made before.
+    pub(crate) fn execute(&mut self, hash: &B256) -> Option<Output> {
+        let entry = self.0.get_mut(hash).filter(|entry| entry.state == State::Held)?;
+        entry.state = State::Executing;
+        Some(Output::Execute {
+            parent: entry.candidate.parent,
+            candidate: entry.candidate.clone(),
+        })
+    }
+
+    pub(crate) fn hashes(&self) -> impl Iterator<Item = B256> + '_ {
         self.0.keys().copied()
     }
 
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.0.len()
     }
 }
@@ -100,7 +119,10 @@ mod tests {
         for view in 0..20 {
             let candidate = Candidate {
                 hash: hash(view),
-                ..crate::pbft::round::tests::candidate(1)
+                height: 1,
+                parent: B256::ZERO,
+                unix_ms: 0,
+                bytes: Default::default(),
             };
             gone.extend(candidates.keep(&candidate, view, &[locked]));
         }

@@ -1,0 +1,351 @@
+//! The state machine: each step handles one input and applies the rules to a fixed point.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::mem::{discriminant, take};
+use std::sync::Arc;
+
+use alloy_primitives::B256;
+use althing_crypto::{HashFn, NodeKey};
+use althing_types::{NodeId, SealerSet};
+
+use super::record::{Acknowledged, Stored, Term};
+use super::{Body, FAULT_MODEL, Message};
+use crate::candidates::Candidates;
+use crate::{
+    Consensus, ConsensusStatus, Domains, FUTURE_HEIGHTS, Head, Input, Now, Output, PersistId, Refusal, Settings, Timer,
+    To, WorkReason,
+};
+
+#[derive(Debug, Default)]
+pub(super) enum Role {
+    /// Knows no leader, and waits for one or for its own turn.
+    #[default]
+    Waiting,
+    Follower {
+        leader: NodeId,
+        heard_ms: u64,
+    },
+    /// Collects pre-votes for `term`, which it has not entered.
+    Canvasser {
+        term: u64,
+        support: BTreeSet<NodeId>,
+    },
+    Candidate {
+        votes: BTreeSet<NodeId>,
+    },
+    /// `heard` has the sealers that answered since the last check of the quorum.
+    Leader {
+        heard: BTreeSet<NodeId>,
+    },
+}
+
+/// The leader's request for a block.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Build {
+    /// None was made since the last new work.
+    #[default]
+    Open,
+    Running,
+    /// Work came while it ran.
+    Outdated,
+    /// It found nothing to do.
+    Ended,
+}
+
+/// A block in a term.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Entry {
+    pub(super) term: u64,
+    pub(super) block: B256,
+}
+
+/// The state of the height in flight.
+#[derive(Debug, Default)]
+pub(super) struct Height {
+    pub(super) candidates: Candidates,
+    /// The proposal of the highest term, and when it came.
+    pub(super) proposal: Option<(Entry, u64)>,
+    /// This node's last acknowledgement, and its signature.
+    pub(super) own: Option<(Entry, [u8; 64])>,
+    /// The record of `own`, until it is durable.
+    pub(super) unsaved: Option<PersistId>,
+    /// The last acknowledgement of each sealer.
+    pub(super) acks: BTreeMap<NodeId, (Entry, [u8; 64])>,
+    pub(super) fetched: bool,
+    pub(super) build: Build,
+    /// When the leader last sent its proposal again to each sealer, and how often.
+    pub(super) resent: BTreeMap<NodeId, (u64, u64)>,
+}
+
+/// Raft of one group on one node.
+#[derive(Debug)]
+pub(super) struct Raft {
+    pub(super) key: Arc<dyn NodeKey>,
+    pub(super) me: NodeId,
+    pub(super) hash: HashFn,
+    pub(super) domains: Domains,
+    pub(super) settings: Settings,
+    pub(super) now: Now,
+    pub(super) started: bool,
+    pub(super) halted: bool,
+    pub(super) abstain_through: u64,
+    pub(super) head: Head,
+    /// The term of the head's certificate.
+    pub(super) head_term: u64,
+    pub(super) sealers: SealerSet,
+    pub(super) term: Term,
+    /// The last [`Term`] in the vote log.
+    pub(super) saved_term: Option<Term>,
+    pub(super) role: Role,
+    pub(super) height: Height,
+    /// Records of heights that the ledger has not reached.
+    pub(super) log: Vec<Acknowledged>,
+    /// The last message of each kind from each sealer, for each of the next heights.
+    pub(super) early: Vec<Message>,
+    pub(super) connected: BTreeSet<NodeId>,
+    pub(super) work: BTreeSet<WorkReason>,
+    /// The earliest time for the next block (ADR 0040).
+    pub(super) pause_end_ms: u64,
+    pub(super) deadlines: BTreeMap<Timer, u64>,
+    /// Every message waits for this record.
+    pub(super) last_record: Option<PersistId>,
+    pub(super) out: Vec<Output>,
+}
+
+impl Raft {
+    pub(super) fn new(key: Arc<dyn NodeKey>, hash: HashFn, domains: Domains, settings: Settings) -> Self {
+        Self {
+            me: NodeId::new(key.public_key()),
+            key,
+            hash,
+            domains,
+            settings,
+            now: Now::default(),
+            started: false,
+            halted: false,
+            abstain_through: 0,
+            head: Head::default(),
+            head_term: 0,
+            sealers: SealerSet::new(Vec::new()),
+            term: Term::default(),
+            saved_term: None,
+            role: Role::Waiting,
+            height: Height::default(),
+            log: Vec::new(),
+            early: Vec::new(),
+            connected: BTreeSet::new(),
+            work: BTreeSet::new(),
+            pause_end_ms: 0,
+            deadlines: BTreeMap::new(),
+            last_record: None,
+            out: Vec::new(),
+        }
+    }
+
+    fn on_input(&mut self, input: Input) {
+        match input {
+            Input::Start(start) => self.on_start(start),
+            _ if !self.started || self.halted => {}
+            Input::Message(verified) => verified.open().into_iter().for_each(|it| self.on_message(it)),
+            Input::Persisted(id) => self.on_persisted(id),
+            Input::Built { slot, built } => self.on_built(slot, built),
+            Input::Executed { hash, outcome } => drop(self.height.candidates.set_state(&hash, outcome.into())),
+            Input::Imported {
+                head,
+                certificate,
+                next_sealers,
+                recovery,
+                ..
+            } => {
+                self.domains = self.domains.imported(head.height, recovery);
+                self.on_imported(head, certificate.view, next_sealers);
+            }
+            Input::Work { reason, on } => self.on_work(reason, on),
+            Input::Peer { id, up } => self.on_peer(id, up),
+            Input::Timeout { timeout_ms } => {
+                self.settings.timeout_ms = Settings::with_timeout_ms(timeout_ms).timeout_ms
+            }
+            Input::Wake(timer) => self.on_wake(timer),
+        }
+    }
+
+    pub(super) fn on_message(&mut self, message: Message) {
+        let Message {
+            sender,
+            height,
+            parent,
+            term,
+            ..
+        } = message;
+        let is_current = height == self.next_height();
+        if !self.sealers.contains(&sender) {
+            return self.refuse(sender, Refusal::NotASealer);
+        }
+        if is_current && parent != self.head.hash {
+            return self.refuse(sender, Refusal::WrongParent);
+        }
+        match message.body {
+            // Leader and followers are often a block apart.
+            Body::Heartbeat => self.on_heartbeat(sender, term),
+            Body::Follow { proposed } => self.on_follow(sender, term, is_current && proposed < term),
+            _ if !is_current => self.keep_early(message),
+            Body::Canvass { acknowledged } => self.on_canvass(sender, term, acknowledged),
+            Body::Support => self.on_support(sender, term),
+            Body::Stand { acknowledged } => self.on_stand(sender, term, acknowledged),
+            Body::Vote { candidate } if candidate == self.me => self.on_vote(sender, term),
+            Body::Vote { .. } => {}
+            Body::Propose(candidate) => self.on_proposal(sender, term, &candidate),
+            Body::Ack { block, signature } => self.count_ack(sender, Entry { term, block }, signature),
+        }
+    }
+
+    /// A majority does not wait for a slower member, which would otherwise have to fetch every block.
+    fn keep_early(&mut self, message: Message) {
+        if !(1..=FUTURE_HEIGHTS).contains(&message.height.saturating_sub(self.next_height())) {
+            return;
+        }
+        if matches!(message.body, Body::Canvass { .. }) {
+            // The election may need this node, which votes only at its own height.
+            self.out.push(Output::Fetch {
+                height: message.height - 1,
+                hash: None,
+                from: vec![message.sender],
+            });
+        }
+        let place = |it: &Message| (it.sender, it.height, discriminant(&it.body));
+        self.early.retain(|it| place(it) != place(&message));
+        self.early.push(message);
+    }
+
+    /// The leader answers for all transactions, so the waiting ones do not matter.
+    fn on_work(&mut self, reason: WorkReason, on: bool) {
+        if !on || matches!(reason, WorkReason::Waiting(_)) {
+            self.work.remove(&reason);
+            return;
+        }
+        self.work.insert(reason);
+        self.height.build = match self.height.build {
+            Build::Running | Build::Outdated => Build::Outdated,
+            Build::Open | Build::Ended => Build::Open,
+        };
+    }
+
+    fn on_peer(&mut self, id: NodeId, up: bool) {
+        if up {
+            self.connected.insert(id);
+            if self.is_leader() {
+                self.send(To::One(id), Body::Heartbeat);
+            }
+        } else if self.connected.remove(&id) && self.leader() == Some(id) {
+            self.resign();
+        }
+    }
+
+    pub(super) const fn next_height(&self) -> u64 {
+        self.head.height.saturating_add(1)
+    }
+
+    pub(super) fn quorum(&self) -> usize {
+        FAULT_MODEL.quorum(self.sealers.len())
+    }
+
+    pub(super) const fn is_leader(&self) -> bool {
+        matches!(self.role, Role::Leader { .. })
+    }
+
+    pub(super) const fn leader(&self) -> Option<NodeId> {
+        match self.role {
+            Role::Follower { leader, .. } => Some(leader),
+            Role::Leader { .. } => Some(self.me),
+            Role::Waiting | Role::Canvasser { .. } | Role::Candidate { .. } => None,
+        }
+    }
+
+    /// A record of a later height shows that the ledger was lost, and the records of this height may have been pruned.
+    pub(super) fn may_vote(&self) -> bool {
+        self.sealers.contains(&self.me) && self.next_height() > self.abstain_through && self.log.is_empty()
+    }
+
+    pub(super) fn has_work(&self) -> bool {
+        self.work.contains(&WorkReason::Pool) || self.work.contains(&WorkReason::Heartbeat)
+    }
+
+    /// The last term in which this node acknowledged a block of this height, or 0.
+    pub(super) fn acknowledged(&self) -> u64 {
+        self.height.own.map_or(0, |(entry, _)| entry.term)
+    }
+
+    /// The terms since the head's.
+    pub(super) const fn elections(&self) -> u64 {
+        self.term.current.saturating_sub(self.head_term)
+    }
+
+    pub(super) fn refuse(&mut self, sender: NodeId, reason: Refusal) {
+        self.out.push(Output::Refused { sender, reason });
+    }
+
+    pub(super) fn persist(&mut self, height: u64, record: alloy_primitives::Bytes) -> PersistId {
+        let id = PersistId(self.last_record.map_or(0, |last| last.0 + 1));
+        self.last_record = Some(id);
+        self.out.push(Output::Persist { id, height, record });
+        id
+    }
+
+    /// Comes before every message that promises something. The first record also makes this node one that has begun.
+    pub(super) fn save_term(&mut self) {
+        if self.saved_term.replace(self.term) != Some(self.term) {
+            let record = Stored::Term(self.term);
+            self.persist(record.height(), record.encode());
+        }
+    }
+
+    pub(super) fn send(&mut self, to: To, body: Body) {
+        self.send_in(self.term.current, to, body);
+    }
+
+    pub(super) fn send_in(&mut self, term: u64, to: To, body: Body) {
+        let (sender, height, parent) = (self.me, self.next_height(), self.head.hash);
+        let message = Message {
+            sender,
+            height,
+            parent,
+            term,
+            body,
+        };
+        self.out.push(Output::Send {
+            to,
+            message: self.domains.wrap(height, message.encode()),
+            after: self.last_record,
+        });
+    }
+}
+
+impl Consensus for Raft {
+    fn step(&mut self, now: Now, input: Input) -> Vec<Output> {
+        self.now = now;
+        self.on_input(input);
+        while self.started
+            && !self.halted
+            && (self.rule_decide() || self.rule_propose() || self.rule_acknowledge() || self.rule_await_turn())
+        {
+        }
+        take(&mut self.out)
+    }
+
+    fn status(&self) -> ConsensusStatus {
+        let resent = self.height.resent.values().map(|(_, times)| *times).max();
+        ConsensusStatus {
+            head: self.head,
+            height: self.next_height(),
+            view: self.term.current,
+            failed_rounds: self.elections().saturating_add(resent.unwrap_or(0)),
+            leader: self.leader(),
+            sealers: self.sealers.clone(),
+            fault_model: FAULT_MODEL,
+            sealing: self.sealers.contains(&self.me),
+            connected: self.connected.iter().copied().collect(),
+            abstaining_through: Some(self.abstain_through).filter(|through| self.next_height() <= *through),
+            halted: self.halted,
+        }
+    }
+}

@@ -1,0 +1,190 @@
+//! Pre-votes, votes, and the leader's hold on its followers.
+
+use std::collections::BTreeSet;
+
+use althing_types::NodeId;
+
+use super::Body;
+use super::core::{Build, Raft, Role};
+use crate::{Timer, To};
+
+impl Raft {
+    /// Enters a higher term, whose leader is not known yet.
+    fn enter_term(&mut self, term: u64) {
+        if term > self.term.current {
+            self.term.current = term;
+            self.resign();
+        }
+    }
+
+    /// Gives up leading, following or campaigning. [`Self::rule_await_turn`] starts the next attempt.
+    pub(super) fn resign(&mut self) {
+        self.role = Role::Waiting;
+        self.cancel_timers();
+    }
+
+    /// A new group elects its first leader when it has work, so that all sealers can find it new until then (ADR 0007).
+    pub(super) fn rule_await_turn(&mut self) -> bool {
+        let is_due = !self.deadlines.contains_key(&Timer::Round)
+            && matches!(self.role, Role::Waiting)
+            && self.may_vote()
+            && (self.term.current > 0 || self.has_work());
+        if is_due {
+            self.set_timer(Timer::Round, self.turn_ms());
+        }
+        is_due
+    }
+
+    /// Check-quorum for a leader, and the election timeout for all others.
+    pub(super) fn on_round_timer(&mut self) {
+        let (quorum, may_vote) = (self.quorum(), self.may_vote());
+        match &mut self.role {
+            Role::Leader { heard } if heard.len() + 1 >= quorum => {
+                heard.clear();
+                self.set_timer(Timer::Round, 2 * self.patience_ms());
+            }
+            Role::Leader { .. } => self.resign(),
+            _ if may_vote => self.canvass(),
+            _ => self.resign(),
+        }
+    }
+
+    /// Pre-vote: a node that is cut off does not raise its term, so it deposes no leader when it returns.
+    fn canvass(&mut self) {
+        let term = self.term.current.max(self.term.spent).saturating_add(1);
+        self.role = Role::Canvasser {
+            term,
+            support: BTreeSet::new(),
+        };
+        self.set_timer(Timer::Round, self.election_ms());
+        self.save_term();
+        self.send_in(
+            term,
+            To::All,
+            Body::Canvass {
+                acknowledged: self.acknowledged(),
+            },
+        );
+        self.on_support(self.me, term);
+    }
+
+    pub(super) fn on_canvass(&mut self, sender: NodeId, term: u64, acknowledged: u64) {
+        let is_led = match self.role {
+            Role::Leader { .. } => true,
+            Role::Follower { leader, heard_ms } => {
+                leader != sender && self.now.monotonic_ms < heard_ms + self.patience_ms() * 3 / 4
+            }
+            Role::Waiting | Role::Canvasser { .. } | Role::Candidate { .. } => false,
+        };
+        if is_led || !self.may_vote() {
+            return;
+        }
+        // Also before a refusal, or the only node that can win might never learn which term it needs. And so no election is more than
+        // one term ahead of a majority, which bounds the votes that a lost disk held.
+        self.enter_term(term.saturating_sub(1));
+        if self.would_vote(term, acknowledged) {
+            self.save_term();
+            self.send_in(term, To::One(sender), Body::Support);
+        }
+    }
+
+    /// A block that may have been decided was acknowledged by a majority, so its holders elect no candidate with an older one.
+    fn would_vote(&self, term: u64, acknowledged: u64) -> bool {
+        self.may_vote() && term > self.term.spent && term >= self.term.current && acknowledged >= self.acknowledged()
+    }
+
+    pub(super) fn on_support(&mut self, sender: NodeId, of_term: u64) {
+        let quorum = self.quorum();
+        let Role::Canvasser { term, support } = &mut self.role else {
+            return;
+        };
+        if *term != of_term || !support.insert(sender) || support.len() < quorum {
+            return;
+        }
+        (self.term.current, self.term.spent) = (of_term, of_term);
+        self.role = Role::Candidate { votes: BTreeSet::new() };
+        self.set_timer(Timer::Round, self.election_ms());
+        self.save_term();
+        self.send(
+            To::All,
+            Body::Stand {
+                acknowledged: self.acknowledged(),
+            },
+        );
+        self.on_vote(self.me, of_term);
+    }
+
+    pub(super) fn on_stand(&mut self, candidate: NodeId, term: u64, acknowledged: u64) {
+        self.enter_term(term);
+        if self.would_vote(term, acknowledged) {
+            self.term.spent = term;
+            self.resign();
+            self.set_timer(Timer::Round, self.election_ms());
+            self.save_term();
+            self.send(To::One(candidate), Body::Vote { candidate });
+        }
+    }
+
+    pub(super) fn on_vote(&mut self, sender: NodeId, term: u64) {
+        let quorum = self.quorum();
+        let Role::Candidate { votes } = &mut self.role else {
+            return;
+        };
+        if term != self.term.current || !votes.insert(sender) || votes.len() < quorum {
+            return;
+        }
+        self.role = Role::Leader { heard: BTreeSet::new() };
+        self.height.build = Build::Open;
+        self.height.resent.clear();
+        self.set_timer(Timer::Round, 2 * self.patience_ms());
+        self.beat();
+    }
+
+    pub(super) fn beat(&mut self) {
+        self.set_timer(Timer::Resend, self.heartbeat_ms());
+        self.send(To::All, Body::Heartbeat);
+    }
+
+    /// Takes the sender for the leader, unless its term is over. Returns whether this node follows it.
+    pub(super) fn follow(&mut self, leader: NodeId, term: u64) -> bool {
+        self.enter_term(term);
+        if term < self.term.current || self.is_leader() {
+            return false;
+        }
+        self.role = Role::Follower {
+            leader,
+            heard_ms: self.now.monotonic_ms,
+        };
+        self.set_timer(Timer::Round, self.election_ms());
+        true
+    }
+
+    pub(super) fn on_heartbeat(&mut self, leader: NodeId, term: u64) {
+        // Silence lets the others replace a leader whose block this node cannot acknowledge.
+        if self.rejects_proposal_of(term) {
+            return;
+        }
+        let follows = self.follow(leader, term);
+        if !self.may_vote() {
+            return;
+        }
+        // The answer's term also deposes an old leader.
+        let proposed = self.height.proposal.map_or(0, |(entry, _)| entry.term);
+        self.send(To::One(leader), Body::Follow { proposed });
+        if follows {
+            self.repeat_ack(leader);
+        }
+    }
+
+    pub(super) fn on_follow(&mut self, sender: NodeId, term: u64, lacks_proposal: bool) {
+        self.enter_term(term);
+        if let Role::Leader { heard } = &mut self.role
+            && term == self.term.current
+        {
+            heard.insert(sender);
+            if lacks_proposal {
+                self.repeat_proposal(sender);
+            }
+        }
+    }
+}

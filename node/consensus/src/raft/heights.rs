@@ -1,0 +1,187 @@
+//! Starting, deciding a height, and entering the next.
+
+use std::mem::take;
+
+use alloy_primitives::{B256, Bytes};
+use althing_types::certificate::SealerSignature;
+use althing_types::{CommitCertificate, NodeId, SealerSet};
+
+use super::core::{Entry, Height, Raft, Role};
+use super::record::{Acknowledged, Stored};
+use crate::candidates::State;
+use crate::{Head, Output, Record, Start};
+
+impl Raft {
+    pub(super) fn on_start(&mut self, start: Start) {
+        self.cancel_timers();
+        let domains = self.domains.with(start.recovered);
+        *self = Self {
+            now: self.now,
+            started: true,
+            out: take(&mut self.out),
+            ..Self::new(self.key.clone(), self.hash, domains, self.settings)
+        };
+        let logged = Record::abstention(&start.log);
+        self.abstain_through = start.abstain_through.or(logged).unwrap_or(0);
+        if let Some(through) = start.abstain_through.filter(|through| logged != Some(*through)) {
+            let record = Record::Abstain { through };
+            self.persist(record.height(), record.encode());
+        }
+        for record in Record::in_force(start.log) {
+            match Stored::of(&record) {
+                Stored::Term(term) => (self.term, self.saved_term) = (term, Some(term)),
+                Stored::Acknowledged(acknowledged) => self.log.push(acknowledged),
+            }
+        }
+        self.enter_height(start.head, start.head_view, start.sealers);
+    }
+
+    /// The block that a majority has acknowledged in one term, whichever term this node is in.
+    fn decided(&self) -> Option<Entry> {
+        if self.height.acks.len() < self.quorum() {
+            return None;
+        }
+        let entries = || self.height.acks.values().map(|(entry, _)| *entry);
+        entries().find(|entry| entries().filter(|other| other == entry).count() >= self.quorum())
+    }
+
+    pub(super) fn rule_decide(&mut self) -> bool {
+        let Some(entry @ Entry { block, .. }) = self.decided() else {
+            return false;
+        };
+        match self.height.candidates.state(&block).cloned() {
+            Some(State::Valid(next_sealers)) => return self.commit(entry, next_sealers),
+            Some(State::Invalid(reason)) => self.halt(self.next_height(), block, reason),
+            Some(State::Held | State::Executing) => self.execute(block),
+            None if self.height.fetched => {}
+            None => {
+                self.height.fetched = true;
+                let from = self.signatures(entry).map(|(sealer, _)| sealer).collect();
+                self.out.push(Output::Fetch {
+                    height: self.next_height(),
+                    hash: Some(block),
+                    from,
+                });
+            }
+        }
+        false
+    }
+
+    /// Ascending by sealer.
+    fn signatures(&self, of: Entry) -> impl Iterator<Item = (NodeId, &[u8; 64])> {
+        let acks = self.height.acks.iter().filter(move |(_, (entry, _))| *entry == of);
+        acks.map(|(sealer, (_, signature))| (*sealer, signature))
+    }
+
+    fn commit(&mut self, entry @ Entry { term, block }: Entry, next_sealers: SealerSet) -> bool {
+        let Some(candidate) = self.height.candidates.get(&block).cloned() else {
+            return false;
+        };
+        let head = Head {
+            height: candidate.height,
+            hash: block,
+            unix_ms: candidate.unix_ms,
+        };
+        let signatures = self.signatures(entry).filter_map(|(sealer, signature)| {
+            Some(SealerSignature {
+                sealer: self.sealers.index_of(&sealer)? as u64,
+                signature: Bytes::copy_from_slice(signature),
+            })
+        });
+        let certificate = CommitCertificate {
+            height: head.height,
+            view: term,
+            block,
+            signatures: signatures.collect(),
+        };
+        self.discard_all_but(Some(block));
+        self.out.push(Output::Commit {
+            hash: block,
+            candidate,
+            certificate,
+        });
+        self.enter_height(head, term, next_sealers);
+        true
+    }
+
+    /// Another block at a height that this node has decided proves a fork.
+    pub(super) fn on_imported(&mut self, head: Head, term: u64, next_sealers: SealerSet) {
+        let own = match head.height {
+            height if height == self.head.height => Some(self.head.hash),
+            height if height == self.next_height() => self.decided().map(|entry| entry.block),
+            _ => None,
+        };
+        if let Some(own) = own.filter(|own| *own != head.hash) {
+            self.halt(head.height, head.hash, format!("this node has decided {own}"));
+        } else if head.height > self.head.height {
+            self.discard_all_but(None);
+            self.enter_height(head, term, next_sealers);
+        }
+    }
+
+    fn halt(&mut self, height: u64, hash: B256, reason: String) {
+        self.halted = true;
+        self.resign();
+        self.out.push(Output::Halt { height, hash, reason });
+    }
+
+    fn discard_all_but(&mut self, kept: Option<B256>) {
+        let obsolete = self.height.candidates.hashes().filter(|hash| Some(*hash) != kept);
+        self.out.extend(obsolete.map(Output::Discard));
+    }
+
+    /// `term` is that of the head's certificate.
+    fn enter_height(&mut self, head: Head, term: u64, sealers: SealerSet) {
+        let keeps_role = match self.role {
+            // The majority behind the certificate refuses lower terms, and it meets every majority of a set that differs by one.
+            Role::Leader { .. } => {
+                term == self.term.current
+                    && head.height == self.next_height()
+                    && sealers.contains(&self.me)
+                    && differences(&self.sealers, &sealers) <= 1
+            }
+            Role::Follower { leader, .. } => term <= self.term.current && sealers.contains(&leader),
+            Role::Waiting | Role::Canvasser { .. } | Role::Candidate { .. } => false,
+        };
+        if !keeps_role {
+            self.resign();
+        }
+        (self.head, self.head_term, self.sealers, self.height) = (head, term, sealers, Height::default());
+        self.term.current = self.term.current.max(term);
+        self.cover_lost_votes();
+        let height = self.next_height();
+        let due: Vec<_> = self.log.extract_if(.., |it| it.candidate.height <= height).collect();
+        if let Some(acknowledged) = due.into_iter().rfind(|it| it.candidate.height == height) {
+            self.restore(acknowledged);
+        }
+        let due: Vec<_> = self.early.extract_if(.., |it| it.height <= height).collect();
+        due.into_iter().for_each(|message| self.on_message(message));
+    }
+
+    /// After an abstention: a lost vote had the pre-votes of a majority, which entered the term before it. One of them has since signed a
+    /// certificate, so the vote was at most one term above the head's.
+    fn cover_lost_votes(&mut self) {
+        if (self.term.abstained + 1..=self.head.height).contains(&self.abstain_through) {
+            self.term.spent = self.term.spent.max(self.head_term.saturating_add(1));
+            self.term.abstained = self.abstain_through;
+            self.save_term();
+        }
+    }
+
+    fn restore(&mut self, Acknowledged { term, candidate }: Acknowledged) {
+        let entry = Entry {
+            term,
+            block: candidate.hash,
+        };
+        let signature = self.sign(entry);
+        self.hold(&candidate, term);
+        self.height.own = Some((entry, signature));
+        self.count_ack(self.me, entry, signature);
+    }
+}
+
+/// The number of sealers that are in only one of the sets.
+fn differences(a: &SealerSet, b: &SealerSet) -> usize {
+    let shared = a.as_slice().iter().filter(|sealer| b.contains(sealer)).count();
+    a.len() + b.len() - 2 * shared
+}

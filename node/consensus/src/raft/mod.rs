@@ -1,0 +1,26 @@
+//! Raft, with one block under way (spec/ledger.md 3, ADR 0074). Sealers may stop, and none lies.
+//!
+//! ```text
+//!  no word of a leader ─▶ CANVASS ─▶ majority SUPPORT ─▶ term + 1, STAND ─▶ majority VOTE ─▶ leader
+//!
+//!  leader         its acknowledged block, or Build ─▶ PROPOSE      HEARTBEAT ◀─▶ FOLLOW, or it resigns
+//!  every sealer   Execute ─▶ vote log ─▶ signed ACK to all
+//!  every member   a majority's ACKs of one term ─▶ Commit, height + 1
+//! ```
+//!
+//! Invariant: a term's leader proposes at a height only if a majority of that height's sealers has elected it there, or if the parent was
+//! certified in its term and changed at most one sealer. In both cases no lower term can certify another block there.
+
+mod core;
+mod election;
+mod heights;
+mod message;
+mod protocol;
+mod record;
+mod replication;
+mod timers;
+
+pub use message::{Body, Message, decode_message, message_in};
+pub use protocol::RaftProtocol;
+
+const FAULT_MODEL: althing_types::FaultModel = althing_types::genesis::ConsensusKind::Raft.fault_model();

@@ -1,0 +1,68 @@
+//! Raft's records in the vote log.
+
+use alloy_primitives::Bytes;
+use alloy_rlp::{RlpDecodable, RlpEncodable};
+use althing_types::DecodeError;
+
+use crate::{Candidate, Record};
+
+const KIND_TERM: u8 = 1;
+const KIND_ACKNOWLEDGED: u8 = 2;
+
+/// Term and vote. The newest such record is never pruned.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, RlpEncodable, RlpDecodable)]
+pub(super) struct Term {
+    /// No block of a lower term is acknowledged.
+    pub(super) current: u64,
+    /// The node has no vote left in the terms up to this one. It never repeats a vote, so it need not know the candidate.
+    pub(super) spent: u64,
+    /// The end of the last abstention whose lost votes `spent` covers.
+    pub(super) abstained: u64,
+}
+
+/// The block that this node acknowledged last at a height.
+#[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
+pub(super) struct Acknowledged {
+    pub(super) term: u64,
+    pub(super) candidate: Candidate,
+}
+
+#[derive(Debug)]
+pub(super) enum Stored {
+    Term(Term),
+    Acknowledged(Acknowledged),
+}
+
+impl Stored {
+    pub(super) const fn height(&self) -> u64 {
+        match self {
+            Self::Term(_) => Record::LASTING,
+            Self::Acknowledged(it) => it.candidate.height,
+        }
+    }
+
+    pub(super) fn encode(&self) -> Bytes {
+        let (kind, body) = match self {
+            Self::Term(it) => (KIND_TERM, alloy_rlp::encode(it)),
+            Self::Acknowledged(it) => (KIND_ACKNOWLEDGED, alloy_rlp::encode(it)),
+        };
+        [&[kind], &body[..]].concat().into()
+    }
+
+    pub(super) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
+        let decoded = match bytes {
+            [KIND_TERM, body @ ..] => alloy_rlp::decode_exact(body).map(Self::Term),
+            [KIND_ACKNOWLEDGED, body @ ..] => alloy_rlp::decode_exact(body).map(Self::Acknowledged),
+            _ => Err(alloy_rlp::Error::Custom("its kind is neither 1 nor 2")),
+        };
+        decoded.map_err(|error| DecodeError::malformed("a record of Raft", error))
+    }
+
+    #[allow(
+        clippy::expect_used,
+        reason = "skipping a record could break a promise, and the panic halts the group"
+    )]
+    pub(super) fn of(record: &Record) -> Self {
+        Self::decode(&record.encode()).expect("`Protocol::decode_record` has validated it")
+    }
+}
