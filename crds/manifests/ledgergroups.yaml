@@ -316,7 +316,9 @@ spec:
                         type: string
                       type:
                         default: PBFT
-                        description: The consensus protocol. Only `PBFT` is implemented so far.
+                        description: >-
+                          The consensus protocol, which determines how many sealers may fail, and whether
+                          they may lie.
                         enum:
                         - PBFT
                         - Raft

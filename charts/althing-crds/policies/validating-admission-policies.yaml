@@ -229,7 +229,7 @@ spec:
     message: >-
       the claim holds a node's ledger and vote log; annotate it
       althing.dev/allow-delete=true
-    messageExpression: "'PersistentVolumeClaim ' + oldObject.metadata.name + ' holds a ledger and the vote log of its node. Without it a group of two or three sealers stops for good, and a larger one may if its other sealers are not all in sync. Read docs/operations/lost.md first. To delete it anyway: kubectl annotate pvc ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
+    messageExpression: "'PersistentVolumeClaim ' + oldObject.metadata.name + ' holds a ledger and the vote log of its node. Without it a group that tolerates no fault stops for good, and a larger one may if its other sealers are not all in sync. Read docs/operations/lost.md first. To delete it anyway: kubectl annotate pvc ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
     reason: Forbidden
   variables:
   - expression: "!has(oldObject.metadata.deletionTimestamp) && !(has(oldObject.status) && has(oldObject.status.phase) && oldObject.status.phase == 'Pending')"

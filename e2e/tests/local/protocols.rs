@@ -76,7 +76,7 @@ async fn survives_a_vote_restarts_and_a_killed_leader(consensus: &'static str, s
 
     let old = leader(&nodes, rpc, None).await;
     let began = Instant::now();
-    nodes[old].kill().await.unwrap();
+    consortium.member(old).unwrap().kill().await.unwrap();
     leader(&nodes, &clients[(old + 1) % sealers], Some(old)).await;
     println!("a new leader after {:?}", began.elapsed());
     goes_on(&load).await;

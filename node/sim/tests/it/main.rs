@@ -5,6 +5,7 @@
 mod beginning;
 mod compact;
 mod raft;
+mod raft_rules;
 mod recovery;
 mod scenarios;
 

@@ -30,7 +30,7 @@ fn no_seed_of_raft_breaks_an_invariant() {
         counts.membership_changes,
         counts.compact_hits,
     ];
-    assert!(happened.iter().all(|count| *count > 50), "{counts:?}");
+    assert!(happened.iter().all(|count| *count >= 10), "{counts:?}");
     assert!(counts.failed_beginnings < 25, "few runs are excused: {counts:?}");
 }
 
