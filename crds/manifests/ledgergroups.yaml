@@ -325,7 +325,9 @@ spec:
                         type: string
                       type:
                         default: PBFT
-                        description: The consensus protocol. `Raft` is not implemented so far.
+                        description: >-
+                          The consensus protocol, which determines how many sealers may fail, and whether
+                          they may lie.
                         enum:
                         - PBFT
                         - Raft

@@ -153,7 +153,7 @@ pub fn make(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<Genesis>
     })
 }
 
-pub(crate) const fn consensus_kind(kind: ConsensusType) -> ConsensusKind {
+const fn consensus_kind(kind: ConsensusType) -> ConsensusKind {
     match kind {
         ConsensusType::PBFT => ConsensusKind::Pbft,
         ConsensusType::Raft => ConsensusKind::Raft,

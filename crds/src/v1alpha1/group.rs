@@ -185,7 +185,7 @@ const fn block_bytes() -> i64 {
 )]
 #[serde(rename_all = "camelCase")]
 pub struct GenesisConsensus {
-    /// The consensus protocol. `Raft` is not implemented so far.
+    /// The consensus protocol, which determines how many sealers may fail, and whether they may lie.
     #[serde(default, rename = "type")]
     pub kind: ConsensusType,
     /// The maximum number of transactions in a block.
@@ -232,7 +232,7 @@ pub enum ConsensusType {
     /// Practical Byzantine fault tolerance: fewer than a third of the sealers may be faulty or malicious.
     #[default]
     PBFT,
-    /// Tolerates crash faults only.
+    /// Any minority of the sealers may stop, and none may lie.
     Raft,
     /// Authority round: the sealers make a block in turn, one in every step. Quorum and finality are PBFT's.
     Aura,

@@ -22,10 +22,12 @@ pub enum PlantedBug {
     UnjustifiedView,
     /// The body of a block is not compared with its header.
     BodyUnchecked,
+    /// In Raft, every candidate gets a vote.
+    SecondVoteInTerm,
 }
 
 impl PlantedBug {
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::QuorumTooSmall,
         Self::LockNotPersisted,
         Self::SignatureUnchecked,
@@ -33,12 +35,13 @@ impl PlantedBug {
         Self::SecondProposal,
         Self::UnjustifiedView,
         Self::BodyUnchecked,
+        Self::SecondVoteInTerm,
     ];
 }
 
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Byzantine behaviours and injected bugs exist for PBFT and Aura only.
+    /// A protocol of the crash model gets lost disks in place of Byzantine behaviours.
     pub protocol: &'static dyn Protocol,
 
     /// The suite and the keys.

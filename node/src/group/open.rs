@@ -10,7 +10,7 @@ use althing_ledger::vote_log::VoteLogError;
 use althing_ledger::{Engines, Ledger, OpenError, VoteLog, vote_log};
 use althing_replication::Abstention;
 use althing_types::config::{GroupConfig, NodeConfig};
-use althing_types::genesis::{ConsensusKind, GenesisDifference, genesis_hash};
+use althing_types::genesis::{GenesisDifference, genesis_hash};
 use althing_types::{B256, Genesis, GroupId, HaltCause, NodeId};
 use tracing::{error, info, warn};
 
@@ -115,7 +115,7 @@ impl OpenGroup {
             warn!(group = %spec.genesis.group_id, bytes = votes.torn_bytes, "the torn end of the vote log was cut off");
         }
         // Block 0 wins over an edited file.
-        let protocol = protocol(ledger.genesis())?;
+        let protocol = protocol_of(ledger.genesis().consensus.kind);
         refuse_conflicts(&spec, ledger.genesis())?;
         let records = decode_records(&file, &votes.records, protocol)?;
         let abstention_open = Abstention::is_open(&records);
@@ -177,17 +177,6 @@ fn decode_records(
     records.iter().enumerate().map(decode).collect()
 }
 
-fn protocol(genesis: &Genesis) -> Result<&'static dyn Protocol, OpenGroupError> {
-    let kind = genesis.consensus.kind;
-    protocol_of(kind).ok_or_else(|| OpenGroupError::Unsupported {
-        group: genesis.group_id,
-        what: format!(
-            "consensus_type {kind:?} is not implemented; accepted are {:?}",
-            ConsensusKind::IMPLEMENTED
-        ),
-    })
-}
-
 fn refuse_conflicts(spec: &GroupSpec, genesis: &Genesis) -> Result<(), OpenGroupError> {
     let settings = LocalSettings::new(spec.own, &spec.node, &spec.config);
     settings.conflicts(&genesis.into()).next().map_or(Ok(()), |conflict| {
@@ -216,7 +205,6 @@ fn supported(spec: &GroupSpec) -> Result<(), OpenGroupError> {
             genesis.group_id, genesis.chain_id, spec.node.chain.id
         ));
     }
-    protocol(genesis)?;
     if genesis.cryptography != spec.node.chain.cryptography {
         return refuse(format!(
             "group.{}.genesis has [chain] sm_crypto={}, config.ini has sm_crypto={}; use the files of one chain. A genesis of FISCO names no edition: add [chain] sm_crypto to it on every node",

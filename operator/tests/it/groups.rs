@@ -200,7 +200,6 @@ fn a_group_is_not_recorded_when_no_node_could_run_it() {
             json!({"consensus": {"type": "Aura", "stepDuration": "0s"}}),
             "spec.genesis.consensus.stepDuration",
         ),
-        (json!({"consensus": {"type": "Raft"}}), "spec.genesis.consensus.type"),
         (
             json!({"consensus": {"heartbeat": "10ms"}}),
             "spec.genesis.consensus.heartbeat",

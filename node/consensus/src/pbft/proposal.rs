@@ -104,6 +104,7 @@ impl Pbft {
         self.out.push(Output::Build {
             slot,
             parent: self.head,
+            may_be_empty: slot.view > 0 || self.settings.steps.is_some(),
         });
         true
     }

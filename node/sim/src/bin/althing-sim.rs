@@ -40,6 +40,7 @@ enum BugName {
     SecondProposal,
     UnjustifiedView,
     BodyUnchecked,
+    SecondVoteInTerm,
 }
 
 impl From<BugName> for PlantedBug {
@@ -52,6 +53,7 @@ impl From<BugName> for PlantedBug {
             BugName::SecondProposal => Self::SecondProposal,
             BugName::UnjustifiedView => Self::UnjustifiedView,
             BugName::BodyUnchecked => Self::BodyUnchecked,
+            BugName::SecondVoteInTerm => Self::SecondVoteInTerm,
         }
     }
 }
@@ -193,7 +195,7 @@ fn summary(out: &mut impl Write, sum: &Totals, threads: usize, seconds: f64) -> 
     let (rate, slowest) = (runs as f64 / seconds, sum.slowest.0 as f64 / 1_000.0);
     writeln!(
         out,
-        "{runs} seeds of 4 to 7 sealers on {threads} threads in {seconds:.1} s ({rate:.0} a second)"
+        "{runs} seeds of up to 7 sealers on {threads} threads in {seconds:.1} s ({rate:.0} a second)"
     )?;
     for (what, count) in [("events", events), ("heights decided", blocks)]
         .into_iter()

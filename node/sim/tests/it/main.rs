@@ -5,6 +5,8 @@
 mod aura;
 mod beginning;
 mod compact;
+mod raft;
+mod raft_rules;
 mod recovery;
 mod scenarios;
 

@@ -180,7 +180,7 @@ mod tests {
             sealers: SealerSet::new(keys(1).iter().map(|key| NodeId::new(key.public_key())).collect()),
             recovery,
         };
-        own.conflicts_with(other, protocol_of(ConsensusKind::Pbft).unwrap(), &StandardSuite)
+        own.conflicts_with(other, protocol_of(ConsensusKind::Pbft), &StandardSuite)
     }
 
     #[test]

@@ -172,8 +172,8 @@ fn running_group_reports_and_ignores_changed_files() {
 #[test]
 fn a_group_that_never_came_up_is_forgotten_with_its_files() {
     let (folder, mut mount, mut running) = start();
-    let raft = genesis(&[&folder.node_id], 3).replace("consensus_type=pbft", "consensus_type=raft");
-    mount.files.insert("group.3.genesis".to_owned(), raft);
+    let unknown = genesis(&[&folder.node_id], 3).replace("[chain]", "[chain]\nprotocol_version=9999");
+    mount.files.insert("group.3.genesis".to_owned(), unknown);
     mount.publish();
     running.until_said("group 3 does not start");
     assert_ne!(running.page("/readyz"), "ready\n");

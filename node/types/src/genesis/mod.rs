@@ -172,9 +172,6 @@ pub enum ConsensusKind {
 }
 
 impl ConsensusKind {
-    /// The protocols that the node runs. The others only have a name in the file formats.
-    pub const IMPLEMENTED: &[Self] = &[Self::Pbft, Self::Aura];
-
     pub const fn fault_model(self) -> FaultModel {
         match self {
             Self::Pbft | Self::Aura => FaultModel::Byzantine,

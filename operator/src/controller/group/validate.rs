@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use althing_crds::v1alpha1::{ConsensusType, Group, GroupGenesis, MemberRole};
+use althing_crds::v1alpha1::{Group, GroupGenesis, MemberRole};
 use althing_types::config::GroupConfig;
-use althing_types::genesis::ConsensusKind;
 use althing_types::genesis::default_evm_chain_id;
 use althing_types::recovery::parse_recovery;
 use althing_types::{B256, GroupId, Recovery};
@@ -13,7 +12,6 @@ use jiff::Timestamp;
 use super::inventory;
 use super::settings::group_config;
 use crate::controller::{Context, Hold, Outcome, consortium_named};
-use crate::genesis::consensus_kind;
 use crate::name::{ConsortiumName, GroupName, NodeName};
 use crate::status::Reason;
 
@@ -77,20 +75,6 @@ pub fn validate(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
     // A recorded group runs: refusing it would hold all of its nodes for the sake of one.
     if !ctx.observed.genesis.contains_key(name) {
         check_consortium(ctx, &consortium, &sealers, &members)?;
-    }
-    let is_implemented = |kind: &ConsensusType| ConsensusKind::IMPLEMENTED.contains(&consensus_kind(*kind));
-    if !is_implemented(&spec.genesis.consensus.kind) {
-        // The others have a place in the format; a node of this version halts the group.
-        let found = format!("{:?}", spec.genesis.consensus.kind);
-        let accepted = [ConsensusType::PBFT, ConsensusType::Raft, ConsensusType::Aura]
-            .into_iter()
-            .filter(is_implemented);
-        let accepted: Vec<_> = accepted.map(|kind| format!("{kind:?}")).collect();
-        return Err(Hold::field(
-            "spec.genesis.consensus.type",
-            found,
-            &accepted.join(" or "),
-        ));
     }
     let pin = spec.genesis.hash.as_deref().map(|text| {
         text.parse::<B256>()
