@@ -219,6 +219,7 @@ async fn fetch_node(node: LocalNode) -> anyhow::Result<NodeReport> {
     }
     for (id, name) in names {
         let reported = status.groups.iter().filter(|(group, _)| group.get() == id);
+        let view = reported.clone().next().map(|(_, it)| it.view);
         let mut member = MemberReport {
             group: id,
             name: name.map_or_else(|| "-".to_owned(), ToString::to_string),
@@ -239,7 +240,7 @@ async fn fetch_node(node: LocalNode) -> anyhow::Result<NodeReport> {
         };
         if node.pid.is_some() {
             member.height = client.quantity("/", "getBlockNumber", json!([id])).await.ok();
-            member.view = client.quantity("/", "getPbftView", json!([id])).await.ok();
+            member.view = member.height.and(view);
             member.sealers = client.call("/", "getSealerList", json!([id])).await.unwrap_or_default();
             member.observers = client
                 .call("/", "getObserverList", json!([id]))

@@ -81,6 +81,8 @@ fn candidates(kind: Kind, prefix: &str, words: &Completions, functions: Option<&
         | Kind::Contract
         | Kind::Hash
         | Kind::Number
+        | Kind::Count
+        | Kind::Peer
         | Kind::Setting
         | Kind::Weight
         | Kind::Percent

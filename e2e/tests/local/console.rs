@@ -118,7 +118,9 @@ async fn console_answers_every_chain_command() {
     assert_eq!(scene.json("getGroupList node-3").await, json!([1, 2]));
     assert_eq!(scene.json("getNodeIDList").await.as_array().unwrap().len(), 6);
     assert_eq!(scene.json("getPeers").await.as_array().unwrap().len(), 5);
-    assert_eq!(scene.json("getGroupPeers node-3").await.as_array().unwrap().len(), 3);
+    assert_eq!(scene.json("getGroupPeers node-3").await.as_array().unwrap().len(), 4);
+    assert_eq!(scene.json("getNodeInfo node-3").await["Node"], "node-3");
+    assert!(!listed(&scene.json("queryPeers").await).is_empty());
     assert_eq!(scene.json("getSealerList").await.as_array().unwrap().len(), 4);
     assert_eq!(scene.json("getObserverList").await, json!([]));
     assert!(scene.json("getPbftView").await.is_u64());
@@ -138,11 +140,27 @@ async fn console_answers_every_chain_command() {
     for (line, field) in [
         (format!("getBlockByHash {hash}"), "hash"),
         (format!("getBlockByNumber {number} true"), "hash"),
+        (format!("getBlockHeaderByHash {hash}"), "hash"),
+        (format!("getBlockHeaderByNumber {number} true"), "hash"),
         (format!("getTransactionByHash {transaction}"), "blockHash"),
         (format!("getTransactionByBlockHashAndIndex {hash} 0"), "blockHash"),
         (format!("getTransactionByBlockNumberAndIndex {number} 0"), "blockHash"),
     ] {
         assert_eq!(scene.json(&line).await[field], hash, "{line}");
+    }
+    for (line, field) in [
+        (format!("getTransactionByHashWithProof {transaction}"), "transaction"),
+        (
+            format!("getTransactionReceiptByHashWithProof {transaction}"),
+            "transactionReceipt",
+        ),
+        (format!("getBatchReceiptsByBlockHashAndRange {hash}"), "blockInfo"),
+        (
+            format!("getBatchReceiptsByBlockNumberAndRange {number} 0 1"),
+            "blockInfo",
+        ),
+    ] {
+        assert_eq!(scene.json(&line).await[field]["blockHash"], hash, "{line}");
     }
     let unknown = format!("0x{}", "07".repeat(32));
     assert_eq!(

@@ -295,6 +295,11 @@ impl NetworkHandle {
         self.context.records()
     }
 
+    /// The addresses of the configured peers, connected or not, ascending.
+    pub fn configured_peers(&self) -> BTreeSet<String> {
+        self.dialers.lock().keys().map(|peer| peer.address.clone()).collect()
+    }
+
     /// The configured peers whose dials have failed for ten seconds or more, by address, each with the last reason.
     pub fn unreached(&self) -> Vec<(PeerAddress, String)> {
         let mut peers: Vec<_> = self.context.unreached.lock().clone().into_iter().collect();

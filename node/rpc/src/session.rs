@@ -12,6 +12,7 @@ use crate::client::Access;
 use crate::decode_queue::DecodeQueues;
 use crate::error::{INTERNAL, NOT_FOUND, RpcError, UNAVAILABLE};
 use crate::eth::{FilterStore, MissedHeads, NonceQueries, ReceiptWaits};
+use crate::fisco::proofs::ProofTrees;
 use crate::flow_control::FlowControl;
 use crate::limits::Limits;
 use crate::metrics::Metrics;
@@ -37,6 +38,8 @@ pub(crate) struct ListenerContext {
     pub(crate) filters: FilterStore,
     /// Requests for receipts that are about to exist.
     pub(crate) receipt_waits: ReceiptWaits,
+    /// The trees behind FISCO's proofs.
+    pub(crate) proof_trees: ProofTrees,
     /// Accounts whose nonces were queried recently.
     pub(crate) nonce_queries: NonceQueries,
     /// Permits for calls, estimates, searches and proofs.

@@ -12,7 +12,7 @@ use althing_rpc::backend::{
     PoolContent, PoolStatus, Simulation, SimulationOutcome, SubmitError, SyncStatus, Totals, TraceError, TraceOptions,
 };
 use althing_types::{
-    Account, Address, B256, Bytes, CommitCertificate, NodeId, Receipt, RecoveredTransaction, StateReader, U256,
+    Account, Address, B256, Bytes, CommitCertificate, HashFn, NodeId, Receipt, RecoveredTransaction, StateReader, U256,
 };
 use tokio::sync::broadcast;
 
@@ -68,6 +68,10 @@ impl GroupBackend for GroupRpc {
             id: ForkHash::from(self.info.genesis_hash).0,
             precompiles: self.group.assembler().rules().precompiles().collect(),
         }
+    }
+
+    fn hash_fn(&self) -> HashFn {
+        self.group.hash_fn()
     }
 
     fn is_member(&self) -> bool {
@@ -243,16 +247,11 @@ impl GroupBackend for GroupRpc {
             .count();
         ConsensusStatus {
             view: Some(status.view),
-            to_view: Some(status.view),
             leader: status.leader,
             leader_failed: status.view > 0,
             sealers: status.sealers.as_slice().to_vec(),
             connected: connected as u64,
-            views: status
-                .sealing
-                .then_some((self.info.own, status.view))
-                .into_iter()
-                .collect(),
+            pulse: self.group.pulse(),
         }
     }
 

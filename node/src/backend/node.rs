@@ -118,6 +118,10 @@ impl NodeBackend for NodeRpc {
         self.facts.network.peers().into_iter().map(info).collect()
     }
 
+    fn configured_peers(&self) -> Vec<String> {
+        self.facts.network.configured_peers().into_iter().collect()
+    }
+
     fn listening(&self) -> bool {
         true
     }

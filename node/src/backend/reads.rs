@@ -27,6 +27,7 @@ pub(super) fn header(ledger: &Ledger, height: u64) -> Result<Option<HeaderView>,
     Ok(stored.map(|stored| HeaderView {
         hash: stored.hash,
         header: stored.header,
+        section: stored.section,
     }))
 }
 

@@ -69,6 +69,7 @@ fn block(evm::SimulatedBlock { hash, header, calls }: evm::SimulatedBlock, proto
         proposer: Bytes::new(),
         next_sealers: B256::ZERO,
         genesis: None,
+        proof_roots: None,
     };
     let recovered = calls.iter().map(|call| &call.transaction);
     let (transactions, senders) = recovered.map(|it| (Arc::clone(&it.transaction), it.sender)).unzip();

@@ -21,6 +21,7 @@ use althing_types::{
 use super::audience::members;
 use super::parallel::{ExecutionTime, Parallelism};
 use super::recovery::BlockRecovery;
+use super::roots::Roots;
 use super::time_budget::TimeBudget;
 use super::{ActiveConfig, UsedIds};
 use crate::cpu::CpuTimer;
@@ -106,7 +107,7 @@ impl From<ExecutionError> for AssembleError {
 pub struct StageTimes {
     /// The EVM.
     pub execute: f64,
-    /// Transactions root, receipts root and header.
+    /// The roots of transactions and receipts.
     pub roots: f64,
     pub state_root: f64,
 }
@@ -334,20 +335,27 @@ impl Assembler {
             return Err(invalid("the recovery it begins with was not carried out"));
         }
         let hash_fn = self.suite.hash_fn();
+        let roots = Roots::of(
+            self.suite.as_ref(),
+            &transactions,
+            &executed.receipts,
+            prepared.state_root(),
+            transactions_root,
+        );
         let section = Section {
             protocol_version: self.protocol_version,
             unix_ms,
             proposer: Bytes::copy_from_slice(proposer.as_bytes()),
             next_sealers: next_sealers.hash(hash_fn),
             genesis: None,
+            proof_roots: Some(roots.proofs),
         };
-        let (transactions_root, receipts_root, roots) = self.roots(&transactions, &executed, transactions_root);
         let header = Header {
             parent_hash: parent.hash,
             beneficiary: beneficiary(Some(proposer), hash_fn),
             state_root: prepared.state_root(),
-            transactions_root,
-            receipts_root,
+            transactions_root: roots.transactions,
+            receipts_root: roots.receipts,
             logs_bloom: executed.logs_bloom,
             number: parent.height + 1,
             gas_limit: self.active_config.config().gas,
@@ -384,31 +392,10 @@ impl Assembler {
             sealed,
             StageTimes {
                 execute: 0.0,
-                roots,
+                roots: roots.seconds,
                 state_root,
             },
         ))
-    }
-
-    /// Returns the transactions root (computed unless `known`), the receipts root, and the CPU seconds of both.
-    fn roots(
-        &self,
-        transactions: &[RecoveredTransaction],
-        executed: &ExecutedBlock,
-        known: Option<B256>,
-    ) -> (B256, B256, f64) {
-        let timed = |items: &dyn Fn() -> Vec<Vec<u8>>| {
-            let cpu = CpuTimer::start();
-            (self.suite.ordered_root(&items()), cpu.seconds())
-        };
-        let ((transactions_root, a), (receipts_root, b)) = rayon::join(
-            || match known {
-                Some(root) => (root, 0.0),
-                None => timed(&|| transactions.iter().map(|r| r.transaction.raw().to_vec()).collect()),
-            },
-            || timed(&|| executed.receipts.iter().map(|r| r.consensus_bytes()).collect()),
-        );
-        (transactions_root, receipts_root, a + b)
     }
 }
 

@@ -15,8 +15,8 @@ use althing_ledger::{BlockCommit, Ledger, RocksDb};
 use althing_types::genesis::{Committee, Seat, genesis_hash};
 use althing_types::recovery::AccountSignatureBytes;
 use althing_types::{
-    Address, Block, Bytes, CommitCertificate, FiscoRequest, FiscoSignature, Genesis, NodeId, RecoveredTransaction,
-    Recovery, SealerSet, Transaction, U256,
+    Address, Block, Bytes, CommitCertificate, FiscoRequest, FiscoSignature, Genesis, NodeId, ProofRoots,
+    RecoveredTransaction, Recovery, SealerSet, Transaction, U256,
 };
 
 use super::assemble::{AssembleError, Assembler, Parent, SealedBlock};
@@ -260,6 +260,24 @@ fn proposal_is_refused_when_gas_limit_differs_from_vote() {
     );
     let sealed = fixture.build(&fixture.assembler, &fixture.transfers(1));
     assert_eq!(sealed.block.header.gas_limit, 20_000_000);
+}
+
+#[test]
+fn proposal_is_refused_when_its_proof_roots_are_false() {
+    let fixture = Fixture::new();
+    let lies: [fn(&mut Option<ProofRoots>); 3] = [
+        |roots| *roots = None,
+        |roots| roots.as_mut().unwrap().transactions[0] ^= 1,
+        |roots| roots.as_mut().unwrap().receipts[0] ^= 1,
+    ];
+    for lie in lies {
+        let mut proposal = fixture.build(&fixture.assembler, &fixture.transfers(2));
+        let block = Arc::make_mut(&mut proposal.block);
+        lie(&mut block.section.proof_roots);
+        block.header.extra_data = block.section.hash(suite().hash_fn()).into();
+        let refused = fixture.verify(&proposal).unwrap_err().to_string();
+        assert!(refused.starts_with("section is"), "{refused}");
+    }
 }
 
 #[test]

@@ -10,7 +10,7 @@ use althing_ledger::Ledger;
 use althing_network::{NetworkHandle, ServedGroup};
 use althing_replication::gossip::GossipEvent;
 use althing_rpc::backend::GroupEvent;
-use althing_types::{B256, GroupId, NodeId};
+use althing_types::{B256, GroupId, HashFn, NodeId};
 use tokio::sync::broadcast;
 use tracing::info;
 
@@ -114,6 +114,11 @@ impl Group {
             group: self.id,
             genesis_hash: self.genesis_block,
         }
+    }
+
+    /// The edition's hash.
+    pub fn hash_fn(&self) -> HashFn {
+        self.context.suite.hash_fn()
     }
 
     pub fn ledger(&self) -> &Ledger {

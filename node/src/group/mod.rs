@@ -28,8 +28,10 @@ mod open;
 mod outlet;
 mod own_account;
 mod parallel;
+mod pulse;
 mod queue;
 mod recovery;
+mod roots;
 mod start;
 mod status;
 #[cfg(test)]

@@ -261,13 +261,22 @@ fn only_administrators_change_groups() {
         Person::of(&folder.agency, "sdk").connect(&folder),
         Person::of(&folder.agency, "admin").connect(&folder),
     );
-    for method in METHODS {
+    for method in METHODS.into_iter().filter(|method| *method != "queryGroupStatus") {
         let asked = json!({"timestamp": "1767225600000", "sealers": [folder.node_id]});
         let answer = sdk.ask(method, json!([1, asked])).unwrap();
         assert_eq!(answer["error"]["code"], 4100, "{method}: {answer}");
     }
-    let answer = admin.ask("queryGroupStatus", json!([1])).unwrap();
-    assert_eq!(answer["result"]["status"], "RUNNING", "{answer}");
+    for client in [&mut sdk, &mut admin] {
+        let answer = client.ask("queryGroupStatus", json!([1])).unwrap();
+        assert_eq!(answer["result"]["status"], "RUNNING", "{answer}");
+    }
+    // The reason of a failure is for administrators only.
+    folder.write("conf/group.2.genesis", "no genesis");
+    for (client, has_reason) in [(&mut sdk, false), (&mut admin, true)] {
+        let answer = client.ask("queryGroupStatus", json!([2])).unwrap();
+        assert_eq!(answer["result"]["status"], "UNKNOWN", "{answer}");
+        assert_eq!(answer["result"]["message"] != "", has_reason, "{answer}");
+    }
 }
 
 #[test]

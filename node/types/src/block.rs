@@ -5,7 +5,7 @@ use std::sync::Arc;
 use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable, RlpEncodableWrapper};
 
 use crate::codec::{BLOCK_BYTES_MAX, BLOCK_TRANSACTIONS_MAX, bounded};
-use crate::{B256, Bytes, DecodeError, HashFn, Header, NodeId, Transaction};
+use crate::{B256, Bytes, DecodeError, HashFn, Header, NodeId, ProofRoots, Transaction};
 
 /// The block fields that Ethereum's header lacks. Their hash is the header's `extraData`.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
@@ -21,6 +21,8 @@ pub struct Section {
     pub next_sealers: B256,
     /// Block 0 only: the hash of the canonical genesis document.
     pub genesis: Option<B256>,
+    /// Every later block: the roots of FISCO's proofs.
+    pub proof_roots: Option<ProofRoots>,
 }
 
 impl Section {

@@ -19,6 +19,7 @@ pub mod genesis;
 pub mod halt;
 pub mod identity;
 pub mod ini_file;
+pub mod proof;
 pub mod receipt;
 pub mod recovery;
 pub mod sealers;
@@ -35,6 +36,7 @@ pub use fisco::{BLOCK_LIMIT_BLOCKS, FiscoRequest, FiscoSignature, FiscoTransacti
 pub use genesis::Genesis;
 pub use halt::HaltCause;
 pub use identity::{GroupId, NodeId};
+pub use proof::{FiscoReceipt, ProofRoots, ProofTree};
 pub use receipt::Receipt;
 pub use recovery::Recovery;
 pub use sealers::SealerSet;

@@ -30,6 +30,9 @@ impl<P: ConsoleBackend> Session<P> {
             .iter()
             .filter(|argument| !matches!(argument, Argument::EndPoint(_)));
         params.extend(given.map(Argument::json).chain(not_given));
+        if matches!(request.method, "addPeers" | "erasePeers") {
+            params = vec![Value::Array(params)];
+        }
         let end_point = arguments.iter().find_map(|argument| match argument {
             Argument::EndPoint(name) => Some(name),
             _ => None,

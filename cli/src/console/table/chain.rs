@@ -9,6 +9,10 @@ const INDEX: Parameter = Parameter::new("index", Kind::Number);
 const TRANSACTION: Parameter = Parameter::new("transactionHash", Kind::Hash);
 const FULL: Parameter = Parameter::optional("boolean", Kind::Boolean);
 const END_POINT: Parameter = Parameter::optional("endPoint", Kind::EndPoint);
+const FROM: Parameter = Parameter::optional("from", Kind::Number);
+const COUNT: Parameter = Parameter::optional("count", Kind::Count);
+const SIGNED_OR_NOT: &str = "boolean: true adds the sealers' signatures; the default is false.";
+const RANGE: &str = "from is the index of the first receipt, by default 0. Without count, all from there on are shown.";
 const NO_TRANSACTION: &str = "no block has a transaction of this hash";
 const FULL_OR_HASHES: &str = "boolean: true shows whole transactions; the default, false, shows their hashes.";
 
@@ -42,6 +46,23 @@ const fn node_query(
     CommandSpec::new(Section::Chain, name, &[END_POINT], Action::Query(request), summary)
 }
 
+/// The node refuses it, and says where peers are declared.
+const fn peer_change(name: &'static str) -> CommandSpec {
+    const PEERS: &[Parameter] = &[
+        Parameter::new("endPoint", Kind::EndPoint),
+        Parameter::several("peer", Kind::Peer),
+    ];
+    CommandSpec {
+        parameters: PEERS,
+        ..node_query(
+            name,
+            name,
+            ResultFormat::Json,
+            "Is refused: the manifests determine the peers",
+        )
+    }
+}
+
 pub(super) const ROWS: &[CommandSpec] = &[
     group_query(
         "getBlockNumber",
@@ -55,6 +76,12 @@ pub(super) const ROWS: &[CommandSpec] = &[
         ResultFormat::Json,
         "The node's version and chain ID",
     ),
+    node_query(
+        "getNodeInfo",
+        "getNodeInfo",
+        ResultFormat::Json,
+        "The node's nodeID, address, agency and name",
+    ),
     group_query(
         "getNodeIDList",
         &[],
@@ -67,11 +94,19 @@ pub(super) const ROWS: &[CommandSpec] = &[
         ResultFormat::Json,
         "The nodes connected to the node, with address, agency and name",
     ),
+    node_query(
+        "queryPeers",
+        "queryPeers",
+        ResultFormat::Json,
+        "The addresses that the node dials",
+    ),
+    peer_change("addPeers"),
+    peer_change("erasePeers"),
     group_query(
         "getGroupPeers",
         &[END_POINT],
         ResultFormat::Json,
-        "The connected nodes that take part in the group",
+        "The nodeIDs of all sealers and observers",
     ),
     group_query("getSealerList", &[], ResultFormat::Json, "The nodeIDs of the sealers"),
     group_query(
@@ -80,12 +115,17 @@ pub(super) const ROWS: &[CommandSpec] = &[
         ResultFormat::Json,
         "The nodeIDs of the observers",
     ),
-    group_query("getPbftView", &[], ResultFormat::Number, "The node's current PBFT view"),
+    group_query(
+        "getPbftView",
+        &[],
+        ResultFormat::Number,
+        "A number that rises while the node and its group work, and is otherwise 0",
+    ),
     group_query(
         "getConsensusStatus",
         &[],
         ResultFormat::Json,
-        "The node's consensus state and each sealer's last known view",
+        "The node's consensus state, and which sealers work",
     ),
     group_query(
         "getSyncStatus",
@@ -128,6 +168,20 @@ pub(super) const ROWS: &[CommandSpec] = &[
     )
     .details(FULL_OR_HASHES),
     group_query(
+        "getBlockHeaderByHash",
+        &[BLOCK_HASH, FULL],
+        ResultFormat::Json,
+        "A block's header, by its hash",
+    )
+    .details(SIGNED_OR_NOT),
+    group_query(
+        "getBlockHeaderByNumber",
+        &[BLOCK_NUMBER, FULL],
+        ResultFormat::Json,
+        "A block's header, by its number",
+    )
+    .details(SIGNED_OR_NOT),
+    group_query(
         "getBlockHashByNumber",
         &[BLOCK_NUMBER],
         ResultFormat::Line,
@@ -157,6 +211,32 @@ pub(super) const ROWS: &[CommandSpec] = &[
         ResultFormat::OrNothing(NO_TRANSACTION),
         "The receipt of a transaction",
     ),
+    group_query(
+        "getTransactionByHashWithProof",
+        &[TRANSACTION],
+        ResultFormat::OrNothing(NO_TRANSACTION),
+        "A transaction, with the proof that its block has it",
+    ),
+    group_query(
+        "getTransactionReceiptByHashWithProof",
+        &[TRANSACTION],
+        ResultFormat::OrNothing(NO_TRANSACTION),
+        "A receipt, with the proof that its block has it",
+    ),
+    group_query(
+        "getBatchReceiptsByBlockHashAndRange",
+        &[BLOCK_HASH, FROM, COUNT],
+        ResultFormat::Json,
+        "The receipts of a block, by its hash",
+    )
+    .details(RANGE),
+    group_query(
+        "getBatchReceiptsByBlockNumberAndRange",
+        &[BLOCK_NUMBER, FROM, COUNT],
+        ResultFormat::Json,
+        "The receipts of a block, by its number",
+    )
+    .details(RANGE),
     CommandSpec::new(
         Section::Chain,
         "trace",

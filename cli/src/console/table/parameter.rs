@@ -67,6 +67,8 @@ pub(crate) enum Kind {
     Hash,
     /// A block number, or a transaction's index in a block.
     Number,
+    /// How many receipts.
+    Count,
     Group,
     /// Yes or no.
     Boolean,
@@ -82,6 +84,8 @@ pub(crate) enum Kind {
     Timestamp,
     /// A node that can be asked.
     EndPoint,
+    /// The address at which a node accepts its peers.
+    Peer,
     Command,
     /// A compiled contract.
     Artifact,
@@ -125,6 +129,7 @@ impl Kind {
             Self::Contract => "0x and 40 hex digits",
             Self::Hash => "0x and 64 hex digits",
             Self::Number => "a whole number from 0, in decimal or as 0x and hex digits",
+            Self::Count => "a whole number from 0, or -1 for all",
             Self::Group => "a whole number from 1 to 32767",
             Self::Boolean => "true or false",
             Self::Key => "tx_count_limit, tx_gas_limit, consensus_timeout or heartbeat",
@@ -135,6 +140,7 @@ impl Kind {
             Self::Percent => "a whole number from 50 to 99",
             Self::Timestamp => "milliseconds since 1970, such as 1767225600000",
             Self::EndPoint => "the name of a Node that runs here, or its IP:Port; getAvailableConnections lists them",
+            Self::Peer => "host:port",
             Self::Command => "the name of a command; help lists them",
             Self::Artifact => {
                 "the name of a compiled contract in the folder of --contracts, or the path of its .abi, .bin or .json file"
@@ -176,7 +182,8 @@ impl Kind {
                 let hash = word.starts_with("0x").then(|| word.parse().ok()).flatten();
                 hash.map(Argument::Hash)
             }
-            Self::Number => number(word).map(Argument::Number),
+            Self::Count if word == "-1" => Some(Argument::Text(word.to_owned())),
+            Self::Number | Self::Count => number(word).map(Argument::Number),
             Self::Group => {
                 let group = decimal(word).and_then(|number| u32::try_from(number).ok());
                 group.and_then(|id| GroupId::try_from(id).ok()).map(Argument::Group)
@@ -202,9 +209,13 @@ impl Kind {
             Self::Deployed => address().map(Argument::Address),
             Self::KeyFile => word.ends_with(".pem").then(|| Argument::Text(word.to_owned())),
             Self::Value => Some(Argument::Text(word.to_owned())),
-            Self::Artifact | Self::Function | Self::Registered | Self::Version | Self::Table | Self::Signer => {
-                (!word.is_empty()).then(|| Argument::Text(word.to_owned()))
-            }
+            Self::Artifact
+            | Self::Function
+            | Self::Peer
+            | Self::Registered
+            | Self::Version
+            | Self::Table
+            | Self::Signer => (!word.is_empty()).then(|| Argument::Text(word.to_owned())),
             // The parser looks the name up in the table, and reads statements whole.
             Self::Command | Self::Sql => None,
         };

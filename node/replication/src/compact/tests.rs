@@ -72,6 +72,7 @@ impl Pair {
                 proposer: Bytes::new(),
                 next_sealers: B256::ZERO,
                 genesis: None,
+                proof_roots: None,
             },
             transactions: transactions.to_vec(),
         };

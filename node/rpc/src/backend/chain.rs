@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use althing_types::{Account, Address, B256, Block, Bytes, Header, Log, Receipt, RecoveredTransaction, U256};
+use althing_types::{Account, Address, B256, Block, Bytes, Header, Log, Receipt, RecoveredTransaction, Section, U256};
 
 /// A committed block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -11,12 +11,13 @@ pub struct Head {
     pub hash: B256,
 }
 
-/// A header with its hash.
+/// A header with its hash and its section.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HeaderView {
     /// The block hash.
     pub hash: B256,
     pub header: Header,
+    pub section: Section,
 }
 
 /// A block with what its readers need beside it.

@@ -16,7 +16,7 @@ mod trace;
 use std::sync::Arc;
 
 use althing_types::{
-    Account, Address, B256, Bytes, CommitCertificate, GroupId, NodeId, Receipt, RecoveredTransaction, U256,
+    Account, Address, B256, Bytes, CommitCertificate, GroupId, HashFn, NodeId, Receipt, RecoveredTransaction, U256,
 };
 use tokio::sync::broadcast;
 
@@ -33,7 +33,7 @@ pub use pool::{Dropped, PoolContent, PoolStatus, SubmitError};
 pub use simulation::{BlockPlan, Offer, SimulatedBlock, SimulatedCall, Simulation, SimulationFault, SimulationOutcome};
 pub use status::{
     CertificateStatus, ClientVersion, ConsensusStatus, Fork, GroupEvent, GroupInfo, GroupRole, GroupStatus, NodeStatus,
-    PeerHead, PeerInfo, SyncStatus, Totals,
+    PeerHead, PeerInfo, Pulse, SyncStatus, Totals,
 };
 pub use trace::{GethDebugTracingOptions, GethTrace, TraceError, TraceOptions};
 
@@ -93,6 +93,8 @@ pub trait NodeBackend: Send + Sync {
     fn own(&self) -> PeerInfo;
     /// The connected peers, whatever their groups. Cheap.
     fn peers(&self) -> Vec<PeerInfo>;
+    /// The `host:port` of every peer that the node dials, ascending. Cheap.
+    fn configured_peers(&self) -> Vec<String>;
     /// Whether the p2p listener is up. Cheap.
     fn listening(&self) -> bool;
     /// How the node and its groups fare. Cheap.
@@ -107,6 +109,8 @@ pub trait GroupBackend: Send + Sync {
     fn info(&self) -> &GroupInfo;
     /// The rules of its EVM. Cheap.
     fn fork(&self) -> Fork;
+    /// The edition's hash. Cheap.
+    fn hash_fn(&self) -> HashFn;
     /// Whether this node gets the group's blocks: as a sealer, as an observer, or where free nodes are allowed. Cheap.
     fn is_member(&self) -> bool {
         true

@@ -85,8 +85,6 @@ pub enum GroupEvent {
 pub struct ConsensusStatus {
     /// The view; none in a protocol without.
     pub view: Option<u64>,
-    /// The target of this node's view change; the current view when there is none.
-    pub to_view: Option<u64>,
     /// The leader of the current round.
     pub leader: Option<NodeId>,
     /// Whether this node gave up on the leader.
@@ -95,8 +93,17 @@ pub struct ConsensusStatus {
     pub sealers: Vec<NodeId>,
     /// How many sealers this node is connected to, without itself.
     pub connected: u64,
-    /// The last view received from each sealer.
-    pub views: Vec<(NodeId, u64)>,
+    pub pulse: Pulse,
+}
+
+/// The numbers that FISCO's methods show as views: seconds since 1970 for a node that works in a group that could make a block, and
+/// otherwise 0 (ADR 0071).
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Pulse {
+    /// This node's, also if it is an observer.
+    pub own: u64,
+    /// Each sealer's, ascending.
+    pub sealers: Vec<(NodeId, u64)>,
 }
 
 /// The block sync as one node sees it.

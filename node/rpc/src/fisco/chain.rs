@@ -5,8 +5,8 @@ use serde::Serialize;
 
 use crate::backend::GroupBackend;
 use crate::fisco::error;
-use crate::fisco::objects::BlockObject;
-use crate::fisco::parameters::{block, group, height, height_of_hash};
+use crate::fisco::objects::{BlockObject, HeaderObject};
+use crate::fisco::parameters::{block, group, header, height, height_of_hash};
 use crate::session::{Answer, Call};
 use crate::types::Quantity;
 
@@ -41,15 +41,30 @@ fn answer(call: &Call<'_>, group: &dyn GroupBackend, height: u64) -> Answer {
     ))
 }
 
+/// `getBlockHeaderByNumber`.
+pub(super) fn header_by_number(call: &Call<'_>) -> Answer {
+    let group = group(call)?;
+    answer_header(call, &*group, height(call, 1, &*group)?)
+}
+
+/// `getBlockHeaderByHash`.
+pub(super) fn header_by_hash(call: &Call<'_>) -> Answer {
+    let group = group(call)?;
+    answer_header(call, &*group, height_of_hash(call, 1, &*group)?)
+}
+
+fn answer_header(call: &Call<'_>, group: &dyn GroupBackend, height: u64) -> Answer {
+    let signed = call.arguments.optional(2, "includeSignatures")?.unwrap_or(false);
+    let view = header(group, height)?;
+    let sealers = group.sealers_at(height).map_err(error::backend)?;
+    let certificate = group.certificate(height).map_err(error::backend)?;
+    call.answer(&HeaderObject::new(&view, &sealers, certificate.as_ref(), signed))
+}
+
 /// `getBlockHashByNumber`.
 pub(super) fn hash_by_number(call: &Call<'_>) -> Answer {
     let group = group(call)?;
-    let height = height(call, 1, &*group)?;
-    let view = group
-        .header(height)
-        .map_err(error::backend)?
-        .ok_or_else(|| error::no_block_number(height))?;
-    call.answer(&view.hash)
+    call.answer(&header(&*group, height(call, 1, &*group)?)?.hash)
 }
 
 #[derive(Serialize)]

@@ -22,12 +22,20 @@ const SYSTEM_CONFIG: i32 = -40008;
 const NOT_IN_GROUP: i32 = -40009;
 /// The group cannot answer yet.
 const NOT_READY: i32 = -40010;
+/// A batch of receipts begins beyond the last one.
+const RECEIPT_INDEX: i32 = -40099;
 
-/// The configuration forbids changing groups by RPC.
+/// The configuration forbids changing groups by RPC; also for peers, which never are.
 const NO_DYNAMIC_GROUPS: i32 = -100_001;
 
 pub(super) fn no_dynamic_groups() -> RpcError {
     let message = "config.ini [rpc] disable_dynamic_group=true: the groups of this node are changed by its files only";
+    RpcError::new(NO_DYNAMIC_GROUPS, message)
+}
+
+pub(super) fn no_dynamic_peers() -> RpcError {
+    let message = "peers are not changed by RPC: they follow from the manifests. On a node that is configured by hand, edit nodes.json, \
+                   which it reads again while it runs";
     RpcError::new(NO_DYNAMIC_GROUPS, message)
 }
 
@@ -80,6 +88,13 @@ pub(super) fn no_transaction_index(index: u64, count: usize) -> RpcError {
     RpcError::new(
         TRANSACTION_INDEX,
         format!("TransactionIndex is out of range: {index}, the block has {count} transactions"),
+    )
+}
+
+pub(super) fn no_receipt_index(from: u64, count: u64) -> RpcError {
+    RpcError::new(
+        RECEIPT_INDEX,
+        format!("from is out of range: {from}, the block has {count} receipts"),
     )
 }
 

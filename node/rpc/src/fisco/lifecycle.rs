@@ -82,7 +82,7 @@ pub(super) fn recover(call: &Call<'_>) -> Answer {
     change(call, |lifecycle, group| lifecycle.recover(group))
 }
 
-/// `queryGroupStatus`.
+/// `queryGroupStatus`, which is open to every client. The reason can name files of the node, so only administrators get it.
 pub(super) fn status(call: &Call<'_>) -> Answer {
     let lifecycle = lifecycle(call)?;
     let group = match group(call)? {
@@ -90,6 +90,7 @@ pub(super) fn status(call: &Call<'_>) -> Answer {
         Err(refused) => return call.answer(&AnswerObject::from(refused)),
     };
     let (status, why) = lifecycle.status(group);
+    let why = why.filter(|_| call.session.access.is_administrator());
     call.answer(&AnswerObject {
         code: "0x0".to_owned(),
         message: why.unwrap_or_default(),

@@ -7,6 +7,8 @@ mod lifecycle;
 mod node;
 mod objects;
 mod parameters;
+pub(crate) mod proofs;
+mod receipt_batches;
 mod result;
 mod status;
 mod transaction;
@@ -19,8 +21,13 @@ pub(crate) static METHODS: &[(&str, Work)] = &[
     ("getGroupList", Now(node::group_list)),
     ("getNodeIDList", Now(node::node_ids)),
     ("getPeers", Now(node::peers)),
+    ("getNodeInfo", Now(node::own)),
+    ("queryPeers", Now(node::configured_peers)),
+    ("addPeers", Now(node::change_peers)),
+    ("erasePeers", Now(node::change_peers)),
     ("getGroupPeers", Now(node::group_peers)),
     ("getSealerList", Now(node::sealers)),
+    ("getEpochSealersList", Now(node::sealers)),
     ("getObserverList", Now(node::observers)),
     ("getPbftView", Now(status::pbft_view)),
     ("getConsensusStatus", Now(status::consensus)),
@@ -29,6 +36,8 @@ pub(crate) static METHODS: &[(&str, Work)] = &[
     ("getBlockNumber", Now(chain::number)),
     ("getBlockByNumber", Read(chain::by_number)),
     ("getBlockByHash", Read(chain::by_hash)),
+    ("getBlockHeaderByNumber", Read(chain::header_by_number)),
+    ("getBlockHeaderByHash", Read(chain::header_by_hash)),
     ("getBlockHashByNumber", Now(chain::hash_by_number)),
     ("getTotalTransactionCount", Now(chain::totals)),
     ("getCode", Read(chain::code)),
@@ -42,10 +51,19 @@ pub(crate) static METHODS: &[(&str, Work)] = &[
         Read(transaction::by_block_number_and_index),
     ),
     ("getTransactionReceipt", Read(transaction::receipt)),
+    ("getTransactionByHashWithProof", Read(proofs::transaction)),
+    ("getTransactionReceiptByHashWithProof", Read(proofs::receipt)),
+    (
+        "getBatchReceiptsByBlockNumberAndRange",
+        Read(receipt_batches::by_number),
+    ),
+    ("getBatchReceiptsByBlockHashAndRange", Read(receipt_batches::by_hash)),
     ("getPendingTransactions", Read(transaction::pending)),
     ("getPendingTxSize", Now(transaction::pending_size)),
     ("call", Compute(transaction::call)),
     ("sendRawTransaction", Async(transaction::send_raw)),
+    ("sendRawTransactionAndGetProof", Async(transaction::send_raw)),
+    ("queryGroupStatus", Read(lifecycle::status)),
 ];
 
 /// The methods for administrators.
@@ -55,5 +73,4 @@ pub(crate) static ADMINISTRATIVE: &[(&str, Work)] = &[
     ("stopGroup", Read(lifecycle::stop)),
     ("removeGroup", Read(lifecycle::remove)),
     ("recoverGroup", Read(lifecycle::recover)),
-    ("queryGroupStatus", Read(lifecycle::status)),
 ];

@@ -1,9 +1,12 @@
 //! Node, peers, members.
 
+use std::collections::BTreeSet;
+
 use althing_types::NodeId;
 use serde::Serialize;
 
 use crate::backend::PeerInfo;
+use crate::fisco::error;
 use crate::fisco::parameters::group;
 use crate::session::{Answer, Call};
 
@@ -93,12 +96,29 @@ pub(super) fn peers(call: &Call<'_>) -> Answer {
     call.answer(&peers.into_iter().map(PeerObject::from).collect::<Vec<_>>())
 }
 
-/// `getGroupPeers`.
-pub(super) fn group_peers(call: &Call<'_>) -> Answer {
-    call.answer(&group(call)?.group_peers())
+/// `getNodeInfo`.
+pub(super) fn own(call: &Call<'_>) -> Answer {
+    call.answer(&PeerObject::from(call.session.context.node.own()))
 }
 
-/// `getSealerList`.
+/// `queryPeers`.
+pub(super) fn configured_peers(call: &Call<'_>) -> Answer {
+    call.answer(&call.session.context.node.configured_peers())
+}
+
+/// `addPeers` and `erasePeers`. An error, because an application that ignores a code in the result would believe that it had succeeded.
+pub(super) fn change_peers(_: &Call<'_>) -> Answer {
+    Err(error::no_dynamic_peers())
+}
+
+/// `getGroupPeers`: all members, ascending, whether they are connected or not.
+pub(super) fn group_peers(call: &Call<'_>) -> Answer {
+    let group = group(call)?;
+    let members: BTreeSet<NodeId> = group.sealers().into_iter().chain(group.observers()).collect();
+    call.answer(&members)
+}
+
+/// `getSealerList`; also `getEpochSealersList`, since every sealer votes on every block.
 pub(super) fn sealers(call: &Call<'_>) -> Answer {
     call.answer(&group(call)?.sealers())
 }

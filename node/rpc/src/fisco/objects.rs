@@ -3,18 +3,19 @@
 use alloy_consensus::{Transaction as _, TxEnvelope};
 use althing_types::transaction::Envelope;
 use althing_types::{
-    Address, B256, Bloom, Bytes, CommitCertificate, FiscoTransaction, NodeId, RecoveredTransaction, U256,
+    Address, B256, Bloom, Bytes, CommitCertificate, FiscoReceipt, FiscoTransaction, Header, Log, NodeId,
+    RecoveredTransaction, Section, U256,
 };
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
-use crate::backend::{BlockView, GroupInfo, MinedReceipt, TransactionLocation};
+use crate::backend::{BlockView, GroupInfo, HeaderView, MinedReceipt, TransactionLocation};
 use crate::fisco::result::status_name;
 use crate::types::Quantity;
 
+/// The fields that blocks and headers share.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct BlockObject<'a> {
-    number: Quantity,
+struct HeaderFields<'a> {
     hash: B256,
     parent_hash: B256,
     logs_bloom: &'a Bloom,
@@ -28,6 +29,71 @@ pub(super) struct BlockObject<'a> {
     gas_limit: Quantity,
     gas_used: Quantity,
     timestamp: Quantity,
+}
+
+impl<'a> HeaderFields<'a> {
+    fn new(hash: B256, header: &'a Header, section: &Section, sealers: &'a [NodeId]) -> Self {
+        let proposer = section
+            .proposer()
+            .and_then(|node| sealers.iter().position(|sealer| *sealer == node));
+        // All roots of FISCO's block 0 are zero.
+        let roots = section.proof_roots.unwrap_or_default();
+        let state_root = if header.number == 0 {
+            B256::ZERO
+        } else {
+            header.state_root
+        };
+        Self {
+            hash,
+            parent_hash: header.parent_hash,
+            logs_bloom: &header.logs_bloom,
+            transactions_root: roots.transactions,
+            receipts_root: roots.receipts,
+            db_hash: state_root,
+            state_root,
+            sealer: Quantity(proposer.unwrap_or_default() as u64),
+            sealer_list: sealers,
+            extra_data: [&header.extra_data],
+            gas_limit: Quantity(header.gas_limit),
+            gas_used: Quantity(header.gas_used),
+            timestamp: Quantity(section.unix_ms),
+        }
+    }
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct HeaderObject<'a> {
+    /// A JSON number here, and a quantity in a block.
+    number: u64,
+    #[serde(flatten)]
+    fields: HeaderFields<'a>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    signature_list: Option<Vec<SignatureObject<'a>>>,
+}
+
+impl<'a> HeaderObject<'a> {
+    /// A header with the sealers of its height and, if `signed`, its certificate.
+    pub(super) fn new(
+        view: &'a HeaderView,
+        sealers: &'a [NodeId],
+        certificate: Option<&'a CommitCertificate>,
+        signed: bool,
+    ) -> Self {
+        Self {
+            number: view.header.number,
+            fields: HeaderFields::new(view.hash, &view.header, &view.section, sealers),
+            signature_list: signed.then(|| signatures(certificate)),
+        }
+    }
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct BlockObject<'a> {
+    number: Quantity,
+    #[serde(flatten)]
+    fields: HeaderFields<'a>,
     transactions: Transactions<'a>,
     signature_list: Vec<SignatureObject<'a>>,
 }
@@ -36,6 +102,15 @@ pub(super) struct BlockObject<'a> {
 struct SignatureObject<'a> {
     index: Quantity,
     signature: &'a Bytes,
+}
+
+fn signatures(certificate: Option<&CommitCertificate>) -> Vec<SignatureObject<'_>> {
+    let all = certificate.into_iter().flat_map(|certificate| &certificate.signatures);
+    let all = all.map(|one| SignatureObject {
+        index: Quantity(one.sealer),
+        signature: &one.signature,
+    });
+    all.collect()
 }
 
 #[derive(Serialize)]
@@ -54,10 +129,6 @@ impl<'a> BlockObject<'a> {
         info: &GroupInfo,
         full: bool,
     ) -> Self {
-        let (header, section) = (&view.block.header, &view.block.section);
-        let proposer = section
-            .proposer()
-            .and_then(|node| sealers.iter().position(|sealer| *sealer == node));
         let transactions = if full {
             Transactions::Objects(
                 (0..)
@@ -67,32 +138,11 @@ impl<'a> BlockObject<'a> {
         } else {
             Transactions::Hashes(view.block.transactions.iter().map(|t| t.hash()).collect())
         };
-        let signatures = certificate
-            .map(|certificate| &certificate.signatures[..])
-            .unwrap_or_default();
         Self {
-            number: Quantity(header.number),
-            hash: view.hash,
-            parent_hash: header.parent_hash,
-            logs_bloom: &header.logs_bloom,
-            transactions_root: header.transactions_root,
-            receipts_root: header.receipts_root,
-            db_hash: header.state_root,
-            state_root: header.state_root,
-            sealer: Quantity(proposer.unwrap_or_default() as u64),
-            sealer_list: sealers,
-            extra_data: [&header.extra_data],
-            gas_limit: Quantity(header.gas_limit),
-            gas_used: Quantity(header.gas_used),
-            timestamp: Quantity(section.unix_ms),
+            number: Quantity(view.block.height()),
+            fields: HeaderFields::new(view.hash, &view.block.header, &view.block.section, sealers),
             transactions,
-            signature_list: signatures
-                .iter()
-                .map(|one| SignatureObject {
-                    index: Quantity(one.sealer),
-                    signature: &one.signature,
-                })
-                .collect(),
+            signature_list: signatures(certificate),
         }
     }
 }
@@ -243,7 +293,7 @@ pub(super) struct ReceiptObject<'a> {
     from: Address,
     gas_used: Quantity,
     input: &'a Bytes,
-    logs: Vec<LogObject<'a>>,
+    logs: Logs<'a>,
     logs_bloom: &'a Bloom,
     output: &'a Bytes,
     remain_gas: Quantity,
@@ -262,35 +312,38 @@ struct LogObject<'a> {
     data: &'a Bytes,
 }
 
-impl<'a> ReceiptObject<'a> {
-    /// A receipt in the block with this state root.
-    pub(super) fn new(mined: &'a MinedReceipt, root: B256) -> Self {
-        let (receipt, location) = (&mined.receipt, mined.mined.location);
-        let transaction = &mined.mined.recovered.transaction;
-        let log = |log: &'a althing_types::Log| LogObject {
+/// The events of a receipt.
+pub(super) struct Logs<'a>(pub(super) &'a [Log]);
+
+impl Serialize for Logs<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(self.0.iter().map(|log| LogObject {
             address: log.address,
             topics: log.data.topics(),
             data: &log.data.data,
-        };
+        }))
+    }
+}
+
+impl<'a> ReceiptObject<'a> {
+    /// A receipt in the block with this state root.
+    pub(super) fn new(mined: &'a MinedReceipt, root: B256) -> Self {
+        let (transaction, location) = (&mined.mined.recovered.transaction, mined.mined.location);
+        let hashed = FiscoReceipt::new(transaction, &mined.receipt, root);
         Self {
             block_hash: location.block_hash,
             block_number: Quantity(location.height),
-            contract_address: receipt.contract_address().unwrap_or_default(),
+            contract_address: hashed.contract_address,
             from: mined.mined.recovered.sender,
-            gas_used: Quantity(receipt.gas_used),
+            gas_used: Quantity(hashed.gas_used),
             input: transaction.input(),
-            logs: receipt.logs.iter().map(log).collect(),
-            logs_bloom: &receipt.logs_bloom,
-            output: &receipt.output,
-            remain_gas: Quantity(
-                transaction
-                    .gas_limit()
-                    .unwrap_or_default()
-                    .saturating_sub(receipt.gas_used),
-            ),
-            root,
-            status: Quantity(u64::from(receipt.status)),
-            status_msg: status_name(receipt.status),
+            logs: Logs(hashed.logs),
+            logs_bloom: hashed.logs_bloom,
+            output: hashed.output,
+            remain_gas: Quantity(hashed.remain_gas),
+            root: hashed.root,
+            status: Quantity(u64::from(hashed.status)),
+            status_msg: status_name(hashed.status),
             to: transaction.to().unwrap_or_default(),
             transaction_hash: transaction.hash(),
             transaction_index: Quantity(location.index),

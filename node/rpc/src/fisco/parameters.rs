@@ -3,11 +3,11 @@
 use std::fmt;
 use std::sync::Arc;
 
-use althing_types::{B256, GroupId};
+use althing_types::{B256, GroupId, Receipt};
 use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer};
 
-use crate::backend::{BlockView, GroupBackend};
+use crate::backend::{BlockView, GroupBackend, HeaderView, MinedReceipt};
 use crate::error::RpcError;
 use crate::fisco::error;
 use crate::session::Call;
@@ -49,6 +49,29 @@ pub(super) fn block(group: &dyn GroupBackend, height: u64) -> Result<BlockView, 
         .block(height)
         .map_err(error::backend)?
         .ok_or_else(|| error::no_block_number(height))
+}
+
+/// The header of a block that exists.
+pub(super) fn header(group: &dyn GroupBackend, height: u64) -> Result<HeaderView, RpcError> {
+    let found = group.header(height).map_err(error::backend)?;
+    found.ok_or_else(|| error::no_block_number(height))
+}
+
+/// The receipts of a block that exists.
+pub(super) fn receipts(group: &dyn GroupBackend, height: u64) -> Result<Arc<Vec<Receipt>>, RpcError> {
+    let found = group.receipts(height).map_err(error::backend)?;
+    found.ok_or_else(|| error::no_block_number(height))
+}
+
+/// The receipt of the transaction that the second parameter names; an error if the pool has dropped it.
+pub(super) fn mined_receipt(call: &Call<'_>, group: &dyn GroupBackend) -> Result<Option<MinedReceipt>, RpcError> {
+    let hash: B256 = call.arguments.required(1, "transactionHash")?;
+    match group.receipt(&hash).map_err(error::backend)? {
+        None => group
+            .dropped(&hash)
+            .map_or(Ok(None), |reason| Err(RpcError::dropped(reason))),
+        found => Ok(found),
+    }
 }
 
 /// A number: JSON, decimal text, or hex text with `0x`.

@@ -2,7 +2,7 @@
 
 use althing_types::genesis::ConsensusKind;
 use althing_types::{B256, NodeId};
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 use serde_json::{Map, Value, json};
 
 use crate::backend::{ConsensusStatus, GroupBackend};
@@ -19,21 +19,23 @@ const MODULE_RAFT: u32 = 10;
 /// The index FISCO shows of a node that does not seal.
 const OBSERVER_INDEX: u64 = u16::MAX as u64;
 
-/// `getPbftView`.
+/// `getPbftView`: the pulse, not the real view.
 pub(super) fn pbft_view(call: &Call<'_>) -> Answer {
     let group = group(call)?;
-    match (group.info().consensus, group.consensus_status().view) {
-        (ConsensusKind::Pbft, Some(view)) => call.answer(&Quantity(view)),
+    let status = group.consensus_status();
+    match (group.info().consensus, status.view) {
+        (ConsensusKind::Pbft, Some(_)) => call.answer(&Quantity(status.pulse.own)),
         _ => Err(error::no_view()),
     }
 }
 
-/// `getConsensusStatus`: this node's status, and the last view received from each sealer.
+/// `getConsensusStatus`: this node's status, and each sealer's pulse as its view.
 pub(super) fn consensus(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     let status = group.consensus_status();
     let views: Vec<Value> = status
-        .views
+        .pulse
+        .sealers
         .iter()
         .map(|(node, view)| json!({"nodeId": node, "view": view}))
         .collect();
@@ -78,21 +80,31 @@ fn own_status(group: &dyn GroupBackend, status: &ConsensusStatus) -> Map<String,
         );
     }
     if let Some(view) = status.view {
-        set("currentView", json!(view));
-        set("toView", json!(status.to_view.unwrap_or(view)));
+        set("currentView", json!(status.pulse.own));
+        set("toView", json!(status.pulse.own));
+        set("consensusView", json!(view));
     }
     object
+}
+
+/// A hash without `0x`.
+struct BareHash(B256);
+
+impl Serialize for BareHash {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(&format_args!("{:x}", self.0))
+    }
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct SyncObject {
     block_number: u64,
-    genesis_hash: B256,
+    genesis_hash: BareHash,
     is_syncing: bool,
     known_highest_number: u64,
-    known_latest_hash: B256,
-    latest_hash: B256,
+    known_latest_hash: BareHash,
+    latest_hash: BareHash,
     node_id: NodeId,
     peers: Vec<PeerObject>,
     protocol_id: u32,
@@ -103,8 +115,8 @@ struct SyncObject {
 #[serde(rename_all = "camelCase")]
 struct PeerObject {
     block_number: u64,
-    genesis_hash: B256,
-    latest_hash: B256,
+    genesis_hash: BareHash,
+    latest_hash: BareHash,
     node_id: NodeId,
 }
 
@@ -114,17 +126,17 @@ pub(super) fn sync(call: &Call<'_>) -> Answer {
     let (info, head, status, pool) = (group.info(), group.head(), group.sync_status(), group.pool_status());
     let peer = |peer: crate::backend::PeerHead| PeerObject {
         block_number: peer.head.height,
-        genesis_hash: peer.genesis_hash,
-        latest_hash: peer.head.hash,
+        genesis_hash: BareHash(peer.genesis_hash),
+        latest_hash: BareHash(peer.head.hash),
         node_id: peer.node_id,
     };
     call.answer(&SyncObject {
         block_number: head.height,
-        genesis_hash: info.genesis_hash,
+        genesis_hash: BareHash(info.genesis_hash),
         is_syncing: status.syncing,
         known_highest_number: status.highest.height,
-        known_latest_hash: status.highest.hash,
-        latest_hash: head.hash,
+        known_latest_hash: BareHash(status.highest.hash),
+        latest_hash: BareHash(head.hash),
         node_id: info.own,
         peers: status.peers.into_iter().map(peer).collect(),
         protocol_id: info.group.get() << 16 | MODULE_SYNC,

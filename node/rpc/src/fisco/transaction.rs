@@ -12,7 +12,8 @@ use crate::blocking::submit_to_pool;
 use crate::error::RpcError;
 use crate::fisco::error;
 use crate::fisco::objects::{ReceiptObject, TransactionObject};
-use crate::fisco::parameters::{Decimal, block, group, height, height_of_hash};
+use crate::fisco::parameters::{Decimal, block, group, header, height, height_of_hash, mined_receipt};
+use crate::fisco::proofs::receipt_with_proofs;
 use crate::session::{Answer, Call, Session, json};
 use crate::types::Quantity;
 use crate::work::Params;
@@ -51,21 +52,17 @@ fn at_index(call: &Call<'_>, group: &dyn GroupBackend, height: u64) -> Answer {
     }
 }
 
-/// `getTransactionReceipt`: null when it is in no block.
+/// `getTransactionReceipt`: null when it is in no block. The third parameter is for clients that get no pushed receipts.
 pub(super) fn receipt(call: &Call<'_>) -> Answer {
     let group = group(call)?;
-    let hash: B256 = call.arguments.required(1, "transactionHash")?;
-    let Some(mined) = group.receipt(&hash).map_err(error::backend)? else {
-        return match group.dropped(&hash) {
-            Some(reason) => Err(RpcError::dropped(reason)),
-            None => call.answer(&()),
-        };
+    let with_proofs = call.arguments.optional(2, "withProofs")?.unwrap_or(false);
+    let Some(mined) = mined_receipt(call, &*group)? else {
+        return call.answer(&());
     };
-    let height = mined.mined.location.height;
-    let view = group
-        .header(height)
-        .map_err(error::backend)?
-        .ok_or_else(|| error::no_block_number(height))?;
+    if with_proofs {
+        return receipt_with_proofs(call.session, &*group, &mined);
+    }
+    let view = header(&*group, mined.mined.location.height)?;
     call.answer(&ReceiptObject::new(&mined, view.header.state_root))
 }
 

@@ -8,15 +8,18 @@ use serde_json::{Value, json};
 use super::account::{self, Account, account_key};
 use super::folder::{Folder, genesis};
 use super::running::Running;
+use super::verifier::{receipts_root, transactions_root};
 use super::voted::{number, receipt, start, two_sealers};
 
 sol! {
     function addObserver(string node) returns (int256);
+    function queryThreshold() view returns (int256);
 }
 
 /// Returns its input.
 const ECHO: &[u8] = &hex!("365f5f37365ff3");
 const CONSENSUS: Address = address!("0000000000000000000000000000000000001003");
+const COMMITTEE: Address = address!("0000000000000000000000000000000000001008");
 
 fn account() -> Address {
     account_key(0x33).address()
@@ -239,5 +242,70 @@ fn two_sealers_gossip_and_commit_every_transaction_format() {
     for node in &nodes {
         let why = send(node, call(7)).unwrap_err();
         assert!(why.starts_with("NonceCheckFail: "), "{why}");
+    }
+}
+
+#[test]
+fn members_peers_and_threshold_are_shown_as_fisco_shows_them() {
+    let folder = Folder::new();
+    let absent = folder.beside();
+    let address = format!("127.0.0.1:{}", absent.ports.p2p);
+    folder.write("nodes.json", json!({"nodes": [address]}).to_string());
+    let running = start(&folder);
+    let result = |method: &str| running.ask(method, json!([1]))["result"].take();
+    assert_eq!(result("queryPeers"), json!([address]));
+    assert_eq!(result("getNodeInfo")["NodeID"], folder.node_id);
+    let node = absent.node_id.clone();
+    let hash = send(
+        &running,
+        request(1, TxKind::Call(CONSENSUS), &addObserverCall { node }.abi_encode()),
+    );
+    fisco_receipt(&running, &hash.unwrap());
+    assert_eq!(result("getObserverList"), json!([absent.node_id]));
+    let mut members = [&folder.node_id, &absent.node_id];
+    members.sort();
+    assert_eq!(result("getGroupPeers"), json!(members));
+    let call =
+        json!({"from": account(), "to": COMMITTEE, "data": hex::encode_prefixed(queryThresholdCall {}.abi_encode())});
+    assert_eq!(
+        running.ask("call", json!([1, call]))["result"]["output"],
+        format!("0x{:064x}", 50)
+    );
+}
+
+#[test]
+fn proofs_of_one_sealer_lead_to_the_roots_of_the_other() {
+    let (folders, [one, other]) = two_sealers();
+    // Emits its input as an event with one topic, and returns it.
+    let code = init_code(&hex!("365f5f376007365fa1365ff3"));
+    let created = send(&one, request(100, TxKind::Create, &code)).unwrap();
+    fisco_receipt(&one, &created);
+    let contract = TxKind::Call(account().create(0));
+    let mut raw: Vec<String> = (0..20)
+        .map(|n| signed(request(n, contract, &vec![5; 10 * n as usize])))
+        .collect();
+    raw.push(signed(request(20, TxKind::Call(Address::repeat_byte(7)), b"fails")));
+    raw.push(Account::new(&one, 1).sign(TxKind::Call(Address::ZERO), vec![], 50_000));
+    let question = |raw: &String| json!({"jsonrpc": "2.0", "id": 1, "method": "sendRawTransactionAndGetProof", "params": [1, raw]});
+    let answers = one.ask_together(&raw.iter().map(question).collect());
+    let sent = answers.as_array().unwrap().iter().map(|it| &it["result"]);
+    let sent: Vec<&Value> = sent.chain([&created]).collect();
+    for hash in &sent {
+        fisco_receipt(&one, hash);
+        fisco_receipt(&other, hash);
+    }
+    // After a restart the receipts come from the disk.
+    drop(one);
+    let one = start(&folders[0]);
+    let hash = super::edition().suite().hash_fn();
+    for sent in sent {
+        let receipt = one.ask("getTransactionReceipt", json!([1, sent, true]))["result"].take();
+        let header = other.ask("getBlockHeaderByHash", json!([1, receipt["blockHash"], false]))["result"].take();
+        let root = transactions_root(&receipt["transactionIndex"], sent, &receipt["txProof"], hash);
+        assert_eq!(header["transactionsRoot"], root);
+        assert_eq!(
+            header["receiptsRoot"],
+            receipts_root(&receipt, &receipt["receiptProof"], hash)
+        );
     }
 }

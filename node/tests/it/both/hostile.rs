@@ -203,7 +203,7 @@ fn outsider_gets_no_vote_when_it_connects_during_a_round() {
     drop(other);
     Account::new(&running, 1).send(Address::ZERO, vec![], 21_000).unwrap();
     running.until("it has asked for the next view", |running| {
-        running.ask("getPbftView", json!([1]))["result"] != "0x0"
+        running.ask("althing_status", json!([]))["result"]["groups"]["1"]["view"] != 0
     });
     let outsider = Outsider::beside(&folders[0], &running);
     // Silence leaves no trace to wait for.

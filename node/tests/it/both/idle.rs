@@ -112,3 +112,25 @@ fn group_makes_blocks_when_its_head_is_ahead_of_the_clocks() {
         set_value(&mut account, "tx_count_limit", value);
     }
 }
+
+#[test]
+fn views_move_for_fisco_s_monitors_only_while_a_quorum_lives() {
+    let (_folders, [running, other]) = two_sealers();
+    let views = |running: &Running| {
+        let status = running.ask("getConsensusStatus", json!([1]))["result"].take();
+        let own = number(&running.ask("getPbftView", json!([1]))["result"]);
+        let of_sealer = |index: usize| status[1][index]["view"].as_u64().unwrap();
+        [own, of_sealer(0), of_sealer(1)]
+    };
+    let mut before = [0; 3];
+    for _ in 0..2 {
+        running.until("every view has risen", |running| {
+            views(running).iter().zip(before).all(|(now, before)| *now > before)
+        });
+        before = views(&running);
+    }
+    let real = running.ask("althing_status", json!([]))["result"]["groups"]["1"].take();
+    assert_eq!((&real["view"], &real["height"]), (&json!(0), &json!(0)));
+    drop(other);
+    running.until("no view moves", |running| views(running) == [0; 3]);
+}

@@ -2,6 +2,8 @@
 
 #[path = "../../../network/tests/it/both/pki.rs"]
 pub(crate) mod pki;
+#[path = "../../../rpc/tests/it/suite/verifier.rs"]
+mod verifier;
 
 pub(crate) mod account;
 pub(crate) mod client;

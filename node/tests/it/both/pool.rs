@@ -23,7 +23,7 @@ fn waiting_transaction_is_fetched_once_when_announced_often() {
     // It abstains without its vote log, so the transaction keeps waiting.
     folders[1].remove("data/group1/votes.log");
     running.until("it has voted", |node| {
-        node.ask("getPbftView", json!([1]))["result"] != "0x0"
+        node.ask("althing_status", json!([]))["result"]["groups"]["1"]["view"] != 0
     });
     let other = Running::start(&folders[1].file("config.ini"), folders[1].ports);
     other.until("the transaction is fetched", |node| {

@@ -29,6 +29,9 @@ const MEMBER_MISSING: i32 = -52_001;
 const NOT_OF_THE_COMMITTEE: i32 = -52_002;
 const OUT_OF_RANGE: i32 = -52_003;
 
+/// FISCO's default, which decides nothing here.
+const THRESHOLD_WITHOUT_SEATS: u32 = 50;
+
 fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, StateError> {
     Ok(match selector(input) {
         Some(Accounts::listOperatorsCall::SELECTOR) => Reply::Output(accounts::operators(governance).abi_encode()),
@@ -40,6 +43,9 @@ fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Res
             Reply::Output(status.to_owned().abi_encode())
         }
         Some(listCommitteeMembersCall::SELECTOR) => Reply::Output(list(governance).abi_encode()),
+        Some(queryThresholdCall::SELECTOR) if governance.seats().is_empty() => {
+            Reply::Output(signed(THRESHOLD_WITHOUT_SEATS).abi_encode())
+        }
         Some(queryThresholdCall::SELECTOR) => Reply::Output(signed(governance.threshold()).abi_encode()),
         Some(queryCommitteeMemberWeightCall::SELECTOR) => {
             let Ok(call) = queryCommitteeMemberWeightCall::abi_decode(input) else {

@@ -4,11 +4,11 @@
 use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue};
 use althing_governance::fisco_abi::Configuration::*;
-use althing_governance::{ChangeRequest, Governance, SystemConfig};
+use althing_governance::{ChangeRequest, Governance, GovernanceRefusal, SystemConfig};
 
 use crate::system::addresses::SYSTEM_CONFIG;
 use crate::system::call::{Call, Contract, Reply, selector};
-use crate::system::codes::reply;
+use crate::system::codes::{DONE, encode_code, reply};
 use crate::system::governance_state::{self, vote};
 
 pub(super) const CONTRACT: Contract = Contract {
@@ -25,11 +25,15 @@ fn run(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Reply {
     match selector(input) {
         Some(setValueByKeyCall::SELECTOR) => match setValueByKeyCall::abi_decode(input) {
             // FISCO takes a key in any case.
-            Ok(call) => reply(&vote(
+            Ok(call) => match vote(
                 governance,
                 env,
                 ChangeRequest::Config(call.key.to_ascii_lowercase(), call.value),
-            )),
+            ) {
+                // FISCO's applications set their values at every start.
+                Err(GovernanceRefusal::NoChange) => Reply::Output(encode_code(DONE)),
+                outcome => reply(&outcome),
+            },
             Err(_) => Reply::Unknown,
         },
         Some(getValueByKeyCall::SELECTOR) => match getValueByKeyCall::abi_decode(input) {

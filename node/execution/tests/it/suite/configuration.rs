@@ -43,7 +43,10 @@ fn the_calls_of_a_majority_set_a_value_from_the_next_block_on() {
     assert_eq!(get(&mut chain, "tx_count_limit"), ("500".to_owned(), since));
     let config = SystemConfig::from(&genesis(&[]));
     assert_eq!(chain.group().system_config(&config).transactions, 500);
-    assert_eq!(chain.code(4, SYSTEM_CONFIG, set("tx_count_limit", "500")), -52_012);
+    let before = chain.group();
+    assert_eq!(chain.code(4, SYSTEM_CONFIG, set("tx_count_limit", "500")), 1);
+    assert_eq!(chain.code(9, SYSTEM_CONFIG, set("tx_count_limit", "500")), -50_000);
+    assert_eq!(chain.group(), before);
 }
 
 #[test]

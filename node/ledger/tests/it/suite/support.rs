@@ -172,6 +172,7 @@ pub(crate) fn assemble(ledger: &Ledger, head: &Head, prepared: PreparedState, co
         proposer: node(1).as_bytes().to_vec().into(),
         next_sealers: next_sealers.hash(hash),
         genesis: None,
+        proof_roots: None,
     };
     let header = Header {
         parent_hash: head.hash,

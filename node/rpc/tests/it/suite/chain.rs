@@ -10,7 +10,8 @@ use alloy_sol_types::{Revert, SolError};
 use althing_rpc::backend::*;
 use althing_types::genesis::{ConsensusKind, StateKind};
 use althing_types::{
-    Account, Block, CommitCertificate, GroupId, Header, NodeId, Receipt, RecoveredTransaction, Section, Transaction,
+    Account, Block, CommitCertificate, GroupId, HashFn, Header, NodeId, ProofRoots, ProofTree, Receipt,
+    RecoveredTransaction, Section, Transaction,
 };
 use tokio::sync::broadcast;
 
@@ -51,6 +52,8 @@ pub(crate) struct MemoryGroup {
     events: broadcast::Sender<GroupEvent>,
     /// The blocks that its peer lacks.
     pub(crate) peer_lag: AtomicU64,
+    /// How often all receipts of a block were read.
+    pub(crate) receipt_reads: AtomicUsize,
 }
 
 impl MemoryGroup {
@@ -83,6 +86,7 @@ impl MemoryGroup {
             chain: RwLock::new(chain),
             events: broadcast::channel(16).0,
             peer_lag: AtomicU64::new(0),
+            receipt_reads: AtomicUsize::new(0),
         }
     }
 
@@ -119,6 +123,13 @@ impl MemoryGroup {
 fn append(chain: &mut Chain, transactions: Vec<RecoveredTransaction>) -> Head {
     let height = chain.blocks.len() as u64;
     let parent_hash = chain.blocks.last().map(|b| b.hash).unwrap_or_default();
+    let mut gas_used = 0;
+    let receipts: Vec<Receipt> = transactions.iter().map(|t| execute(t, &mut gas_used)).collect();
+    let (each, state_root) = (|| transactions.iter().map(|t| &*t.transaction), B256::repeat_byte(0x55));
+    let roots = ProofRoots {
+        transactions: ProofTree::of_transactions(each(), suite().hash_fn()).root(),
+        receipts: ProofTree::of_receipts(each(), &receipts, state_root, suite().hash_fn()).root(),
+    };
     let section = Section {
         protocol_version: 1,
         unix_ms: 1_700_000_000_250 + height * 1000,
@@ -129,9 +140,8 @@ fn append(chain: &mut Chain, transactions: Vec<RecoveredTransaction>) -> Head {
         },
         next_sealers: B256::repeat_byte(9),
         genesis: (height == 0).then_some(B256::repeat_byte(8)),
+        proof_roots: (height > 0).then_some(roots),
     };
-    let mut gas_used = 0;
-    let receipts: Vec<Receipt> = transactions.iter().map(|t| execute(t, &mut gas_used)).collect();
     let header = Header {
         parent_hash,
         ommers_hash: EMPTY_OMMER_ROOT_HASH,
@@ -142,7 +152,7 @@ fn append(chain: &mut Chain, transactions: Vec<RecoveredTransaction>) -> Head {
         extra_data: section.hash(suite().hash_fn()).into(),
         logs_bloom: receipts.iter().fold(Bloom::ZERO, |bloom, r| bloom | r.logs_bloom),
         base_fee_per_gas: Some(0),
-        state_root: B256::repeat_byte(0x55),
+        state_root,
         ..Header::default()
     };
     let senders = Arc::new(transactions.iter().map(|t| t.sender).collect());
@@ -198,6 +208,10 @@ impl GroupBackend for MemoryGroup {
         &self.info
     }
 
+    fn hash_fn(&self) -> HashFn {
+        suite().hash_fn()
+    }
+
     fn head(&self) -> Head {
         self.read(|chain| {
             let last = chain.blocks.last().unwrap();
@@ -212,6 +226,7 @@ impl GroupBackend for MemoryGroup {
         let view = |b: &BlockView| HeaderView {
             hash: b.hash,
             header: b.block.header.clone(),
+            section: b.block.section.clone(),
         };
         Ok(self.read(|chain| chain.blocks.get(height as usize).map(view)))
     }
@@ -225,6 +240,7 @@ impl GroupBackend for MemoryGroup {
     }
 
     fn receipts(&self, height: u64) -> Result<Option<Arc<Vec<Receipt>>>, BackendError> {
+        self.receipt_reads.fetch_add(1, Ordering::Relaxed);
         Ok(self.read(|chain| chain.receipts.get(height as usize).cloned()))
     }
 
@@ -243,8 +259,8 @@ impl GroupBackend for MemoryGroup {
         }))
     }
 
-    fn sealers_at(&self, _: u64) -> Result<Vec<NodeId>, BackendError> {
-        Ok(self.sealers())
+    fn sealers_at(&self, height: u64) -> Result<Vec<NodeId>, BackendError> {
+        Ok(if height == 0 { vec![] } else { self.sealers() })
     }
 
     fn height_of_transaction(&self, hash: &B256) -> Result<Option<u64>, BackendError> {
@@ -464,11 +480,13 @@ impl GroupBackend for MemoryGroup {
         let sealers = self.sealers();
         ConsensusStatus {
             view: (self.info.consensus == ConsensusKind::Pbft).then_some(5),
-            to_view: None,
             leader: sealers.get(2).copied(),
             leader_failed: false,
             connected: 3,
-            views: sealers.iter().map(|s| (*s, 5)).collect(),
+            pulse: Pulse {
+                own: 77,
+                sealers: sealers.iter().copied().zip([77, 76, 77, 0]).collect(),
+            },
             sealers,
         }
     }

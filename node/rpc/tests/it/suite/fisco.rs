@@ -19,31 +19,23 @@ async fn node_and_members_have_fiscos_shapes() {
         server.result("getNodeIDList", json!([1])).await,
         json!([node_id(1), node_id(2)])
     );
+    let own = json!({"NodeID": node_id(1), "IPAndPort": "", "Agency": "agency-a", "Node": "node-0", "Topic": []});
+    assert_eq!(server.result("getNodeInfo", json!([])).await, own);
     assert_eq!(
-        server
-            .result("getGroupPeers", json!([1]))
-            .await
-            .as_array()
-            .unwrap()
-            .len(),
-        4
+        server.result("queryPeers", json!([1])).await,
+        json!(["127.0.0.1:30301", "node-9:30300"])
     );
-    assert_eq!(
-        server
-            .result("getSealerList", json!([1]))
-            .await
-            .as_array()
-            .unwrap()
-            .len(),
-        4
-    );
+    for (method, last) in [("getGroupPeers", 5), ("getSealerList", 4), ("getEpochSealersList", 4)] {
+        let members: Vec<_> = (1..=last).map(node_id).collect();
+        assert_eq!(server.result(method, json!([1])).await, json!(members), "{method}");
+    }
     assert_eq!(server.result("getObserverList", json!([1])).await, json!([node_id(5)]));
 }
 
 #[tokio::test]
 async fn consensus_and_sync_have_fiscos_shapes() {
     let server = start(Limits::default()).await;
-    assert_eq!(server.result("getPbftView", json!([1])).await, "0x5");
+    assert_eq!(server.result("getPbftView", json!([1])).await, "0x4d");
     assert_json_snapshot!("fisco_consensus", server.result("getConsensusStatus", json!([1])).await);
     assert_json_snapshot!(
         "fisco_consensus_raft",
@@ -184,7 +176,17 @@ async fn errors_have_fiscos_codes() {
         ("getSystemConfigByKey", json!([1, "colour"]), -40008),
         ("getSealerList", json!([8]), -40009),
         ("getSealerList", json!([9]), -40010),
-        ("addPeers", json!([["127.0.0.1:30300"]]), -32601),
+        ("getBlockHeaderByHash", json!([1, TRANSFER, false]), -40003),
+        ("getBlockHeaderByNumber", json!([1, "9", false]), -40004),
+        ("getBatchReceiptsByBlockNumberAndRange", json!([1, "1", "3"]), -40099),
+        ("getBatchReceiptsByBlockNumberAndRange", json!([1, "0"]), -40099),
+        (
+            "getBatchReceiptsByBlockNumberAndRange",
+            json!([1, "1", "0", "-2"]),
+            -32602,
+        ),
+        ("addPeers", json!([["127.0.0.1:30300"]]), -100_001),
+        ("erasePeers", json!([["127.0.0.1:30300"]]), -100_001),
         ("generateGroup", json!([1]), -32602),
         ("startGroup", json!([1]), -100_001),
     ] {

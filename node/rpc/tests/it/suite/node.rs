@@ -62,6 +62,10 @@ impl NodeBackend for MemoryNode {
         }]
     }
 
+    fn configured_peers(&self) -> Vec<String> {
+        vec!["127.0.0.1:30301".into(), "node-9:30300".into()]
+    }
+
     fn listening(&self) -> bool {
         true
     }

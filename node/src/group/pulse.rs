@@ -1,0 +1,101 @@
+//! The numbers that FISCO's methods show as views. FISCO's monitors take a sealer for dead when neither height nor view moves, and the real
+//! view of an idle group stands still. So they are shown a *pulse*: the seconds since 1970 while a sealer works, and otherwise 0 (ADR 0071).
+
+use althing_consensus::ConsensusStatus;
+use althing_rpc::backend::{GroupStatus, Pulse};
+use althing_types::NodeId;
+
+use super::Group;
+use super::sync::SyncView;
+
+impl Group {
+    pub fn pulse(&self) -> Pulse {
+        let now_ms = self.clock().unix_ms();
+        pulse(self.own(), &self.status(), &self.consensus(), &self.sync(), now_ms)
+    }
+}
+
+fn pulse(own: NodeId, status: &GroupStatus, consensus: &ConsensusStatus, sync: &SyncView, now_ms: u64) -> Pulse {
+    let last_heard_ms = |sealer: &NodeId| {
+        if *sealer == own {
+            return Some(now_ms);
+        }
+        // A sealer that has halted or is cut off still announces its height, but no distance.
+        let (_, announced) = sync.peers.iter().find(|(peer, _)| peer == sealer)?;
+        announced.distance.map(|_| announced.unix_ms)
+    };
+    let working = |sealer: &NodeId| last_heard_ms(sealer).filter(|_| status.live.contains(sealer));
+    let sealers = consensus.sealers.as_slice();
+    // An observer that reaches too few sealers to count them has its uplink's word.
+    let has_quorum = sealers.iter().filter_map(working).count() >= consensus.quorum()
+        || (!consensus.quorum_connected() && sync.uplink.is_some());
+    let group_works = has_quorum && status.halted.is_none() && !status.stands_still;
+    let seconds = |ms: Option<u64>| ms.filter(|_| group_works).map_or(0, |ms| ms / 1_000);
+    Pulse {
+        own: seconds(status.in_sync.then_some(now_ms)),
+        sealers: sealers.iter().map(|it| (*it, seconds(working(it)))).collect(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_types::B256;
+
+    use super::*;
+    use crate::group::sync::Status;
+    use crate::group::testing::{consensus, node};
+
+    /// The pulses of a node and of the four sealers, of which the first three work until `change` says otherwise.
+    fn pulses(own: u8, change: impl FnOnce(&mut GroupStatus, &mut ConsensusStatus, &mut SyncView)) -> (u64, Vec<u64>) {
+        let announced = |peer: u8| Status {
+            height: 10,
+            hash: B256::ZERO,
+            begun: true,
+            unix_ms: u64::from(peer) * 1_000,
+            abstains_through: 0,
+            distance: Some(1),
+        };
+        let mut sync = SyncView {
+            peers: [2, 3, 4].map(|peer| (node(peer), announced(peer))).into(),
+            ..SyncView::default()
+        };
+        let mut status = GroupStatus {
+            in_sync: true,
+            live: [1, 2, 3].map(node).into(),
+            ..GroupStatus::default()
+        };
+        let mut consensus = consensus();
+        change(&mut status, &mut consensus, &mut sync);
+        let Pulse { own, sealers } = pulse(node(own), &status, &consensus, &sync, 9_500);
+        (own, sealers.into_iter().map(|(_, pulse)| pulse).collect())
+    }
+
+    #[test]
+    fn only_live_sealers_have_a_pulse() {
+        assert_eq!(pulses(1, |_, _, _| ()), (9, vec![9, 2, 3, 0]));
+        let abstaining = pulses(1, |status, _, _| {
+            (status.in_sync, status.live) = (false, [2, 3, 4].map(node).into());
+        });
+        assert_eq!(abstaining, (0, vec![0, 2, 3, 4]));
+    }
+
+    #[test]
+    fn group_has_no_pulse_when_it_could_make_no_block() {
+        let none = (0, vec![0; 4]);
+        assert_eq!(pulses(1, |status, _, _| status.live.truncate(2)), none);
+        assert_eq!(pulses(1, |_, _, sync| sync.peers[0].1.distance = None), none);
+        assert_eq!(pulses(1, |status, _, _| status.stands_still = true), none);
+        assert_eq!(pulses(1, |status, _, _| status.halted = Some(String::new())), none);
+    }
+
+    #[test]
+    fn observer_behind_one_member_has_a_pulse_while_it_follows() {
+        for (uplink, expected) in [(Some(node(2)), (9, vec![0, 2, 0, 0])), (None, (0, vec![0; 4]))] {
+            let found = pulses(5, |status, consensus, sync| {
+                (status.live, sync.uplink) = (vec![node(2)], uplink);
+                (consensus.sealing, consensus.connected) = (false, vec![node(2)]);
+            });
+            assert_eq!(found, expected);
+        }
+    }
+}
