@@ -119,7 +119,7 @@ pub async fn serve(
     let context = Arc::new(ListenerContext {
         node,
         filters: FilterStore::new(&limits),
-        proof_trees: crate::fisco::proofs::ProofTrees::default(),
+        proof_trees: crate::fisco::proof_trees::ProofTrees::default(),
         nonce_queries: NonceQueries::new(limits.follow_up),
         receipt_waits: ReceiptWaits::new(&limits, metrics.clone(), shutdown.clone()),
         computations: PermitPool::with_half_per_client(limits.computations),

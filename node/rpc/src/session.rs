@@ -12,7 +12,7 @@ use crate::client::Access;
 use crate::decode_queue::DecodeQueues;
 use crate::error::{INTERNAL, NOT_FOUND, RpcError, UNAVAILABLE};
 use crate::eth::{FilterStore, MissedHeads, NonceQueries, ReceiptWaits};
-use crate::fisco::proofs::ProofTrees;
+use crate::fisco::proof_trees::ProofTrees;
 use crate::flow_control::FlowControl;
 use crate::limits::Limits;
 use crate::metrics::Metrics;

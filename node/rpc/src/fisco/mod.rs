@@ -7,6 +7,7 @@ mod lifecycle;
 mod node;
 mod objects;
 mod parameters;
+pub(crate) mod proof_trees;
 pub(crate) mod proofs;
 mod receipt_batches;
 mod result;

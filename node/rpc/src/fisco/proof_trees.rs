@@ -1,0 +1,73 @@
+//! The Merkle trees behind FISCO's proofs, built once for all proofs of a block.
+
+use std::num::NonZeroUsize;
+use std::sync::Arc;
+
+use althing_types::{B256, ProofRoots, ProofTree};
+use lru::LruCache;
+use parking_lot::Mutex;
+
+use crate::backend::{GroupBackend, TransactionLocation};
+use crate::error::{INTERNAL, RpcError};
+use crate::fisco::error;
+
+/// The trees of a block of 1,000 transactions take 68 kB.
+const BLOCKS_KEPT: NonZeroUsize = NonZeroUsize::new(16).expect("sixteen is not zero");
+
+#[derive(Debug)]
+pub(super) struct BlockTrees {
+    pub(super) state_root: B256,
+    pub(super) transactions: ProofTree,
+    pub(super) receipts: ProofTree,
+}
+
+/// Locked while the trees are built, so that requests for the same block wait for one result.
+type Entry = Arc<Mutex<Option<Arc<BlockTrees>>>>;
+
+/// The trees of the blocks that proofs were last asked for, by block hash.
+#[derive(Debug)]
+pub(crate) struct ProofTrees(Mutex<LruCache<B256, Entry>>);
+
+impl Default for ProofTrees {
+    fn default() -> Self {
+        Self(Mutex::new(LruCache::new(BLOCKS_KEPT)))
+    }
+}
+
+impl ProofTrees {
+    pub(super) fn of(
+        &self,
+        group: &dyn GroupBackend,
+        location: &TransactionLocation,
+    ) -> Result<Arc<BlockTrees>, RpcError> {
+        let entry = Arc::clone(self.0.lock().get_or_insert(location.block_hash, Entry::default));
+        let mut entry = entry.lock();
+        let trees = match entry.take() {
+            Some(trees) => trees,
+            None => Arc::new(build(group, location.height)?),
+        };
+        Ok(Arc::clone(entry.insert(trees)))
+    }
+}
+
+fn build(group: &dyn GroupBackend, height: u64) -> Result<BlockTrees, RpcError> {
+    let block = group.block(height).map_err(error::backend)?.map(|view| view.block);
+    let receipts = group.receipts(height).map_err(error::backend)?;
+    let (block, receipts) = block.zip(receipts).ok_or_else(|| error::no_block_number(height))?;
+    let hash = group.hash_fn();
+    let (each, state_root) = (|| block.transactions.iter().map(|it| &**it), block.header.state_root);
+    let trees = BlockTrees {
+        state_root,
+        transactions: ProofTree::of_transactions(each(), hash),
+        receipts: ProofTree::of_receipts(each(), &receipts, state_root, hash),
+    };
+    let roots = ProofRoots {
+        transactions: trees.transactions.root(),
+        receipts: trees.receipts.root(),
+    };
+    if block.section.proof_roots == Some(roots) {
+        return Ok(trees);
+    }
+    let message = format!("this node's copy of block {height} does not match the block's roots; ask another node");
+    Err(RpcError::new(INTERNAL, message))
+}
