@@ -243,7 +243,7 @@ async fn fetch_node(node: LocalNode) -> anyhow::Result<NodeReport> {
         };
         if node.pid.is_some() {
             member.height = client.quantity("/", "getBlockNumber", json!([id])).await.ok();
-            // `getPbftView` would refuse to tell the term of Raft.
+            // `getPbftView` tells a pulse, and nothing of Raft.
             member.view = reported.next().map(|(_, it)| it.view);
             member.sealers = client.call("/", "getSealerList", json!([id])).await.unwrap_or_default();
             member.observers = client

@@ -13,7 +13,7 @@ use althing_rpc::backend::{
 };
 use althing_types::genesis::ConsensusKind;
 use althing_types::{
-    Account, Address, B256, Bytes, CommitCertificate, NodeId, Receipt, RecoveredTransaction, StateReader, U256,
+    Account, Address, B256, Bytes, CommitCertificate, HashFn, NodeId, Receipt, RecoveredTransaction, StateReader, U256,
 };
 use tokio::sync::broadcast;
 
@@ -70,6 +70,10 @@ impl GroupBackend for GroupRpc {
             id: ForkHash::from(self.info.genesis_hash).0,
             precompiles: self.group.assembler().rules().precompiles().collect(),
         }
+    }
+
+    fn hash_fn(&self) -> HashFn {
+        self.group.hash_fn()
     }
 
     fn is_member(&self) -> bool {
@@ -247,7 +251,6 @@ impl GroupBackend for GroupRpc {
         let view = Some(status.view).filter(|_| self.info.consensus != ConsensusKind::Raft);
         ConsensusStatus {
             view,
-            to_view: view,
             leader: status.leader,
             leader_failed: view.map_or_else(
                 || status.leader.is_none() && status.view > 0,
@@ -255,11 +258,7 @@ impl GroupBackend for GroupRpc {
             ),
             sealers: status.sealers.as_slice().to_vec(),
             connected: connected as u64,
-            views: view
-                .filter(|_| status.sealing)
-                .map(|view| (self.info.own, view))
-                .into_iter()
-                .collect(),
+            pulse: self.group.pulse(),
         }
     }
 

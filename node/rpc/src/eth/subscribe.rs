@@ -228,7 +228,7 @@ fn read_blocks(
             for height in next.height..=last {
                 let view = group.header(height)?.ok_or_else(|| RpcError::no_block(height))?;
                 let header = HeaderObject::new(view.hash, &view.header);
-                messages.push(json(&header.with_step(group.info().steps, view.unix_ms))?);
+                messages.push(json(&header.with_step(group.info().steps, view.section.unix_ms))?);
             }
             Ok((messages, LogCursor::at(last + 1)))
         }
