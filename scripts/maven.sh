@@ -1,11 +1,36 @@
 # Sourced by setup.sh: artifacts from Maven, without Java.
 # shellcheck shell=bash
 
-# maven_download ARTIFACT FOLDER writes FOLDER/artifact.jar. Each download has its own downloader, because parts of the setup run side by side.
+# maven_download ARTIFACT FOLDER writes FOLDER/artifact.jar. Each folder has its own downloader, because parts of the setup run side by side.
 maven_download() {
-  python3 -m venv "$2/downloader" &&
-    "$2/downloader/bin/python" -m pip install --quiet --disable-pip-version-check --only-binary=:all: --require-hashes -r "$root/scripts/maven.txt" &&
-    "$2/downloader/bin/maven-artifact" "$1" "$2/artifact.jar" >/dev/null
+  if [ ! -x "$2/downloader/bin/maven-artifact" ]; then
+    python3 -m venv "$2/downloader" &&
+      "$2/downloader/bin/python" -m pip install --quiet --disable-pip-version-check --only-binary=:all: --require-hashes -r "$root/scripts/maven.txt" ||
+      return
+  fi
+  "$2/downloader/bin/maven-artifact" "$1" "$2/artifact.jar" >/dev/null
+}
+
+# java_sdk NAME installs the jars that e2e/clients/java/sdks/NAME.txt pins into $cache/java/NAME.
+java_sdk() {
+  local wanted=$root/e2e/clients/java/sdks/$1.txt target=$cache/java/$1 folder artifact sum
+  if stamp_is_fresh "$target/.installed" "$wanted"; then
+    say 'unchanged'
+    return
+  fi
+  rm -rf "$target"
+  folder=$target/.download
+  mkdir -p "$folder"
+  while read -r sum artifact; do
+    maven_download "$artifact" "$folder" </dev/null
+    if ! sha256sum --check --status <<<"$sum  $folder/artifact.jar"; then
+      say "$artifact is not what ${wanted#"$root"/} pins; check your Maven mirror" >&2
+      return 1
+    fi
+    mv "$folder/artifact.jar" "$target/${artifact//:/_}.jar"
+  done <"$wanted"
+  rm -r "$folder"
+  write_stamp "$target/.installed" "$wanted"
 }
 
 # fisco_compiler VERSION SHA256 installs FISCO's Solidity compilers as $cache/bin/solcJ-VERSION-ecdsa and -sm.

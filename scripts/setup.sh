@@ -2,7 +2,7 @@
 # Installs what a fresh Debian 12 machine with Rust, Go, Node.js and Python lacks. Nothing is done twice.
 #
 #   scripts/setup.sh build     what compiling and running needs (make up)
-#   scripts/setup.sh clients   the Ethereum clients of the end-to-end suite, FISCO's compilers, and a clock that it moves
+#   scripts/setup.sh clients   the Ethereum clients of the end-to-end suite, FISCO's compilers and Java SDK, and a clock that it moves
 #   scripts/setup.sh checks    cargo-deny and cargo-audit
 #   scripts/setup.sh cluster   the programs of the Kubernetes cluster that the end-to-end suite starts
 #   scripts/setup.sh kube-checks  what checks charts, manifests and alert rules
@@ -20,6 +20,7 @@
 #   scripts/setup.sh book      mdBook, for make book
 #   scripts/setup.sh npm       of the clients, only the npm packages: the contract of the benchmarks, and anvil
 #   scripts/setup.sh solc      of the clients, only FISCO's compilers
+#   scripts/setup.sh java      every SDK in e2e/clients/java/sdks
 #   scripts/setup.sh zk        circom, snarkjs and solc, for the zero-knowledge example
 #   scripts/setup.sh peers     the peer of the benchmarks
 #   scripts/setup.sh conformance  web3.py, and the clock that OpenZeppelin's tests move
@@ -46,6 +47,7 @@ as_root() {
 # downloaders a virtual environment, cases a clock that can be moved; containers, their network and images.
 packages_of_build=(build-essential clang libclang-dev pkg-config python3-venv)
 packages_of_clients=(faketime)
+has javac || packages_of_clients+=(default-jdk-headless)
 packages_of_cluster=(age containerd runc containernetworking-plugins nftables iptables iproute2 buildah binutils util-linux faketime)
 
 # debian_packages PACKAGE… installs those that are missing.
@@ -196,7 +198,16 @@ clients() {
   step 'Python packages (web3.py)' python_packages
   step "Go modules (go-ethereum's ethclient)" go_client
   fisco_compilers
+  step "FISCO's java-sdk 2.10.1" java_sdk java-sdk-2.10.1
   exec 9<&-
+}
+
+java_sdks() {
+  local file
+  step 'Debian packages of the clients' debian_packages "${packages_of_clients[@]}"
+  for file in "$root"/e2e/clients/java/sdks/*.txt; do
+    step "FISCO's $(basename "$file" .txt)" java_sdk "$(basename "$file" .txt)"
+  done
 }
 
 npm_only() {
@@ -269,6 +280,7 @@ for part in "$@"; do
     clients) clients ;;
     npm) npm_only ;;
     solc) fisco_compilers ;;
+    java) java_sdks ;;
     zk) step 'npm packages (circom, snarkjs, solc)' npm_packages zk ;;
     checks) checks ;;
     cluster) cluster ;;
@@ -284,7 +296,7 @@ for part in "$@"; do
     conformance) conformance ;;
     *)
       echo "setup.sh: unknown part '$part'; accepted are packages, build, clients, checks, cluster, kube-checks, sm-peers, helm4, helm3," \
-        'images, gitops, scale, npm, zk, book, peers, conformance or none' >&2 && exit 2
+        'images, gitops, scale, npm, solc, java, zk, book, peers, conformance or none' >&2 && exit 2
       ;;
   esac
 done

@@ -47,6 +47,7 @@ struct RecordedProcess {
 
 #[derive(Debug, Deserialize)]
 struct RecordedPorts {
+    channel: u16,
     rpc: u16,
     metrics: u16,
 }
@@ -65,6 +66,8 @@ pub struct Member {
     /// The folder it runs in.
     pub folder: PathBuf,
     pub(crate) rpc_port: u16,
+    /// The port for FISCO's SDKs.
+    pub channel_port: u16,
     metrics_port: u16,
 }
 
@@ -78,12 +81,13 @@ impl Member {
             .map(|id| id.pid)
             .with_context(|| format!("{}: it was never started", process.node))?;
         let folder = namespace.join("nodes").join(&process.node);
-        let RecordedPorts { rpc, metrics } = process.ports;
+        let RecordedPorts { channel, rpc, metrics } = process.ports;
         Ok(Self {
             name: process.node,
             pid,
             folder,
             rpc_port: rpc,
+            channel_port: channel,
             metrics_port: metrics,
         })
     }
@@ -177,12 +181,13 @@ impl Member {
             None => format!("{line}\n"),
         });
         std::fs::write(&file, lines.collect::<String>())?;
-        let [rpc_port, _, _, metrics_port] = ports;
+        let [rpc_port, channel_port, _, metrics_port] = ports;
         Ok(Self {
             name: format!("{}-twin", self.name),
             pid: 0,
             folder: folder.to_owned(),
             rpc_port,
+            channel_port,
             metrics_port,
         })
     }

@@ -14,7 +14,7 @@ use libfuzzer_sys::fuzz_target;
 type Decoder = fn(&[u8]);
 
 /// The decoders, as scripts/fuzz.sh names them.
-const DECODERS: [(&str, Decoder); 14] = [
+const DECODERS: [(&str, Decoder); 15] = [
     ("frame", althing_network::fuzzing::frame),
     ("handshake", althing_network::fuzzing::handshake),
     ("consensus", consensus),
@@ -24,6 +24,7 @@ const DECODERS: [(&str, Decoder); 14] = [
     ("transaction", transaction),
     ("rpc", |data| text(data, althing_rpc::fuzzing::parameters)),
     ("websocket", althing_rpc::fuzzing::frames),
+    ("channel", althing_rpc::fuzzing::channel),
     ("ini", |data| text(data, ini)),
     ("genesis", |data| text(data, genesis_file)),
     ("pem", |data| text(data, pem)),

@@ -7,7 +7,7 @@ use std::time::Duration;
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_ledger::Engines;
 use althing_network::{Network, NetworkHandle, StartError, TlsEdition};
-use althing_rpc::{AdminToken, Limits as RpcLimits, ListenerTls, Origins, ServeConfig};
+use althing_rpc::{AdminToken, ChannelConfig, Limits as RpcLimits, ListenerTls, Origins, ServeConfig};
 use althing_types::NodeId;
 use althing_types::config::{NodeConfig, RpcConfig};
 use althing_types::genesis::Cryptography;
@@ -21,6 +21,7 @@ use tracing::{error, info};
 use crate::VERSION;
 use crate::admin::Admin;
 use crate::backend::{NodeFacts, NodeRpc};
+use crate::channel_tls::ChannelTls;
 use crate::client_threads::ClientThreads;
 use crate::clock::Clock;
 use crate::files::NodeFiles;
@@ -112,7 +113,8 @@ impl Node {
             lifecycle: (!config.rpc.disable_dynamic_group).then(|| GroupLifecycles::new(Arc::clone(&starter))),
         });
         let tls = rpc_tls(&files, &config)?;
-        let serve = serve_config(&config.rpc, tls.clone(), connections);
+        let channel_tls = ChannelTls::load(&files, &config)?.map(Arc::new);
+        let serve = serve_config(&config.rpc, tls.clone(), channel_tls, connections);
         if tls.is_none() {
             token_file::publish(&serve.token, &files.data_folder(&config));
         }
@@ -137,7 +139,8 @@ impl Node {
         watcher.watch(reloaded, stop.clone());
         unless_started.0 = None;
         info!(
-            node = %own, p2p = %network.local_address(), rpc = %rpc.local_addr, metrics = %admin, version = VERSION,
+            node = %own, p2p = %network.local_address(), rpc = %rpc.local_addr, metrics = %admin,
+            channel = rpc.channel_addr().map(tracing::field::display), version = VERSION,
             "node started"
         );
         Ok(Self {
@@ -238,7 +241,12 @@ fn rpc_tls(files: &NodeFiles, config: &NodeConfig) -> anyhow::Result<Option<Arc<
     Ok(config.rpc.tls.as_ref().map(load).transpose()?)
 }
 
-fn serve_config(rpc: &RpcConfig, tls: Option<Arc<RpcListenerTls>>, connections: usize) -> ServeConfig {
+fn serve_config(
+    rpc: &RpcConfig,
+    tls: Option<Arc<RpcListenerTls>>,
+    channel_tls: Option<Arc<ChannelTls>>,
+    connections: usize,
+) -> ServeConfig {
     let origins = match rpc.cors_origins.as_slice() {
         [] => Origins::default(),
         [any] if any == "*" => Origins::Any,
@@ -257,6 +265,10 @@ fn serve_config(rpc: &RpcConfig, tls: Option<Arc<RpcListenerTls>>, connections: 
     ServeConfig {
         listen,
         tls: tls.map(|tls| tls as Arc<dyn ListenerTls>),
+        channel: channel_tls.map(|tls| ChannelConfig {
+            listen: SocketAddr::new(rpc.channel_listen_ip, rpc.channel_listen_port),
+            tls,
+        }),
         token: AdminToken::generate(),
         origins,
         limits,

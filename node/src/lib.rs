@@ -12,6 +12,7 @@
 pub mod admin;
 pub mod app;
 pub mod backend;
+mod channel_tls;
 mod client_threads;
 pub mod clock;
 mod cpu;

@@ -15,6 +15,7 @@ mod genesis;
 mod hostile;
 mod identity;
 mod isolation;
+mod java;
 mod lifecycle;
 mod listen;
 mod lists;

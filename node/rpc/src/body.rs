@@ -12,7 +12,7 @@ use crate::permits::{ClientId, Permit};
 use crate::session::ListenerContext;
 
 /// Bodies up to this length need no permit.
-const SHORT_BODY_BYTES: usize = 64 << 10;
+pub(crate) const SHORT_BODY_BYTES: usize = 64 << 10;
 /// Bytes of a longer body for each permit.
 const PERMIT_BYTES: usize = 256 << 10;
 pub(crate) const BODY_PERMITS: usize = 256;
@@ -23,6 +23,15 @@ pub(crate) const COMMAS_MAX: usize = 1 << 20;
 /// The permits that a body or a WebSocket message of this length needs.
 pub(crate) const fn permits_for(bytes: usize) -> usize {
     bytes.saturating_sub(SHORT_BODY_BYTES).div_ceil(PERMIT_BYTES)
+}
+
+/// Holds a request to [`COMMAS_MAX`].
+pub(crate) fn check_commas(bytes: &[u8]) -> Result<(), RpcError> {
+    if bytes.len() > COMMAS_MAX && bytes.iter().filter(|byte| **byte == b',').nth(COMMAS_MAX).is_some() {
+        let message = format!("the body has more than {COMMAS_MAX} values; send smaller requests");
+        return Err(RpcError::new(OVERSIZED, message));
+    }
+    Ok(())
 }
 
 /// Reads the body of a request. Permits are acquired as bytes arrive, and held until it is answered; a short body needs none, so
@@ -60,13 +69,7 @@ pub(crate) async fn read(
             })?);
         }
     }
-    if bytes.len() > COMMAS_MAX && bytes.iter().filter(|byte| **byte == b',').nth(COMMAS_MAX).is_some() {
-        let error = RpcError::new(
-            OVERSIZED,
-            format!("the body has more than {COMMAS_MAX} values; send smaller requests"),
-        );
-        return Err(Box::new(refusal(StatusCode::PAYLOAD_TOO_LARGE, &error)));
-    }
+    check_commas(&bytes).map_err(|error| Box::new(refusal(StatusCode::PAYLOAD_TOO_LARGE, &error)))?;
     let body = HttpBody::new(Full::new(bytes.freeze()));
     Ok((HttpRequest::from_parts(head, body), memory))
 }

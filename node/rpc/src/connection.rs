@@ -37,7 +37,7 @@ use crate::websocket::WholeMessages;
 const HEAD_BYTES: usize = 32 << 10;
 
 /// Closes a connection whose client read nothing of its answers for a whole `period`: they count against the backlog of others at the same address.
-async fn close_when_unread(flow: Weak<FlowControl>, period: Duration) {
+pub(crate) async fn close_when_unread(flow: Weak<FlowControl>, period: Duration) {
     let mut before = None;
     loop {
         tokio::time::sleep(period).await;

@@ -87,6 +87,15 @@ impl FlowControl {
         self.writer.wake();
     }
 
+    /// Returns after [`Self::abort`]. For a transport that does not read through [`FlowControlled`].
+    pub(crate) async fn aborted(&self) {
+        std::future::poll_fn(|cx| {
+            self.reader.register(cx.waker());
+            self.check().map_or(Poll::Ready(()), |()| Poll::Pending)
+        })
+        .await;
+    }
+
     /// As `check`, for a writer that may wait for the client afterwards.
     fn check_writer(&self, cx: &Context<'_>) -> io::Result<()> {
         self.writer.register(cx.waker());

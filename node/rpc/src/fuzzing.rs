@@ -43,3 +43,8 @@ pub fn frames(data: &[u8]) {
     pass(200);
     assert!(data.starts_with(&pass(usize::MAX)));
 }
+
+/// Frames of the channel, and their bodies.
+pub fn channel(data: &[u8]) {
+    crate::channel::decode_all(data);
+}

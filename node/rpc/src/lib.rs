@@ -12,6 +12,7 @@
 //!
 //! - `/group/<id>` is that group as an Ethereum chain, `/` the node's default group. FISCO's methods, which name their
 //!   group in their parameters, are served at every path.
+//! - A second port speaks FISCO's channel protocol (`channel`). It shares the methods, the limits and each client's share of them.
 //! - Administrative methods need the admin certificate of the node's own agency, or on a plain loopback port the [`AdminToken`].
 //! - Invariant: nothing a client sends panics or grows without a bound; every bound is in [`Limits`].
 //! - Invariant: a transaction, a receipt, code or events are read in `blocking` only, because a client chooses their size.
@@ -22,6 +23,7 @@ pub mod backend;
 mod batch;
 mod blocking;
 mod body;
+mod channel;
 mod client;
 mod connection;
 mod decode_queue;
@@ -49,6 +51,7 @@ mod unread;
 mod websocket;
 mod work;
 
+pub use channel::ChannelConfig;
 pub use client::{Client, ListenerTls};
 pub use limits::Limits;
 pub use methods::method_names;

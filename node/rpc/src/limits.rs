@@ -5,7 +5,7 @@ use std::time::Duration;
 /// A request that exceeds a limit is refused with an error that names the limit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Bytes of one HTTP body or WebSocket message. Default 16 MiB.
+    /// Bytes of one HTTP body, WebSocket message or channel frame. Default 16 MiB.
     pub body_bytes: u32,
     /// Requests in one batch. Default 1000.
     pub batch_length: u32,
@@ -21,11 +21,11 @@ pub struct Limits {
     pub log_results: usize,
     /// Addresses and topics that one filter may name. Default 1000.
     pub log_values: usize,
-    /// Open connections. Default 1024.
+    /// Open connections, of both ports together. Default 1024.
     pub connections: usize,
     /// Requests of one WebSocket connection that are answered at once, together at most 256 KiB or one message; until some are answered, nothing more is read from it. One that waits for a receipt counts. Default 256.
     pub requests_in_flight: usize,
-    /// Subscriptions of one WebSocket connection. Default 64.
+    /// Subscriptions of one WebSocket connection, or event filters of one channel connection. Default 64.
     pub subscriptions_per_connection: u32,
     /// Subscriptions of the listener; one counts once more forevery 100 addresses and topics that it names. Default 4096.
     pub subscriptions: usize,
@@ -56,6 +56,8 @@ pub struct Limits {
     pub unread_timeout: Duration,
     /// Time until an idle HTTP connection is closed. Default 2 minutes.
     pub idle_timeout: Duration,
+    /// Time until a channel connection without a frame in either direction is closed. Default 1 minute.
+    pub channel_idle_timeout: Duration,
     /// Calls, estimates, log searches and proofs that run at once; others wait. Default 4.
     pub computations: usize,
     /// Requests for traces that run at once; others wait. Default 2.
@@ -103,6 +105,7 @@ impl Default for Limits {
             arrival_timeout: Duration::from_secs(10),
             unread_timeout: Duration::from_secs(5),
             idle_timeout: Duration::from_secs(120),
+            channel_idle_timeout: Duration::from_secs(60),
             computations: 4,
             traces: 2,
             trace_bytes: 32 * 1024 * 1024,

@@ -70,12 +70,28 @@ impl EncodeLabelValue for ConnectionRefusal {
     }
 }
 
+/// Why the node ended a channel connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum ChannelFault {
+    Malformed,
+    Oversized,
+    Unfinished,
+    Idle,
+    /// Its client read nothing, or its certificate is refused now.
+    Aborted,
+}
+
 /// The counters of one listener.
 #[derive(Clone, Debug)]
 pub(crate) struct Metrics {
     requests: Family<RequestLabels, Counter>,
     seconds: Family<MethodLabels, Histogram, fn() -> Histogram>,
     refused: Family<RefusalLabels, Counter>,
+    channel_faults: Family<[(&'static str, &'static str); 1], Counter>,
+    /// Of the open connections, the channel's.
+    pub(crate) channel_connections: Gauge<i64, AtomicI64>,
+    pub(crate) channel_filters: Gauge<i64, AtomicI64>,
+    pub(crate) channel_receipts: Counter,
     /// Open connections.
     pub(crate) connections: Gauge<i64, AtomicI64>,
     /// Pending transactions whose receipts are waited for.
@@ -96,6 +112,10 @@ impl Metrics {
             requests: Family::default(),
             seconds: Family::new_with_constructor(histogram as fn() -> Histogram),
             refused: Family::default(),
+            channel_faults: Family::default(),
+            channel_connections: Gauge::default(),
+            channel_filters: Gauge::default(),
+            channel_receipts: Counter::default(),
             connections: Gauge::default(),
             receipts_waiting: Gauge::default(),
             receipts_not_waited: Counter::default(),
@@ -123,7 +143,39 @@ impl Metrics {
             "Pending transactions whose receipts were not waited for, since too many were",
             metrics.receipts_not_waited.clone(),
         );
+        registry.register(
+            "channel_connections",
+            "Open connections of the channel port",
+            metrics.channel_connections.clone(),
+        );
+        registry.register(
+            "channel_closed",
+            "Channel connections that the node ended, by reason",
+            metrics.channel_faults.clone(),
+        );
+        registry.register(
+            "channel_filters",
+            "Event filters of channel connections",
+            metrics.channel_filters.clone(),
+        );
+        registry.register(
+            "channel_receipts",
+            "Receipts pushed to channel connections",
+            metrics.channel_receipts.clone(),
+        );
         metrics
+    }
+
+    /// Counts a channel connection that the node ended.
+    pub(crate) fn channel_fault(&self, fault: ChannelFault) {
+        let reason = match fault {
+            ChannelFault::Malformed => "malformed",
+            ChannelFault::Oversized => "oversized",
+            ChannelFault::Unfinished => "unfinished",
+            ChannelFault::Idle => "idle",
+            ChannelFault::Aborted => "aborted",
+        };
+        self.channel_faults.get_or_create(&[("reason", reason)]).inc();
     }
 
     /// Counts a request.

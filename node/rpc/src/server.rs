@@ -20,6 +20,7 @@ use tower_http::cors::{AllowOrigin, Any, CorsLayer};
 
 use crate::backend::NodeBackend;
 use crate::body::BODY_PERMITS;
+use crate::channel::{ChannelConfig, ChannelListener};
 use crate::client::{Access, ListenerTls, LiveClients};
 use crate::connection::{Connection, ConnectionPermit, TransportService};
 use crate::decode_queue::DecodeQueues;
@@ -44,6 +45,8 @@ pub struct ServeConfig {
     pub listen: SocketAddr,
     /// TLS 1.2 and 1.3; none is plain HTTP.
     pub tls: Option<Arc<dyn ListenerTls>>,
+    /// A second port, for FISCO's SDKs.
+    pub channel: Option<ChannelConfig>,
     /// The secret of administrators, where the listener is plain and on loopback.
     pub token: AdminToken,
     /// Which web pages may ask.
@@ -55,10 +58,8 @@ pub struct ServeConfig {
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError {
     /// Another process listens there.
-    #[error(
-        "RPC cannot listen on {address}: the address is in use; stop what uses it or set another jsonrpc_listen_port"
-    )]
-    AddressInUse { address: SocketAddr },
+    #[error("RPC cannot listen on {address}: the address is in use; stop what uses it or set another {setting}")]
+    AddressInUse { address: SocketAddr, setting: &'static str },
     /// The system refuses the address.
     #[error("RPC cannot listen on {address}: {source}")]
     Listen { address: SocketAddr, source: io::Error },
@@ -80,16 +81,21 @@ pub struct ServerHandle {
     limit: u32,
     tls: Option<Arc<dyn ListenerTls>>,
     clients: Arc<LiveClients>,
+    channel: Option<Arc<ChannelListener>>,
 }
 
 impl ServerHandle {
+    /// Where the channel listens.
+    pub fn channel_addr(&self) -> Option<SocketAddr> {
+        self.channel.as_ref().map(|channel| channel.local_addr)
+    }
+
     /// Verifies the certificates of all connected clients again, and ends the connections of those that are refused now.
     /// Returns the reason for each.
     pub fn recheck_clients(&self) -> Vec<String> {
-        match &self.tls {
-            Some(tls) => self.clients.recheck(&**tls),
-            None => Vec::new(),
-        }
+        let rpc = self.tls.iter().flat_map(|tls| self.clients.recheck(&**tls));
+        let channel = self.channel.iter().flat_map(|channel| channel.recheck_clients());
+        rpc.chain(channel).collect()
     }
 
     /// Waits until the listener and its connections, WebSocket sessions included, have ended after the shutdown token
@@ -109,11 +115,14 @@ pub async fn serve(
     shutdown: CancellationToken,
 ) -> Result<ServerHandle, ServeError> {
     let cors = cors(&config.origins)?;
-    let listener = listen(config.listen).await?;
-    let local_addr = listener.local_addr().map_err(|source| ServeError::Listen {
-        address: config.listen,
-        source,
-    })?;
+    let (listener, local_addr) = listen(config.listen, "jsonrpc_listen_port").await?;
+    let (channel_socket, channel) = match config.channel {
+        Some(channel) => {
+            let (socket, address) = listen(channel.listen, "channel_listen_port").await?;
+            (Some(socket), Some(Arc::new(ChannelListener::new(address, channel.tls))))
+        }
+        None => (None, None),
+    };
     let limits = config.limits.clone();
     let metrics = Metrics::register(registry);
     let context = Arc::new(ListenerContext {
@@ -155,7 +164,7 @@ pub async fn serve(
         cors,
         shutdown,
     };
-    tasks.spawn(acceptor.run(listener));
+    tasks.spawn(acceptor.run(listener, channel_socket.zip(channel.clone())));
     tasks.close();
     Ok(ServerHandle {
         local_addr,
@@ -164,12 +173,16 @@ pub async fn serve(
         limit,
         tls: config.tls,
         clients,
+        channel,
     })
 }
 
-async fn listen(address: SocketAddr) -> Result<TcpListener, ServeError> {
-    TcpListener::bind(address).await.map_err(|source| match source.kind() {
-        io::ErrorKind::AddrInUse => ServeError::AddressInUse { address },
+/// A socket and its address. `setting` names the port in an error.
+async fn listen(address: SocketAddr, setting: &'static str) -> Result<(TcpListener, SocketAddr), ServeError> {
+    let bound = TcpListener::bind(address).await;
+    let bound = bound.and_then(|listener| listener.local_addr().map(|local| (listener, local)));
+    bound.map_err(|source| match source.kind() {
+        io::ErrorKind::AddrInUse => ServeError::AddressInUse { address, setting },
         _ => ServeError::Listen { address, source },
     })
 }
@@ -209,31 +222,37 @@ struct Acceptor {
 }
 
 impl Acceptor {
-    async fn run(self, listener: TcpListener) {
+    async fn run(self, listener: TcpListener, channel: Option<(TcpListener, Arc<ChannelListener>)>) {
         let (stop_handle, server_handle) = stop_channel();
         loop {
-            let accepted = tokio::select! {
+            let on_channel = async {
+                let (socket, channel) = channel.as_ref()?;
+                Some((socket.accept().await, Some(channel)))
+            };
+            let (accepted, channel) = tokio::select! {
                 () = self.shutdown.cancelled() => break,
-                accepted = listener.accept() => accepted,
+                accepted = listener.accept() => (accepted, None),
+                Some(accepted) = on_channel => accepted,
             };
             match accepted {
-                Ok((stream, peer)) => self.admit(stream, peer, &stop_handle),
+                Ok((stream, peer)) => self.admit(stream, peer, channel, &stop_handle),
                 Err(error) => {
                     tracing::warn!(%error, "RPC could not accept a connection");
                     tokio::time::sleep(ACCEPT_PAUSE).await;
                 }
             }
         }
-        drop(listener);
+        drop((listener, channel));
         // Ends WebSocket sessions; plain connections see the token.
         let _ = server_handle.stop();
     }
 
-    fn admit(&self, stream: TcpStream, peer: SocketAddr, stop: &StopHandle) {
+    fn admit(&self, stream: TcpStream, peer: SocketAddr, channel: Option<&Arc<ChannelListener>>, stop: &StopHandle) {
         let client_id = ClientId::at(peer.ip());
         let Some(permit) = self.connections.try_acquire(&client_id) else {
             self.context.metrics.refuse(ConnectionRefusal::Full);
             if self.tls.is_none()
+                && channel.is_none()
                 && let Ok(permit) = Arc::clone(&self.rejections).try_acquire_owned()
             {
                 self.tasks
@@ -245,6 +264,15 @@ impl Acceptor {
             tracing::debug!(%error, %peer, "set TCP_NODELAY");
         }
         let number = self.next_connection.fetch_add(1, Ordering::Relaxed);
+        let permit = ConnectionPermit::new(permit, &self.context.metrics);
+        if let Some(channel) = channel.cloned() {
+            let (context, shutdown) = (Arc::clone(&self.context), self.shutdown.clone());
+            self.tasks.spawn(async move {
+                channel.serve(context, stream, number, shutdown).await;
+                drop(permit);
+            });
+            return;
+        }
         let connection = Connection {
             service: self.service(stop, number),
             context: Arc::clone(&self.context),
@@ -255,7 +283,7 @@ impl Acceptor {
                 self.context.limits.requests_in_flight,
                 READ_AHEAD_BYTES,
             )),
-            permit: Arc::new(ConnectionPermit::new(permit, &self.context.metrics)),
+            permit: Arc::new(permit),
             client_id,
         };
         let (tls, cors, clients) = (self.tls.clone(), self.cors.clone(), Arc::clone(&self.clients));

@@ -193,6 +193,10 @@ impl GroupBackend for GroupRpc {
         }
     }
 
+    fn transaction_hash(&self, raw: &[u8]) -> B256 {
+        self.group.assembler().hash(raw)
+    }
+
     fn pending_transaction(&self, hash: &B256) -> Option<RecoveredTransaction> {
         self.group.pool().get(hash)
     }

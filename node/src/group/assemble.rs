@@ -169,6 +169,11 @@ impl Assembler {
         &self.rules
     }
 
+    /// The edition's hash of these bytes.
+    pub fn hash(&self, bytes: &[u8]) -> B256 {
+        self.suite.hash_fn()(bytes)
+    }
+
     pub const fn active_config(&self) -> &ActiveConfig {
         &self.active_config
     }

@@ -14,15 +14,17 @@ static LOOKED_AT: AtomicU16 = AtomicU16::new(0);
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Ports {
     pub(crate) p2p: u16,
+    pub(crate) channel: u16,
     pub(crate) rpc: u16,
     pub(crate) metrics: u16,
 }
 
 impl Ports {
-    /// Three that are free and that no other test of this process gets.
+    /// Four that are free and that no other test of this process gets.
     pub(crate) fn free() -> Self {
         Self {
             p2p: free(),
+            channel: free(),
             rpc: free(),
             metrics: free(),
         }

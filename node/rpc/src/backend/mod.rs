@@ -180,6 +180,8 @@ pub trait GroupBackend: Send + Sync {
     /// Answers in the order given, once each is in the pool or refused. A hash promises nothing about inclusion. Clients with different
     /// numbers take turns.
     fn submit(&self, client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>>;
+    /// The hash that these bytes have as a transaction, valid or not.
+    fn transaction_hash(&self, raw: &[u8]) -> B256;
     /// A transaction of the pool; visible as soon as [`Self::submit`] returned its hash. Cheap.
     fn pending_transaction(&self, hash: &B256) -> Option<RecoveredTransaction>;
     /// The reason, if the pool dropped this transaction lately. Cheap.

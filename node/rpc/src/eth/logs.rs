@@ -63,7 +63,7 @@ pub(super) fn objects(call: &Call<'_>, entries: &[LogEntry]) -> Answer {
 
 /// The events from a cursor up to block `last` that one answer can hold, and the cursor after them. It always gets further and skips
 /// nothing: any client can crowd a block with events that match the filters of others.
-pub(super) fn next_logs(
+pub(crate) fn next_logs(
     group: &dyn GroupBackend,
     from: LogCursor,
     last: u64,

@@ -94,7 +94,7 @@ impl ReceiptWaits {
     }
 
     /// Signals every block that is committed from now on.
-    fn commits(&self, group: &dyn GroupBackend) -> watch::Receiver<()> {
+    pub(crate) fn commits(&self, group: &dyn GroupBackend) -> watch::Receiver<()> {
         let mut commits = self.commits.lock();
         let known = commits.get(&group.info().group);
         // A group that was stopped and started again has new events.

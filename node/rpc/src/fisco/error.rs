@@ -31,7 +31,7 @@ pub(super) fn no_dynamic_groups() -> RpcError {
     RpcError::new(NO_DYNAMIC_GROUPS, message)
 }
 
-pub(super) fn group(error: GroupUnavailable) -> RpcError {
+pub(crate) fn group(error: GroupUnavailable) -> RpcError {
     let code = match error {
         GroupUnavailable::Missing(_) => GROUP_MISSING,
         GroupUnavailable::NotMember(_) => NOT_IN_GROUP,
@@ -56,7 +56,7 @@ pub(super) fn backend(error: BackendError) -> RpcError {
 }
 
 /// Converts a pool refusal. The message has FISCO's status name and the found and accepted values; the data is the status number.
-pub(super) fn refused(why: &SubmitError) -> RpcError {
+pub(crate) fn refused(why: &SubmitError) -> RpcError {
     match refusal_status(why) {
         None => RpcError::new(NOT_READY, why.to_string()),
         Some(status) => RpcError {

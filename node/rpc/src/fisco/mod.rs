@@ -7,9 +7,15 @@ mod lifecycle;
 mod node;
 mod objects;
 mod parameters;
+mod pushed;
 mod result;
 mod status;
 mod transaction;
+
+pub(crate) use error::{group as unavailable, refused};
+pub(crate) use node::FISCO_VERSION;
+pub(crate) use parameters::{Decimal, group};
+pub(crate) use pushed::Submitted;
 
 use crate::work::Work::{self, Async, Compute, Now, Read};
 

@@ -8,7 +8,7 @@ use crate::fisco::parameters::group;
 use crate::session::{Answer, Call};
 
 /// The FISCO BCOS release whose interface this is; its SDKs choose their formats by it.
-const FISCO_VERSION: &str = "2.11.0";
+pub(crate) const FISCO_VERSION: &str = "2.11.0";
 
 #[derive(Serialize)]
 struct VersionObject {

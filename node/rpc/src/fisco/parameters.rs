@@ -14,7 +14,7 @@ use crate::session::Call;
 use crate::types::Quantity;
 
 /// The group that the first parameter names.
-pub(super) fn group(call: &Call<'_>) -> Result<Arc<dyn GroupBackend>, RpcError> {
+pub(crate) fn group(call: &Call<'_>) -> Result<Arc<dyn GroupBackend>, RpcError> {
     let Decimal(number) = call.arguments.required(0, "groupID")?;
     let found = i64::try_from(number).unwrap_or(i64::MAX);
     let id = u32::try_from(number)
@@ -53,7 +53,7 @@ pub(super) fn block(group: &dyn GroupBackend, height: u64) -> Result<BlockView, 
 
 /// A number: JSON, decimal text, or hex text with `0x`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Decimal(pub(super) u64);
+pub(crate) struct Decimal(pub(crate) u64);
 
 struct DecimalVisitor;
 

@@ -228,7 +228,12 @@ pub(crate) fn refuses(folder: &Folder, words: &[&str]) {
 }
 
 fn config(ports: Ports) -> String {
-    let Ports { p2p, rpc, metrics } = ports;
+    let Ports {
+        p2p,
+        channel,
+        rpc,
+        metrics,
+    } = ports;
     let sm_crypto = edition().cryptography().sm_crypto();
     let IdentityFiles {
         chain_certificates: ca,
@@ -237,7 +242,8 @@ fn config(ports: Ports) -> String {
         ..
     } = IdentityFiles::of(edition().cryptography());
     format!(
-        "[rpc]\njsonrpc_listen_ip=127.0.0.1\njsonrpc_listen_port={rpc}\nmax_batch_requests=1000\n\n\
+        "[rpc]\nchannel_listen_ip=127.0.0.1\nchannel_listen_port={channel}\n\
+         jsonrpc_listen_ip=127.0.0.1\njsonrpc_listen_port={rpc}\nmax_batch_requests=1000\n\n\
          [p2p]\nlisten_ip=127.0.0.1\nlisten_port={p2p}\n\n\
          [metrics]\nlisten_ip=127.0.0.1\nlisten_port={metrics}\n\n\
          [certificate_blacklist]\n\n\

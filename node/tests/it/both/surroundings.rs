@@ -142,9 +142,14 @@ fn halted_group_goes_on_when_the_disk_has_room_again() {
 #[test]
 fn node_listens_on_the_ports_of_its_environment_when_given() {
     let folder = Folder::new();
-    let ports @ Ports { p2p, rpc, metrics } = Ports::free();
+    let ports @ Ports {
+        p2p,
+        channel,
+        rpc,
+        metrics,
+    } = Ports::free();
     let mut program = Command::new(env!("CARGO_BIN_EXE_althing-node"));
-    program.env("ALTHING_PORTS", format!("{p2p},20200,{rpc},{metrics}"));
+    program.env("ALTHING_PORTS", format!("{p2p},{channel},{rpc},{metrics}"));
     let mut running = Running::start_by(program, &folder.file("config.ini"), ports);
     let started = running.until_said("node started");
     for port in [p2p, rpc, metrics] {
@@ -155,10 +160,15 @@ fn node_listens_on_the_ports_of_its_environment_when_given() {
 #[test]
 fn error_names_the_given_ports_only_when_one_is_taken() {
     let folder = Folder::new();
-    let Ports { p2p, rpc, metrics } = folder.ports;
+    let Ports {
+        p2p,
+        channel,
+        rpc,
+        metrics,
+    } = folder.ports;
     let error = || {
         let mut program = Command::new(env!("CARGO_BIN_EXE_althing-node"));
-        program.env("ALTHING_PORTS", format!("{p2p},20200,{rpc},{metrics}"));
+        program.env("ALTHING_PORTS", format!("{p2p},{channel},{rpc},{metrics}"));
         folder.run(program).line
     };
     let _holder = TcpListener::bind(("127.0.0.1", rpc)).unwrap();

@@ -431,6 +431,10 @@ impl GroupBackend for MemoryGroup {
         transactions.into_iter().map(|raw| self.submit_one(raw)).collect()
     }
 
+    fn transaction_hash(&self, raw: &[u8]) -> B256 {
+        suite().hash_fn()(raw)
+    }
+
     fn pending_transaction(&self, hash: &B256) -> Option<RecoveredTransaction> {
         self.read(|chain| chain.pool.iter().find(|t| t.transaction.hash() == *hash).cloned())
     }

@@ -46,6 +46,7 @@ pub(crate) fn config(limits: Limits) -> ServeConfig {
     ServeConfig {
         listen: "127.0.0.1:0".parse().unwrap(),
         tls: None,
+        channel: None,
         token: AdminToken::generate(),
         origins: Origins::Any,
         limits,

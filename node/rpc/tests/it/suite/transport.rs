@@ -204,7 +204,7 @@ async fn a_taken_port_is_named() {
     .await
     .err()
     .unwrap();
-    assert!(matches!(error, ServeError::AddressInUse { address } if address == listen));
+    assert!(matches!(error, ServeError::AddressInUse { address, .. } if address == listen));
     assert!(error.to_string().contains(&listen.to_string()), "{error}");
 }
 

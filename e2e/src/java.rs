@@ -1,0 +1,97 @@
+//! Runs the scenarios of `e2e/clients/java` with one of FISCO's Java SDKs.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use tokio::process::Command;
+
+use crate::{Consortium, Member, cache, repository, run};
+
+/// For compiling a scenario, and for running it.
+const BOUND: Duration = Duration::from_secs(300);
+
+/// The files of an application: `config.toml`, `ca.crt`, `sdk.crt` and `sdk.key`.
+#[derive(Clone, Debug)]
+pub struct SdkFolder(pub PathBuf);
+
+impl SdkFolder {
+    /// Writes the folder of an agency's application that connects to one of the agency's nodes.
+    pub async fn write(consortium: &Consortium, agency: &str, node: &Member) -> anyhow::Result<Self> {
+        let folder = consortium.scratch().join(format!("sdk-{}", node.name));
+        let (conf, sdk) = (
+            node.folder.join("conf"),
+            node.folder.join("../../identities/sdk").join(agency),
+        );
+        let read = |file: PathBuf| std::fs::read_to_string(&file).with_context(|| format!("read {}", file.display()));
+        let own = read(conf.join("node.crt"))?;
+        let issuer = &own[own.rfind("-----BEGIN").context("a certificate in node.crt")?..];
+        let (path, port) = (folder.display(), node.channel_port);
+        let config = format!("[cryptoMaterial]\ncertPath = \"{path}\"\n\n[network]\npeers = [\"127.0.0.1:{port}\"]\n");
+        tokio::fs::create_dir_all(&folder).await?;
+        for (name, text) in [
+            ("ca.crt", read(conf.join("ca.crt"))?),
+            ("sdk.crt", read(sdk.join("certificate.pem"))? + issuer),
+            ("sdk.key", read(sdk.join("key.pem"))?),
+            ("config.toml", config),
+        ] {
+            tokio::fs::write(folder.join(name), text).await?;
+        }
+        Ok(Self(folder))
+    }
+}
+
+/// An SDK, by the name of its file in `e2e/clients/java/sdks`.
+#[derive(Clone, Copy, Debug)]
+pub struct JavaSdk(pub &'static str);
+
+impl JavaSdk {
+    pub const LATEST: Self = Self("java-sdk-2.10.1");
+
+    /// Runs `scenarios/<scenario>.java` in the folder, and returns its output. It fails unless the scenario reaches its end.
+    pub async fn run(self, scenario: &str, folder: &SdkFolder, arguments: &[&str]) -> anyhow::Result<String> {
+        let said = run(self.command(scenario, folder).await?.args(arguments), BOUND).await?;
+        ensure!(
+            said.contains(&format!("{scenario}: passed")),
+            "{scenario} ended early:\n{said}"
+        );
+        Ok(said)
+    }
+
+    /// Compiles a scenario and returns its command, for a case that acts while it runs.
+    pub async fn command(self, scenario: &str, SdkFolder(folder): &SdkFolder) -> anyhow::Result<Command> {
+        let (sources, jars) = (
+            repository().join("e2e/clients/java"),
+            cache()?.join("java").join(self.0),
+        );
+        ensure!(
+            jars.join(".installed").exists(),
+            "{} is not installed; run scripts/setup.sh java",
+            self.0
+        );
+        let classes = folder.join(format!("classes-{}-{scenario}", self.0));
+        let class_path = std::env::join_paths([&classes, &jars.join("*")])?;
+        let mut javac = Command::new("javac");
+        javac
+            .args(["-J-XX:TieredStopAtLevel=1", "-proc:none", "-d"])
+            .arg(&classes);
+        javac
+            .arg("-cp")
+            .arg(&class_path)
+            .arg("-sourcepath")
+            .arg(sources.join("lib"));
+        javac.arg(sources.join("lib/Scenario.java"));
+        run(javac.arg(sources.join(format!("scenarios/{scenario}.java"))), BOUND).await?;
+        let property = |name: &str, path: &Path| format!("-D{name}={}", path.display());
+        let mut java = Command::new("java");
+        // The SDK unpacks native libraries into the home and the temporary folder, where runs side by side would overwrite each other's.
+        java.args([property("user.home", &classes), property("java.io.tmpdir", &classes)]);
+        java.args([
+            property("contracts", &sources.join("contracts")),
+            property("compilers", &cache()?.join("bin")),
+        ]);
+        java.args(["-XX:TieredStopAtLevel=1", "-cp"]).arg(class_path);
+        java.args(["Scenario", scenario]).current_dir(folder);
+        Ok(java)
+    }
+}

@@ -1,0 +1,91 @@
+//! Block notifications. An SDK takes the `blockLimit` of its transactions from them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use althing_types::GroupId;
+use futures::stream::{FuturesUnordered, StreamExt};
+use tokio::sync::watch;
+
+use super::commits::Commits;
+use super::frame::{Frame, NO_SEQ, kind, with_topic};
+use super::link::Link;
+use super::topics::Topics;
+
+const TOPIC: &str = "_block_notify_";
+/// The heights that are announced at once at most: the latest ones.
+const HEIGHTS_MAX: u64 = 256;
+
+/// The block subscriptions of one connection.
+pub(super) struct Blocks {
+    link: Arc<Link>,
+    /// The groups, each with its height when the client last sent its topics. The task starts with the first one.
+    wanted: Option<watch::Sender<Wanted>>,
+}
+
+type Wanted = BTreeMap<GroupId, Option<u64>>;
+
+impl Blocks {
+    pub(super) fn new(link: &Arc<Link>) -> Self {
+        let link = Arc::clone(link);
+        Self { link, wanted: None }
+    }
+
+    /// Announces the blocks of the groups that the topics name, and no others. A group that stays misses no block.
+    pub(super) fn follow(&mut self, topics: &Topics) {
+        let id = |topic: &String| GroupId::try_from(topic.strip_prefix(TOPIC)?.parse::<u32>().ok()?).ok();
+        let height = |id| (id, self.link.session.group_of(id).ok().map(|group| group.head().height));
+        let wanted: Wanted = topics.iter().filter_map(id).map(height).collect();
+        if let Some(sender) = &self.wanted {
+            sender.send_replace(wanted);
+        } else if !wanted.is_empty() {
+            let (sender, receiver) = watch::channel(wanted);
+            self.link.spawn(run(Arc::clone(&self.link), receiver));
+            self.wanted = Some(sender);
+        }
+    }
+}
+
+async fn run(link: Arc<Link>, mut wanted: watch::Receiver<Wanted>) {
+    let mut subscriptions = BTreeMap::new();
+    loop {
+        link.session.flow.unread.wait_for_capacity().await;
+        {
+            let wanted = wanted.borrow_and_update();
+            subscriptions.retain(|id, _| wanted.contains_key(id));
+            for (&id, &announced) in wanted.iter() {
+                let commits = Commits::of(id);
+                let subscription = subscriptions.entry(id).or_insert(Subscription { commits, announced });
+                subscription.announce(&link);
+            }
+        }
+        let mut commits: FuturesUnordered<_> = subscriptions.values_mut().map(|it| it.commits.changed()).collect();
+        tokio::select! {
+            Some(()) = commits.next() => {}
+            changed = wanted.changed() => if changed.is_err() {
+                return;
+            },
+        }
+    }
+}
+
+struct Subscription {
+    commits: Commits,
+    /// The last height that the client knows of.
+    announced: Option<u64>,
+}
+
+impl Subscription {
+    fn announce(&mut self, link: &Link) {
+        let Some(group) = self.commits.group(&link.session) else {
+            return;
+        };
+        let (id, head) = (self.commits.id, group.head().height);
+        let first = self.announced.replace(head).map_or(head, |last| last + 1);
+        for height in first.max((head + 1).saturating_sub(HEIGHTS_MAX))..=head {
+            let content = link.dialect().block(id, height);
+            let body = with_topic(&format!("{TOPIC}{}", id.get()), content.as_bytes());
+            link.push(Frame::new(kind::BLOCK, NO_SEQ, body));
+        }
+    }
+}

@@ -1,0 +1,142 @@
+//! One connection: hands each frame to the part that serves its kind.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
+
+use super::blocks::Blocks;
+use super::events::Filters;
+use super::frame::{Frame, NO_SEQ, Seq, kind};
+use super::handshake::Dialect;
+use super::link::Link;
+use super::reader::{Arrival, End, Reader};
+use super::requests::{self, Requests};
+use super::topics::{self, Topics};
+use super::transactions::InFlight;
+use crate::body::SHORT_BODY_BYTES;
+use crate::flow_control::FlowControlled;
+use crate::metrics::ChannelFault;
+use crate::permits::Permit;
+use crate::session::Session;
+
+/// The interval of the node's own heartbeats while it reads nothing. An SDK disconnects after 10 s without a frame.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
+/// java-sdk registers its callback only after it has sent the handshake. If the answer is there first, it never uses the connection.
+const HANDSHAKE_PAUSE: Duration = Duration::from_millis(50);
+/// A request counts once more as in flight for so many bytes.
+const REQUEST_BYTES: usize = 1 << 10;
+
+/// Serves frames until the connection ends.
+pub(super) async fn serve(session: Session, stream: impl AsyncRead + AsyncWrite) -> Result<(), End> {
+    let (link, outbox) = Link::new(session);
+    let (read, write) = tokio::io::split(stream);
+    let write = FlowControlled::new(write, Arc::clone(&link.session.flow));
+    let mut connection = Connection::new(&link);
+    tokio::select! {
+        biased;
+        () = link.session.flow.aborted() => {
+            Err(End::Fault(ChannelFault::Aborted, "its client reads nothing, or its certificate is refused now".into()))
+        }
+        written = outbox.write(&link, write) => Ok(written?),
+        read = connection.read(Reader::new(read, &link)) => read,
+    }
+}
+
+struct Connection {
+    link: Arc<Link>,
+    in_flight: Arc<Semaphore>,
+    requests: Requests,
+    filters: Filters,
+    blocks: Blocks,
+}
+
+impl Connection {
+    fn new(link: &Arc<Link>) -> Self {
+        Self {
+            link: Arc::clone(link),
+            in_flight: Arc::new(Semaphore::new(link.session.limits().requests_in_flight.max(1))),
+            requests: Requests::new(link),
+            filters: Filters::new(link),
+            blocks: Blocks::new(link),
+        }
+    }
+
+    async fn read(&mut self, mut reader: Reader<'_, impl AsyncRead + Unpin>) -> Result<(), End> {
+        loop {
+            match reader.next().await? {
+                Arrival::Whole(frame, _) if frame.kind == kind::HEARTBEAT => self.heartbeat(frame.seq),
+                Arrival::Whole(frame, memory) => {
+                    let in_flight = self.admit(frame.body.len(), memory).await;
+                    self.handle(frame, in_flight).await?;
+                }
+                Arrival::Discarded(header, error) if header.kind == kind::RPC => {
+                    self.admit(0, Vec::new()).await;
+                    self.link.push(requests::refusal(header.seq, error));
+                }
+                Arrival::Discarded(_, error) => return Err(End::Fault(ChannelFault::Oversized, error.message)),
+            }
+        }
+    }
+
+    async fn handle(&mut self, frame: Frame, in_flight: InFlight) -> Result<(), End> {
+        match frame.kind {
+            kind::RPC => self.requests.answer(&frame, in_flight),
+            kind::HANDSHAKE => {
+                let dialect =
+                    Dialect::negotiate(&frame.body).map_err(|why| End::Fault(ChannelFault::Malformed, why))?;
+                if dialect.reorders {
+                    tokio::time::sleep(HANDSHAKE_PAUSE).await;
+                }
+                self.link.set_dialect(dialect);
+                self.link.push(Frame::new(kind::HANDSHAKE, frame.seq, dialect.answer()));
+            }
+            kind::TOPICS => self.set_topics(&topics::parse(&frame.body)?),
+            kind::REGISTER_FILTER => self.filters.register(&frame),
+            kind::UNREGISTER_FILTER => self.filters.unregister(&frame),
+            // As in FISCO, so that an SDK may try a newer kind.
+            other => tracing::debug!("a channel frame of the unknown kind {other:#x} is ignored"),
+        }
+        Ok(())
+    }
+
+    /// Replaces the connection's topics. Every change comes through here, the empty set at the connection's end too.
+    fn set_topics(&mut self, topics: &Topics) {
+        self.blocks.follow(topics);
+    }
+
+    fn heartbeat(&self, seq: Seq) {
+        let body = self.link.dialect().heartbeat();
+        self.link.push_ahead(Frame::new(kind::HEARTBEAT, seq, body));
+    }
+
+    /// Waits until the client may be given another answer. Its heartbeats lie unread behind its requests meanwhile, so the node sends its own.
+    async fn admit(&self, bytes: usize, memory: Vec<Permit>) -> InFlight {
+        let session = &self.link.session;
+        // The rest of a long frame is charged to `memory`.
+        let weight = 1 + bytes.min(SHORT_BODY_BYTES) / REQUEST_BYTES;
+        let weight = weight.min(session.limits().requests_in_flight) as u32;
+        let mut admitted = std::pin::pin!(async {
+            let places = Arc::clone(&self.in_flight).acquire_many_owned(weight).await;
+            session.flow.unread.wait_for_capacity().await;
+            places.ok()
+        });
+        loop {
+            match timeout(HEARTBEAT_INTERVAL, &mut admitted).await {
+                Ok(places) => return (places, memory),
+                // Clients of version 1 fail on a frame that they did not ask for.
+                Err(_) if self.link.dialect().version == 1 => {}
+                Err(_) => self.heartbeat(NO_SEQ),
+            }
+        }
+    }
+}
+
+impl Drop for Connection {
+    fn drop(&mut self) {
+        self.set_topics(&Topics::new());
+        self.link.ended.cancel();
+    }
+}

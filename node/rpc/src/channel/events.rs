@@ -1,0 +1,345 @@
+//! Event filters: first the history, then each new block, a page at a time and only as fast as the client reads.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use althing_types::{Address, B256, Bytes, GroupId};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::commits::{Commits, RETRY};
+use super::frame::{Frame, NO_SEQ, kind, split_topic, with_topic};
+use super::link::Link;
+use crate::backend::{Cancel, GroupBackend, GroupUnavailable, LogCursor, LogEntry, LogFilter};
+use crate::blocking;
+use crate::error::RpcError;
+use crate::eth::next_logs;
+use crate::fisco::Decimal;
+use crate::limits::Limits;
+use crate::permits::Permit;
+use crate::session::{Session, json};
+use crate::types::{Quantity, check_shape};
+
+/// FISCO's results.
+mod code {
+    pub(super) const SUCCESS: i32 = 0;
+    pub(super) const FINISHED: i32 = 1;
+    pub(super) const INVALID_PARAMS: i32 = -41000;
+    pub(super) const INVALID_REQUEST: i32 = -41001;
+    pub(super) const GROUP_MISSING: i32 = -41002;
+    pub(super) const INVALID_RANGE: i32 = -41003;
+    pub(super) const NO_SUCH_FILTER: i32 = -41007;
+}
+
+const FILTER_ID_BYTES_MAX: usize = 128;
+const TOPICS_MAX: usize = 4;
+/// Events of one page, counted like [`Limits::log_results`].
+const PAGE_RESULTS: usize = 500;
+/// Reads of one page, counted like [`Limits::log_work`].
+const PAGE_WORK: u64 = 10_000;
+/// A filter that is more blocks behind is a search, and does not compete with the reads of receipts and new blocks.
+const LIVE_BLOCKS: u64 = 16;
+
+/// FISCO's result, and a text that its SDKs ignore but log.
+type Refusal = (i32, String);
+
+/// The filters of one connection, by their ids.
+pub(super) struct Filters {
+    link: Arc<Link>,
+    running: HashMap<String, AbortOnDropHandle<Option<()>>>,
+}
+
+impl Filters {
+    pub(super) fn new(link: &Arc<Link>) -> Self {
+        Self {
+            link: Arc::clone(link),
+            running: HashMap::new(),
+        }
+    }
+
+    /// Starts a filter, in the place of one with the same id.
+    pub(super) fn register(&mut self, frame: &Frame) {
+        match self.accept(&frame.body) {
+            Ok(filter) => {
+                self.answer(frame, Ok(()));
+                let id = filter.asked.id.clone();
+                self.running
+                    .insert(id, AbortOnDropHandle::new(self.link.spawn(filter.run())));
+            }
+            Err(refusal) => self.answer(frame, Err(refusal)),
+        }
+    }
+
+    pub(super) fn unregister(&mut self, frame: &Frame) {
+        #[derive(Deserialize)]
+        struct Named {
+            #[serde(rename = "filterID")]
+            id: String,
+        }
+        let removed = decode(&frame.body, self.link.session.limits()).and_then(|Named { id }| {
+            let unknown = || (code::NO_SUCH_FILTER, "this connection has no such filter".to_owned());
+            self.running.remove(&id).map(drop).ok_or_else(unknown)
+        });
+        self.answer(frame, removed);
+    }
+
+    fn answer(&self, frame: &Frame, result: Result<(), Refusal>) {
+        let answer = match result {
+            Ok(()) => json!({"result": code::SUCCESS}),
+            Err((code, message)) => json!({"result": code, "message": message}),
+        };
+        let body = with_topic("", answer.to_string().as_bytes());
+        self.link.push(Frame::new(frame.kind, frame.seq, body));
+    }
+
+    fn accept(&mut self, body: &[u8]) -> Result<Filter, Refusal> {
+        let session = &self.link.session;
+        let mut asked = Registration::parse(body, session.limits())?;
+        match session.group_of(asked.group) {
+            Ok(group) => asked.from = asked.from.or_else(|| Some(group.head().height)),
+            // An SDK registers again as soon as a node has restarted, and gives a filter up for good when it is refused.
+            Err(GroupUnavailable::NotReady(_)) => {}
+            Err(why @ (GroupUnavailable::Missing(_) | GroupUnavailable::NotMember(_))) => {
+                return Err((code::GROUP_MISSING, why.to_string()));
+            }
+        }
+        if let Some(from) = asked.from.filter(|from| *from > asked.to) {
+            return Err((
+                code::INVALID_RANGE,
+                format!("fromBlock {from} is after toBlock {}", asked.to),
+            ));
+        }
+        self.running.retain(|_, task| !task.is_finished());
+        let limit = session.limits().subscriptions_per_connection as usize;
+        if self.running.len() >= limit {
+            return Err((
+                code::INVALID_REQUEST,
+                format!("a connection may have {limit} filters; end one"),
+            ));
+        }
+        let permits = session
+            .context
+            .subscriptions
+            .try_acquire_many(&session.client_id, asked.filter.weight());
+        let full = "this client has its share of the node's subscriptions; end one";
+        let permits = permits.ok_or_else(|| (code::INVALID_REQUEST, full.to_owned()))?;
+        session.context.metrics.channel_filters.inc();
+        Ok(Filter {
+            link: Arc::clone(&self.link),
+            asked: Arc::new(asked),
+            _permits: permits,
+        })
+    }
+}
+
+/// The JSON after the empty topic.
+fn decode<T: serde::de::DeserializeOwned>(body: &[u8], limits: &Limits) -> Result<T, Refusal> {
+    let invalid = |why: String| (code::INVALID_PARAMS, why.chars().take(200).collect());
+    let text = split_topic(body).and_then(|(_, content)| std::str::from_utf8(content).ok());
+    let text = text.ok_or_else(|| invalid("expected the byte 1 and JSON".to_owned()))?;
+    check_shape(text, limits).map_err(|error| invalid(error.message))?;
+    serde_json::from_str(text).map_err(|error| invalid(error.to_string()))
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Parameters {
+    #[serde(rename = "groupID")]
+    group: Decimal,
+    #[serde(rename = "filterID")]
+    id: String,
+    from_block: Option<Bound>,
+    to_block: Option<Bound>,
+    addresses: Option<Vec<Address>>,
+    topics: Option<Vec<Option<Position>>>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "lowercase", expecting = "a block number or \"latest\"")]
+enum Bound {
+    Latest,
+    #[serde(untagged)]
+    Height(Decimal),
+}
+
+#[derive(Deserialize)]
+#[serde(untagged, expecting = "a topic of 32 bytes in hex, a list of topics, or null")]
+enum Position {
+    One(B256),
+    AnyOf(Vec<B256>),
+    Text(Empty),
+}
+
+#[derive(Deserialize)]
+enum Empty {
+    #[serde(rename = "")]
+    Empty,
+}
+
+/// A valid request for a filter.
+pub(super) struct Registration {
+    id: String,
+    group: GroupId,
+    /// None for the latest block.
+    from: Option<u64>,
+    to: u64,
+    filter: LogFilter,
+}
+
+impl Registration {
+    pub(super) fn parse(body: &[u8], limits: &Limits) -> Result<Self, Refusal> {
+        let asked: Parameters = decode(body, limits)?;
+        let accepted = |position| match position {
+            Some(Position::One(topic)) => vec![topic],
+            Some(Position::AnyOf(topics)) => topics,
+            Some(Position::Text(Empty::Empty)) | None => Vec::new(),
+        };
+        let addresses = asked.addresses.unwrap_or_default();
+        let mut topics: Vec<Vec<B256>> = asked.topics.into_iter().flatten().map(accepted).collect();
+        let values = addresses.len() + topics.iter().map(Vec::len).sum::<usize>();
+        if topics.len() > TOPICS_MAX
+            || values > limits.log_values
+            || !(1..=FILTER_ID_BYTES_MAX).contains(&asked.id.len())
+        {
+            let message = format!(
+                "a filter may have {TOPICS_MAX} positions of topics, {} addresses and topics, and a filterID of 1 to {FILTER_ID_BYTES_MAX} bytes",
+                limits.log_values
+            );
+            return Err((code::INVALID_PARAMS, message));
+        }
+        // Unlike Ethereum's, an open position also matches an event that has no topic there.
+        while topics.pop_if(|position| position.is_empty()).is_some() {}
+        let Decimal(number) = asked.group;
+        let group = u32::try_from(number).ok().and_then(|id| GroupId::try_from(id).ok());
+        let height = |bound| match bound {
+            Some(Bound::Height(Decimal(height))) => Some(height),
+            Some(Bound::Latest) | None => None,
+        };
+        Ok(Self {
+            id: asked.id,
+            group: group.ok_or_else(|| (code::GROUP_MISSING, format!("a group id is 1 to 32767, found {number}")))?,
+            from: height(asked.from_block),
+            to: height(asked.to_block).unwrap_or(u64::MAX),
+            filter: LogFilter { addresses, topics },
+        })
+    }
+}
+
+struct Filter {
+    link: Arc<Link>,
+    asked: Arc<Registration>,
+    _permits: Vec<Permit>,
+}
+
+impl Drop for Filter {
+    fn drop(&mut self) {
+        self.link.session.context.metrics.channel_filters.dec();
+    }
+}
+
+impl Filter {
+    /// java-sdk ignores a pushed error. So a filter outlasts a group that stops or cannot be read, and goes on where it was.
+    async fn run(self) {
+        let (session, mut commits) = (&self.link.session, Commits::of(self.asked.group));
+        let mut next = self.asked.from.map(LogCursor::at);
+        while next.is_none_or(|next| next.height <= self.asked.to) {
+            let head = commits.group(session).map(|group| group.head().height);
+            next = next.or_else(|| head.map(LogCursor::at));
+            let Some((from, head)) = next.zip(head).filter(|(from, head)| from.height <= *head) else {
+                commits.changed().await;
+                continue;
+            };
+            let is_live = head - from.height < LIVE_BLOCKS;
+            let pool = if is_live {
+                &session.context.reads
+            } else {
+                &session.context.computations
+            };
+            let (link, asked) = (Arc::clone(&self.link), Arc::clone(&self.asked));
+            let read = blocking::run(session, pool, move |session, cancel| {
+                let (page, after) = read_page(session, &asked, from, head.min(asked.to), &cancel)?;
+                // Charged under the permit, so that the filter which gets it next sees the backlog.
+                page.into_iter().for_each(|page| link.push(page));
+                Ok(after)
+            });
+            match read.await {
+                Ok(after) => next = Some(after),
+                Err(error) => {
+                    tracing::debug!(%error, "an event filter could not read the chain");
+                    tokio::time::sleep(RETRY).await;
+                }
+            }
+        }
+        let finished = json!({"result": code::FINISHED, "filterID": self.asked.id, "logs": []});
+        self.link.push(Frame::new(kind::EVENTS, NO_SEQ, finished.to_string()));
+    }
+}
+
+#[derive(Serialize)]
+struct Page<'a> {
+    result: i32,
+    #[serde(rename = "filterID")]
+    id: &'a str,
+    logs: Vec<LogObject<'a>>,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct LogObject<'a> {
+    /// In decimal.
+    block_number: String,
+    block_hash: B256,
+    address: Address,
+    data: &'a Bytes,
+    topics: &'a [B256],
+    transaction_hash: B256,
+    transaction_index: Quantity,
+    /// Within its transaction.
+    log_index: Quantity,
+}
+
+/// The frame of the next events up to block `last`, if there are any, and the cursor after them.
+fn read_page(
+    session: &Session,
+    asked: &Registration,
+    from: LogCursor,
+    last: u64,
+    cancel: &Cancel,
+) -> Result<(Option<Frame>, LogCursor), RpcError> {
+    let group = session.group_of(asked.group)?;
+    let limits = Limits {
+        log_results: session.limits().log_results.min(PAGE_RESULTS),
+        log_work: session.limits().log_work.min(PAGE_WORK),
+        ..session.limits().clone()
+    };
+    let (entries, after) = next_logs(&*group, from, last, &asked.filter, &limits, cancel)?;
+    if entries.is_empty() {
+        return Ok((None, after));
+    }
+    let page = Page {
+        result: code::SUCCESS,
+        id: &asked.id,
+        logs: objects(&*group, &entries)?,
+    };
+    Ok((Some(Frame::json(kind::EVENTS, NO_SEQ, json(&page)?)), after))
+}
+
+fn objects<'a>(group: &dyn GroupBackend, entries: &'a [LogEntry]) -> Result<Vec<LogObject<'a>>, RpcError> {
+    let mut objects = Vec::with_capacity(entries.len());
+    for entries in entries.chunk_by(|one, next| one.transaction == next.transaction) {
+        let receipt = group.receipt(&entries[0].transaction)?;
+        let first = receipt.map_or(0, |receipt| receipt.first_log_index);
+        objects.extend(entries.iter().map(|entry| LogObject {
+            block_number: entry.location.height.to_string(),
+            block_hash: entry.location.block_hash,
+            address: entry.log.address,
+            data: &entry.log.data.data,
+            topics: entry.log.data.topics(),
+            transaction_hash: entry.transaction,
+            transaction_index: Quantity(entry.location.index),
+            log_index: Quantity(entry.log_index.saturating_sub(first)),
+        }));
+    }
+    Ok(objects)
+}

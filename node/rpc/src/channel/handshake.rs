@@ -1,0 +1,73 @@
+//! The version of a connection, and the texts that depend on it.
+
+use althing_types::GroupId;
+use serde::Deserialize;
+use serde_json::json;
+
+use crate::fisco::FISCO_VERSION;
+
+const VERSION_MAX: u32 = 3;
+
+/// The result of a handshake.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Dialect {
+    pub(crate) version: u32,
+    /// Whether the client is java-sdk, which handles frames on several threads and so out of order.
+    pub(crate) reorders: bool,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Offer {
+    minimum_support: u32,
+    maximum_support: u32,
+    #[serde(default)]
+    client_type: String,
+}
+
+impl Dialect {
+    /// Of a client that sends no handshake.
+    pub(super) const FIRST: Self = Self {
+        version: 1,
+        reorders: false,
+    };
+
+    /// The highest version that both sides speak.
+    pub(super) fn negotiate(body: &[u8]) -> Result<Self, String> {
+        let offer: Offer = serde_json::from_slice(body).map_err(|error| format!("the handshake: {error}"))?;
+        let (least, most) = (offer.minimum_support, offer.maximum_support);
+        let version = most.min(VERSION_MAX);
+        if version < least.max(1) {
+            return Err(format!(
+                "the handshake offers the versions {least} to {most}; 1 to {VERSION_MAX} are served"
+            ));
+        }
+        let reorders = offer.client_type.starts_with("java");
+        Ok(Self { version, reorders })
+    }
+
+    /// The answer to the handshake.
+    pub(super) fn answer(self) -> String {
+        json!({"protocol": self.version, "nodeVersion": FISCO_VERSION}).to_string()
+    }
+
+    pub(super) const fn heartbeat(self) -> &'static str {
+        match self.version {
+            1 => "1",
+            _ => r#"{"heartBeat":1}"#,
+        }
+    }
+
+    pub(super) fn block(self, group: GroupId, height: u64) -> String {
+        let group = group.get();
+        match self.version {
+            1 => format!("{group},{height}"),
+            _ => format!(r#"{{"groupID":{group},"blockNumber":{height}}}"#),
+        }
+    }
+
+    /// Whether the pool's refusal is a receipt, and not a JSON-RPC error.
+    pub(super) const fn refuses_by_receipt(self) -> bool {
+        self.version >= 3
+    }
+}

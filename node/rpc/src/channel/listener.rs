@@ -1,0 +1,116 @@
+//! The channel's port: from a socket to the session of a known client.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::server::TlsStream;
+use tokio_util::sync::CancellationToken;
+
+use super::connection;
+use super::reader::End;
+use crate::client::{Access, ClientRegistration, ListenerTls, LiveClients};
+use crate::connection::close_when_unread;
+use crate::eth::MissedHeads;
+use crate::flow_control::FlowControl;
+use crate::metrics::ConnectionRefusal;
+use crate::permits::ClientId;
+use crate::session::{ListenerContext, Session};
+
+/// The port for FISCO's channel protocol.
+#[derive(Clone, Debug)]
+pub struct ChannelConfig {
+    /// The address to listen on; port 0 takes a free one.
+    pub listen: SocketAddr,
+    /// Its TLS. A client is served only if [`ListenerTls::client`] knows it.
+    pub tls: Arc<dyn ListenerTls>,
+}
+
+#[derive(Debug)]
+pub(crate) struct ChannelListener {
+    pub(crate) local_addr: SocketAddr,
+    tls: Arc<dyn ListenerTls>,
+    clients: Arc<LiveClients>,
+}
+
+impl ChannelListener {
+    pub(crate) fn new(local_addr: SocketAddr, tls: Arc<dyn ListenerTls>) -> Self {
+        Self {
+            local_addr,
+            tls,
+            clients: Arc::default(),
+        }
+    }
+
+    /// [`LiveClients::recheck`].
+    pub(crate) fn recheck_clients(&self) -> Vec<String> {
+        self.clients.recheck(&*self.tls)
+    }
+
+    /// Serves one connection to its end.
+    pub(crate) async fn serve(
+        &self,
+        context: Arc<ListenerContext>,
+        stream: TcpStream,
+        number: u64,
+        shutdown: CancellationToken,
+    ) {
+        let (metrics, peer) = (context.metrics.clone(), stream.peer_addr().ok());
+        // Boxed, so that a connection does not keep the memory of its handshake.
+        let accepting = Box::pin(self.accept(context, stream, number));
+        let (stream, session, _registration) = match shutdown.run_until_cancelled(accepting).await {
+            None => return,
+            Some(Ok(accepted)) => accepted,
+            Some(Err(why)) => {
+                metrics.refuse(ConnectionRefusal::Handshake);
+                return tracing::debug!(?peer, "channel client refused: {why}");
+            }
+        };
+        let period = session.limits().unread_timeout;
+        tokio::spawn(close_when_unread(Arc::downgrade(&session.flow), period));
+        metrics.channel_connections.inc();
+        let ended = shutdown.run_until_cancelled(connection::serve(session, stream)).await;
+        metrics.channel_connections.dec();
+        if let Some(Err(end)) = ended {
+            if let End::Fault(fault, _) = &end {
+                metrics.channel_fault(*fault);
+            }
+            tracing::debug!(?peer, "a channel connection ended: {end}");
+        }
+    }
+
+    async fn accept(
+        &self,
+        context: Arc<ListenerContext>,
+        stream: TcpStream,
+        number: u64,
+    ) -> Result<(Box<TlsStream<TcpStream>>, Session, ClientRegistration), String> {
+        let handshake = TlsAcceptor::from(self.tls.server_config()).accept(stream);
+        let stream = timeout(context.limits.arrival_timeout, handshake).await;
+        let stream = stream.map_err(|_| "the TLS handshake took too long")?;
+        let stream = stream.map_err(|error| format!("TLS: {error}"))?;
+        let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
+        // The connection counts its requests in flight itself, so that it can read heartbeats while they wait.
+        let flow = Arc::new(FlowControl::new(usize::MAX, usize::MAX));
+        // Register before verifying: a revocation in between is then caught either here or by `LiveClients::recheck`.
+        let registration = self.clients.register(number, chain.to_vec(), Arc::clone(&flow));
+        let client = self.tls.client(chain)?;
+        let client_id = ClientId::Certificate(client.agency.clone(), client.name.clone());
+        flow.unread.bind_client(&client_id, &context.unread);
+        let session = Session {
+            path: None,
+            connection: number,
+            websocket: false,
+            may_cache: false,
+            client_id,
+            access: Access::Authenticated(Arc::new(client)),
+            flow,
+            missed_heads: MissedHeads::new(context.limits.follow_up),
+            accepting: tokio::sync::Mutex::default(),
+            context,
+        };
+        Ok((Box::new(stream), session, registration))
+    }
+}

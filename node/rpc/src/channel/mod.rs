@@ -1,0 +1,47 @@
+//! FISCO's channel protocol: frames over TLS with client certificates, as its SDKs speak it (spec/channel.md).
+//!
+//! ```text
+//! TLS ─▶ reader ─▶ connection ─┬─ heartbeat, handshake ──────────────────────────────┐
+//!                              ├─ requests ─▶ dispatch, as for HTTP and WebSocket ───┤
+//!                              │      └─▶ transactions: pool, then pushed receipts ──┼─▶ link ─▶ TLS
+//!                              ├─ topics ─▶ blocks ──────────────────────────────────┤
+//!                              └─ events: filters ───────────────────────────────────┘
+//! ```
+//!
+//! A group is reached through `Session::group_of` only, which is asked again before each push.
+
+mod blocks;
+mod commits;
+mod connection;
+mod events;
+mod frame;
+mod handshake;
+mod link;
+mod listener;
+mod reader;
+mod requests;
+mod topics;
+mod transactions;
+
+pub use listener::ChannelConfig;
+pub(crate) use listener::ChannelListener;
+
+/// Decodes the frames in `data`, each body as every kind.
+#[cfg(feature = "fuzzing")]
+pub(crate) fn decode_all(mut data: &[u8]) {
+    let limits = crate::Limits::default();
+    while let Some((head, rest)) = data.split_first_chunk() {
+        let Ok(header) = frame::Header::parse(head) else { return };
+        let (body, rest) = rest.split_at(header.body_bytes.min(rest.len()));
+        let _ = handshake::Dialect::negotiate(body);
+        let _ = topics::parse(body);
+        let _ = events::Registration::parse(body, &limits);
+        let _ = requests::parse(body, &limits);
+        if body.len() == header.body_bytes {
+            let mut encoded = Vec::new();
+            header.with_body(body.to_vec().into()).encode(&mut encoded);
+            assert!(data.starts_with(&encoded));
+        }
+        data = rest;
+    }
+}

@@ -1,0 +1,103 @@
+//! Reads whole frames. Memory grows with the bytes that arrive, and is charged to the client like that of HTTP bodies.
+
+use std::io;
+
+use tokio::io::{AsyncRead, AsyncReadExt};
+use tokio::time::timeout;
+
+use super::frame::{Frame, HEADER_BYTES, Header};
+use super::link::Link;
+use crate::body::{SHORT_BODY_BYTES, permits_for};
+use crate::decode_queue::DecodeQueue;
+use crate::error::{OVERSIZED, RpcError, UNAVAILABLE};
+use crate::metrics::ChannelFault;
+use crate::permits::Permit;
+
+/// Why a connection ends.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum End {
+    #[error(transparent)]
+    Io(#[from] io::Error),
+    /// The node ends it; the text is for the log.
+    #[error("{1}")]
+    Fault(ChannelFault, String),
+}
+
+pub(super) enum Arrival {
+    /// A frame with the permits for its memory.
+    Whole(Frame, Vec<Permit>),
+    /// The body was read and not kept. The connection goes on, because an SDK needs 20 s to connect again.
+    Discarded(Header, RpcError),
+}
+
+pub(super) struct Reader<'a, S> {
+    stream: S,
+    link: &'a Link,
+    turns: DecodeQueue,
+}
+
+impl<'a, S: AsyncRead + Unpin> Reader<'a, S> {
+    pub(super) fn new(stream: S, link: &'a Link) -> Self {
+        let turns = link.session.context.decode_queues.queue(&link.session.client_id);
+        Self { stream, link, turns }
+    }
+
+    /// The next frame, once it is the client's turn to have one decoded.
+    pub(super) async fn next(&mut self) -> Result<Arrival, End> {
+        let limits = self.link.session.limits();
+        let first = loop {
+            self.link.take_has_written();
+            match timeout(limits.channel_idle_timeout, self.stream.read_u8()).await {
+                Ok(first) => break first?,
+                // Caliper sends no heartbeats, and may only be waiting for blocks.
+                Err(_) if self.link.take_has_written() => {}
+                Err(_) => return Err(End::Fault(ChannelFault::Idle, "no frame in either direction".into())),
+            }
+        };
+        let late = |_| End::Fault(ChannelFault::Unfinished, "a frame took too long to arrive".into());
+        let arrival = timeout(limits.arrival_timeout, self.rest(first))
+            .await
+            .map_err(late)??;
+        let bytes = match &arrival {
+            Arrival::Whole(frame, _) => frame.body.len(),
+            Arrival::Discarded(header, _) => header.body_bytes,
+        };
+        if let Some(turn) = self.turns.charge(bytes, 1) {
+            // It fails only when the runtime ends.
+            let _ = turn.await;
+        }
+        Ok(arrival)
+    }
+
+    async fn rest(&mut self, first: u8) -> Result<Arrival, End> {
+        let mut head = [first; HEADER_BYTES];
+        self.stream.read_exact(&mut head[1..]).await?;
+        let header = Header::parse(&head).map_err(|bad| End::Fault(ChannelFault::Malformed, bad.to_string()))?;
+        let session = &self.link.session;
+        let (length, limit) = (header.body_bytes, session.limits().body_bytes as usize);
+        if length > limit {
+            let error = format!("the frame has {length} bytes, at most {limit} are accepted");
+            return self.discard(header, length, RpcError::new(OVERSIZED, error)).await;
+        }
+        let (mut body, mut memory) = (Vec::new(), Vec::new());
+        while body.len() < length {
+            let (begin, end) = (body.len(), length.min(body.len() + SHORT_BODY_BYTES));
+            while memory.len() < permits_for(end) {
+                let Some(permit) = session.context.bodies.try_acquire(&session.client_id) else {
+                    drop((body, memory));
+                    let error = RpcError::new(UNAVAILABLE, "too many long requests are arriving; send this one again");
+                    return self.discard(header, length - begin, error).await;
+                };
+                memory.push(permit);
+            }
+            body.resize(end, 0);
+            self.stream.read_exact(&mut body[begin..]).await?;
+        }
+        Ok(Arrival::Whole(header.with_body(body.into()), memory))
+    }
+
+    async fn discard(&mut self, header: Header, bytes: usize, error: RpcError) -> Result<Arrival, End> {
+        tokio::io::copy(&mut (&mut self.stream).take(bytes as u64), &mut tokio::io::sink()).await?;
+        Ok(Arrival::Discarded(header, error))
+    }
+}

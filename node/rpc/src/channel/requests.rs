@@ -1,0 +1,144 @@
+//! JSON-RPC in frames. The dispatcher answers as on the other transports; only a transaction takes its own way, for its receipt.
+
+use std::borrow::Cow;
+use std::future::ready;
+use std::sync::Arc;
+
+use jsonrpsee::core::middleware::{Batch, BatchEntry, BatchEntryErr, Notification, RpcServiceT};
+use jsonrpsee::core::server::helpers::prepare_error;
+use jsonrpsee::server::MethodResponse;
+use jsonrpsee::types::error::reject_too_big_batch_request;
+use jsonrpsee::types::{ErrorCode, ErrorObjectOwned, Id, Request};
+use serde_json::value::RawValue;
+
+use super::frame::{Frame, Seq, kind};
+use super::link::Link;
+use super::transactions::{InFlight, Transactions};
+use crate::body::check_commas;
+use crate::dispatch::Dispatch;
+use crate::error::RpcError;
+use crate::limits::Limits;
+
+/// The requests of one connection.
+pub(super) struct Requests {
+    link: Arc<Link>,
+    transactions: Transactions,
+}
+
+/// A request, or the id and the error of its answer.
+type Entry = Result<Request<'static>, (Id<'static>, ErrorObjectOwned)>;
+
+pub(super) enum Parsed {
+    Single(Entry),
+    Batch(Vec<Entry>),
+}
+
+impl Requests {
+    pub(super) fn new(link: &Arc<Link>) -> Self {
+        Self {
+            link: Arc::clone(link),
+            transactions: Transactions::new(link),
+        }
+    }
+
+    /// Begins to answer a frame.
+    pub(super) fn answer(&mut self, frame: &Frame, in_flight: InFlight) {
+        let (link, seq) = (Arc::clone(&self.link), frame.seq);
+        let with_session = |mut request: Request<'static>| {
+            request.extensions_mut().insert(Arc::clone(&link.session));
+            request
+        };
+        let answering: futures::future::BoxFuture<'static, _> = match parse(&frame.body, link.session.limits()) {
+            Parsed::Single(Err((id, error))) => {
+                return link.push(Frame::json(
+                    kind::RPC,
+                    seq,
+                    MethodResponse::error(id, error).into_json(),
+                ));
+            }
+            Parsed::Single(Ok(request)) => match Transactions::method(&request) {
+                Some(method) => return self.transactions.submit(seq, method, request, in_flight),
+                None => {
+                    let request = with_session(request);
+                    Box::pin(async move { Dispatch::new(NoSubscriptions).call(request).await })
+                }
+            },
+            Parsed::Batch(entries) => {
+                let entry = |entry: Entry| match entry {
+                    Ok(request) => Ok(BatchEntry::Call(with_session(request))),
+                    Err((id, error)) => Err(BatchEntryErr::new(id, error)),
+                };
+                let batch = Batch::from(entries.into_iter().map(entry).collect());
+                Box::pin(async move { Dispatch::new(NoSubscriptions).batch(batch).await })
+            }
+        };
+        self.link.spawn(async move {
+            link.push_charged(Frame::json(kind::RPC, seq, answering.await.into_json()));
+            drop(in_flight);
+        });
+    }
+}
+
+/// The answer to a request whose id is not known.
+pub(super) fn refusal(seq: Seq, error: RpcError) -> Frame {
+    Frame::json(kind::RPC, seq, MethodResponse::error(Id::Null, error).into_json())
+}
+
+/// Reads a request or a batch. Every frame is answered, so a request needs an id. A batch that is returned has a valid request.
+pub(super) fn parse(body: &[u8], limits: &Limits) -> Parsed {
+    if !body.trim_ascii_start().starts_with(b"[") {
+        return Parsed::Single(entry(body));
+    }
+    let refused = |error: ErrorObjectOwned| Parsed::Single(Err((Id::Null, error)));
+    if let Err(error) = check_commas(body) {
+        return refused(error.into());
+    }
+    let Ok(parts) = serde_json::from_slice::<Vec<&RawValue>>(body) else {
+        return refused(ErrorCode::ParseError.into());
+    };
+    if parts.len() > limits.batch_length as usize {
+        return refused(reject_too_big_batch_request(limits.batch_length as usize));
+    }
+    let entries: Vec<Entry> = parts.iter().map(|part| entry(part.get().as_bytes())).collect();
+    // The dispatcher finds the session, which it charges for the answer, in a request.
+    if entries.iter().any(Result::is_ok) {
+        Parsed::Batch(entries)
+    } else {
+        refused(ErrorCode::InvalidRequest.into())
+    }
+}
+
+fn entry(json: &[u8]) -> Entry {
+    let Ok(request) = serde_json::from_slice::<Request<'_>>(json) else {
+        let (id, code) = prepare_error(json);
+        return Err((id.into_owned(), code.into()));
+    };
+    Ok(Request {
+        jsonrpc: request.jsonrpc,
+        id: request.id.into_owned(),
+        method: Cow::Owned(request.method.into_owned()),
+        params: request.params.map(|params| Cow::Owned(params.into_owned())),
+        extensions: request.extensions,
+    })
+}
+
+/// Stands for the transport behind the dispatcher, which serves only Ethereum's subscriptions. The dispatcher refuses those without WebSocket.
+struct NoSubscriptions;
+
+impl RpcServiceT for NoSubscriptions {
+    type MethodResponse = MethodResponse;
+    type NotificationResponse = MethodResponse;
+    type BatchResponse = MethodResponse;
+
+    fn call<'a>(&self, request: Request<'a>) -> impl Future<Output = MethodResponse> + Send + 'a {
+        ready(MethodResponse::error(request.id, ErrorCode::MethodNotFound))
+    }
+
+    fn batch<'a>(&self, _: Batch<'a>) -> impl Future<Output = MethodResponse> + Send + 'a {
+        ready(MethodResponse::error(Id::Null, ErrorCode::MethodNotFound))
+    }
+
+    fn notification<'a>(&self, _: Notification<'a>) -> impl Future<Output = MethodResponse> + Send + 'a {
+        ready(MethodResponse::notification())
+    }
+}

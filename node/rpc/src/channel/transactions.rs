@@ -1,0 +1,283 @@
+//! A transaction's way: into the pool, its hash as the answer, and later its receipt in a frame with the same seq. An SDK never polls.
+//!
+//! java-sdk takes the first frame with a request's seq that one of its threads handles for the answer, whatever its kind. A receipt that
+//! overtakes the hash is therefore lost. So that SDK gets the hash twice, and the receipt after a pause (ADR 0069).
+
+use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use althing_types::{B256, Bytes, GroupId};
+use jsonrpsee::types::Request;
+use tokio::sync::{OwnedSemaphorePermit, mpsc};
+use tokio::time::{Instant, sleep_until};
+
+use super::commits::{Commits, RETRY};
+use super::frame::{Frame, Seq, kind};
+use super::link::Link;
+use crate::backend::{Cancel, GroupBackend, SubmitError};
+use crate::blocking::{self, submit_to_pool};
+use crate::dispatch::{observe, params_of, response};
+use crate::error::RpcError;
+use crate::fisco::{self, Submitted};
+use crate::permits::Permit;
+use crate::session::{Answer, Call, Session, json};
+
+/// The methods whose receipt is pushed.
+const METHODS: [&str; 2] = ["sendRawTransaction", "sendRawTransactionAndGetProof"];
+/// The time between the two hashes, and the least between the second one and the receipt.
+const PAUSE: Duration = Duration::from_millis(20);
+/// Transactions that enter the pool in one call at most.
+const BATCH_MAX: usize = 256;
+/// Transactions of one connection and group that wait for their receipts, about as many as a pool holds. Further ones wait to be submitted.
+const WAITING_MAX: usize = 150_000;
+/// No further receipt is read under one permit after so many bytes.
+const PAGE_BYTES: usize = 1 << 20;
+
+/// A request's share of its connection and its memory, held until it is answered.
+pub(super) type InFlight = (Option<OwnedSemaphorePermit>, Vec<Permit>);
+
+/// The transactions of one connection: a task for each group that it has sent to.
+pub(super) struct Transactions {
+    link: Arc<Link>,
+    /// Bounded by the requests in flight.
+    queues: HashMap<GroupId, mpsc::UnboundedSender<Box<Submission>>>,
+}
+
+struct Submission {
+    asked: Asked,
+    raw: Bytes,
+    _in_flight: InFlight,
+}
+
+/// A request that waits for its answer.
+struct Asked {
+    seq: Seq,
+    method: &'static str,
+    request: Request<'static>,
+    arrived: Instant,
+}
+
+impl Asked {
+    /// Sends the answer, and returns its frame.
+    fn answer(self, link: &Link, answer: Answer) -> Frame {
+        observe(&link.session, self.method, &answer, self.arrived.elapsed());
+        let response = response(self.request, answer, link.session.limits().response_bytes as usize);
+        let frame = Frame::json(kind::RPC, self.seq, response.into_json());
+        link.push(frame.clone());
+        frame
+    }
+}
+
+impl Transactions {
+    pub(super) fn new(link: &Arc<Link>) -> Self {
+        Self {
+            link: Arc::clone(link),
+            queues: HashMap::new(),
+        }
+    }
+
+    /// The request's method, if it sends a transaction.
+    pub(super) fn method(request: &Request<'_>) -> Option<&'static str> {
+        METHODS.into_iter().find(|name| *name == request.method)
+    }
+
+    /// Queues the transaction of a request. Those of one group enter the pool in the order of their arrival.
+    pub(super) fn submit(
+        &mut self,
+        seq: Seq,
+        method: &'static str,
+        mut request: Request<'static>,
+        in_flight: InFlight,
+    ) {
+        let call = Call::new(&self.link.session, params_of(&request), Cancel::default());
+        let parsed = call.and_then(|call| Ok((fisco::group(&call)?.info().group, call.arguments.required(1, "rlp")?)));
+        request.params = None;
+        let asked = Asked {
+            seq,
+            method,
+            request,
+            arrived: Instant::now(),
+        };
+        let (id, raw) = match parsed {
+            Ok(parsed) => parsed,
+            Err(error) => return drop(asked.answer(&self.link, Err(error))),
+        };
+        let queue = self.queues.entry(id).or_insert_with(|| {
+            let (queue, submissions) = mpsc::unbounded_channel();
+            self.link.spawn(Receipts::new(&self.link, id).run(submissions));
+            queue
+        });
+        // It fails only after the connection's end.
+        let _ = queue.send(Box::new(Submission {
+            asked,
+            raw,
+            _in_flight: in_flight,
+        }));
+    }
+}
+
+/// A transaction whose receipt is owed.
+type Owed = (Seq, Submitted);
+
+/// The transactions of one call of the pool, until their receipts may follow their hashes.
+struct Paused {
+    until: Instant,
+    /// The answers that are sent again first.
+    repeats: Vec<Frame>,
+    owed: Vec<Owed>,
+}
+
+/// The receipts that one connection is owed by one group. They pass through the three lists in order.
+struct Receipts {
+    link: Arc<Link>,
+    commits: Commits,
+    paused: VecDeque<Paused>,
+    pooled: Vec<Owed>,
+    /// Refused, committed or dropped.
+    decided: VecDeque<Owed>,
+}
+
+impl Receipts {
+    fn new(link: &Arc<Link>, id: GroupId) -> Self {
+        Self {
+            link: Arc::clone(link),
+            commits: Commits::of(id),
+            paused: VecDeque::new(),
+            pooled: Vec::new(),
+            decided: VecDeque::new(),
+        }
+    }
+
+    async fn run(mut self, mut submissions: mpsc::UnboundedReceiver<Box<Submission>>) {
+        // The pool drops transactions without an event, so it is also asked from time to time.
+        let mut next_sweep = Instant::now();
+        loop {
+            let pause = self.paused.front().map(|paused| paused.until);
+            let is_waiting = !self.pooled.is_empty() || !self.decided.is_empty();
+            let mut batch = Vec::new();
+            tokio::select! {
+                count = submissions.recv_many(&mut batch, BATCH_MAX), if self.pooled.len() + self.decided.len() < WAITING_MAX => {
+                    if count == 0 {
+                        return;
+                    }
+                    self.submit(batch).await;
+                }
+                () = sleep_until(pause.unwrap_or(next_sweep)), if pause.is_some() => {}
+                () = self.commits.changed(), if is_waiting => next_sweep = Instant::now(),
+                () = sleep_until(next_sweep), if is_waiting => {}
+            }
+            if next_sweep <= Instant::now() {
+                next_sweep = Instant::now() + RETRY;
+                let (group, pooled) = (self.commits.group(&self.link.session), std::mem::take(&mut self.pooled));
+                self.sort(group.as_deref(), pooled);
+            }
+            self.resume();
+            while !self.decided.is_empty() && self.push_page().await {
+                self.resume();
+            }
+        }
+    }
+
+    #[expect(clippy::vec_box, reason = "the queue allocates room for 32 entries at once")]
+    async fn submit(&mut self, batch: Vec<Box<Submission>>) {
+        let (link, dialect) = (&self.link, self.link.dialect());
+        let raw = batch.iter().map(|submission| submission.raw.clone()).collect();
+        let (group, results) = match self.to_pool(raw).await {
+            Ok(submitted) => submitted,
+            Err(error) => {
+                for submission in batch {
+                    submission.asked.answer(link, Err(error.clone()));
+                }
+                return;
+            }
+        };
+        let (mut repeats, mut owed) = (Vec::new(), Vec::new());
+        for (submission, result) in batch.into_iter().zip(results) {
+            let Submission { asked, raw, .. } = *submission;
+            let submitted = match result {
+                Ok(hash) => Submitted::accepted(&*group, hash),
+                Err(why) => match dialect
+                    .refuses_by_receipt()
+                    .then(|| Submitted::refused(&*group, &raw, &why))
+                {
+                    Some(Some(refused)) => refused,
+                    _ => {
+                        asked.answer(link, Err(fisco::refused(&why)));
+                        continue;
+                    }
+                },
+            };
+            let answer = asked.answer(link, json(&submitted.hash));
+            owed.push((answer.seq, submitted));
+            repeats.extend(dialect.reorders.then_some(answer));
+        }
+        let until = Instant::now() + if repeats.is_empty() { Duration::ZERO } else { PAUSE };
+        self.paused.push_back(Paused { until, repeats, owed });
+    }
+
+    async fn to_pool(
+        &self,
+        raw: Vec<Bytes>,
+    ) -> Result<(Arc<dyn GroupBackend>, Vec<Result<B256, SubmitError>>), RpcError> {
+        let session = &self.link.session;
+        let group = session.group_of(self.commits.id).map_err(fisco::unavailable)?;
+        let deadline = Instant::now() + session.limits().request_timeout;
+        let results = submit_to_pool(session, Arc::clone(&group), raw, deadline).await?;
+        Ok((group, results))
+    }
+
+    /// Moves on the transactions whose pause is over.
+    fn resume(&mut self) {
+        let now = Instant::now();
+        while let Some(mut paused) = self.paused.pop_front_if(|paused| paused.until <= now) {
+            if paused.repeats.is_empty() {
+                let group = self.link.session.group_of(self.commits.id).ok();
+                self.sort(group.as_deref(), paused.owed);
+            } else {
+                paused.repeats.drain(..).for_each(|frame| self.link.push(frame));
+                paused.until = now + PAUSE;
+                self.paused.push_back(paused);
+            }
+        }
+    }
+
+    /// A stopped group saves its pool, so without the group the transactions go on waiting.
+    fn sort(&mut self, group: Option<&dyn GroupBackend>, owed: Vec<Owed>) {
+        for owed in owed {
+            if group.is_some_and(|group| owed.1.is_decided(group)) {
+                self.decided.push_back(owed);
+            } else {
+                self.pooled.push(owed);
+            }
+        }
+    }
+
+    /// Pushes the receipts of the first decided transactions. False if the group cannot be read now.
+    async fn push_page(&mut self) -> bool {
+        let (session, id) = (&self.link.session, self.commits.id);
+        let page: Vec<Owed> = self.decided.iter().take(BATCH_MAX).cloned().collect();
+        let read = blocking::run(session, &session.context.reads, move |session, _| {
+            Ok(read_page(session, &*session.group_of(id)?, &page))
+        });
+        let Ok(frames) = read.await else { return false };
+        self.decided.drain(..frames.len());
+        frames.into_iter().for_each(|frame| self.link.push(frame));
+        true
+    }
+}
+
+/// The frames of the first transactions, at least one.
+fn read_page(session: &Session, group: &dyn GroupBackend, page: &[Owed]) -> Vec<Frame> {
+    let (mut frames, mut bytes) = (Vec::new(), 0);
+    for (seq, submitted) in page {
+        let frame = Frame::new(kind::RECEIPT, *seq, submitted.receipt(session, group));
+        bytes += frame.bytes();
+        frames.push(frame);
+        if bytes >= PAGE_BYTES {
+            break;
+        }
+    }
+    session.context.metrics.channel_receipts.inc_by(frames.len() as u64);
+    frames
+}

@@ -1,0 +1,104 @@
+//! The receipts that the channel pushes: of a committed transaction, or with FISCO's status for one that no block has.
+
+use althing_types::{Address, B256, Bloom};
+use serde_json::json;
+
+use crate::backend::{Dropped, GroupBackend, SubmitError};
+use crate::error::RpcError;
+use crate::fisco::error;
+use crate::fisco::objects::ReceiptObject;
+use crate::fisco::result::{refusal_status, status_name};
+use crate::session::Session;
+use crate::types::Quantity;
+
+const UNKNOWN: u32 = 1;
+const INVALID_NONCE: u32 = 6;
+const BLOCK_LIMIT_CHECK_FAIL: u32 = 16;
+const TRANSACTION_REFUSED: u32 = 29;
+
+/// A transaction that was handed to the pool.
+#[derive(Clone, Debug)]
+pub(crate) struct Submitted {
+    pub(crate) hash: B256,
+    /// Known if it has FISCO's format and was seen in the pool.
+    block_limit: Option<u64>,
+    /// FISCO's status and the reason, if the pool refused it.
+    refusal: Option<(u32, String)>,
+}
+
+impl Submitted {
+    pub(crate) fn accepted(group: &dyn GroupBackend, hash: B256) -> Self {
+        let pooled = group.pending_transaction(&hash);
+        Self {
+            hash,
+            block_limit: pooled.and_then(|it| Some(it.transaction.fisco()?.request.block_limit)),
+            refusal: None,
+        }
+    }
+
+    /// None where FISCO has no status: the group takes no transactions at all.
+    pub(crate) fn refused(group: &dyn GroupBackend, raw: &[u8], why: &SubmitError) -> Option<Self> {
+        Some(Self {
+            refusal: Some((refusal_status(why)?, why.to_string())),
+            hash: group.transaction_hash(raw),
+            block_limit: None,
+        })
+    }
+
+    /// Whether its receipt can be written. The pool forgets a committed transaction only after the ledger has it.
+    pub(crate) fn is_decided(&self, group: &dyn GroupBackend) -> bool {
+        self.refusal.is_some() || group.pending_transaction(&self.hash).is_none()
+    }
+
+    /// The JSON of its receipt. There always is one, because the SDK waits for nothing else.
+    pub(crate) fn receipt(&self, session: &Session, group: &dyn GroupBackend) -> String {
+        let (status, message) = match &self.refusal {
+            Some(refusal) => refusal.clone(),
+            None => match self.committed(session, group) {
+                Ok(Some(receipt)) => return receipt,
+                Ok(None) => self.dropped(group),
+                Err(error) => (
+                    UNKNOWN,
+                    format!("the transaction may be committed, but its receipt cannot be sent: {error}"),
+                ),
+            },
+        };
+        // SDKs decode these fields whatever the status is.
+        let receipt = json!({
+            "transactionHash": self.hash, "status": Quantity(status.into()), "statusMsg": status_name(status), "message": message,
+            "blockHash": B256::ZERO, "blockNumber": "0x0", "transactionIndex": "0x0", "root": B256::ZERO, "gasUsed": "0x0",
+            "from": Address::ZERO, "to": Address::ZERO, "contractAddress": Address::ZERO,
+            "input": "0x", "output": "0x", "logs": [], "logsBloom": Bloom::ZERO,
+        });
+        receipt.to_string()
+    }
+
+    /// The pushed receipt, if a block has the transaction.
+    fn committed(&self, session: &Session, group: &dyn GroupBackend) -> Result<Option<String>, RpcError> {
+        let Some(mined) = group.receipt(&self.hash)? else {
+            return Ok(None);
+        };
+        let height = mined.mined.location.height;
+        let view = group.header(height)?.ok_or_else(|| error::no_block_number(height))?;
+        let receipt = ReceiptObject::new(&mined, view.header.state_root);
+        let limit = session.limits().response_bytes as usize;
+        let json = session.context.results.write(&receipt, limit)?;
+        Ok(Some(Box::<str>::from(json).into()))
+    }
+
+    fn dropped(&self, group: &dyn GroupBackend) -> (u32, String) {
+        match (self.block_limit, group.dropped(&self.hash)) {
+            (Some(limit), _) if limit <= group.head().height => (
+                BLOCK_LIMIT_CHECK_FAIL,
+                format!("no block up to its block limit {limit} has the transaction; sign it again"),
+            ),
+            (_, Some(reason @ Dropped::NonceUsed)) => (INVALID_NONCE, reason.to_string()),
+            (_, Some(reason)) => (TRANSACTION_REFUSED, reason.to_string()),
+            (_, None) => (
+                TRANSACTION_REFUSED,
+                "the transaction was dropped from this node's pool: another one took its nonce or randomid, or no block can hold it"
+                    .to_owned(),
+            ),
+        }
+    }
+}
