@@ -10,8 +10,6 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 CONFIG = ROOT / "node/types/src/config"
-# The listener is not implemented (docs/spec/manifests.md), and every config.ini of FISCO has these keys.
-UNREAD = {"channel_listen_ip", "channel_listen_port"}
 
 
 def code(path):
@@ -35,7 +33,7 @@ def main():
     for name in ("node", "group"):
         definition = code(CONFIG / f"{name}.rs")
         faults += [f"{name}.rs: {field} has no row in {name}_file.rs" for field in unused(definition, code(CONFIG / f"{name}_file.rs"))]
-        faults += [f"{name}.rs: {field} is never read by the node" for field in unused(definition, node + definition) if field not in UNREAD]
+        faults += [f"{name}.rs: {field} is never read by the node" for field in unused(definition, node + definition)]
     sys.exit("\n".join(f"{CONFIG.relative_to(ROOT)}/{fault}" for fault in faults) or None)
 
 

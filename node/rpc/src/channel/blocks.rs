@@ -7,7 +7,7 @@ use althing_types::GroupId;
 use futures::stream::{FuturesUnordered, StreamExt};
 use tokio::sync::watch;
 
-use super::commits::Commits;
+use super::commits::{Commits, RETRY};
 use super::frame::{Frame, NO_SEQ, kind, with_topic};
 use super::link::Link;
 use super::topics::Topics;
@@ -50,18 +50,22 @@ async fn run(link: Arc<Link>, mut wanted: watch::Receiver<Wanted>) {
     let mut subscriptions = BTreeMap::new();
     loop {
         link.session.flow.unread.wait_for_capacity().await;
-        {
+        let is_missing = {
             let wanted = wanted.borrow_and_update();
             subscriptions.retain(|id, _| wanted.contains_key(id));
-            for (&id, &announced) in wanted.iter() {
+            // Only the node's groups cost a timer or a signal, however many the client names.
+            for id in link.session.context.node.groups() {
+                let Some(&announced) = wanted.get(&id) else { continue };
                 let commits = Commits::of(id);
                 let subscription = subscriptions.entry(id).or_insert(Subscription { commits, announced });
                 subscription.announce(&link);
             }
-        }
+            subscriptions.len() < wanted.len()
+        };
         let mut commits: FuturesUnordered<_> = subscriptions.values_mut().map(|it| it.commits.changed()).collect();
         tokio::select! {
             Some(()) = commits.next() => {}
+            () = tokio::time::sleep(RETRY), if is_missing => {}
             changed = wanted.changed() => if changed.is_err() {
                 return;
             },

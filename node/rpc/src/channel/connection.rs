@@ -35,13 +35,18 @@ pub(super) async fn serve(session: Session, stream: impl AsyncRead + AsyncWrite)
     let (read, write) = tokio::io::split(stream);
     let write = FlowControlled::new(write, Arc::clone(&link.session.flow));
     let mut connection = Connection::new(&link);
+    let serving = async {
+        tokio::select! {
+            written = outbox.write(&link, write) => Ok(written?),
+            read = connection.read(Reader::new(read, &link)) => read,
+        }
+    };
     tokio::select! {
         biased;
         () = link.session.flow.aborted() => {
             Err(End::Fault(ChannelFault::Aborted, "its client reads nothing, or its certificate is refused now".into()))
         }
-        written = outbox.write(&link, write) => Ok(written?),
-        read = connection.read(Reader::new(read, &link)) => read,
+        ended = serving => ended,
     }
 }
 

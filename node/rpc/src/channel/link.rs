@@ -2,11 +2,11 @@
 
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 use tokio::sync::mpsc;
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::frame::{Frame, HEADER_BYTES};
@@ -27,7 +27,7 @@ pub(crate) struct Link {
     dialect: Mutex<Dialect>,
     queue: mpsc::UnboundedSender<Frame>,
     ahead: mpsc::Sender<Frame>,
-    has_written: AtomicBool,
+    last_written: Mutex<Instant>,
 }
 
 /// The frames that wait to be written.
@@ -45,7 +45,7 @@ impl Link {
             dialect: Mutex::new(Dialect::FIRST),
             queue: queue.0,
             ahead: ahead.0,
-            has_written: AtomicBool::new(false),
+            last_written: Mutex::new(Instant::now()),
         };
         let (queue, ahead) = (queue.1, ahead.1);
         (Arc::new(link), Outbox { queue, ahead })
@@ -86,9 +86,8 @@ impl Link {
         tokio::spawn(self.ended.clone().run_until_cancelled_owned(task))
     }
 
-    /// Whether a frame was written since the last call.
-    pub(super) fn take_has_written(&self) -> bool {
-        self.has_written.swap(false, Ordering::Relaxed)
+    pub(super) fn last_written(&self) -> Instant {
+        *self.last_written.lock()
     }
 }
 
@@ -113,7 +112,7 @@ impl Outbox {
             }
             stream.write_all(&bytes).await?;
             stream.flush().await?;
-            link.has_written.store(true, Ordering::Relaxed);
+            *link.last_written.lock() = Instant::now();
         }
     }
 }

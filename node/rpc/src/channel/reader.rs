@@ -3,7 +3,7 @@
 use std::io;
 
 use tokio::io::{AsyncRead, AsyncReadExt};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 
 use super::frame::{Frame, HEADER_BYTES, Header};
 use super::link::Link;
@@ -45,12 +45,12 @@ impl<'a, S: AsyncRead + Unpin> Reader<'a, S> {
     /// The next frame, once it is the client's turn to have one decoded.
     pub(super) async fn next(&mut self) -> Result<Arrival, End> {
         let limits = self.link.session.limits();
+        let mut idle_since = Instant::now();
         let first = loop {
-            self.link.take_has_written();
-            match timeout(limits.channel_idle_timeout, self.stream.read_u8()).await {
+            match timeout_at(idle_since + limits.channel_idle_timeout, self.stream.read_u8()).await {
                 Ok(first) => break first?,
                 // Caliper sends no heartbeats, and may only be waiting for blocks.
-                Err(_) if self.link.take_has_written() => {}
+                Err(_) if self.link.last_written() > idle_since => idle_since = self.link.last_written(),
                 Err(_) => return Err(End::Fault(ChannelFault::Idle, "no frame in either direction".into())),
             }
         };

@@ -99,7 +99,9 @@ pub(super) fn parse(body: &[u8], limits: &Limits) -> Parsed {
     if parts.len() > limits.batch_length as usize {
         return refused(reject_too_big_batch_request(limits.batch_length as usize));
     }
-    let entries: Vec<Entry> = parts.iter().map(|part| entry(part.get().as_bytes())).collect();
+    let part =
+        |part: &&RawValue| entry(part.get().as_bytes()).map_err(|(id, _)| (id, ErrorCode::InvalidRequest.into()));
+    let entries: Vec<Entry> = parts.iter().map(part).collect();
     // The dispatcher finds the session, which it charges for the answer, in a request.
     if entries.iter().any(Result::is_ok) {
         Parsed::Batch(entries)

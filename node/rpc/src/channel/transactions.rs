@@ -176,6 +176,7 @@ impl Receipts {
             while !self.decided.is_empty() && self.push_page().await {
                 self.resume();
             }
+            self.decided.shrink_to(BATCH_MAX);
         }
     }
 

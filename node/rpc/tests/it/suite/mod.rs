@@ -4,6 +4,7 @@ use super::EDITION;
 
 mod administration;
 pub(crate) mod chain;
+mod channel;
 mod ethereum;
 mod filters;
 mod fisco;
