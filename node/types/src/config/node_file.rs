@@ -124,8 +124,8 @@ fn rpc(s: &mut SectionVisitor<'_>, c: &mut RpcConfig, tls: &mut TlsKeys) -> Rows
     let auth = choice(&[("required", ClientAuth::Required), ("optional", ClientAuth::Optional)]);
     s.value("jsonrpc_listen_ip", &mut c.listen_ip, ip(), "The address of JSON-RPC.")?;
     s.value("jsonrpc_listen_port", &mut c.listen_port, port(), "The port of JSON-RPC.")?;
-    s.value("channel_listen_ip", &mut c.channel_listen_ip, ip(), "Reserved for FISCO's channel protocol.")?;
-    s.value("channel_listen_port", &mut c.channel_listen_port, port(), "Reserved for FISCO's channel protocol.")?;
+    s.value("channel_listen_ip", &mut c.channel_listen_ip, ip(), "The address for FISCO's SDKs.")?;
+    s.value("channel_listen_port", &mut c.channel_listen_port, port(), "The port for FISCO's SDKs.")?;
     s.value("default_group", &mut c.default_group, group.optional(), "The group that is served at the path `/`.")?;
     s.optional_text("tls_cert", &mut tls.certificate, "The certificate file that turns TLS on.")?;
     s.optional_text("tls_key", &mut tls.key, "The key file of that certificate.")?;
