@@ -9,10 +9,16 @@ mod objects;
 mod parameters;
 pub(crate) mod proof_trees;
 pub(crate) mod proofs;
+mod pushed;
 mod receipt_batches;
 mod result;
 mod status;
 mod transaction;
+
+pub(crate) use error::{group as unavailable, refused};
+pub(crate) use node::FISCO_VERSION;
+pub(crate) use parameters::{Decimal, group};
+pub(crate) use pushed::Submitted;
 
 use crate::work::Work::{self, Async, Compute, Now, Read};
 
