@@ -102,7 +102,9 @@ impl Node {
         let mut unless_started = StopGroups(Some(Arc::clone(&groups)));
         groups.follow_peers(network.clone(), stop.clone());
 
+        let (amop, amop_task) = crate::amop::connect(&network, &mut registry, stop.clone());
         let backend = NodeRpc::new(NodeFacts {
+            amop,
             groups: Arc::clone(&groups),
             default_group: config.rpc.default_group,
             chain_id: config.chain.id,
@@ -117,6 +119,7 @@ impl Node {
             token_file::publish(&serve.token, &files.data_folder(&config));
         }
         let client_threads = ClientThreads::start().context("start the threads for JSON-RPC")?;
+        client_threads.spawn(amop_task);
         let rpc = althing_rpc::serve(serve, Arc::new(backend), &mut registry, stop.clone());
         let rpc = Arc::new(client_threads.enter(rpc).await.context("config.ini [rpc]")?);
         let sampler = Sampler {

@@ -26,6 +26,10 @@ impl ClientThreads {
         })
     }
 
+    pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+        self.handle.spawn(task);
+    }
+
     /// Wraps the future so that its sockets and spawned tasks use these threads.
     pub(crate) fn enter<F: Future>(&self, future: F) -> TokioContext<F> {
         TokioContext::new(future, self.handle.clone())

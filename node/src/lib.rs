@@ -10,6 +10,7 @@
 //! as input and never reads a clock.
 
 pub mod admin;
+mod amop;
 pub mod app;
 pub mod backend;
 mod client_threads;

@@ -242,7 +242,7 @@ impl Connection {
 
     fn take_frames(&self, context: &NetworkContext, buffer: &mut BytesMut) -> Result<ReadCost, Refusal> {
         let limit_of = |group, module| match group {
-            CONTROL_GROUP => CONTROL_PAYLOAD_BYTES,
+            CONTROL_GROUP if module != control::AMOP => CONTROL_PAYLOAD_BYTES,
             _ => context.config.limits.payload_bytes_of(module),
         };
         let mut cost = ReadCost::default();
@@ -265,7 +265,7 @@ impl Connection {
     }
 
     fn receive(&self, context: &NetworkContext, frame: Frame) -> Result<(), Refusal> {
-        if frame.group == CONTROL_GROUP {
+        if frame.group == CONTROL_GROUP && (frame.module, self.lane) != (control::AMOP, Lane::Bulk) {
             return self.receive_control(context, frame);
         }
         match context.routes.deliver(self.node_id, self.lane, frame) {

@@ -40,6 +40,8 @@ pub(crate) mod control {
     pub(crate) const GROUPS: u16 = 5;
     /// The sender's current certificates and trust hash.
     pub(crate) const CERTIFICATE_UPDATE: u16 = 6;
+    /// Messages between applications, which belong to no group. The network only carries them, on the bulk lane.
+    pub(crate) const AMOP: u16 = 7;
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -20,6 +20,7 @@ use crate::api::{
 use crate::config::Config;
 use crate::connection::Connection;
 use crate::context::{NetworkContext, unix_ms};
+use crate::frame::{CONTROL_GROUP, control};
 use crate::inbox::Inbox;
 use crate::metrics::Metrics;
 use crate::refusal::{RefusalReason, RefusalRecord};
@@ -171,6 +172,30 @@ impl NetworkHandle {
     /// replaces the inbox.
     pub fn register(&self, group: GroupId, module: u16, listener: impl Listener) -> Inbox {
         self.context.routes.register(group, module, Arc::new(listener))
+    }
+
+    /// Opens the inbox for messages between applications (AMOP), which belong to the node and to none of its groups.
+    pub fn register_amop(&self, listener: impl Listener) -> Inbox {
+        self.context
+            .routes
+            .open(CONTROL_GROUP, control::AMOP, Arc::new(listener))
+    }
+
+    /// Queues such a message to one peer. It is written to the bulk lane when no frame of a group waits there.
+    pub fn send_amop(&self, peer: &NodeId, payload: Bytes) -> SendOutcome {
+        if payload.len() > self.context.config.limits.payload_bytes_of(control::AMOP) {
+            return SendOutcome::TooLong;
+        }
+        let connection = self.context.table.connection(peer, Lane::Bulk);
+        connection.map_or(SendOutcome::NotConnected, |connection| {
+            connection.queue.push_amop(payload)
+        })
+    }
+
+    /// The identity of a peer whose bulk lane is up.
+    pub fn identity_of(&self, peer: &NodeId) -> Option<PeerIdentity> {
+        let connection = self.context.table.connection(peer, Lane::Bulk)?;
+        Some(connection.peer().identity.clone())
     }
 
     /// Sets the members of a group, and which of them seal; no members when this node leaves it. In a full table, sealers evict observers,

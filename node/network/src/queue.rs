@@ -7,10 +7,16 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use crate::api::{Lane, SendOutcome};
-use crate::frame::Frame;
+use crate::frame::{Frame, control};
 
 /// Pings, pongs and announcements that wait, at most; more than a few never do.
 const MAX_CONTROL: usize = 64;
+
+/// Messages of applications that wait, at most.
+const MAX_AMOP_FRAMES: usize = 4_096;
+
+/// Their bytes.
+const MAX_AMOP_BYTES: usize = 8 << 20;
 
 /// Maximum bytes per wake-up of the writer: enough to fill a socket buffer, small enough to stay fair.
 const BATCH_BYTES: usize = 256 << 10;
@@ -33,6 +39,9 @@ struct QueueState {
     frames: VecDeque<Frame>,
     bytes: usize,
     sequence: u32,
+    /// Kept apart, because sync, gossip and consensus hold back when `bytes` is high.
+    amop: VecDeque<Frame>,
+    amop_bytes: usize,
 }
 
 /// The outcome of a push, and the number of frames dropped because of it.
@@ -109,6 +118,20 @@ impl OutQueue {
         }
     }
 
+    /// Adds a message of applications; these go last, and take no room from the frames of groups.
+    pub(crate) fn push_amop(&self, payload: Bytes) -> SendOutcome {
+        let frame = Frame::control(control::AMOP, payload);
+        let mut state = self.state.lock();
+        if state.amop.len() >= MAX_AMOP_FRAMES || state.amop_bytes + frame.wire_bytes() > MAX_AMOP_BYTES {
+            return SendOutcome::Full;
+        }
+        state.amop_bytes += frame.wire_bytes();
+        state.amop.push_back(frame);
+        drop(state);
+        self.filled.notify_one();
+        SendOutcome::Queued
+    }
+
     /// Moves what waits into `batch`, up to a fair amount; waits until there is something.
     pub(crate) async fn take(&self, batch: &mut Vec<Frame>) {
         loop {
@@ -130,6 +153,12 @@ impl OutQueue {
             batch.push(frame);
         }
         state.bytes -= bytes;
+        while bytes < BATCH_BYTES && batch.len() < BATCH_FRAMES {
+            let Some(frame) = state.amop.pop_front() else { break };
+            bytes += frame.wire_bytes();
+            state.amop_bytes -= frame.wire_bytes();
+            batch.push(frame);
+        }
     }
 }
 
@@ -190,6 +219,17 @@ mod tests {
                 lost: 1
             }
         );
+    }
+
+    #[test]
+    fn amop_waits_behind_groups_and_takes_none_of_their_room() {
+        let queue = OutQueue::new(Lane::Bulk, 2, 1_000);
+        let outcomes = [(); 3].map(|()| queue.push_amop(vec![0; 3 << 20].into()));
+        assert_eq!(outcomes, [SendOutcome::Queued, SendOutcome::Queued, SendOutcome::Full]);
+        assert_eq!(queue.bytes(), 0);
+        assert!(push(&queue, 900).outcome.is_queued());
+        assert_eq!(sequences(&queue), [1, 0]);
+        assert!(queue.push_amop(vec![0; 3 << 20].into()).is_queued());
     }
 
     #[test]

@@ -69,6 +69,11 @@ impl Routes {
 
     /// Opens the inbox of a module of a group; an earlier one of the same name gets nothing more.
     pub(crate) fn register(&self, group: GroupId, module: u16, listener: Arc<dyn Listener>) -> Inbox {
+        self.open(group.get(), module, listener)
+    }
+
+    /// The same by the number in frames, where 0 is the node itself.
+    pub(crate) fn open(&self, group: u32, module: u16, listener: Arc<dyn Listener>) -> Inbox {
         let queue = Arc::new(Mutex::new(FairQueue::new(self.max_bytes)));
         let route = Route {
             queue: Arc::downgrade(&queue),
@@ -77,7 +82,7 @@ impl Routes {
         let _writing = self.writing.lock();
         let mut table = self.table.load().as_ref().clone();
         table.retain(|_, route: &mut Route| route.queue.strong_count() > 0);
-        table.insert((group.get(), module), route);
+        table.insert((group, module), route);
         self.table.store(Arc::new(table));
         Inbox(queue)
     }

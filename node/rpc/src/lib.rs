@@ -18,6 +18,7 @@
 //! - Invariant: answers are never cut. An oversized answer becomes an error that states the limit.
 
 mod administration;
+pub mod amop;
 pub mod backend;
 mod batch;
 mod blocking;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use althing_network::NetworkHandle;
+use althing_rpc::amop::Amop;
 use althing_rpc::backend::{
     CertificateStatus, ClientVersion, GroupBackend, GroupLifecycle, GroupStatus, GroupUnavailable, NodeBackend,
     NodeStatus, PeerInfo,
@@ -25,6 +26,7 @@ pub struct NodeFacts {
     /// The edition's suffix of FISCO's version string.
     pub version_suffix: &'static str,
     pub network: NetworkHandle,
+    pub amop: Arc<Amop>,
     /// Seconds since 1970.
     pub started_at: u64,
     /// `None` if group administration is disabled.
@@ -105,6 +107,7 @@ impl NodeBackend for NodeRpc {
             address: Some(self.facts.network.local_address()),
             agency: identity.agency,
             name: identity.name,
+            topics: self.facts.amop.topics_of(&identity.node_id),
         }
     }
 
@@ -114,8 +117,13 @@ impl NodeBackend for NodeRpc {
             address: Some(peer.address),
             agency: peer.agency,
             name: peer.name,
+            topics: self.facts.amop.topics_of(&peer.node_id),
         };
         self.facts.network.peers().into_iter().map(info).collect()
+    }
+
+    fn amop(&self) -> &Arc<Amop> {
+        &self.facts.amop
     }
 
     fn listening(&self) -> bool {

@@ -99,6 +99,8 @@ pub trait NodeBackend: Send + Sync {
     fn status(&self) -> NodeStatus;
     /// `None` if group administration is disabled. Cheap.
     fn lifecycle(&self) -> Option<&dyn GroupLifecycle>;
+    /// The exchange of messages between applications. Cheap.
+    fn amop(&self) -> &Arc<crate::amop::Amop>;
 }
 
 /// One group of the node. `height` is always that of a committed block; state questions mean the state after it.

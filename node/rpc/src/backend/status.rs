@@ -39,6 +39,8 @@ pub struct PeerInfo {
     pub agency: String,
     /// The name in its certificate (common name).
     pub name: String,
+    /// The AMOP topics of its applications.
+    pub topics: std::sync::Arc<[String]>,
 }
 
 /// The rules of a group's EVM, as far as `eth_config` tells them.

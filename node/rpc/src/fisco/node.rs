@@ -72,7 +72,7 @@ struct PeerObject {
     #[serde(rename = "Node")]
     name: String,
     #[serde(rename = "Topic")]
-    topics: [(); 0],
+    topics: Vec<String>,
 }
 
 impl From<PeerInfo> for PeerObject {
@@ -82,7 +82,7 @@ impl From<PeerInfo> for PeerObject {
             address: peer.address.map(|address| address.to_string()).unwrap_or_default(),
             agency: peer.agency,
             name: peer.name,
-            topics: [],
+            topics: peer.topics.to_vec(),
         }
     }
 }

@@ -59,6 +59,22 @@ async fn two_nodes_connect_both_lanes_and_exchange() {
 }
 
 #[tokio::test]
+async fn amop_takes_the_bulk_lane_and_needs_no_group() {
+    let (root, a, b) = parties();
+    let first = start(&a, &root, &[]).await;
+    let second = start(&b, &root, &[&first]).await;
+    second.is_connected_to(&a.node_id).await;
+    let at_first = first.receives_amop();
+    let payload = Bytes::from(vec![7; 1 << 20]);
+    assert_eq!(second.send_amop(&a.node_id, payload.clone()), SendOutcome::Queued);
+    let inbound = at_first.next().await;
+    assert_eq!(
+        (inbound.peer, inbound.lane, inbound.payload),
+        (b.node_id, Lane::Bulk, payload)
+    );
+}
+
+#[tokio::test]
 async fn frames_of_a_lane_arrive_in_order() {
     let (root, a, b) = parties();
     let first = start(&a, &root, &[]).await;

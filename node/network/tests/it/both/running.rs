@@ -75,6 +75,14 @@ impl Running {
         Received { inbox, came }
     }
 
+    /// The messages of applications, from now on.
+    pub(crate) fn receives_amop(&self) -> Received {
+        let came = Arc::new(Notify::new());
+        let told = Arc::clone(&came);
+        let inbox = self.register_amop(move || told.notify_one());
+        Received { inbox, came }
+    }
+
     /// Live connections by the metric: consensus and bulk.
     pub(crate) fn connections(&self) -> [i64; 2] {
         Lane::ALL.map(|lane| self.metric(&format!("althing_network_connections{{lane=\"{}\"}}", lane.as_str())))

@@ -1,8 +1,9 @@
 //! A node of some groups in memory.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
+use althing_rpc::amop::{Amop, Sent};
 use althing_rpc::backend::*;
 use althing_types::GroupId;
 
@@ -49,6 +50,7 @@ impl NodeBackend for MemoryNode {
             address: None,
             agency: "agency-a".into(),
             name: "node-0".into(),
+            topics: Arc::default(),
         }
     }
 
@@ -59,7 +61,15 @@ impl NodeBackend for MemoryNode {
             address,
             agency: "agency-b".into(),
             name: "node-3".into(),
+            topics: Arc::new(["orders".to_owned()]),
         }]
+    }
+
+    /// One for all tests, so each needs topics of its own.
+    fn amop(&self) -> &Arc<Amop> {
+        static AMOP: LazyLock<Arc<Amop>> =
+            LazyLock::new(|| Arc::new(Amop::new(node_id(1), |_, _| Sent::Gone, &mut Default::default())));
+        &AMOP
     }
 
     fn listening(&self) -> bool {

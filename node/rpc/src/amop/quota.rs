@@ -1,0 +1,173 @@
+//! The limits of senders (spec/amop.md 4). A sender is charged together with those that one party can multiply it into: a
+//! connection with its certificate, a peer with its agency.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use althing_types::NodeId;
+
+use super::message::Connection;
+use super::wire::TOPICS_MAX;
+
+/// The fingerprint of an agency's key; none for nodes that a chain certificate issued.
+pub(super) type Agency = Option<[u8; 32]>;
+
+/// How far a sender may be ahead of its rate.
+const BURST: Duration = Duration::from_secs(1);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Sender {
+    Application(Connection),
+    Peer(NodeId, Agency),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Account {
+    Connection(u64),
+    Client(u64),
+    AllApplications,
+    Peer(NodeId),
+    Agency(Agency),
+}
+
+impl Sender {
+    fn accounts(self) -> Vec<Account> {
+        match self {
+            Self::Application(it) => vec![
+                Account::Connection(it.number),
+                Account::Client(it.client),
+                Account::AllApplications,
+            ],
+            Self::Peer(node, agency) => vec![Account::Peer(node), Account::Agency(agency)],
+        }
+    }
+}
+
+impl Account {
+    /// Its limits, as a multiple of a connection's.
+    const fn share(self) -> usize {
+        match self {
+            Self::Connection(_) => 1,
+            Self::Client(_) => 4,
+            Self::AllApplications | Self::Peer(_) => 8,
+            Self::Agency(_) => 16,
+        }
+    }
+}
+
+/// The limits of a connection.
+const HELD_MAX: Held = Held {
+    requests: 512,
+    bytes: 8 << 20,
+    topics: TOPICS_MAX / 8,
+};
+const MESSAGES_PER_SECOND: f64 = 2_000.0;
+const BYTES_PER_SECOND: f64 = (8 << 20) as f64;
+
+/// Memory that a sender occupies.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Held {
+    requests: usize,
+    bytes: usize,
+    topics: usize,
+}
+
+impl Held {
+    pub(super) const fn request(bytes: usize) -> Self {
+        Self {
+            requests: 1,
+            bytes,
+            topics: 0,
+        }
+    }
+
+    pub(super) const fn topics(topics: usize) -> Self {
+        Self {
+            requests: 0,
+            bytes: 0,
+            topics,
+        }
+    }
+
+    fn combine(self, other: Self, with: fn(usize, usize) -> usize) -> Self {
+        Self {
+            requests: with(self.requests, other.requests),
+            bytes: with(self.bytes, other.bytes),
+            topics: with(self.topics, other.topics),
+        }
+    }
+
+    const fn fits(self, share: usize) -> bool {
+        self.requests <= share * HELD_MAX.requests
+            && self.bytes <= share * HELD_MAX.bytes
+            && self.topics <= share * HELD_MAX.topics
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Usage {
+    held: Held,
+    /// When all that it sent would have been sent at its rate.
+    paid_at: Duration,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Quotas(BTreeMap<Account, Usage>);
+
+impl Quotas {
+    fn usage(&self, account: Account) -> Usage {
+        self.0.get(&account).copied().unwrap_or_default()
+    }
+
+    /// Charges traffic to the sender's rate; false, and nothing charged, if it is too far ahead already.
+    pub(super) fn spend(&mut self, sender: Sender, messages: usize, bytes: usize, now: Duration) -> bool {
+        let accounts = sender.accounts();
+        if accounts
+            .iter()
+            .any(|account| self.usage(*account).paid_at > now + BURST)
+        {
+            return false;
+        }
+        let seconds = (messages as f64 / MESSAGES_PER_SECOND).max(bytes as f64 / BYTES_PER_SECOND);
+        for account in accounts {
+            let usage = self.0.entry(account).or_default();
+            usage.paid_at = usage.paid_at.max(now) + Duration::from_secs_f64(seconds / account.share() as f64);
+        }
+        true
+    }
+
+    /// False, and nothing held, if it does not fit.
+    pub(super) fn hold(&mut self, sender: Sender, more: Held) -> bool {
+        let sum = |account: &Account| self.usage(*account).held.combine(more, usize::saturating_add);
+        let fits = sender
+            .accounts()
+            .iter()
+            .all(|account| sum(account).fits(account.share()));
+        if fits {
+            self.change(sender, more, usize::saturating_add);
+        }
+        fits
+    }
+
+    pub(super) fn release(&mut self, sender: Sender, less: Held) {
+        self.change(sender, less, usize::saturating_sub);
+    }
+
+    fn change(&mut self, sender: Sender, by: Held, with: fn(usize, usize) -> usize) {
+        for account in sender.accounts() {
+            let usage = self.0.entry(account).or_default();
+            usage.held = usage.held.combine(by, with);
+        }
+    }
+
+    /// Debts outlive connections, so reconnecting gains nothing.
+    pub(super) fn forget_idle(&mut self, now: Duration) {
+        self.0
+            .retain(|_, usage| usage.paid_at > now || usage.held != Held::default());
+    }
+
+    #[cfg(test)]
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}

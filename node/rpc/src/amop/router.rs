@@ -1,0 +1,442 @@
+//! Decides where each message goes (spec/amop.md 1). Time is an argument, and chance follows from a seed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use althing_types::NodeId;
+use bytes::Bytes;
+use rand::rngs::StdRng;
+use rand::seq::SliceRandom as _;
+use rand::{Rng as _, SeedableRng as _};
+
+use super::directory::Directory;
+use super::message::{Connection, Event, FromApplication, Outlet, Sent, Seq, ToApplication, code};
+use super::private::Publications;
+use super::quota::{Held, Quotas, Sender};
+use super::requests::{Attempt, Request, Requests};
+use super::topic::{BODY_BYTES_MAX, Body, Kind, Subscriber};
+use super::wire::PeerMessage;
+
+/// FISCO's time-outs.
+const APPLICATION_TIMEOUT: Duration = Duration::from_secs(5);
+const NODE_TIMEOUT: Duration = Duration::from_secs(30);
+/// As many applications as fit into the time of a node.
+const ATTEMPTS_MAX: usize = 6;
+/// Copies for this node's applications share their memory, and so many of them cost as one message.
+const COPIES_PER_MESSAGE: usize = 16;
+/// Bytes of a peer's list of topics that cost as one message.
+const LIST_BYTES_PER_MESSAGE: usize = 64;
+
+#[derive(Debug)]
+pub(super) struct Router {
+    own: NodeId,
+    random: StdRng,
+    pub(super) directory: Directory,
+    publications: Publications,
+    pub(super) requests: Requests,
+    pub(super) quotas: Quotas,
+    /// The topics that each connection's quota is charged for.
+    topic_counts: BTreeMap<Connection, usize>,
+}
+
+impl Router {
+    pub(super) fn new(own: NodeId, seed: [u8; 32]) -> Self {
+        let mut random = StdRng::from_seed(seed);
+        Self {
+            own,
+            directory: Directory::new(own, random.next_u64()),
+            random,
+            publications: Publications::default(),
+            requests: Requests::default(),
+            quotas: Quotas::default(),
+            topic_counts: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn on_application(
+        &mut self,
+        from: Connection,
+        message: FromApplication,
+        now: Duration,
+        out: &mut impl Outlet,
+    ) {
+        let sender = Sender::Application(from);
+        match message {
+            FromApplication::Topics(names) => {
+                if !self.set_topics(from, &names) {
+                    out.count(Event::TopicsRefused);
+                }
+            }
+            FromApplication::Request { seq, body } => {
+                let Some(body) = parse(from, seq, body, out) else {
+                    return;
+                };
+                let subscribers = match body.challenged() {
+                    Some(subscriber) => vec![subscriber],
+                    None => self.subscribers_for(from, body.topic(), now),
+                };
+                let request = Request {
+                    sender,
+                    id_at_peer: 0,
+                    seq,
+                    body,
+                    untried: subscribers,
+                    failure: code::NO_NODE,
+                };
+                self.start(request, now, out);
+            }
+            FromApplication::Multicast { seq, body } => {
+                let Some(body) = parse(from, seq, body, out) else {
+                    return;
+                };
+                let subscribers = self.subscribers_for(from, body.topic(), now);
+                let answer = if self.multicast(sender, seq, &body, &subscribers, now, out) {
+                    out.count(Event::Multicast);
+                    ToApplication::acknowledgement(seq, &body)
+                } else {
+                    ToApplication::failure(seq, code::REFUSED)
+                };
+                out.push(from, answer);
+            }
+            FromApplication::Answer { seq, result, body } => {
+                self.on_answer(Attempt::Application(from, seq), result, body, now, out);
+            }
+            FromApplication::Verdict {
+                topic,
+                subscriber,
+                good,
+            } => {
+                let subscriber = Subscriber::from_name(&subscriber);
+                if subscriber.is_some_and(|it| self.publications.judge(&(from, topic), it, good, now)) {
+                    out.count(if good { Event::KeyAccepted } else { Event::KeyRejected });
+                }
+            }
+        }
+    }
+
+    pub(super) fn on_peer(&mut self, node: NodeId, payload: Bytes, now: Duration, out: &mut impl Outlet) {
+        let Some(sender) = self.directory.sender(node) else {
+            return;
+        };
+        let cost = 1 + payload.len() / LIST_BYTES_PER_MESSAGE;
+        if PeerMessage::is_topics(&payload) && !self.quotas.spend(sender, cost, payload.len(), now) {
+            return out.count(Event::TopicsRefused);
+        }
+        match PeerMessage::decode(payload) {
+            None => out.count(Event::Malformed),
+            Some(PeerMessage::Held { version }) => self.directory.held_by(&node, version),
+            Some(PeerMessage::Topics { version, topics }) => {
+                if !self.directory.learn(node, version, topics, &mut self.quotas) {
+                    out.count(Event::TopicsRefused);
+                }
+            }
+            Some(PeerMessage::Request {
+                id,
+                subscriber,
+                seq,
+                body,
+            }) => {
+                let untried = match body.challenged() {
+                    Some(challenged) => Vec::from_iter(Some(challenged).filter(|it| it.node == self.own)),
+                    None => self.own_subscribers(body.topic(), &[subscriber]),
+                };
+                let request = Request {
+                    sender,
+                    id_at_peer: id,
+                    seq,
+                    body,
+                    untried,
+                    failure: code::NO_APPLICATION,
+                };
+                self.start(request, now, out);
+            }
+            Some(PeerMessage::Answer { id, result, body }) => {
+                self.on_answer(Attempt::Peer(node, id), result, body, now, out)
+            }
+            Some(PeerMessage::Multicast { seq, subscribers, body }) => {
+                let subscribers = self.own_subscribers(body.topic(), &subscribers);
+                self.multicast(sender, seq, &body, &subscribers, now, out);
+            }
+        }
+    }
+
+    pub(super) fn on_disconnect(&mut self, gone: Connection, now: Duration, out: &mut impl Outlet) {
+        self.set_topics(gone, &[]);
+        for request in self
+            .requests
+            .take_if(|_, request, _| request.sender == Sender::Application(gone))
+        {
+            self.quotas.release(request.sender, request.held());
+        }
+        self.try_next_if(
+            |attempt, _| matches!(attempt, Attempt::Application(at, _) if *at == gone),
+            now,
+            out,
+        );
+    }
+
+    pub(super) fn on_peer_down(&mut self, gone: NodeId, now: Duration, out: &mut impl Outlet) {
+        self.directory.peer_down(gone, &mut self.quotas);
+        self.try_next_if(
+            |attempt, _| matches!(attempt, Attempt::Peer(at, _) if *at == gone),
+            now,
+            out,
+        );
+    }
+
+    pub(super) fn on_tick(&mut self, now: Duration, out: &mut impl Outlet) {
+        self.try_next_if(|_, deadline| now >= deadline, now, out);
+        self.directory.exchange(now, out);
+        for check in self.publications.due_checks(&self.directory, now) {
+            let message = ToApplication::Check {
+                seq: self.new_seq(),
+                topic: check.topic,
+                challenge_topic: check.subscriber.challenge_topic(),
+                subscriber: check.subscriber.name(),
+            };
+            out.push(check.publisher, message);
+        }
+        self.quotas.forget_idle(now);
+    }
+
+    /// False if the list is over a quota. The connection then has no topics: what it gave up must not reach it any more.
+    fn set_topics(&mut self, connection: Connection, names: &[String]) -> bool {
+        let (mut subscribed, mut published, mut challenges) = (BTreeMap::new(), BTreeSet::new(), BTreeMap::new());
+        for name in names {
+            if let Kind::Challenges(topic) = Kind::of(name) {
+                challenges.insert(topic, name.as_str());
+            }
+        }
+        for name in names {
+            match (Kind::of(name), challenges.get(name.as_str()).copied()) {
+                (Kind::Public, on) | (Kind::Private, on @ Some(_)) => {
+                    subscribed.insert(name.as_str(), on);
+                }
+                (Kind::Publisher(topic), _) => {
+                    published.insert(topic);
+                }
+                _ => {}
+            }
+        }
+        let (sender, count) = (Sender::Application(connection), subscribed.len() + published.len());
+        self.quotas
+            .release(sender, Held::topics(self.topic_counts.remove(&connection).unwrap_or(0)));
+        let fits = self.quotas.hold(sender, Held::topics(count));
+        if fits && count > 0 {
+            self.topic_counts.insert(connection, count);
+        } else {
+            subscribed.clear();
+            published.clear();
+        }
+        self.directory.subscribe(connection, subscribed);
+        self.publications.publish(connection, &published);
+        fits
+    }
+
+    /// Where an application's message may go, grouped by node.
+    fn subscribers_for(&self, sender: Connection, topic: &str, now: Duration) -> Vec<Subscriber> {
+        if Kind::of(topic) == Kind::Public {
+            let nodes = self.directory.nodes_with(topic);
+            return nodes.flat_map(|(node, numbers)| at(node, numbers)).collect();
+        }
+        let mut accepted = self.publications.accepted(sender, topic, now);
+        accepted.retain(|subscriber| self.directory.has(topic, *subscriber));
+        accepted
+    }
+
+    /// Where a peer's message may go: never to another peer, and for a private topic only to those that it names.
+    fn own_subscribers(&self, topic: &str, named: &[u64]) -> Vec<Subscriber> {
+        if Kind::of(topic) == Kind::Public {
+            let first = self.directory.nodes_with(topic).take(1);
+            let own = first.filter(|(node, _)| *node == self.own);
+            return own.flat_map(|(node, numbers)| at(node, numbers)).collect();
+        }
+        at(self.own, named)
+            .filter(|it| self.directory.has(topic, *it))
+            .collect()
+    }
+
+    /// False if it was refused, for all subscribers or for a node's. An application without room misses it unnoticed.
+    fn multicast(
+        &mut self,
+        sender: Sender,
+        seq: Seq,
+        body: &Body,
+        to: &[Subscriber],
+        now: Duration,
+        out: &mut impl Outlet,
+    ) -> bool {
+        let (here, elsewhere): (Vec<Subscriber>, Vec<Subscriber>) = to.iter().partition(|it| it.node == self.own);
+        let by_node: Vec<&[Subscriber]> = elsewhere.chunk_by(|one, next| one.node == next.node).collect();
+        let copies = (by_node.len() + here.len().div_ceil(COPIES_PER_MESSAGE)).max(1);
+        if !self.quotas.spend(sender, copies, copies * body.bytes().len(), now) {
+            out.count(Event::Refused);
+            return false;
+        }
+        for subscription in here.iter().filter_map(|it| self.directory.subscription(it.number)) {
+            let body = body.bytes().clone();
+            out.push(subscription.connection, ToApplication::Multicast { seq, body });
+        }
+        let encode = |subscribers| {
+            PeerMessage::Multicast {
+                seq,
+                subscribers,
+                body: body.clone(),
+            }
+            .encode()
+        };
+        let (mut for_any, mut whole) = (None, true);
+        for of_node in by_node {
+            let Some(first) = of_node.first() else { continue };
+            let payload = match first.number {
+                Subscriber::ANY => for_any.get_or_insert_with(|| encode(Vec::new())).clone(),
+                _ => encode(of_node.iter().map(|it| it.number).collect()),
+            };
+            whole &= out.send(&first.node, payload) != Sent::Refused;
+        }
+        if !whole {
+            out.count(Event::Refused);
+        }
+        whole
+    }
+
+    fn start(&mut self, mut request: Request, now: Duration, out: &mut impl Outlet) {
+        let (sender, bytes) = (request.sender, request.body.bytes().len());
+        if !self.quotas.spend(sender, 1, bytes, now) || !self.quotas.hold(sender, request.held()) {
+            out.count(Event::Refused);
+            return reply(&request, code::REFUSED, Bytes::new(), out);
+        }
+        if request.untried.is_empty() {
+            return self.finish(&request, request.failure, Bytes::new(), Event::NoSubscriber, out);
+        }
+        let (chosen, _) = request.untried.partial_shuffle(&mut self.random, ATTEMPTS_MAX);
+        request.untried = chosen.to_vec();
+        self.try_next(request, now, out);
+    }
+
+    fn try_next_if(&mut self, failed: impl Fn(&Attempt, Duration) -> bool, now: Duration, out: &mut impl Outlet) {
+        for request in self.requests.take_if(|attempt, _, deadline| failed(attempt, deadline)) {
+            self.try_next(request, now, out);
+        }
+    }
+
+    fn try_next(&mut self, mut request: Request, now: Duration, out: &mut impl Outlet) {
+        while let Some(subscriber) = request.untried.pop() {
+            let attempt = if subscriber.node == self.own {
+                request.failure = code::NO_APPLICATION;
+                self.ask_application(&request, subscriber.number, out)
+                    .map(|it| (it, APPLICATION_TIMEOUT))
+            } else {
+                self.ask_peer(&mut request, subscriber, out)
+                    .map(|it| (it, NODE_TIMEOUT))
+            };
+            if let Some((attempt, timeout)) = attempt {
+                return self.requests.insert(attempt, request, now + timeout);
+            }
+        }
+        let event = if request.failure == code::REFUSED {
+            Event::Refused
+        } else {
+            Event::Unanswered
+        };
+        self.finish(&request, request.failure, Bytes::new(), event, out);
+    }
+
+    fn ask_application(&mut self, request: &Request, number: u64, out: &mut impl Outlet) -> Option<Attempt> {
+        let subscription = self.directory.subscription(number)?;
+        let connection = subscription.connection;
+        let body = match request.body.challenged() {
+            Some(_) => Body::new(subscription.challenges.as_ref()?, request.body.content()),
+            None => request.body.clone(),
+        };
+        // Applications see the seq as the message's id, so it stays if it can. An SDK takes its own seq for the answer.
+        let taken = request.sender == Sender::Application(connection)
+            || self.requests.contains(&Attempt::Application(connection, request.seq));
+        let seq = if taken { self.new_seq() } else { request.seq };
+        let body = body.bytes().clone();
+        out.push(connection, ToApplication::Request { seq, body })
+            .then_some(Attempt::Application(connection, seq))
+    }
+
+    fn ask_peer(&mut self, request: &mut Request, to: Subscriber, out: &mut impl Outlet) -> Option<Attempt> {
+        let id = self.random.next_u64();
+        let message = PeerMessage::Request {
+            id,
+            subscriber: to.number,
+            seq: request.seq,
+            body: request.body.clone(),
+        };
+        let sent = out.send(&to.node, message.encode());
+        request.failure = if sent == Sent::Refused {
+            code::REFUSED
+        } else {
+            code::NO_NODE
+        };
+        (sent == Sent::Queued).then_some(Attempt::Peer(to.node, id))
+    }
+
+    fn on_answer(&mut self, attempt: Attempt, result: i32, body: Bytes, now: Duration, out: &mut impl Outlet) {
+        let Some(mut request) = self.requests.take(&attempt) else {
+            return;
+        };
+        if body.len() > BODY_BYTES_MAX {
+            self.finish(&request, code::REFUSED, Bytes::new(), Event::Refused, out);
+        } else if [code::REFUSED, code::NO_APPLICATION].contains(&result) {
+            request.failure = result;
+            self.try_next(request, now, out);
+        } else {
+            self.finish(&request, result, body, Event::Answered, out);
+        }
+    }
+
+    fn finish(&mut self, request: &Request, result: i32, body: Bytes, event: Event, out: &mut impl Outlet) {
+        self.quotas.release(request.sender, request.held());
+        out.count(event);
+        reply(request, result, body, out);
+    }
+
+    fn new_seq(&mut self) -> Seq {
+        let digits = format!("{:016x}{:016x}", self.random.next_u64(), self.random.next_u64());
+        digits.as_bytes().try_into().unwrap_or([b'0'; 32])
+    }
+}
+
+fn at<'a>(node: NodeId, numbers: impl IntoIterator<Item = &'a u64>) -> impl Iterator<Item = Subscriber> {
+    numbers.into_iter().map(move |&number| Subscriber { node, number })
+}
+
+/// Answers the sender if the body is no message.
+fn parse(from: Connection, seq: Seq, body: Bytes, out: &mut impl Outlet) -> Option<Body> {
+    let (event, result) = match body.len() {
+        ..=BODY_BYTES_MAX => (Event::Malformed, code::NO_NODE),
+        _ => (Event::Refused, code::REFUSED),
+    };
+    let body = Body::parse(body);
+    if body.is_none() {
+        out.count(event);
+        out.push(from, ToApplication::failure(seq, result));
+    }
+    body
+}
+
+fn reply(request: &Request, result: i32, body: Bytes, out: &mut impl Outlet) {
+    let mut send = |result, body| match request.sender {
+        Sender::Application(to) => out.push(
+            to,
+            ToApplication::Answer {
+                seq: request.seq,
+                result,
+                body,
+            },
+        ),
+        Sender::Peer(to, _) => {
+            let id = request.id_at_peer;
+            out.send(&to, PeerMessage::Answer { id, result, body }.encode()) == Sent::Queued
+        }
+    };
+    // Where a long answer finds no room, a refusal may, and spares the sender its time-out.
+    let long = !body.is_empty();
+    if !send(result, body) && long {
+        send(code::REFUSED, Bytes::new());
+    }
+}
