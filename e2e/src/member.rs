@@ -68,7 +68,7 @@ pub struct Member {
     pub(crate) rpc_port: u16,
     /// The port for FISCO's SDKs.
     pub channel_port: u16,
-    metrics_port: u16,
+    pub metrics_port: u16,
 }
 
 impl Member {

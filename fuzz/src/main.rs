@@ -14,7 +14,7 @@ use libfuzzer_sys::fuzz_target;
 type Decoder = fn(&[u8]);
 
 /// The decoders, as scripts/fuzz.sh names them.
-const DECODERS: [(&str, Decoder); 15] = [
+const DECODERS: [(&str, Decoder); 16] = [
     ("frame", althing_network::fuzzing::frame),
     ("handshake", althing_network::fuzzing::handshake),
     ("consensus", consensus),
@@ -25,6 +25,7 @@ const DECODERS: [(&str, Decoder); 15] = [
     ("rpc", |data| text(data, althing_rpc::fuzzing::parameters)),
     ("websocket", althing_rpc::fuzzing::frames),
     ("channel", althing_rpc::fuzzing::channel),
+    ("amop", althing_rpc::fuzzing::amop),
     ("ini", |data| text(data, ini)),
     ("genesis", |data| text(data, genesis_file)),
     ("pem", |data| text(data, pem)),

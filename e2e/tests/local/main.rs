@@ -4,6 +4,7 @@
 #![allow(clippy::print_stdout, reason = "what a case measured")]
 
 mod accounts;
+mod amop;
 mod applications;
 mod bundles;
 mod clients;

@@ -44,6 +44,11 @@ pub fn frames(data: &[u8]) {
     assert!(data.starts_with(&pass(usize::MAX)));
 }
 
+/// The AMOP message of a peer.
+pub fn amop(data: &[u8]) {
+    crate::amop::decode(data);
+}
+
 /// Frames of the channel, and their bodies.
 pub fn channel(data: &[u8]) {
     crate::channel::decode_all(data);

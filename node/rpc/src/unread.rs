@@ -86,6 +86,12 @@ impl ConnectionBacklog {
             && self.client().bytes.load(Ordering::Acquire) <= CLIENT_BYTES_MAX
     }
 
+    /// Whether the client may be given what it did not ask for.
+    pub(crate) fn is_half_empty(&self) -> bool {
+        self.bytes.load(Ordering::Acquire) <= CONNECTION_BYTES_MAX / 2
+            && self.client().bytes.load(Ordering::Acquire) <= CLIENT_BYTES_MAX / 2
+    }
+
     /// Waits until the client may be given another answer.
     pub(crate) async fn wait_for_capacity(&self) {
         loop {

@@ -9,14 +9,14 @@ use super::topic::Body;
 pub(super) type Seq = [u8; 32];
 
 /// FISCO's results.
-pub(super) mod code {
-    pub(in crate::amop) const OK: i32 = 0;
+pub(crate) mod code {
+    pub(crate) const OK: i32 = 0;
     /// No node has a subscriber, or the last one did not answer.
-    pub(in crate::amop) const NO_NODE: i32 = 100;
+    pub(crate) const NO_NODE: i32 = 100;
     /// Over a limit of the sender or of the line.
-    pub(in crate::amop) const REFUSED: i32 = 103;
+    pub(crate) const REFUSED: i32 = 103;
     /// The subscribers did not answer.
-    pub(in crate::amop) const NO_APPLICATION: i32 = 104;
+    pub(crate) const NO_APPLICATION: i32 = 104;
 }
 
 /// A connection of the channel port.

@@ -21,10 +21,22 @@ mod router;
 #[cfg(test)]
 mod tests;
 mod topic;
-pub(crate) mod wire;
+mod wire;
 
 pub(crate) use hub::Application;
 pub use hub::{Amop, TICK};
 pub use message::Sent;
-pub(crate) use message::{FromApplication, ToApplication};
-pub(crate) use topic::Body;
+pub(crate) use message::{FromApplication, ToApplication, code};
+
+/// Decodes the message of a peer, which must encode to the same bytes.
+#[cfg(feature = "fuzzing")]
+pub(crate) fn decode(data: &[u8]) {
+    use wire::PeerMessage::{self, Request};
+    let Some(message) = PeerMessage::decode(data.to_vec().into()) else {
+        return;
+    };
+    assert_eq!(message.encode(), data);
+    if let Request { body, .. } = message {
+        let _ = (body.challenged(), topic::Kind::of(body.topic()));
+    }
+}

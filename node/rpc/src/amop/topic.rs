@@ -81,10 +81,10 @@ impl Subscriber {
 
 /// A message as the channel carries it: the topic's length plus one, the topic, the content.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Body(Bytes);
+pub(super) struct Body(Bytes);
 
 impl Body {
-    pub(crate) fn parse(bytes: Bytes) -> Option<Self> {
+    pub(super) fn parse(bytes: Bytes) -> Option<Self> {
         let topic = bytes.get(1..usize::from(*bytes.first()?))?;
         (bytes.len() <= BODY_BYTES_MAX && str::from_utf8(topic).is_ok()).then_some(Self(bytes))
     }

@@ -17,7 +17,7 @@ const ANSWER: u8 = 3;
 const MULTICAST: u8 = 4;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum PeerMessage {
+pub(super) enum PeerMessage {
     /// The version of the receiver's topics that the sender has.
     Held {
         version: u64,
@@ -52,7 +52,7 @@ impl PeerMessage {
         payload.first() == Some(&TOPICS)
     }
 
-    pub(crate) fn encode(&self) -> Bytes {
+    pub(super) fn encode(&self) -> Bytes {
         let mut out = Vec::new();
         match self {
             Self::Held { version } => {
@@ -98,7 +98,7 @@ impl PeerMessage {
     }
 
     /// `None` for bytes that no honest node sends.
-    pub(crate) fn decode(mut bytes: Bytes) -> Option<Self> {
+    pub(super) fn decode(mut bytes: Bytes) -> Option<Self> {
         match bytes.try_get_u8().ok()? {
             HELD => {
                 let version = bytes.try_get_u64().ok()?;

@@ -12,6 +12,7 @@ use super::events::Filters;
 use super::frame::{Frame, NO_SEQ, Seq, kind};
 use super::handshake::Dialect;
 use super::link::Link;
+use super::messages::Messages;
 use super::reader::{Arrival, End, Reader};
 use super::requests::{self, Requests};
 use super::topics::{self, Topics};
@@ -51,6 +52,7 @@ struct Connection {
     requests: Requests,
     filters: Filters,
     blocks: Blocks,
+    messages: Messages,
 }
 
 impl Connection {
@@ -61,6 +63,7 @@ impl Connection {
             requests: Requests::new(link),
             filters: Filters::new(link),
             blocks: Blocks::new(link),
+            messages: Messages::new(link),
         }
     }
 
@@ -75,6 +78,10 @@ impl Connection {
                 Arrival::Discarded(header, error) if header.kind == kind::RPC => {
                     self.admit(0, Vec::new()).await;
                     self.link.push(requests::refusal(header.seq, error));
+                }
+                Arrival::Discarded(header, _) if kind::AMOP.contains(&header.kind) => {
+                    self.admit(0, Vec::new()).await;
+                    self.messages.refuse(header);
                 }
                 Arrival::Discarded(_, error) => return Err(End::Fault(ChannelFault::Oversized, error.message)),
             }
@@ -96,6 +103,7 @@ impl Connection {
             kind::TOPICS => self.set_topics(&topics::parse(&frame.body)?),
             kind::REGISTER_FILTER => self.filters.register(&frame),
             kind::UNREGISTER_FILTER => self.filters.unregister(&frame),
+            amop if kind::AMOP.contains(&amop) => self.messages.receive(frame),
             // As in FISCO, so that an SDK may try a newer kind.
             other => tracing::debug!("a channel frame of the unknown kind {other:#x} is ignored"),
         }
@@ -105,6 +113,7 @@ impl Connection {
     /// Replaces the connection's topics. Every change comes through here, the empty set at the connection's end too.
     fn set_topics(&mut self, topics: &Topics) {
         self.blocks.follow(topics);
+        self.messages.subscribe(topics);
     }
 
     fn heartbeat(&self, seq: Seq) {

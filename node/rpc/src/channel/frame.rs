@@ -13,7 +13,13 @@ pub(crate) mod kind {
     pub(crate) const HANDSHAKE: u16 = 0x14;
     pub(crate) const REGISTER_FILTER: u16 = 0x15;
     pub(crate) const UNREGISTER_FILTER: u16 = 0x16;
+    pub(crate) const AMOP_REQUEST: u16 = 0x30;
+    pub(crate) const AMOP_ANSWER: u16 = 0x31;
     pub(crate) const TOPICS: u16 = 0x32;
+    pub(crate) const AMOP_MULTICAST: u16 = 0x35;
+    pub(crate) const AMOP_CHECK: u16 = 0x37;
+    pub(crate) const AMOP_VERDICT: u16 = 0x38;
+    pub(crate) const AMOP: [u16; 5] = [AMOP_REQUEST, AMOP_ANSWER, AMOP_MULTICAST, AMOP_CHECK, AMOP_VERDICT];
     pub(crate) const RECEIPT: u16 = 0x1000;
     pub(crate) const BLOCK: u16 = 0x1001;
     pub(crate) const EVENTS: u16 = 0x1002;

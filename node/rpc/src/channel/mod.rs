@@ -5,6 +5,7 @@
 //!                              ├─ requests ─▶ dispatch, as for HTTP and WebSocket ───┤
 //!                              │      └─▶ transactions: pool, then pushed receipts ──┼─▶ link ─▶ TLS
 //!                              ├─ topics ─▶ blocks ──────────────────────────────────┤
+//!                              ├─ messages ◀─▶ amop ────────────────────────────────┤
 //!                              └─ events: filters ───────────────────────────────────┘
 //! ```
 //!
@@ -18,6 +19,7 @@ mod frame;
 mod handshake;
 mod link;
 mod listener;
+mod messages;
 mod reader;
 mod requests;
 mod topics;
@@ -35,6 +37,7 @@ pub(crate) fn decode_all(mut data: &[u8]) {
         let (body, rest) = rest.split_at(header.body_bytes.min(rest.len()));
         let _ = handshake::Dialect::negotiate(body);
         let _ = topics::parse(body);
+        let _ = messages::parse_verdict(body);
         let _ = events::Registration::parse(body, &limits);
         let _ = requests::parse(body, &limits);
         if body.len() == header.body_bytes {

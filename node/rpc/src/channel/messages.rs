@@ -1,0 +1,124 @@
+//! The frames of AMOP, to and from the node's router (spec/amop.md).
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use serde::Deserialize;
+use serde_json::json;
+
+use super::frame::{Frame, Header, kind};
+use super::link::Link;
+use super::topics::Topics;
+use crate::amop::{Application, FromApplication, ToApplication, code};
+
+/// A verdict has a topic and the name of a subscriber.
+const VERDICT_BYTES_MAX: usize = 2 << 10;
+/// An answer with no more than a topic.
+const SHORT_ANSWER_BYTES: usize = 255;
+
+/// One connection's part in AMOP, which ends when this is dropped.
+pub(super) struct Messages {
+    link: Arc<Link>,
+    application: Application,
+}
+
+impl Messages {
+    pub(super) fn new(link: &Arc<Link>) -> Self {
+        let (session, to) = (&link.session, Arc::clone(link));
+        let amop = session.context.node.amop();
+        Self {
+            application: amop.connect(session.client_number(), move |message| push(&to, message)),
+            link: Arc::clone(link),
+        }
+    }
+
+    pub(super) fn subscribe(&self, topics: &Topics) {
+        self.application
+            .receive(FromApplication::Topics(topics.iter().cloned().collect()));
+    }
+
+    pub(super) fn receive(
+        &self,
+        Frame {
+            kind,
+            seq,
+            result,
+            body,
+        }: Frame,
+    ) {
+        let message = match kind {
+            kind::AMOP_REQUEST => Some(FromApplication::Request { seq, body }),
+            kind::AMOP_MULTICAST => Some(FromApplication::Multicast { seq, body }),
+            kind::AMOP_ANSWER => Some(FromApplication::Answer { seq, result, body }),
+            kind::AMOP_VERDICT => parse_verdict(&body),
+            // The acknowledgement of a check. Only its verdict matters.
+            _ => None,
+        };
+        if let Some(message) = message {
+            self.application.receive(message);
+        }
+    }
+
+    /// Reports a frame whose body the node had no room for.
+    pub(super) fn refuse(&self, header: Header) {
+        let refusal = Frame {
+            result: code::REFUSED,
+            ..Frame::new(kind::AMOP_ANSWER, header.seq, Bytes::new())
+        };
+        match header.kind {
+            kind::AMOP_ANSWER => self.receive(refusal),
+            kind::AMOP_REQUEST | kind::AMOP_MULTICAST => self.link.push(refusal),
+            _ => {}
+        }
+    }
+}
+
+pub(super) fn parse_verdict(body: &[u8]) -> Option<FromApplication> {
+    #[derive(Deserialize)]
+    #[serde(rename_all = "camelCase")]
+    struct Verdict {
+        check_result: i64,
+        node_id: String,
+        topic: String,
+    }
+    let verdict: Verdict = serde_json::from_slice(Some(body).filter(|it| it.len() <= VERDICT_BYTES_MAX)?).ok()?;
+    Some(FromApplication::Verdict {
+        topic: verdict.topic,
+        subscriber: verdict.node_id,
+        good: verdict.check_result == 0,
+    })
+}
+
+/// False if the connection has too much unread. Others choose what it is sent, so they must leave room for its own answers and receipts.
+fn push(link: &Link, message: ToApplication) -> bool {
+    let unread = &link.session.flow.unread;
+    let has_room = match &message {
+        // One for each of its own requests, which were read only while it had room.
+        ToApplication::Answer { body, .. } => body.len() <= SHORT_ANSWER_BYTES || unread.has_capacity(),
+        _ => unread.is_half_empty(),
+    };
+    if has_room {
+        link.push(frame(message));
+    }
+    has_room
+}
+
+fn frame(message: ToApplication) -> Frame {
+    match message {
+        ToApplication::Request { seq, body } => Frame::new(kind::AMOP_REQUEST, seq, body),
+        ToApplication::Multicast { seq, body } => Frame::new(kind::AMOP_MULTICAST, seq, body),
+        ToApplication::Answer { seq, result, body } => Frame {
+            result,
+            ..Frame::new(kind::AMOP_ANSWER, seq, body)
+        },
+        ToApplication::Check {
+            seq,
+            topic,
+            challenge_topic,
+            subscriber,
+        } => {
+            let check = json!({"topic": topic, "topicForCert": challenge_topic, "nodeId": subscriber});
+            Frame::new(kind::AMOP_CHECK, seq, check.to_string())
+        }
+    }
+}
