@@ -15,7 +15,7 @@ const MAX_CONTROL: usize = 64;
 /// Messages of applications that wait, at most.
 const MAX_AMOP_FRAMES: usize = 4_096;
 
-/// Their bytes.
+/// Room for the longest message behind shorter ones.
 const MAX_AMOP_BYTES: usize = 8 << 20;
 
 /// Maximum bytes per wake-up of the writer: enough to fill a socket buffer, small enough to stay fair.
