@@ -101,6 +101,8 @@ pub trait NodeBackend: Send + Sync {
     fn status(&self) -> NodeStatus;
     /// `None` if group administration is disabled. Cheap.
     fn lifecycle(&self) -> Option<&dyn GroupLifecycle>;
+    /// The exchange of messages between applications. Cheap.
+    fn amop(&self) -> &Arc<crate::amop::Amop>;
 }
 
 /// One group of the node. `height` is always that of a committed block; state questions mean the state after it.
@@ -184,8 +186,6 @@ pub trait GroupBackend: Send + Sync {
     /// Answers in the order given, once each is in the pool or refused. A hash promises nothing about inclusion. Clients with different
     /// numbers take turns.
     fn submit(&self, client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>>;
-    /// The hash that these bytes have as a transaction, valid or not.
-    fn transaction_hash(&self, raw: &[u8]) -> B256;
     /// A transaction of the pool; visible as soon as [`Self::submit`] returned its hash. Cheap.
     fn pending_transaction(&self, hash: &B256) -> Option<RecoveredTransaction>;
     /// The reason, if the pool dropped this transaction lately. Cheap.

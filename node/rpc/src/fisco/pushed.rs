@@ -44,7 +44,7 @@ impl Submitted {
     pub(crate) fn refused(group: &dyn GroupBackend, raw: &[u8], why: &SubmitError) -> Option<Self> {
         Some(Self {
             refusal: Some((refusal_status(why)?, why.to_string())),
-            hash: group.transaction_hash(raw),
+            hash: group.hash_fn()(raw),
             block_limit: None,
             with_proofs: false,
         })

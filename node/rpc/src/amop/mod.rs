@@ -1,0 +1,42 @@
+//! AMOP, FISCO's messages between applications (spec/amop.md).
+//!
+//! ```text
+//! channel ──▶ Application ──▶ Amop (lock, clock, metrics) ◀── peers' messages, ticks
+//!                               │
+//!                             Router (pure): directory of topics, requests under way, private topics, quotas
+//!                               │ Outlet
+//!                               ▼
+//!                     applications and peers
+//! ```
+//!
+//! Only `hub` has a lock or a clock. Nothing waits: a message that finds no room is refused.
+
+mod directory;
+mod hub;
+mod message;
+mod private;
+mod quota;
+mod requests;
+mod router;
+#[cfg(test)]
+mod tests;
+mod topic;
+mod wire;
+
+pub(crate) use hub::Application;
+pub use hub::{Amop, TICK};
+pub use message::Sent;
+pub(crate) use message::{FromApplication, ToApplication, code};
+
+/// Decodes the message of a peer, which must encode to the same bytes.
+#[cfg(feature = "fuzzing")]
+pub(crate) fn decode(data: &[u8]) {
+    use wire::PeerMessage::{self, Request};
+    let Some(message) = PeerMessage::decode(data.to_vec().into()) else {
+        return;
+    };
+    assert_eq!(message.encode(), data);
+    if let Request { body, .. } = message {
+        let _ = (body.challenged(), topic::Kind::of(body.topic()));
+    }
+}
