@@ -7,6 +7,7 @@
 //! status  show nodes and groups   doctor     diagnose problems      down     stop the nodes
 //! privacy keys, ciphertexts and signatures for the privacy contracts
 //! genesis convert the accounts of another node's genesis file
+//! import  write manifests from the folders of FISCO's nodes
 //! ```
 //!
 //! Results go to standard output, progress and errors to standard error. Exit codes: 0 success, 1 failure,
@@ -24,6 +25,7 @@ pub mod doctor;
 mod down;
 mod first_block;
 mod genesis;
+mod import;
 mod key_file;
 pub mod metrics;
 mod outcome;

@@ -6,7 +6,7 @@ use clap::{Parser, Subcommand};
 
 use crate::args::GlobalArgs;
 use crate::outcome::{ExitStatus, run_to_exit_code};
-use crate::{bundle, console, doctor, down, genesis, privacy, recover, status, up, vote};
+use crate::{bundle, console, doctor, down, genesis, import, privacy, recover, status, up, vote};
 
 /// Run consortium ledgers on this machine.
 #[derive(Debug, Parser)]
@@ -52,6 +52,9 @@ enum Command {
     /// Write parts of a Group's genesis from the files of other Ethereum nodes
     #[command(subcommand)]
     Genesis(genesis::Command),
+    /// Write manifests from the files of another ledger
+    #[command(subcommand)]
+    Import(import::Command),
 }
 
 /// Runs the program with the arguments of the process.
@@ -72,6 +75,7 @@ async fn run(cli: &Cli) -> anyhow::Result<ExitStatus> {
         Command::Bundle(command) => bundle::run(&cli.global, command),
         Command::Privacy(command) => privacy::run(&cli.global, command),
         Command::Genesis(command) => genesis::run(command, cli.global.output),
+        Command::Import(command) => import::run(command, cli.global.output),
         Command::Recover(options) => recover::local::run(&cli.global, options).await,
     };
     is_success.map(ExitStatus::from)

@@ -8,7 +8,6 @@ use althing_operator::name::Namespace;
 use althing_operator::plan::{self, ProcessState};
 use althing_operator::status::ObjectRef;
 use althing_types::FaultModel;
-use althing_types::config::ADMIN_TOKEN_FILE;
 use althing_types::genesis::parse_genesis;
 use serde::Serialize;
 use serde_json::json;
@@ -192,11 +191,8 @@ pub(crate) async fn fetch(view: &LocalView) -> anyhow::Result<MachineReport> {
 
 async fn fetch_node(node: LocalNode) -> anyhow::Result<NodeReport> {
     let process = &node.process;
-    let mut client = NodeClient::new(process.ports.rpc, process.ports.metrics)?;
     // A node that has left a group serves its data only to administrators.
-    if node.folder.join("data").join(ADMIN_TOKEN_FILE).is_file() {
-        client = client.with_admin_token(&node);
-    }
+    let client = NodeClient::new(process.ports.rpc, process.ports.metrics)?.with_any_admin_token(&node);
     let mut groups = Vec::new();
     let mut peers = None;
     let samples = match node.pid {

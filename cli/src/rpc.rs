@@ -60,6 +60,13 @@ impl NodeClient {
         Self { token_file, ..self }
     }
 
+    /// As [`Self::with_admin_token`] if the node has one: neither a group's allowlist nor `limit_req` refuses an administrator.
+    pub(crate) fn with_any_admin_token(self, node: &LocalNode) -> Self {
+        let mut client = self.with_admin_token(node);
+        client.token_file.take_if(|file| !file.is_file());
+        client
+    }
+
     /// Calls a method of FISCO's at `/`, or of Ethereum's at `/group/<id>`.
     pub(crate) async fn call<T: DeserializeOwned>(&self, path: &str, method: &str, params: Value) -> anyhow::Result<T> {
         let body = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});

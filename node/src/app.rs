@@ -112,7 +112,8 @@ impl Node {
             lifecycle: (!config.rpc.disable_dynamic_group).then(|| GroupLifecycles::new(Arc::clone(&starter))),
         });
         let tls = rpc_tls(&files, &config)?;
-        let serve = serve_config(&config.rpc, tls.clone(), connections);
+        let mut serve = serve_config(&config.rpc, tls.clone(), connections);
+        serve.limits.requests_per_second = config.flow.requests_per_second;
         if tls.is_none() {
             token_file::publish(&serve.token, &files.data_folder(&config));
         }
@@ -226,6 +227,7 @@ async fn start_network(
     let listen = SocketAddr::new(config.p2p.listen_ip, config.p2p.listen_port);
     let mut network = althing_network::Config::new(tls, listen, format!("althing-node/{VERSION}"));
     network.limits.peers = config.p2p.max_nodes as usize;
+    network.limits.outgoing_bytes_per_second = config.flow.outgoing_bytes_per_second();
     let started = Network::start(network, settings, registry).await;
     started.map_err(|error| match error {
         StartError::Listen { .. } => anyhow::Error::new(error).context("config.ini [p2p] listen_ip, listen_port"),

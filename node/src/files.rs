@@ -9,7 +9,7 @@ use althing_crypto::{NodeKey, Suite};
 use althing_network::{Blacklist, Lists, PeerAddress, PemText, Settings};
 use althing_types::config::{
     ConfigError, GroupConfig, IdentityFiles, NodeConfig, NodesJsonError, Ports, parse_group_config, parse_node_config,
-    parse_nodes_json,
+    parse_nodes_json, without_allowlist,
 };
 use althing_types::genesis::{GenesisError, parse_genesis};
 use althing_types::recovery::parse_recovery;
@@ -285,7 +285,7 @@ impl NodeFiles {
         Ok(GroupFiles {
             genesis,
             config,
-            settings_digest: settings.map(keccak256),
+            settings_digest: settings.map(|text| keccak256(without_allowlist(&text))),
         })
     }
 }
@@ -297,7 +297,7 @@ pub struct GroupFiles {
     pub genesis: Genesis,
     /// `group.N.ini`.
     pub config: GroupConfig,
-    /// Keccak-256 of the text of `group.N.ini`; none where there is no such file.
+    /// Keccak-256 of the text of `group.N.ini` without its allowlist; none where there is no such file.
     pub settings_digest: Option<B256>,
 }
 

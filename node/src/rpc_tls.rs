@@ -42,6 +42,7 @@ struct PemFiles {
     client_ca: Option<PemText>,
     /// The node's certificate for peer connections.
     own: PemText,
+    own_agency_only: bool,
 }
 
 /// Identifies clients from one snapshot of the node's files.
@@ -54,6 +55,8 @@ struct ClientPolicy {
     /// The issuer chain of this node's certificates. A renewal keeps the agency's key, so a client that presents an older agency
     /// certificate also verifies under the newer one. Removing an old chain certificate therefore ends no session.
     own_chain: Vec<CertificateDer<'static>>,
+    /// `check_cert_issuer`, as it applies to this listener.
+    own_agency_only: bool,
 }
 
 impl ClientPolicy {
@@ -69,8 +72,15 @@ impl ClientPolicy {
             }
             _ => Err(refusal),
         })?;
+        let own_agency = self.own_issuers.contains(&identity.issuer_key);
+        if self.own_agency_only && !own_agency {
+            let (name, agency) = (&identity.name, &identity.agency);
+            let detail = format!("{name:?} of {agency:?} is not of this node's agency, and check_cert_issuer is on");
+            return Err(Refusal::new(RefusalReason::ForeignChain, detail));
+        }
         Ok(Client {
-            own_agency: self.own_issuers.contains(&identity.issuer_key),
+            own_agency,
+            public_key: identity.public_key,
             role: identity.role,
             agency: identity.agency,
             name: identity.name,
@@ -129,6 +139,7 @@ impl LoadedTls {
             key: files.pem(&tls.key)?,
             client_ca: tls.client_ca.as_ref().map(|file| files.pem(file)).transpose()?,
             own: files.own_certificate(config)?,
+            own_agency_only: config.security.checks_issuer_on_http(),
         };
         material.check(files.blacklist(config)?, tls.client_auth)
     }
@@ -201,6 +212,7 @@ impl PemFiles {
             blacklist,
             own_issuers,
             own_chain,
+            own_agency_only: self.own_agency_only,
         })
     }
 }

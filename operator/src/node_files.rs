@@ -9,7 +9,7 @@ use alloy_primitives::keccak256;
 use althing_types::config::{
     Blacklist, ClientAuth, GroupConfig, IdentityFiles, LogFormat, NetworkSecurity, NodeConfig, PeerAddress, RpcTls,
     parse_group_config, parse_node_config, parse_nodes_json, render_group_config, render_node_config,
-    render_nodes_json,
+    render_nodes_json, without_allowlist,
 };
 use althing_types::genesis::{parse_genesis, render_genesis};
 use althing_types::recovery::{parse_recovery, render_recovery};
@@ -31,7 +31,7 @@ pub struct NodeFiles {
     pub files: Vec<File>,
     /// Digest of what the node reads only at its start, its groups' files apart.
     pub restart_digest: B256,
-    /// The digest of each group's `group.N.ini`.
+    /// The digest of each group's `group.N.ini`, without its allowlist.
     pub settings_digests: BTreeMap<GroupId, B256>,
 }
 
@@ -48,6 +48,10 @@ pub fn node_files(
     let without_lists = NodeConfig {
         blacklist: Blacklist::default(),
         whitelist: Default::default(),
+        security: NetworkSecurity {
+            check_cert_issuer: None,
+            ..config.security.clone()
+        },
         ..config.clone()
     };
     let folders = &own.endpoint.folders;
@@ -70,7 +74,7 @@ pub fn node_files(
             storage: own.spec.engine.unwrap_or(group.group.config.storage),
             ..group.group.config.clone()
         })?;
-        settings_digests.insert(id, keccak256(&settings));
+        settings_digests.insert(id, keccak256(without_allowlist(&settings)));
         texts.push((folders.configured(&format!("group.{id}.genesis")), genesis_text(group)?));
         texts.push((folders.configured(&format!("group.{id}.ini")), settings));
         if let Some(recovery) = &group.group.recovery {
@@ -179,6 +183,7 @@ fn complete_config(own: &OwnNode, chain: &ChainFacts, cut_off: &RevocationList) 
     config.groups.config_path.clone_from(&folders.configuration);
     config.security = NetworkSecurity {
         data_path: folders.configuration.clone(),
+        check_cert_issuer: config.security.check_cert_issuer,
         ..NetworkSecurity::of(cryptography)
     };
     config.chain.id = chain.consortium.chain_id;

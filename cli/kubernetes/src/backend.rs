@@ -144,9 +144,16 @@ impl ClusterBackend {
         self.post(node, &format!("/group/{group}"), request).await
     }
 
-    /// Sends a request without a client certificate.
+    /// Sends a request without a client certificate, and again as an administrator if the node restricts its clients. Most users may not
+    /// read that key.
     pub(crate) async fn post(&self, node: &NodeName, path: &str, request: &Value) -> anyhow::Result<Value> {
-        self.exchange(node, path, request, None, TIMEOUT).await
+        let answer = self.exchange(node, path, request, None, TIMEOUT).await?;
+        let Some(found) = self.manifests().nodes.get(node).filter(|_| is_restricted(&answer)) else {
+            return Ok(answer);
+        };
+        let agency = AgencyName::new(&*found.spec.agency)?;
+        let answer = self.administer(node, &agency, path, request).await;
+        answer.context("the node's sdk_allowlist or limit_req refuses this client, so it asks as an administrator")
     }
 
     /// Asks a node as an administrator of its agency.
@@ -183,6 +190,14 @@ impl ClusterBackend {
         forwarder.abort();
         let answer = answer.map_err(|_| anyhow!("no answer within {} s", timeout.as_secs()));
         answer?.with_context(|| format!("ask Node {node}"))
+    }
+}
+
+/// Whether an answer, or one in a batch, has the code of `flow_control.limit_req` or of `sdk_allowlist`.
+fn is_restricted(answer: &Value) -> bool {
+    match answer.as_array() {
+        Some(batch) => batch.iter().any(is_restricted),
+        None => matches!(answer["error"]["code"].as_i64(), Some(-40011 | -40012)),
     }
 }
 

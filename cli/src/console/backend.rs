@@ -22,7 +22,7 @@ pub struct RunningNode {
 /// The credentials of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
-    /// Without credentials.
+    /// Needs no credentials, unless the node restricts its clients. The administrator's are then used.
     Public,
     /// As an administrator of its agency.
     Admin,

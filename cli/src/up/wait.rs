@@ -120,6 +120,7 @@ async fn send(view: &LocalView, group: &GroupReport, height: u64) -> bool {
         let Ok(client) = NodeClient::new(process.ports.rpc, process.ports.metrics) else {
             continue;
         };
+        let client = client.with_any_admin_token(&node);
         if first_block::send(&client, &genesis.genesis, height).await.is_ok() {
             return true;
         }

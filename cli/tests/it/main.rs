@@ -3,7 +3,9 @@
 #![allow(clippy::unwrap_used, reason = "functions that tests share fail the test")]
 
 mod doctor;
+mod fisco_folders;
 mod genesis;
+mod import;
 
 use std::fs;
 use std::path::Path;

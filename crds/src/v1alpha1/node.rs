@@ -109,8 +109,9 @@ pub struct NodeSpec {
     /// Logging settings of the node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log: Option<NodeLog>,
-    /// Limits in `config.ini`, as `section.key: value`, such as `rpc.max_connections: "4096"`. The keys are `rpc.max_*`, `rpc.cors_origin.N`
-    /// and `p2p.max_nodes_limit`. A change restarts the node in its turn.
+    /// Limits in `config.ini`, as `section.key: value`, such as `rpc.max_connections: "4096"`. The keys are `rpc.max_*`, `rpc.cors_origin.N`,
+    /// `p2p.max_nodes_limit`, `flow_control.*` and `network_security.check_cert_issuer`. A change of any but the last restarts the node in
+    /// its turn.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 64))]
     pub settings: BTreeMap<String, String>,

@@ -14,6 +14,7 @@ mod faults;
 mod genesis;
 mod hostile;
 mod identity;
+mod import;
 mod isolation;
 mod lifecycle;
 mod listen;

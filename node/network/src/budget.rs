@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use althing_types::bucket::Bucket;
+
 /// The longest single pause in reading a peer: pings have to get through.
 const MAX_PAUSE: Duration = Duration::from_millis(500);
 
@@ -13,36 +15,6 @@ const MAX_DOUBLINGS: u32 = 6;
 pub(crate) struct Budget {
     bytes: Bucket,
     frames: Bucket,
-}
-
-#[derive(Debug)]
-struct Bucket {
-    per_second: f64,
-    level: f64,
-    at: Duration,
-}
-
-impl Bucket {
-    fn new(per_second: u64, now: Duration) -> Self {
-        let per_second = per_second.max(1) as f64;
-        Self {
-            per_second,
-            level: 2.0 * per_second,
-            at: now,
-        }
-    }
-
-    /// Takes `cost`, below zero if need be, and says how long until it is back at zero.
-    fn take(&mut self, cost: usize, now: Duration) -> Duration {
-        let earned = now.saturating_sub(self.at).as_secs_f64() * self.per_second;
-        self.at = now;
-        self.level = (self.level + earned).min(2.0 * self.per_second) - cost as f64;
-        if self.level >= 0.0 {
-            Duration::ZERO
-        } else {
-            Duration::from_secs_f64(-self.level / self.per_second)
-        }
-    }
 }
 
 impl Budget {

@@ -58,6 +58,8 @@ pub struct Limits {
     /// The frame rate limit per peer and lane; reads are throttled above it. It is far above the rate of votes, so only a flood is
     /// throttled on the consensus lane.
     pub frames_per_second: u64,
+    /// The bytes a second to all peers, above which [`SendOutcome::OverBandwidth`](crate::SendOutcome::OverBandwidth) begins.
+    pub outgoing_bytes_per_second: Option<u64>,
 }
 
 impl Default for Limits {
@@ -73,6 +75,7 @@ impl Default for Limits {
             inbound_bytes: 64 << 20,
             bytes_per_second: 128 << 20,
             frames_per_second: 50_000,
+            outgoing_bytes_per_second: None,
         }
     }
 }

@@ -21,6 +21,7 @@ use crate::frame::control;
 use crate::hello::{Hello, encode_groups};
 use crate::metrics::Metrics;
 use crate::non_members::NonMemberQuotas;
+use crate::outgoing::Outgoing;
 use crate::refusal::{Direction, Refusal, RefusalRecord};
 use crate::routes::Routes;
 use crate::settings::PeerAddress;
@@ -47,6 +48,7 @@ pub(crate) struct NetworkContext {
     pub(crate) table: PeerTable,
     pub(crate) routes: Routes,
     pub(crate) non_members: NonMemberQuotas,
+    pub(crate) outgoing: Mutex<Outgoing>,
     pub(crate) metrics: Metrics,
     pub(crate) stop: CancellationToken,
     pub(crate) tasks: TaskTracker,
@@ -71,6 +73,7 @@ impl NetworkContext {
             table: PeerTable::new(own, config.limits.peers, metrics.clone()),
             routes: Routes::new(config.limits.inbound_bytes),
             non_members: NonMemberQuotas::default(),
+            outgoing: Mutex::new(Outgoing::new(config.limits.outgoing_bytes_per_second)),
             credentials: ArcSwap::from_pointee(credentials),
             config,
             metrics,

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use althing_types::{GroupId, NodeId, SealerSet};
 use bytes::Bytes;
@@ -122,7 +123,7 @@ async fn monitor_connections(context: Arc<NetworkContext>) {
     let timing = &context.config.timing;
     // Leave a peer enough time to answer a heartbeat.
     let idle = timing.idle.max(timing.heartbeat * 2);
-    let mut ticks = tokio::time::interval((timing.heartbeat / 2).max(std::time::Duration::from_millis(10)));
+    let mut ticks = tokio::time::interval((timing.heartbeat / 2).max(Duration::from_millis(10)));
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         tokio::select! {
@@ -249,6 +250,14 @@ impl NetworkHandle {
     }
 
     fn push(&self, connection: &Connection, group: GroupId, module: u16, payload: Bytes) -> SendOutcome {
+        let (context, lane) = (&self.context, connection.lane);
+        if !context
+            .outgoing
+            .lock()
+            .admit(lane, group.get(), payload.len(), context.now())
+        {
+            return SendOutcome::OverBandwidth;
+        }
         let pushed = connection.queue.push(group.get(), module, payload);
         if pushed.lost > 0 {
             self.context
@@ -270,6 +279,20 @@ impl NetworkHandle {
     pub fn queued_bytes(&self, peer: &NodeId, lane: Lane) -> usize {
         let connection = self.context.table.connection(peer, lane);
         connection.map_or(0, |connection| connection.queue.bytes())
+    }
+
+    /// Sets the outgoing bandwidth of a group that starts, also if it has no limit: from then on its frames are never refused for bandwidth.
+    pub fn set_bandwidth(&self, group: GroupId, bytes_per_second: Option<u64>) {
+        let context = &self.context;
+        context
+            .outgoing
+            .lock()
+            .set_group(group.get(), bytes_per_second, context.now());
+    }
+
+    /// How long until the node and this group are within their outgoing bandwidth again.
+    pub fn bandwidth_debt(&self, group: GroupId) -> Duration {
+        self.context.outgoing.lock().debt(group.get(), self.context.now())
     }
 
     /// Every peer with a live connection, by nodeID.

@@ -38,6 +38,7 @@ mod inbox;
 mod listener;
 mod metrics;
 mod non_members;
+mod outgoing;
 mod queue;
 mod routes;
 mod table;

@@ -94,6 +94,8 @@ pub struct ClientIdentity {
     /// The public key it was signed with, in DER: two certificates with the same one are of one agency, whatever its
     /// certificate is called or renewed to.
     pub issuer_key: Vec<u8>,
+    /// The certificate's own key, written like a nodeID; none unless it is on the curve of an edition.
+    pub public_key: Option<NodeId>,
 }
 
 /// Decides who presents `chain` (leaf first) as a client of a listener that is not the peers', or why it is refused: as
@@ -119,6 +121,7 @@ pub fn verify_client(
         serial,
         not_after: u64::try_from(leaf.validity().not_after.timestamp()).unwrap_or(0),
         issuer_key: path.issuer_key,
+        public_key: node_id,
     })
 }
 

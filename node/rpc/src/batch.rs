@@ -133,7 +133,13 @@ async fn run_batch_handlers(
     for (name, (work, params)) in &calls {
         if let Work::Batched(handler) = work {
             let began = Instant::now();
-            let answers = handler(session, params, &methods, deadline).await;
+            // The calls from the first one over `limit_req` on are left to `answer`, like any other.
+            let counted = params
+                .iter()
+                .copied()
+                .take_while(|it| session.count_request(name, *it).is_ok());
+            let params: Vec<_> = counted.collect();
+            let answers = handler(session, &params, &methods, deadline).await;
             for answer in &answers {
                 observe(session, name, answer, began.elapsed());
             }

@@ -11,6 +11,7 @@ use std::fmt::Debug;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
+use althing_types::NodeId;
 use althing_types::config::ADMIN_TOKEN_FILE;
 use http::uri::Authority;
 use http::{HeaderMap, HeaderValue, header};
@@ -18,6 +19,7 @@ use parking_lot::Mutex;
 use rustls::ServerConfig;
 use rustls::pki_types::CertificateDer;
 
+use crate::backend::{GroupBackend, GroupUnavailable};
 use crate::error::{RpcError, UNAUTHORIZED};
 use crate::flow_control::FlowControl;
 use crate::token::AdminToken;
@@ -41,6 +43,8 @@ pub struct Client {
     pub name: String,
     /// Whether the key of this node's own agency issued it.
     pub own_agency: bool,
+    /// The certificate's key, as `sdk_allowlist` has it; none for other kinds of keys, such as RSA.
+    pub public_key: Option<NodeId>,
 }
 
 /// The role whose certificates administer nodes.
@@ -87,7 +91,23 @@ impl Access {
 
     /// Whether it may ask administrative methods.
     pub(crate) fn is_administrator(&self) -> bool {
-        self.authorize_admin("").is_ok()
+        match self {
+            Self::Authenticated(client) => client.own_agency && client.role.as_deref() == Some(ADMIN),
+            other => matches!(other, Self::Token),
+        }
+    }
+
+    /// Applies a group's `sdk_allowlist`. Administrators always pass: the operator is one.
+    pub(crate) fn check_allowlist(&self, group: &dyn GroupBackend) -> Result<(), GroupUnavailable> {
+        let public_key = match self {
+            Self::Authenticated(client) => client.public_key.as_ref(),
+            _ => None,
+        };
+        if self.is_administrator() || group.allows(public_key) {
+            Ok(())
+        } else {
+            Err(GroupUnavailable::NotOnAllowlist(group.info().group))
+        }
     }
 
     /// Whether it may ask an administrative method; else what is needed.
@@ -109,7 +129,7 @@ impl Access {
                 );
                 return Err(RpcError::new(UNAUTHORIZED, message));
             }
-            Self::Authenticated(client) if client.own_agency && client.role.as_deref() == Some(ADMIN) => return Ok(()),
+            Self::Authenticated(_) if self.is_administrator() => return Ok(()),
             Self::Plain => {
                 let message = format!(
                     "{method} administers the node and is not served on a plain port that other machines reach; \

@@ -121,7 +121,8 @@ where
         observe(session, OTHER, &result, began.elapsed());
         return response(request, result, limit);
     };
-    if let Err(refused) = method.authorize(session) {
+    let counted = session.count_request(name, params_of(&request));
+    if let Err(refused) = counted.and_then(|()| method.authorize(session)) {
         let result = Err(refused);
         observe(session, name, &result, began.elapsed());
         return response(request, result, limit);

@@ -27,6 +27,10 @@ pub(crate) const LIMIT_EXCEEDED: i32 = -32005;
 pub(crate) const UNAUTHORIZED: i32 = 4100;
 /// The request is too long, as the transport numbers it.
 pub(crate) const OVERSIZED: i32 = -32007;
+/// FISCO's code for a request beyond `flow_control.limit_req`, also from Ethereum's methods.
+pub(crate) const OVER_RATE: i32 = -40011;
+/// Likewise for a client that is not on a group's `sdk_allowlist`.
+pub(crate) const NOT_ON_ALLOWLIST: i32 = -40012;
 /// `REVERT`, with the revert data.
 const REVERTED: i32 = 3;
 
@@ -122,6 +126,7 @@ impl From<GroupUnavailable> for RpcError {
         let code = match error {
             GroupUnavailable::Missing(_) | GroupUnavailable::NotMember(_) => NOT_FOUND,
             GroupUnavailable::NotReady(_) => UNAVAILABLE,
+            GroupUnavailable::NotOnAllowlist(_) => NOT_ON_ALLOWLIST,
         };
         Self::new(code, error.to_string())
     }

@@ -74,6 +74,8 @@ pub struct Limits {
     pub proof_slots: usize,
     /// Accounts and slots that the overrides of one call or simulation may name. Default 10,000.
     pub override_values: usize,
+    /// Calls a second of all clients but administrators. No limit by default.
+    pub requests_per_second: Option<u32>,
 }
 
 impl Default for Limits {
@@ -112,6 +114,7 @@ impl Default for Limits {
             fee_history_blocks: 1024,
             proof_slots: 1024,
             override_values: 10_000,
+            requests_per_second: None,
         }
     }
 }

@@ -128,6 +128,7 @@ pub async fn serve(
         batches: crate::batch::memory_pool(&limits),
         bodies: PermitPool::new(BODY_PERMITS),
         subscriptions: PermitPool::new(limits.subscriptions),
+        request_rates: Default::default(),
         unread: ClientBacklogs::default(),
         results: ResultBuffers::default(),
         decode_queues: DecodeQueues::default(),

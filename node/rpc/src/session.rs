@@ -17,6 +17,7 @@ use crate::limits::Limits;
 use crate::metrics::Metrics;
 use crate::origins::Origins;
 use crate::permits::{ClientId, PermitPool};
+use crate::request_rates::RequestRates;
 use crate::result_buffer::ResultBuffers;
 use crate::token::AdminToken;
 use crate::types::{Arguments, check_shape};
@@ -53,6 +54,8 @@ pub(crate) struct ListenerContext {
     pub(crate) bodies: PermitPool,
     /// Permits for subscriptions.
     pub(crate) subscriptions: PermitPool,
+    /// The remaining allowance of `flow_control.limit_req`.
+    pub(crate) request_rates: RequestRates,
     /// Answers that clients have not taken yet.
     pub(crate) unread: ClientBacklogs,
     /// The buffers in which results are written.
@@ -98,6 +101,7 @@ impl Session {
     /// from them that its node has left.
     pub(crate) fn group_of(&self, id: GroupId) -> Result<Arc<dyn GroupBackend>, GroupUnavailable> {
         let group = self.context.node.group(id)?;
+        self.access.check_allowlist(&*group)?;
         if group.is_member() || self.access.is_administrator() {
             Ok(group)
         } else {

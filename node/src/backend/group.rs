@@ -74,6 +74,14 @@ impl GroupBackend for GroupRpc {
         self.group.is_member()
     }
 
+    fn allows(&self, public_key: Option<&NodeId>) -> bool {
+        self.group.clients.allows(public_key)
+    }
+
+    fn requests_per_second(&self) -> Option<u32> {
+        self.group.clients.requests_per_second
+    }
+
     fn head(&self) -> Head {
         let head = self.group.ledger().head();
         Head {

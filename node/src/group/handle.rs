@@ -15,6 +15,7 @@ use tokio::sync::broadcast;
 use tracing::info;
 
 use super::assemble::Assembler;
+use super::clients::ClientRules;
 use super::context::Context;
 use super::event::DriverEvent;
 use super::job::Job;
@@ -36,6 +37,7 @@ pub struct Group {
     context: Arc<Context>,
     pool_file: PathBuf,
     settings_digest: Option<B256>,
+    pub(crate) clients: ClientRules,
     pub(super) network: NetworkHandle,
     threads: Threads,
 }
@@ -56,6 +58,8 @@ impl Group {
     ) -> std::io::Result<Arc<Self>> {
         let (id, settings_digest) = (open.id(), open.spec.settings_digest);
         let pool_file = open.spec.folder.join(POOL_FILE);
+        let clients = ClientRules::new(&open.spec.config);
+        network.set_bandwidth(id, open.spec.config.flow.outgoing_bytes_per_second());
         let (context, threads) = start(open, key, network, clock)?;
         let genesis_block = context.ledger.header(0).ok().flatten();
         info!(group = %id, height = context.ledger.head().height, "group started");
@@ -65,6 +69,7 @@ impl Group {
             context,
             pool_file,
             settings_digest,
+            clients,
             network: network.clone(),
             threads,
         }))

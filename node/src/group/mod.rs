@@ -11,6 +11,7 @@ mod active_config;
 mod assemble;
 mod audience;
 mod blocks;
+mod clients;
 mod close;
 mod conflicts;
 mod context;

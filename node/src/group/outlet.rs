@@ -73,6 +73,12 @@ impl Outlet {
         self.network.queued_bytes(peer, Lane::Bulk)
     }
 
+    /// The milliseconds for which no blocks may be sent, because of `outgoing_bandwidth_limit`.
+    pub(crate) fn bandwidth_debt_ms(&self) -> u64 {
+        let micros = self.network.bandwidth_debt(self.group).as_micros();
+        u64::try_from(micros.div_ceil(1_000)).unwrap_or(u64::MAX)
+    }
+
     /// Reserves connection slots for the current members, of which `sealers` have precedence.
     pub(crate) fn reserve_connections(&self, sealers: &SealerSet) {
         self.network.set_members(self.group, &self.audience.members(), sealers);

@@ -5,7 +5,7 @@
 //! | appear | unknown | it is opened and started, unless an administrator stopped or removed it |
 //! | change | failed to open | it is tried again |
 //! | stay | another process holds its ledger | it is tried again at each poll |
-//! | change | running | a changed genesis is an alarm, changed settings are logged and apply at the next restart; a `group.N.recovery` applies at once |
+//! | change | running | a changed genesis is an alarm, changed settings are logged and apply at the next restart; `[sdk_allowlist]` and a `group.N.recovery` apply at once |
 //! | disappear | running | one warning; a missing file is not a request to stop (spec/safety.md 11) |
 //! | disappear | failed to open | its failure is cleared |
 
@@ -102,6 +102,10 @@ fn reload_running(starter: &Starter, group: &Group) {
                 &differences(group.ledger().genesis(), &read.genesis),
                 group.metrics(),
             );
+            // A file that is gone must not open the group to everybody.
+            if read.settings_digest.is_some() && group.clients.set_allowlist(&read.config.sdk_allowlist) {
+                info!(group = %id, keys = read.config.sdk_allowlist.len(), "sdk_allowlist was reloaded");
+            }
             if read.settings_digest != group.settings_digest() {
                 info!(group = %id, "group.{id}.ini differs from the running settings: it applies at the next restart");
             }

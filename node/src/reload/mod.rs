@@ -137,5 +137,6 @@ fn static_config(config: &NodeConfig) -> NodeConfig {
     static_config.blacklist = Default::default();
     static_config.whitelist.clear();
     static_config.p2p.nodes.clear();
+    static_config.security.check_cert_issuer = None;
     static_config
 }

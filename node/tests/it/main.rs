@@ -10,6 +10,8 @@ mod sm;
 mod standard;
 
 mod ethereum;
+mod flow_control;
 mod one_choice;
 mod ports;
 mod rpc_access;
+mod sdk_allowlist;

@@ -88,7 +88,7 @@ impl Apart {
 /// A client of this agency in this role.
 pub(crate) struct Person {
     chain: String,
-    key: Key,
+    pub(crate) key: Key,
 }
 
 impl Person {
@@ -108,7 +108,7 @@ impl Person {
     }
 }
 
-fn anonymous(folder: &Folder) -> Client {
+pub(crate) fn anonymous(folder: &Folder) -> Client {
     Client::tls(folder.ports.rpc, &config(folder.chain.pem(), None))
 }
 

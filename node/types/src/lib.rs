@@ -10,6 +10,7 @@
 //! the caller passes its edition's [`HashFn`].
 
 pub mod block;
+pub mod bucket;
 pub mod certificate;
 pub mod codec;
 pub mod config;

@@ -151,6 +151,11 @@ impl BlockSync {
         })
     }
 
+    /// In place of [`Self::serve`], while the host has no bandwidth left. A peer discards a late answer, which would waste what is saved.
+    pub fn withhold(&mut self, now_ms: u64) {
+        self.requests.drop_overdue(now_ms);
+    }
+
     /// When the host has to send [`SyncEvent::Wake`] and call [`Self::serve`], apart from the ticks.
     pub fn wake_ms(&self) -> Option<u64> {
         let fetch_ms = self.fetch_ms.filter(|_| self.awaits_consensus);

@@ -42,6 +42,11 @@ impl Requests {
         Some((peer, request))
     }
 
+    /// Drops the requests that their peers will have given up before an answer arrives.
+    pub(super) fn drop_overdue(&mut self, now: u64) {
+        self.waiting.retain(|_, (due, _)| now < *due + REQUEST_TIMEOUT_MS / 2);
+    }
+
     /// Begins the pause after an answer of so many bytes, which was begun at `now`.
     pub(super) fn charge(&mut self, peer: NodeId, bytes: usize, took: Duration, now: u64) {
         let pause = Duration::from_micros(bytes as u64 / BYTES_PER_MICROSECOND).max(took * PAUSE_FACTOR);

@@ -77,6 +77,11 @@ pub enum GroupUnavailable {
     /// The group exists and is not running yet or any more.
     #[error("group {0} is not ready")]
     NotReady(GroupId),
+    /// The group's `sdk_allowlist` lacks the client's key, or the client showed no certificate.
+    #[error(
+        "this client is not allowed to access group {0}: show a certificate whose public key is in the group's sdk_allowlist on this node"
+    )]
+    NotOnAllowlist(GroupId),
 }
 
 /// One node, as a server of its groups.
@@ -110,6 +115,14 @@ pub trait GroupBackend: Send + Sync {
     /// Whether this node gets the group's blocks: as a sealer, as an observer, or where free nodes are allowed. Cheap.
     fn is_member(&self) -> bool {
         true
+    }
+    /// Whether `sdk_allowlist` is empty or has this key of a client's certificate. Cheap.
+    fn allows(&self, _public_key: Option<&NodeId>) -> bool {
+        true
+    }
+    /// `flow_control.limit_req` of the group. Cheap.
+    fn requests_per_second(&self) -> Option<u32> {
+        None
     }
     /// The last committed block. Cheap.
     fn head(&self) -> Head;

@@ -11,7 +11,7 @@ use serde_json::value::RawValue;
 use tokio::sync::broadcast::{Receiver, error::RecvError};
 use tokio::time::Instant;
 
-use crate::backend::{Cancel, GroupBackend, GroupEvent, LogCursor, LogFilter};
+use crate::backend::{Cancel, GroupBackend, GroupEvent, GroupUnavailable, LogCursor, LogFilter};
 use crate::blocking;
 use crate::error::{INTERNAL, RpcError};
 use crate::eth::logs::next_logs;
@@ -196,6 +196,12 @@ impl Subscription {
 
     /// Hands notifications to the transport. They count as unread from now on.
     async fn send(&self, messages: Vec<Box<RawValue>>) -> Result<(), EndReason> {
+        // The allowlist may have changed since the subscription began.
+        match self.session.group_of(self.group.info().group) {
+            // `follow` reports a group that has stopped.
+            Ok(_) | Err(GroupUnavailable::Missing(_) | GroupUnavailable::NotReady(_)) => {}
+            Err(_) => return Err("this client may no longer read the group on this node"),
+        }
         let bytes = |message: &RawValue| message.get().len();
         let unread = &self.session.flow.unread;
         let mut unsent = unread.reserve(messages.iter().map(|message| bytes(message)).sum());

@@ -1,7 +1,7 @@
 //! FISCO's error codes.
 
 use crate::backend::{BackendError, GroupUnavailable, SubmitError};
-use crate::error::{INTERNAL, RpcError};
+use crate::error::{INTERNAL, NOT_ON_ALLOWLIST, RpcError};
 use crate::fisco::result::{refusal_status, status_name};
 
 /// No such group on this node.
@@ -36,6 +36,7 @@ pub(super) fn group(error: GroupUnavailable) -> RpcError {
         GroupUnavailable::Missing(_) => GROUP_MISSING,
         GroupUnavailable::NotMember(_) => NOT_IN_GROUP,
         GroupUnavailable::NotReady(_) => NOT_READY,
+        GroupUnavailable::NotOnAllowlist(_) => NOT_ON_ALLOWLIST,
     };
     RpcError::new(code, error.to_string())
 }

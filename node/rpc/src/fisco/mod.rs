@@ -11,6 +11,8 @@ mod result;
 mod status;
 mod transaction;
 
+pub(crate) use parameters::named_group;
+
 use crate::work::Work::{self, Async, Compute, Now, Read};
 
 /// The methods and how each is answered.

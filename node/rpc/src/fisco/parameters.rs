@@ -24,6 +24,13 @@ pub(super) fn group(call: &Call<'_>) -> Result<Arc<dyn GroupBackend>, RpcError> 
     call.session.group_of(id).map_err(error::group)
 }
 
+/// The id in the first parameter, if it is one. It reads no further, and accepts what [`group`] accepts.
+pub(crate) fn named_group(params: Option<&str>) -> Option<GroupId> {
+    let first = params?.trim_start().strip_prefix('[')?;
+    let Decimal(number) = Decimal::deserialize(&mut serde_json::Deserializer::from_str(first)).ok()?;
+    GroupId::try_from(u32::try_from(number).ok()?).ok()
+}
+
 /// The height that a parameter names.
 pub(super) fn height(call: &Call<'_>, index: usize, group: &dyn GroupBackend) -> Result<u64, RpcError> {
     let Decimal(height) = call.arguments.required(index, "blockNumber")?;

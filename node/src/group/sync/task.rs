@@ -49,7 +49,11 @@ impl SyncTask {
     pub(crate) fn run(mut self, events: &Receiver<Box<SyncEvent>>, inbox: &Inbox) {
         let (clock, mut tick_ms) = (self.context.clock, 0);
         while !self.context.stopping.load(Ordering::Relaxed) {
-            let due_ms = self.sync.wake_ms().map_or(tick_ms, |at| at.min(tick_ms));
+            // A request that is due and withheld must not spin this loop.
+            let free_ms = clock
+                .monotonic_ms()
+                .saturating_add(self.context.outlet.bandwidth_debt_ms());
+            let due_ms = self.sync.wake_ms().map_or(tick_ms, |at| at.max(free_ms).min(tick_ms));
             let until_ms = if inbox.is_empty() { due_ms } else { 0 };
             let event = events.recv_timeout(Duration::from_millis(until_ms.saturating_sub(clock.monotonic_ms())));
             self.step(event.map_or(SyncEvent::Wake, |event| *event));
@@ -141,7 +145,9 @@ impl SyncTask {
 
     fn serve(&mut self) {
         let (began, now_ms) = (Instant::now(), self.context.clock.monotonic_ms());
-        if let Some(answer) = self.sync.serve(now_ms, &*self.context, &|| began.elapsed()) {
+        if self.context.outlet.bandwidth_debt_ms() > 0 {
+            self.sync.withhold(now_ms);
+        } else if let Some(answer) = self.sync.serve(now_ms, &*self.context, &|| began.elapsed()) {
             self.apply(answer);
         }
     }

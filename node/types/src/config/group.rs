@@ -1,5 +1,9 @@
 //! `group.N.ini`: a node's local settings for one group.
 
+use std::collections::BTreeSet;
+
+use crate::NodeId;
+
 /// The settings of one group on one node. They never touch what blocks say.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupConfig {
@@ -16,6 +20,10 @@ pub struct GroupConfig {
     pub storage_cache_mb: u32,
     /// `[tx_execute] enable_parallel`: whether the transactions of a block may run on several cores.
     pub enable_parallel: bool,
+    /// `[flow_control]`, for this group.
+    pub flow: FlowLimits,
+    /// `[sdk_allowlist]`: when not empty, the public keys of the only clients that are served, besides administrators.
+    pub sdk_allowlist: BTreeSet<NodeId>,
 }
 
 impl Default for GroupConfig {
@@ -27,7 +35,25 @@ impl Default for GroupConfig {
             storage: StorageEngine::RocksDb,
             storage_cache_mb: 32,
             enable_parallel: true,
+            flow: FlowLimits::default(),
+            sdk_allowlist: BTreeSet::new(),
         }
+    }
+}
+
+/// `[flow_control]` of a node or of a group. An absent value means no limit.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct FlowLimits {
+    /// `limit_req`: of all clients together.
+    pub requests_per_second: Option<u32>,
+    /// `outgoing_bandwidth_limit`, in thousandths of a Mbit a second.
+    pub outgoing_millimbit: Option<u64>,
+}
+
+impl FlowLimits {
+    /// The bandwidth in bytes. FISCO's Mbit has 2^20 bits.
+    pub fn outgoing_bytes_per_second(&self) -> Option<u64> {
+        self.outgoing_millimbit.map(|limit| limit * (1 << 20) / 8 / 1000)
     }
 }
 

@@ -1,9 +1,9 @@
 //! `group.N.ini` ⇄ [`GroupConfig`].
 
 use super::ConfigError;
-use super::group::{GroupConfig, StorageEngine, SyncConfig, TxPoolConfig};
+use super::group::{FlowLimits, GroupConfig, StorageEngine, SyncConfig, TxPoolConfig};
 use super::table::{FileVisitor, Rows, SectionVisitor, Setting};
-use crate::ini_file::syntax::{Syntax, boolean, choice, number};
+use crate::ini_file::syntax::{boolean, choice, number, parsed, thousandths};
 use crate::ini_file::{IniFile, IniWriter};
 
 /// Reads a `group.N.ini`; `file_name` is for errors only.
@@ -22,6 +22,15 @@ pub fn render_group_config(config: &GroupConfig) -> String {
     writer.finish()
 }
 
+/// The part of a `group.N.ini` that applies only at a start: a running node reads its allowlist again.
+pub fn without_allowlist(text: &str) -> String {
+    let Some((before, list)) = text.split_once("\n[sdk_allowlist]") else {
+        return text.to_owned();
+    };
+    let after = list.find("\n[").and_then(|start| list.get(start..));
+    [before, after.unwrap_or_default()].concat()
+}
+
 /// The keys of `group.N.ini`.
 pub fn group_settings() -> Vec<Setting> {
     let mut settings = vec![];
@@ -35,11 +44,9 @@ fn sections(file: &mut FileVisitor<'_>, c: &mut GroupConfig) -> Rows {
     file.section(&["tx_pool", "txpool"], |s| tx_pool(s, &mut c.tx_pool))?;
     file.section(&["sync"], |s| sync(s, &mut c.sync))?;
     // Newer files of FISCO lack this section, so it is written only to switch it off.
-    if !(c.enable_parallel && matches!(file, FileVisitor::Write(_))) {
-        file.section(&["tx_execute"], |s| tx_execute(s, c))?;
-    }
-    file.foreign(&["flow_control"], flow_control)?;
-    file.foreign(&["sdk_allowlist"], sdk_allowlist)
+    file.unless(c.enable_parallel, &["tx_execute"], |s| tx_execute(s, c))?;
+    flow_control(file, &mut c.flow)?;
+    file.unless(c.sdk_allowlist.is_empty(), &["sdk_allowlist"], |s| sdk_allowlist(s, c))
 }
 
 #[rustfmt::skip]
@@ -88,18 +95,17 @@ fn tx_execute(s: &mut SectionVisitor<'_>, c: &mut GroupConfig) -> Rows {
     s.value("enable_parallel", &mut c.enable_parallel, boolean(), "Run the transactions of a block on several cores. It changes no result.")
 }
 
-/// FISCO's files have this section and the next without keys. A key asks for a protection that the node lacks, so it must not pass silently.
-pub(super) fn flow_control(s: &mut SectionVisitor<'_>) -> Rows {
-    let accepted = "none: this limit is not implemented. Remove the key; docs/limits.md has the limits in force";
-    s.value("limit_req", &mut None, refused(accepted).optional(), "")?;
-    s.value("outgoing_bandwidth_limit", &mut None, refused(accepted).optional(), "")
+/// Both files have this section.
+#[rustfmt::skip]
+pub(super) fn flow_control(file: &mut FileVisitor<'_>, c: &mut FlowLimits) -> Rows {
+    file.unless(*c == FlowLimits::default(), &["flow_control"], |s| {
+        s.value("limit_req", &mut c.requests_per_second, number(1..=1_000_000_000).optional(), "Requests a second, of all clients but administrators. Without it, no limit.")?;
+        s.value("outgoing_bandwidth_limit", &mut c.outgoing_millimbit, thousandths(10..=1_000_000_000).optional(), "Mbit a second to peers, above which block sync and AMOP yield. Without it, no limit.")
+    })
 }
 
-fn sdk_allowlist(s: &mut SectionVisitor<'_>) -> Rows {
-    let accepted = "none: this list is not implemented. Remove the key; docs/security.md says how to restrict clients";
-    s.list("public_key", &mut vec![], refused(accepted), "")
-}
-
-fn refused(accepted: &str) -> Syntax<String> {
-    Syntax::new(accepted, |_| None)
+#[rustfmt::skip]
+fn sdk_allowlist(s: &mut SectionVisitor<'_>, c: &mut GroupConfig) -> Rows {
+    let key = parsed("the public key of a client's certificate, 128 hex digits");
+    s.list("public_key", &mut c.sdk_allowlist, key, "If any is given, the group serves only these clients, and administrators.")
 }

@@ -16,8 +16,8 @@ mod table;
 
 pub use address::{PeerAddress, PeerAddressError};
 pub use conflicts::{ChainSettings, Conflict};
-pub use group::{GroupConfig, StorageEngine, SyncConfig, TxPoolConfig};
-pub use group_file::{group_settings, parse_group_config, render_group_config};
+pub use group::{FlowLimits, GroupConfig, StorageEngine, SyncConfig, TxPoolConfig};
+pub use group_file::{group_settings, parse_group_config, render_group_config, without_allowlist};
 pub use node::{
     Blacklist, ChainConfig, ClientAuth, GroupPaths, IdentityFiles, LogConfig, LogFormat, LogLevel, MetricsConfig,
     NetworkSecurity, NodeConfig, P2pConfig, RpcConfig, RpcTls,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 
-use super::PeerAddress;
+use super::{FlowLimits, PeerAddress};
 use crate::genesis::Cryptography;
 use crate::{GroupId, NodeId};
 
@@ -28,6 +28,8 @@ pub struct NodeConfig {
     pub chain: ChainConfig,
     /// `[log]`.
     pub log: LogConfig,
+    /// `[flow_control]`, for all groups together.
+    pub flow: FlowLimits,
 }
 
 /// `[rpc]`.
@@ -195,9 +197,21 @@ pub struct NetworkSecurity {
     pub certificate: String,
     /// `ca_cert`: the chain certificates that are trusted.
     pub chain_certificates: String,
+    /// `check_cert_issuer`. Its default depends on the port (ADR 0073).
+    pub check_cert_issuer: Option<bool>,
 }
 
 impl NetworkSecurity {
+    /// Whether the channel refuses the client certificates of other agencies, as FISCO's does by default.
+    pub fn checks_issuer_on_channel(&self) -> bool {
+        self.check_cert_issuer.unwrap_or(true)
+    }
+
+    /// Whether the port of HTTP and WebSocket does. It usually serves clients without any certificate, so by default it does not.
+    pub fn checks_issuer_on_http(&self) -> bool {
+        self.check_cert_issuer.unwrap_or(false)
+    }
+
     /// Up to 2.4, FISCO had a program for each edition, and only the key's name tells its files apart.
     pub(super) fn names_sm_key(&self) -> bool {
         self.key == IdentityFiles::of(Cryptography::Sm).key
@@ -211,6 +225,7 @@ impl NetworkSecurity {
             key: files.key.to_owned(),
             certificate: files.certificate.to_owned(),
             chain_certificates: files.chain_certificates.to_owned(),
+            check_cert_issuer: None,
         }
     }
 }

@@ -85,7 +85,7 @@ fn sections(file: &mut FileVisitor<'_>, c: &mut NodeConfig, tls: &mut TlsKeys) -
     edition(file, c)?;
     file.section(&["log"], |s| log(s, &mut c.log))?;
     file.foreign(&["compatibility"], |s| s.ignored(&["supported_version"]))?;
-    file.foreign(&["flow_control"], flow_control)?;
+    flow_control(file, &mut c.flow)?;
     file.foreign(&["storage_security", "data_secure"], |s| {
         s.fixed("enable", "false")?;
         s.ignored(&["key_manager_ip", "key_manager_port", "cipher_data_key"])
@@ -180,7 +180,8 @@ fn security(s: &mut SectionVisitor<'_>, c: &mut NetworkSecurity) -> Rows {
     s.text("key", &mut c.key, "The node's private key.")?;
     s.text("cert", &mut c.certificate, "The node's certificate, followed by its agency's.")?;
     s.text("ca_cert", &mut c.chain_certificates, "The trusted chain certificates.")?;
-    s.ignored(&["ca_path", "check_cert_issuer", "en_key", "en_cert"])?;
+    s.value("check_cert_issuer", &mut c.check_cert_issuer, boolean().optional(), "Refuse client certificates of other agencies. Without it, the channel does and HTTP does not.")?;
+    s.ignored(&["ca_path", "en_key", "en_cert"])?;
     s.fixed("crypto_provider", "ssm")
 }
 

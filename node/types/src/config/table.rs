@@ -63,8 +63,18 @@ impl FileVisitor<'_> {
         names: &[&'static str],
         rows: impl FnOnce(&mut SectionVisitor<'_>) -> Rows,
     ) -> Rows {
+        self.unless(true, names, rows)
+    }
+
+    /// A section that is not written while it has only defaults.
+    pub(super) fn unless(
+        &mut self,
+        is_default: bool,
+        names: &[&'static str],
+        rows: impl FnOnce(&mut SectionVisitor<'_>) -> Rows,
+    ) -> Rows {
         match self {
-            Self::Write(_) => Ok(()),
+            Self::Write(_) if is_default => Ok(()),
             _ => self.section(names, rows),
         }
     }

@@ -97,6 +97,21 @@ impl IniFile {
         Ok(())
     }
 
+    /// Section, key, value and line of every entry that was not taken out, in the order of the file.
+    pub fn entries(&self) -> impl Iterator<Item = (&str, &str, &str, usize)> {
+        self.sections.iter().flat_map(|section| {
+            let entries = section.entries.iter();
+            entries.map(|entry| {
+                (
+                    section.name.as_str(),
+                    entry.key.as_str(),
+                    entry.value.as_str(),
+                    entry.line,
+                )
+            })
+        })
+    }
+
     /// Takes a section out, under any of its names (the current one first); an absent section has no keys.
     pub fn section(&mut self, names: &[&'static str]) -> Result<SectionReader, IniError> {
         self.accepted.extend_from_slice(names);

@@ -325,26 +325,21 @@ fn files_are_read_when_they_have_the_keys_of_release_candidates() {
 }
 
 #[test]
-fn key_is_refused_when_its_protection_is_not_implemented() {
-    let listed = format!("[sdk_allowlist]\npublic_key.0={}", "ab".repeat(64));
-    let limits = [
-        "[flow_control]\nlimit_req=5",
-        "[flow_control]\noutgoing_bandwidth_limit=2.5",
-    ];
-    let of_group = |text| parse_group_config("group.1.ini", text).unwrap_err();
-    let of_node = |text| parse_node_config("config.ini", text).unwrap_err();
-    for error in [
-        of_group(&listed),
-        of_group(limits[0]),
-        of_group(limits[1]),
-        of_node(limits[0]),
-    ] {
-        assert!(
-            error.to_string().contains("is not implemented. Remove the key"),
-            "{error}"
-        );
-    }
-    parse_group_config("group.1.ini", "[flow_control]\n[sdk_allowlist]\n").unwrap();
+fn flow_limits_and_allowlist_are_read_and_written() {
+    let flow = "[flow_control]\nlimit_req=5\noutgoing_bandwidth_limit=2.5\n";
+    let node = parse_node_config("config.ini", flow).unwrap();
+    assert_eq!(node.flow.requests_per_second, Some(5));
+    assert_eq!(node.flow.outgoing_bytes_per_second(), Some(327_680));
+    assert!(render_node_config(&node).unwrap().contains(flow));
+
+    let listed = format!("[sdk_allowlist]\npublic_key.0={}\n", "ab".repeat(64));
+    let mut group = parse_group_config("group.1.ini", &format!("{flow}{listed}")).unwrap();
+    let text = render_group_config(&group);
+    assert!(text.contains(flow) && text.contains(&listed), "{text}");
+    group.sdk_allowlist.clear();
+    let without = althing_types::config::without_allowlist;
+    assert_eq!(without(&text), render_group_config(&group));
+    assert!(without(&format!("[sync]\n{listed}{flow}")).ends_with(flow));
 }
 
 #[test]

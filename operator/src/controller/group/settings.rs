@@ -64,10 +64,4 @@ mod tests {
             assert!(matches!(error, Hold::Stalled(_)), "{key:?} = {value:?}");
         }
     }
-
-    #[test]
-    fn refusal_says_so_when_a_limit_is_not_implemented() {
-        let refused = group_config(&[("flow_control.limit_req".to_owned(), "10".to_owned())].into());
-        assert!(format!("{refused:?}").contains("not implemented"), "{refused:?}");
-    }
 }

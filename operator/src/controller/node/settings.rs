@@ -12,10 +12,12 @@ const FIELD: &str = "spec.settings";
 
 /// The keys that a manifest may set. Addresses, ports, files and peers are the operator's.
 static KEYS: LazyLock<Vec<Setting>> = LazyLock::new(|| {
-    let is_limit = |key: &str| key.starts_with("max_") || key == "cors_origin.N";
-    let all = node_settings().into_iter();
-    all.filter(|it| ["rpc", "p2p"].contains(&it.section) && is_limit(&it.key))
-        .collect()
+    let is_limit = |it: &Setting| match it.section {
+        "rpc" | "p2p" => it.key.starts_with("max_") || it.key == "cors_origin.N",
+        "network_security" => it.key == "check_cert_issuer",
+        section => section == "flow_control",
+    };
+    node_settings().into_iter().filter(is_limit).collect()
 });
 
 /// The node's defaults with these settings, as the node's own reader understands them.
@@ -82,7 +84,10 @@ mod tests {
         let mut expected = NodeConfig::default();
         (expected.rpc.max_connections, expected.p2p.max_nodes) = (4096, 300);
         expected.rpc.cors_origins = vec!["https://shop.example".to_owned()];
+        (expected.flow.requests_per_second, expected.security.check_cert_issuer) = (Some(50), Some(true));
         let found = config(&[
+            ("flow_control.limit_req", "50"),
+            ("network_security.check_cert_issuer", "true"),
             ("rpc.max_connections", "4096"),
             ("rpc.cors_origin.0", "https://shop.example"),
             ("p2p.max_nodes_limit", "300"),

@@ -1,0 +1,260 @@
+//! The nodes that were found, as one consortium: its agencies, nodes and groups under their new names.
+
+use std::collections::BTreeMap;
+
+use althing_types::config::{ChainConfig, ChainSettings, GroupConfig, NodeConfig, render_group_config};
+use althing_types::{Genesis, GroupId};
+use anyhow::{Context, bail, ensure};
+
+use super::scan::{Found, Identity, NodeFolder};
+use super::settings::{Converted, entries};
+
+/// A Group's least `gasLimit`, which votes need. FISCO accepts less.
+const GAS_LIMIT_MIN: u64 = 10_000_000;
+/// Characters that are kept of an agency's name, which leaves room for a prefix and a number.
+const NAME_CHARACTERS: usize = 28;
+
+#[derive(Debug)]
+pub(super) struct Chain<'a> {
+    pub(super) config: &'a ChainConfig,
+    /// The new names by FISCO's.
+    pub(super) agencies: BTreeMap<&'a str, String>,
+    pub(super) nodes: Vec<Node<'a>>,
+    pub(super) groups: Vec<Group>,
+    pub(super) warnings: Vec<String>,
+}
+
+#[derive(Debug)]
+pub(super) struct Node<'a> {
+    pub(super) name: String,
+    pub(super) agency: String,
+    pub(super) identity: &'a Identity,
+    /// None for a sealer of which only the certificate was found.
+    pub(super) config: Option<&'a Converted<NodeConfig>>,
+}
+
+#[derive(Debug)]
+pub(super) struct Group {
+    pub(super) genesis: Genesis,
+    pub(super) sealers: Vec<String>,
+    /// The agencies of the sealers.
+    pub(super) seats: Vec<String>,
+    /// Nodes that have the group's files and are not in its genesis.
+    pub(super) observers: Vec<String>,
+    pub(super) settings: BTreeMap<String, String>,
+    pub(super) lost: Vec<String>,
+}
+
+/// A node's files of one group.
+type Member<'a> = (&'a NodeFolder, &'a Converted<Genesis>, &'a Converted<GroupConfig>);
+
+impl<'a> Chain<'a> {
+    pub(super) fn of(found: &'a Found) -> anyhow::Result<Self> {
+        let first = found.nodes.first().context("no node was found")?;
+        let mut chain = Self {
+            config: &first.config.value.chain,
+            agencies: BTreeMap::new(),
+            nodes: vec![],
+            groups: vec![],
+            warnings: vec![],
+        };
+        let mut groups: BTreeMap<GroupId, Vec<Member<'_>>> = BTreeMap::new();
+        for folder in &found.nodes {
+            ensure!(
+                folder.config.value.chain == *chain.config,
+                "{} and {} differ in [chain] id or sm_crypto, so they are of two chains; import each chain from a folder of its own",
+                first.config.file,
+                folder.config.file
+            );
+            if let Some(twin) = chain
+                .nodes
+                .iter()
+                .find(|it| it.identity.node_id == folder.identity.node_id)
+            {
+                bail!(
+                    "{} and {} have one nodeID; move the copy out of the folder",
+                    twin.identity.origin,
+                    folder.identity.origin
+                );
+            }
+            chain.add_node(&folder.identity, Some(&folder.config));
+            for (genesis, config) in &folder.groups {
+                groups
+                    .entry(genesis.value.group_id)
+                    .or_default()
+                    .push((folder, genesis, config));
+            }
+        }
+        ensure!(
+            !groups.is_empty(),
+            "neither {} nor another node has a conf/group.N.genesis; copy it from the node",
+            first.identity.origin
+        );
+        for members in groups.values() {
+            let group = chain.group(members, &found.certificates)?;
+            chain.groups.push(group);
+        }
+        Ok(chain)
+    }
+
+    fn add_node(&mut self, identity: &'a Identity, config: Option<&'a Converted<NodeConfig>>) {
+        let mut name = agency_name(&identity.agency);
+        for number in 2.. {
+            if !self.agencies.values().any(|taken| *taken == name) {
+                break;
+            }
+            name = format!("{}-{number}", agency_name(&identity.agency));
+        }
+        let agency = self.agencies.entry(&identity.agency).or_insert(name).clone();
+        let name = format!("node-{}", self.nodes.len());
+        self.nodes.push(Node {
+            name,
+            agency,
+            identity,
+            config,
+        });
+    }
+
+    fn group(&mut self, members: &[Member<'_>], certificates: &'a [Identity]) -> anyhow::Result<Group> {
+        let (_, first, _) = members.first().context("a group has no node")?;
+        let (mut genesis, file, mut lost) = (first.value.clone(), &first.file, first.lost.clone());
+        if let Some((_, other, _)) = members.iter().find(|(_, other, _)| other.value != genesis) {
+            bail!(
+                "{file} and {} differ, so these nodes are not in one group; copy the right file over the other",
+                other.file
+            );
+        }
+        for id in genesis.sealers.as_slice() {
+            if self.nodes.iter().any(|node| node.identity.node_id == *id) {
+                continue;
+            }
+            if let Some(identity) = certificates.iter().find(|it| it.node_id == *id) {
+                self.add_node(identity, None);
+            } else {
+                let why = "is left out, because neither its folder nor its cert_IP_PORT.crt was found";
+                self.warnings.push(format!(
+                    "{file}: the sealer {} {why}; add one of them and import again, unless it has left",
+                    id.short()
+                ));
+                lost.push(format!("the sealer {} {why}", id.short()));
+            }
+        }
+        let (sealers, others): (Vec<_>, Vec<_>) = self
+            .nodes
+            .iter()
+            .partition(|node| genesis.sealers.contains(&node.identity.node_id));
+        ensure!(
+            !sealers.is_empty(),
+            "{file} names no sealer that was found; put the folders of the group's sealers beside this node's"
+        );
+        let has_files = |node: &&Node<'_>| {
+            members
+                .iter()
+                .any(|(folder, ..)| folder.identity.node_id == node.identity.node_id)
+        };
+        let mut seats: Vec<_> = sealers.iter().map(|node| node.agency.clone()).collect();
+        seats.sort();
+        seats.dedup();
+        if genesis.gas_limit < GAS_LIMIT_MIN {
+            lost.push(format!(
+                "tx.gas_limit={}: votes need {GAS_LIMIT_MIN}",
+                genesis.gas_limit
+            ));
+            genesis.gas_limit = GAS_LIMIT_MIN;
+        }
+        Ok(Group {
+            settings: local_settings(&genesis, members, &mut lost),
+            sealers: sealers.iter().map(|node| node.name.clone()).collect(),
+            observers: others
+                .into_iter()
+                .filter(has_files)
+                .map(|node| node.name.clone())
+                .collect(),
+            seats,
+            genesis,
+            lost,
+        })
+    }
+}
+
+/// A Group has one set of settings for all its nodes: for each key, the first value that is not the default.
+fn local_settings(genesis: &Genesis, members: &[Member<'_>], lost: &mut Vec<String>) -> BTreeMap<String, String> {
+    let default = GroupConfig::default();
+    let defaults = entries(&render_group_config(&default));
+    let mut settings = BTreeMap::new();
+    let mut note = |line: String| {
+        if !lost.contains(&line) {
+            lost.push(line);
+        }
+    };
+    for (_, _, read) in members {
+        read.lost.iter().cloned().for_each(&mut note);
+        let mut config = read.value.clone();
+        if let Err(conflict) = ChainSettings::from(genesis).check_group(&config) {
+            note(format!("the pause and the expiration get their defaults: {conflict}"));
+            config.min_block_generation_ms = default.min_block_generation_ms;
+            config.tx_pool.expiration_seconds = default.tx_pool.expiration_seconds;
+        }
+        // No new certificate has one of these keys. Without any, the group would be open to all.
+        if let Some(key) = config.sdk_allowlist.pop_first() {
+            config.sdk_allowlist = [key].into();
+            note("sdk_allowlist.public_key.N: applications get new keys; one old key keeps the group closed until you list the new ones".to_owned());
+        }
+        for (key, value) in entries(&render_group_config(&config)) {
+            if defaults.get(&key) == Some(&value) {
+                continue;
+            }
+            let kept = settings.entry(key.clone()).or_insert_with(|| value.clone());
+            if *kept != value && !key.starts_with("sdk_allowlist") {
+                note(format!(
+                    "{key}={value} of {}: all nodes of the group get {kept}",
+                    read.file
+                ));
+            }
+        }
+    }
+    settings
+}
+
+/// A name for Kubernetes, such as `agency-a` for `agencyA`.
+fn agency_name(old: &str) -> String {
+    let mut spaced = String::new();
+    for (before, c) in " ".chars().chain(old.chars()).zip(old.chars()).take(NAME_CHARACTERS) {
+        spaced.extend((before.is_ascii_lowercase() && c.is_ascii_uppercase()).then_some(' '));
+        spaced.push(if c.is_ascii_alphanumeric() {
+            c.to_ascii_lowercase()
+        } else {
+            ' '
+        });
+    }
+    spaced.truncate(NAME_CHARACTERS);
+    let mut words: Vec<_> = spaced.split_whitespace().collect();
+    // YAML would read these as no text.
+    let is_reserved = matches!(
+        words[..],
+        ["y" | "n" | "yes" | "no" | "on" | "off" | "true" | "false" | "null"]
+    );
+    if is_reserved || !spaced.trim_start().starts_with(|c: char| c.is_ascii_lowercase()) {
+        words.insert(0, "agency");
+    }
+    words.join("-")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_common_name_becomes_a_name_for_kubernetes() {
+        for (old, new) in [
+            ("agencyA", "agency-a"),
+            ("Bank_of.X_", "bank-of-x"),
+            ("3M", "agency-3m"),
+            ("NO", "agency-no"),
+            ("银行", "agency"),
+            ("a".repeat(99).as_str(), "a".repeat(28).as_str()),
+        ] {
+            assert_eq!(agency_name(old), new);
+        }
+    }
+}

@@ -1,0 +1,92 @@
+//! `althing import fisco`: manifests for a new consortium in the shape of a chain of FISCO BCOS 2.x.
+//!
+//! ```text
+//! folders ─▶ scan ─▶ settings: the node's own readers ─▶ chain: names, members ─▶ render ─▶ check as `up` does ─▶ new files
+//!            io                  pure                           pure               pure                             io
+//! ```
+//!
+//! It reads configuration files and certificates, and never a key or a ledger.
+
+mod chain;
+mod render;
+mod scan;
+mod settings;
+
+use std::fs::{self, File};
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+
+use althing_operator::manifest::{self, SourceFile};
+use althing_operator::name::{ConsortiumName, Namespace};
+use anyhow::{Context, anyhow, ensure};
+use clap::Subcommand;
+
+use self::chain::Chain;
+use crate::output::{self, Format};
+
+const NOT_CONVERTED: &str =
+    "Keys and ledgers are not converted: every node and agency gets new keys, and every group begins at block 0.";
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    /// Write manifests from the folders of FISCO BCOS 2.x's build_chain.sh or generator; keys and ledgers are not converted
+    Fisco {
+        /// A folder with the folders of all nodes below it
+        #[arg(value_name = "DIR")]
+        folder: PathBuf,
+        /// The folder for the manifests, which must be new or empty
+        #[arg(long, value_name = "DIR", default_value = "manifests")]
+        out: PathBuf,
+        /// The name of the consortium and its namespace
+        #[arg(long, default_value = "fisco")]
+        name: String,
+    },
+}
+
+pub(crate) fn run(command: &Command, format: Format) -> anyhow::Result<bool> {
+    let Command::Fisco { folder, out, name } = command;
+    let name = ConsortiumName::new(name.as_str()).context("--name")?;
+    let found = scan::scan(folder)?;
+    let chain = Chain::of(&found)?;
+    let files = render::files(&chain, name.as_str());
+    manifest::read(&files, &Namespace::new(name.as_str())?).map_err(|errors| {
+        let errors: Vec<_> = errors.iter().map(ToString::to_string).collect();
+        let (folder, errors) = (folder.display(), errors.join("; "));
+        anyhow!("the chain in {folder} does not fit into manifests: {errors}; change that value in a copy of its files, and import the copy")
+    })?;
+    write(out, &files)?;
+    let warnings: Vec<_> = found.warnings.iter().chain(&chain.warnings).collect();
+    for warning in &warnings {
+        output::line_to_stderr(&format!("warning: {}", render::printable(warning)));
+    }
+    let (agencies, nodes, groups) = (chain.agencies.len(), chain.nodes.len(), chain.groups.len());
+    let out = out.display().to_string();
+    match format {
+        Format::Json => output::json(&serde_json::json!({
+            "out": out, "agencies": agencies, "nodes": nodes, "groups": groups, "warnings": warnings,
+        }))?,
+        Format::Table => output::text(&format!(
+            "Wrote {out} (agencies: {agencies}, nodes: {nodes}, groups: {groups}).\n{NOT_CONVERTED}\n\
+             The comments name each setting without a counterpart. Read them, then run: althing up -f {out}\n"
+        ))?,
+    }
+    Ok(true)
+}
+
+/// `althing up` reads a whole folder, so even files of other names would mix with these.
+fn write(out: &Path, files: &[SourceFile]) -> anyhow::Result<()> {
+    let remedy = "name a new or empty folder with --out";
+    let listed = fs::create_dir_all(out).and_then(|()| fs::read_dir(out));
+    let mut listed = listed.map_err(|error| anyhow!("{}: {error}; {remedy}", out.display()))?;
+    ensure!(
+        listed.next().is_none(),
+        "{} is not empty, and nothing is overwritten; {remedy}",
+        out.display()
+    );
+    for file in files {
+        let path = out.join(&file.name);
+        let written = File::create_new(&path).and_then(|mut new| new.write_all(file.text.as_bytes()));
+        written.map_err(|error| anyhow!("{}: {error}; {remedy}", path.display()))?;
+    }
+    Ok(())
+}

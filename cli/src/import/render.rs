@@ -1,0 +1,225 @@
+//! The manifests as text. They are written by hand because their comments matter.
+
+use std::collections::BTreeMap;
+
+use althing_operator::manifest::SourceFile;
+use althing_types::config::{NodeConfig, render_node_config};
+use althing_types::genesis::{ConsensusKind, StateKind};
+
+use super::NOT_CONVERTED;
+use super::chain::{Chain, Group, Node};
+use super::settings::entries;
+
+/// The keys of FISCO's `config.ini` that a Node's `spec.settings` takes.
+const NODE_SETTINGS: &[&str] = &[
+    "flow_control.",
+    "network_security.check_cert_issuer",
+    "p2p.max_nodes_limit",
+];
+
+/// `name` is that of the consortium and of its namespace.
+pub(super) fn files(chain: &Chain<'_>, name: &str) -> Vec<SourceFile> {
+    let agencies = chain.agencies.iter().map(|(old, new)| {
+        let head = head("Agency", new, name);
+        comment(&format!("FISCO's agency {old}.")) + &format!("{head}  consortium: {name}\n  approval: Manifest\n")
+    });
+    let groups = chain.groups.iter().map(|it| group(chain, it, name));
+    let files = [
+        ("00-namespace.yaml", namespace(name)),
+        ("consortium.yaml", consortium(chain, name)),
+        ("agencies.yaml", documents(agencies)),
+        ("nodes.yaml", nodes(chain, name)),
+        ("groups.yaml", documents(groups)),
+    ];
+    let files = files.map(|(name, text)| SourceFile {
+        name: name.to_owned(),
+        text,
+    });
+    files.into()
+}
+
+fn namespace(name: &str) -> String {
+    format!(
+        "apiVersion: v1
+kind: Namespace
+metadata:
+  name: {name}
+  labels:
+    # The API server then refuses to delete the namespace, which holds all keys and ledgers.
+    althing.dev/keep: \"true\"
+    pod-security.kubernetes.io/enforce: restricted
+"
+    )
+}
+
+fn consortium(chain: &Chain<'_>, name: &str) -> String {
+    let (head, id, edition) = (
+        head("Consortium", name, name),
+        chain.config.id,
+        chain.config.cryptography,
+    );
+    format!(
+        "# Written by `althing import fisco`. See docs/coming-from-fisco.md.
+# {NOT_CONVERTED}
+# This namespace holds the keys of all agencies. docs/operations/start.md gives each its own.
+{head}  # With the old id, anybody can send the old ledger's transactions again here. Choose another, or give the applications new accounts.
+  chainId: {id}
+  cryptography: {edition}
+  registrar:
+    managed:
+      validity: 87600h # ten years
+"
+    )
+}
+
+/// The lines that all nodes share come first, and once.
+fn nodes(chain: &Chain<'_>, name: &str) -> String {
+    let configs = || chain.nodes.iter().filter_map(|node| node.config);
+    let is_shared = |line: &&String| configs().all(|config| config.lost.contains(line));
+    let shared = configs().take(1).flat_map(|config| &config.lost).filter(is_shared);
+    let nodes = chain.nodes.iter().map(|it| {
+        let own = it
+            .config
+            .iter()
+            .flat_map(|config| &config.lost)
+            .filter(|line| !is_shared(line));
+        let (origin, id) = (&it.identity.origin, it.identity.node_id.short());
+        comment(&format!("From {origin}, whose nodeID began with {id}."))
+            + &lost("its config.ini", own)
+            + &node(it, name)
+    });
+    lost("the config.ini of every node", shared) + "\n" + &documents(nodes)
+}
+
+fn node(node: &Node<'_>, namespace: &str) -> String {
+    let text = format!("{}  agency: {}\n", head("Node", &node.name, namespace), node.agency);
+    let Some(config) = node.config.map(|config| &config.value) else {
+        return text + "  # Only the certificate of this sealer was found, so it has default settings.\n";
+    };
+    let written = |config: &NodeConfig| entries(&render_node_config(config).unwrap_or_default());
+    let (mut settings, defaults) = (written(config), written(&NodeConfig::default()));
+    settings
+        .retain(|key, value| NODE_SETTINGS.iter().any(|it| key.starts_with(it)) && defaults.get(key) != Some(value));
+    let (level, megabytes) = (config.log.level, config.log.max_file_mb);
+    format!("{text}  log:\n    level: {level:?}\n    maxFileSizeMb: {megabytes}\n")
+        + &map("  settings:\n", "    ", &settings)
+}
+
+fn group(chain: &Chain<'_>, group: &Group, name: &str) -> String {
+    let (genesis, id) = (&group.genesis, group.genesis.group_id);
+    let lost = lost(&format!("group.{id}.genesis and group.{id}.ini"), group.lost.iter());
+    let head = head("Group", &format!("group-{id}"), name);
+    let seconds = i64::try_from(genesis.timestamp_ms / 1000).unwrap_or_default();
+    let timestamp = jiff::Timestamp::from_second(seconds).unwrap_or_default();
+    let sealers = group.sealers.join(", ");
+    let kind = match genesis.consensus.kind {
+        ConsensusKind::Raft => "Raft",
+        _ => "PBFT",
+    };
+    let (transactions, timeout_ms, gas) = (
+        genesis.consensus.max_transactions,
+        genesis.consensus.timeout_ms,
+        genesis.gas_limit,
+    );
+    let state = match genesis.state {
+        StateKind::Storage => "Storage",
+        StateKind::Mpt => "MPT",
+    };
+    let hash = if chain.config.cryptography.sm_crypto() {
+        "SM3"
+    } else {
+        "Keccak256"
+    };
+    let seats: String = group
+        .seats
+        .iter()
+        .map(|agency| format!("        - {{agency: {agency}, weight: 1}}\n"))
+        .collect();
+    let mut text = format!(
+        "{lost}{head}  consortium: {name}
+  groupId: {id}
+  # The genesis cannot change after the first start. These are the values of FISCO's block 0: later changes of sealers, limits and
+  # permissions are in its ledger, so compare them with its console.
+  genesis:
+    timestamp: \"{timestamp}\"
+    sealers: [{sealers}]
+    consensus:
+      type: {kind}
+      maxTransactions: {transactions}
+      timeout: {timeout_ms}ms
+    state: {state}
+    gasLimit: {gas}
+    # The agencies of the sealers vote on members and limits. FISCO begins without a committee, so that any account may change them.
+    committee:
+      seats:
+{seats}      threshold: 50
+    # The hash of FISCO's compiler for this edition.
+    evmHash: {hash}
+    # block.timestamp is in milliseconds, as on FISCO. Contracts written for Ethereum expect seconds.
+    millisecondTimestamps: true
+    # Paillier addition, group signatures and ring signatures. They are not audited: remove this unless you need them.
+    privacyContracts: true
+"
+    );
+    if !group.observers.is_empty() {
+        text += "  # These nodes have the group's files and are not in its genesis. Only FISCO's ledger has their roles: make them Sealer if they seal.\n";
+        text += "  agreed:\n    members:\n";
+        text.extend(
+            group
+                .observers
+                .iter()
+                .map(|node| format!("      - {{node: {node}, role: Observer, change: 1}}\n")),
+        );
+    }
+    text + &map("  local:\n    settings:\n", "      ", &group.settings)
+}
+
+/// Up to and with `spec:`.
+fn head(kind: &str, name: &str, namespace: &str) -> String {
+    let version = althing_crds::API_VERSION;
+    format!("apiVersion: {version}\nkind: {kind}\nmetadata:\n  name: {name}\n  namespace: {namespace}\nspec:\n")
+}
+
+fn documents(texts: impl Iterator<Item = String>) -> String {
+    texts.collect::<Vec<_>>().join("---\n")
+}
+
+/// Nothing for an empty map.
+fn map(heading: &str, indent: &str, entries: &BTreeMap<String, String>) -> String {
+    titled(
+        heading,
+        entries.iter().map(|(key, value)| format!("{indent}{key}: {value:?}\n")),
+    )
+}
+
+fn lost<'a>(files: &str, lines: impl Iterator<Item = &'a String>) -> String {
+    titled(
+        &format!("# No counterpart, in {files}:\n"),
+        lines.map(|line| comment(&format!("  {line}"))),
+    )
+}
+
+fn titled(heading: &str, lines: impl Iterator<Item = String>) -> String {
+    let lines: String = lines.collect();
+    if lines.is_empty() {
+        lines
+    } else {
+        format!("{heading}{lines}")
+    }
+}
+
+fn comment(text: &str) -> String {
+    format!("# {}\n", printable(text))
+}
+
+/// Names and values come from other agencies. A line break in one, such as U+2028, would end its comment and begin a manifest.
+pub(super) fn printable(text: &str) -> String {
+    let escaped = |c: char| {
+        if c.is_ascii_graphic() {
+            c.to_string()
+        } else {
+            c.escape_debug().to_string()
+        }
+    };
+    text.chars().map(escaped).collect()
+}

@@ -1,0 +1,184 @@
+//! Finds and reads the nodes below a folder. Both of FISCO's tools give a node a folder with `config.ini` and `conf`, at any depth.
+
+use std::fs::{self, File};
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+use althing_types::config::{GroupConfig, IdentityFiles, NodeConfig};
+use althing_types::genesis::Cryptography;
+use althing_types::ini_file::FILE_BYTES_MAX;
+use althing_types::{Genesis, NodeId};
+use anyhow::{Context, anyhow, bail, ensure};
+use x509_parser::pem::parse_x509_pem;
+
+use super::settings::{self, Converted};
+
+/// Enough for agency, tool, package, host and node.
+const DEPTH_MAX: usize = 8;
+/// Files and folders that are looked at.
+const ENTRIES_MAX: usize = 200_000;
+
+#[derive(Debug, Default)]
+pub(super) struct Found {
+    /// Ordered by path, with `node10` after `node9`.
+    pub(super) nodes: Vec<NodeFolder>,
+    /// The certificates that the generator's agencies hand to each other.
+    pub(super) certificates: Vec<Identity>,
+    pub(super) warnings: Vec<String>,
+    entries: usize,
+}
+
+#[derive(Debug)]
+pub(super) struct NodeFolder {
+    pub(super) identity: Identity,
+    pub(super) config: Converted<NodeConfig>,
+    pub(super) groups: Vec<(Converted<Genesis>, Converted<GroupConfig>)>,
+}
+
+/// The facts of a node's certificate.
+#[derive(Debug)]
+pub(super) struct Identity {
+    /// The node's folder, or the certificate's file.
+    pub(super) origin: String,
+    pub(super) node_id: NodeId,
+    /// The common name of the issuer.
+    pub(super) agency: String,
+}
+
+pub(super) fn scan(folder: &Path) -> anyhow::Result<Found> {
+    let mut found = Found::default();
+    found.visit(folder, 0)?;
+    ensure!(
+        !found.nodes.is_empty(),
+        "{} has no folder of a node, with config.ini and conf; name the folder that build_chain.sh wrote (nodes), or one with the \
+         packages of the generator's --build_install_package",
+        folder.display()
+    );
+    Ok(found)
+}
+
+impl Found {
+    fn visit(&mut self, folder: &Path, depth: usize) -> anyhow::Result<()> {
+        if folder.join("config.ini").is_file() {
+            if folder.join("conf").is_dir() {
+                self.nodes.push(read_node(folder)?);
+                return Ok(());
+            }
+            // The generator keeps its templates there.
+            if !folder.ends_with("tpl") {
+                let folder = folder.display();
+                self.warnings.push(format!(
+                    "{folder} has a config.ini and no folder conf, so it is not taken for a node"
+                ));
+            }
+        }
+        for (name, path) in list(folder)? {
+            self.entries += 1;
+            ensure!(
+                self.entries <= ENTRIES_MAX,
+                "more than {ENTRIES_MAX} files were found up to {}; name a folder with only the nodes",
+                folder.display()
+            );
+            // A link may lead to a node twice, or in a circle.
+            if path.is_dir() && !path.is_symlink() && !name.starts_with('.') && depth < DEPTH_MAX {
+                self.visit(&path, depth + 1)?;
+            } else if name.trim_start_matches("gm").starts_with("cert_") && name.ends_with(".crt") {
+                self.certificates.push(read_identity(&path, &path)?);
+            }
+        }
+        Ok(())
+    }
+}
+
+fn read_node(folder: &Path) -> anyhow::Result<NodeFolder> {
+    let file = folder.join("config.ini");
+    let text = read(&file)?;
+    let mut config = settings::node(&file.display().to_string(), &text)?;
+    // An absolute path is one of the node's own host.
+    let below = |path: &str| {
+        let found = Some(folder.join(path)).filter(|it| Path::new(path).is_relative() && it.is_dir());
+        found.unwrap_or_else(|| folder.join("conf"))
+    };
+    let (security, chain) = (&config.value.security, &mut config.value.chain);
+    let sm_certificate = below(&security.data_path).join(IdentityFiles::of(Cryptography::Sm).certificate);
+    // Before 2.5, only the files tell the edition.
+    let is_sm = chain.cryptography.sm_crypto() || !text.contains("sm_crypto");
+    let certificate = if is_sm && sm_certificate.is_file() {
+        chain.cryptography = Cryptography::Sm;
+        sm_certificate
+    } else {
+        below(&security.data_path).join(&security.certificate)
+    };
+    let mut groups = vec![];
+    for (name, path) in list(&below(&config.value.groups.config_path))? {
+        if name.starts_with("group.") && name.ends_with(".genesis") {
+            let genesis = settings::genesis(&path.display().to_string(), &read(&path)?)?;
+            let path = path.with_extension("ini");
+            let text = if path.exists() { read(&path)? } else { String::new() };
+            groups.push((genesis, settings::group(&path.display().to_string(), &text)?));
+        }
+    }
+    Ok(NodeFolder {
+        identity: read_identity(&certificate, folder)?,
+        config,
+        groups,
+    })
+}
+
+/// The first certificate of a file. Its key is on secp256k1 or SM2, and nothing is verified.
+fn read_identity(file: &Path, origin: &Path) -> anyhow::Result<Identity> {
+    let text = read(file)?;
+    let identity = || {
+        let (_, pem) = parse_x509_pem(text.as_bytes()).ok()?;
+        let certificate = pem.parse_x509().ok()?;
+        let point = certificate.public_key().subject_public_key.data.strip_prefix(&[4])?;
+        let agency = certificate
+            .issuer()
+            .iter_common_name()
+            .next()?
+            .as_str()
+            .ok()?
+            .to_owned();
+        Some(Identity {
+            origin: origin.display().to_string(),
+            node_id: NodeId::new(point.try_into().ok()?),
+            agency,
+        })
+    };
+    identity().with_context(|| {
+        format!(
+            "{} does not begin with a node's certificate in PEM; copy the file from the node again",
+            file.display()
+        )
+    })
+}
+
+/// Names and paths, with shorter names first.
+fn list(folder: &Path) -> anyhow::Result<Vec<(String, PathBuf)>> {
+    let entries = fs::read_dir(folder).and_then(|entries| entries.collect::<Result<Vec<_>, _>>());
+    let entries =
+        entries.map_err(|error| anyhow!("{}: {error}; it must be a folder that you may read", folder.display()))?;
+    let named = |entry: &fs::DirEntry| (entry.file_name().to_string_lossy().into_owned(), entry.path());
+    let mut entries: Vec<_> = entries.iter().map(named).collect();
+    entries.sort_by_cached_key(|(name, _)| (name.len(), name.clone()));
+    Ok(entries)
+}
+
+fn read(file: &Path) -> anyhow::Result<String> {
+    let (name, mut bytes) = (file.display(), vec![]);
+    // Opening a pipe would wait for ever.
+    ensure!(
+        file.is_file(),
+        "{name} is missing or no plain file; copy it from the node"
+    );
+    let limit = FILE_BYTES_MAX as u64 + 1;
+    if let Err(error) = File::open(file).and_then(|open| open.take(limit).read_to_end(&mut bytes)) {
+        bail!("{name}: {error}; import a copy that you may read");
+    }
+    ensure!(
+        bytes.len() <= FILE_BYTES_MAX,
+        "{name} has more than {FILE_BYTES_MAX} bytes, unlike any file of a node; copy it from the node again"
+    );
+    // Comments may be in a Chinese encoding.
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}

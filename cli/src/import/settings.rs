@@ -1,0 +1,192 @@
+//! FISCO's INI files through the node's own readers, and a line for each setting that does not reach the manifests.
+//!
+//! The readers refuse a whole file for one setting that the node lacks. Such a line is blanked, and the file is read again.
+
+use std::collections::BTreeMap;
+
+use althing_types::Genesis;
+use althing_types::config::{
+    ConfigError, GroupConfig, NodeConfig, group_settings, parse_group_config, parse_node_config,
+};
+use althing_types::genesis::{GenesisError, parse_genesis};
+use althing_types::ini_file::{IniError, IniFile};
+use anyhow::anyhow;
+
+/// Lines of one file that may be blanked; each costs a reading of the file.
+const REFUSALS_MAX: usize = 200;
+const UNKNOWN: &str = "manifests have no such setting";
+
+#[derive(Debug)]
+pub(super) struct Converted<T> {
+    pub(super) file: String,
+    pub(super) value: T,
+    /// `section.key=value: reason`, for each setting without a counterpart.
+    pub(super) lost: Vec<String>,
+}
+
+/// Why a section's key has no counterpart; none if it has one.
+type Reason<'a> = &'a dyn Fn(&str, &str) -> Option<&'static str>;
+
+pub(super) fn node(file: &str, text: &str) -> anyhow::Result<Converted<NodeConfig>> {
+    convert(file, text, parse_node_config, &|section, key| match (section, key) {
+        ("chain", "id" | "sm_crypto")
+        | ("flow_control", "limit_req" | "outgoing_bandwidth_limit")
+        | ("log", "level" | "max_log_file_size")
+        | ("p2p", "max_nodes_limit")
+        | ("network_security" | "secure", "check_cert_issuer") => None,
+        ("chain", "sm_crypto_channel" | "rsa_crypto_channel") => {
+            Some("the channel has standard TLS in both editions; althing sdk writes the certificates")
+        }
+        ("certificate_blacklist" | "crl", _) => Some("nodes get new nodeIDs; list those in spec.p2p.deny"),
+        ("certificate_whitelist" | "cal", _) => Some("nodes get new nodeIDs; list those in spec.p2p.allow"),
+        ("storage_security" | "data_secure", _) => Some("the node encrypts no files; encrypt its volume"),
+        ("network_security" | "secure", "crypto_provider") => {
+            Some("keys are in files or Secrets, never in a hardware module")
+        }
+        ("rpc", "disable_dynamic_group") => Some("only the agency's administrators can change groups"),
+        ("group" | "network_security" | "secure", _) | ("log", "log_path") => Some("the operator places the files"),
+        _ if key.contains("listen_") || key == "node.N" => Some("the operator chooses addresses, ports and peers"),
+        _ => Some(UNKNOWN),
+    })
+}
+
+pub(super) fn genesis(file: &str, text: &str) -> anyhow::Result<Converted<Genesis>> {
+    convert(file, text, parse_genesis, &|section, key| match (section, key) {
+        ("consensus", "consensus_type" | "max_trans_num" | "block_tx_count_limit" | "consensus_timeout" | "node.N")
+        | ("state", "type")
+        | ("tx", "gas_limit")
+        | ("group", "id" | "timestamp") => None,
+        ("consensus", "epoch_sealer_num" | "epoch_block_num") => Some("only rPBFT has epochs"),
+        ("consensus", "min_elect_time" | "max_elect_time") => {
+            Some("a group has one timeout, genesis.consensus.timeout")
+        }
+        ("evm", "enable_free_storage") => Some("gas has Ethereum's prices"),
+        _ => Some(UNKNOWN),
+    })
+}
+
+pub(super) fn group(file: &str, text: &str) -> anyhow::Result<Converted<GroupConfig>> {
+    let mut known = group_settings();
+    known.retain(|setting| !["", "Ignored."].contains(&setting.meaning));
+    convert(file, text, parse_group_config, &|section, key| {
+        let section = if section == "txpool" { "tx_pool" } else { section };
+        let is_known = known.iter().any(|it| it.section == section && it.key == key);
+        (!is_known).then_some(UNKNOWN)
+    })
+}
+
+/// The entries of a file that the node's writer made, by `section.key`.
+pub(super) fn entries(text: &str) -> BTreeMap<String, String> {
+    let file = IniFile::parse("", text).ok();
+    let entries = file.iter().flat_map(IniFile::entries);
+    entries
+        .map(|(section, key, value, _)| (format!("{section}.{key}"), value.to_owned()))
+        .collect()
+}
+
+fn convert<T, E: Into<anyhow::Error>>(
+    file: &str,
+    text: &str,
+    parse: fn(&str, &str) -> Result<T, E>,
+    reason: Reason<'_>,
+) -> anyhow::Result<Converted<T>> {
+    let whole = IniFile::parse(file, text)?;
+    let mut lines: Vec<&str> = text.lines().collect();
+    // The reasons for values that have a counterpart and do not fit it, by line.
+    let mut unfit = BTreeMap::new();
+    for _ in 0..REFUSALS_MAX {
+        let error: anyhow::Error = match parse(file, &lines.join("\n")) {
+            Ok(value) => {
+                let (file, lost) = (file.to_owned(), lost(&whole, &unfit, reason));
+                return Ok(Converted { file, value, lost });
+            }
+            Err(error) => error.into(),
+        };
+        let blanked = match ini_error(&error) {
+            Some(IniError::UnknownKey { line, .. }) => vec![*line],
+            Some(IniError::UnknownSection { line, section, .. }) => {
+                let entries = whole.entries().filter(|entry| entry.0 == section);
+                entries.map(|entry| entry.3).chain([*line]).collect()
+            }
+            Some(IniError::Value {
+                line,
+                section,
+                key,
+                found,
+                accepted,
+                ..
+            }) => {
+                if reason(section, &listed(key)).is_none() {
+                    let Some(why) = substitute(section, key, found, accepted) else {
+                        return Err(error);
+                    };
+                    unfit.insert(*line, why);
+                }
+                vec![*line]
+            }
+            _ => return Err(error),
+        };
+        for number in blanked {
+            if let Some(line) = lines.get_mut(number.saturating_sub(1)) {
+                *line = "";
+            }
+        }
+    }
+    Err(anyhow!(
+        "{file} has more than {REFUSALS_MAX} unknown settings, so it is no file of FISCO BCOS 2.x; remove them from a copy"
+    ))
+}
+
+fn ini_error(error: &anyhow::Error) -> Option<&IniError> {
+    match (
+        error.downcast_ref::<ConfigError>(),
+        error.downcast_ref::<GenesisError>(),
+    ) {
+        (Some(ConfigError::Ini(error)), _) | (_, Some(GenesisError::Ini(error))) => Some(error),
+        _ => None,
+    }
+}
+
+/// Says that the default replaces a value that is good for FISCO. None for a mistake, and for identities and protections, which have no
+/// safe default.
+fn substitute(section: &str, key: &str, found: &str, accepted: &str) -> Option<String> {
+    let is_number = found.parse::<u64>().is_ok() && !key.contains('.');
+    match (section, key) {
+        ("consensus", "consensus_type") if found.eq_ignore_ascii_case("rpbft") => {
+            Some("there is no rPBFT; the group gets PBFT, in which all sealers vote".to_owned())
+        }
+        ("storage", "type") => Some("every node keeps its ledgers in RocksDB".to_owned()),
+        ("chain" | "group" | "flow_control" | "network_security" | "secure", _) => None,
+        _ => (is_number || section == "log").then(|| format!("accepted is {accepted}, so the default applies")),
+    }
+}
+
+fn lost(file: &IniFile, unfit: &BTreeMap<usize, String>, reason: Reason<'_>) -> Vec<String> {
+    let mut lost = vec![];
+    for (section, key, value, line) in file.entries().filter(|entry| !entry.2.is_empty()) {
+        let key = listed(key);
+        let Some(why) = unfit.get(&line).map(String::as_str).or_else(|| reason(section, &key)) else {
+            continue;
+        };
+        // Manifests are kept in Git, so the values of secrets stay out.
+        let is_secret = ["passw", "secret", "token", "username", "_key"]
+            .iter()
+            .any(|word| key.contains(word));
+        let shown = if is_secret || key.ends_with(".N") {
+            String::new()
+        } else {
+            format!("={value}")
+        };
+        let text = format!("{section}.{key}{shown}: {why}");
+        if !lost.contains(&text) {
+            lost.push(text);
+        }
+    }
+    lost
+}
+
+/// `node.N` for `node.7`.
+fn listed(key: &str) -> String {
+    let prefix = key.rsplit_once('.').filter(|(_, index)| index.parse::<u32>().is_ok());
+    prefix.map_or_else(|| key.to_owned(), |(prefix, _)| format!("{prefix}.N"))
+}

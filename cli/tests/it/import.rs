@@ -1,0 +1,151 @@
+//! `althing import fisco`: the manifests that it writes, and the folders that it refuses.
+
+use std::fs;
+use std::path::Path;
+
+use crate::fisco_folders::{build_chain, generator, write};
+use crate::{Outcome, althing};
+
+const NODE: &str = "old/10.0.0.1/node1";
+
+fn import(folder: &Path) -> Outcome {
+    let [old, out] = ["old", "out"].map(|name| folder.join(name).display().to_string());
+    althing(&folder.join("state"), &["import", "fisco", &old, "--out", &out])
+}
+
+/// All manifests in one text, which must have these words.
+fn imported(folder: &Path, words: &[&str]) -> String {
+    let outcome = import(folder);
+    assert!(
+        outcome.out.contains("Keys and ledgers are not converted"),
+        "{}",
+        outcome.err
+    );
+    let files = fs::read_dir(folder.join("out")).unwrap();
+    let text: String = files
+        .map(|file| fs::read_to_string(file.unwrap().path()).unwrap())
+        .collect();
+    for word in words {
+        assert!(text.contains(word), "no {word:?} in\n{text}");
+    }
+    text + &outcome.err
+}
+
+fn replace(file: &Path, from: &str, to: &str) {
+    write(file, &fs::read_to_string(file).unwrap().replace(from, to));
+}
+
+#[test]
+fn settings_of_build_chain_are_carried_over_or_named() {
+    let folder = tempfile::tempdir().unwrap();
+    build_chain(&folder.path().join("old"), "raft");
+    let unknown = "[plugin]\nmotto=a\u{2028}kind: Secret\n[log]";
+    replace(&folder.path().join(NODE).join("config.ini"), "[log]", unknown);
+    let words = [
+        "chainId: 7\n  cryptography: Standard",
+        "name: node-3\n  namespace: fisco\nspec:\n  agency: agency-b\n  log:\n    level: Debug",
+        "flow_control.limit_req: \"900\"\n    flow_control.outgoing_bandwidth_limit: \"20.5\"",
+        "network_security.check_cert_issuer: \"false\"",
+        "\"2020-09-13T12:26:40Z\"\n    sealers: [node-0, node-1, node-2]",
+        "sealers: [node-2]\n    consensus:\n      type: Raft\n      maxTransactions: 500",
+        "{node: node-3, role: Observer, change: 1}",
+        "millisecondTimestamps: true",
+        "tx_pool.limit: \"20000\"",
+        "sdk_allowlist.public_key.0: \"abab",
+        "#   tx_pool.limit=20001 of ",
+        "#   storage.type=mysql: ",
+        "#   storage.db_passwd: ",
+        "#   sync.idle_wait_ms=100: ",
+        "#   storage_security.enable=true: ",
+        "#   rpc.channel_listen_port=20201: ",
+        "#   plugin.motto=a\\u{2028}kind: Secret: ",
+    ];
+    let text = imported(folder.path(), &words);
+    assert!(!text.contains("hush") && !text.contains("warning"), "{text}");
+    assert_eq!(text.matches("p2p.node.N").count(), 1);
+}
+
+#[test]
+fn rpbft_becomes_pbft_with_a_line() {
+    let folder = tempfile::tempdir().unwrap();
+    build_chain(&folder.path().join("old"), "rpbft");
+    imported(
+        folder.path(),
+        &[
+            "consensus_type=rpbft: there is no rPBFT",
+            "[node-2]\n    consensus:\n      type: PBFT",
+        ],
+    );
+}
+
+#[test]
+fn partners_sealer_comes_from_its_certificate_or_is_left_out() {
+    let folder = tempfile::tempdir().unwrap();
+    generator(&folder.path().join("old"));
+    let words = [
+        "cryptography: SM",
+        "evmHash: SM3",
+        "sealers: [node-0, node-1]",
+        "agency: bank-one",
+        "agency: bank2",
+    ];
+    assert!(!imported(folder.path(), &words).contains("warning"));
+    for gone in ["out", "old/meta"] {
+        fs::remove_dir_all(folder.path().join(gone)).unwrap();
+    }
+    let text = imported(folder.path(), &["sealers: [node-0]", "is left out"]);
+    assert!(text.contains("add one of them and import again"), "{text}");
+}
+
+#[test]
+fn bad_folder_is_refused_with_its_file_and_a_remedy() {
+    for (file, from, to, words) in [
+        (
+            "config.ini",
+            "id=7",
+            "id=8",
+            "import each chain from a folder of its own",
+        ),
+        (
+            "config.ini",
+            "limit_req=900",
+            "limit_req=0",
+            "accepted is a whole number",
+        ),
+        ("config.ini", "[log]", "[log", "accepted are [section]"),
+        ("conf/node.crt", "MII", "!", "copy the file from the node again"),
+        (
+            "conf/group.1.genesis",
+            "=500",
+            "=501",
+            "copy the right file over the other",
+        ),
+        ("conf/group.1.genesis", "node.1=", "node.1=x", "accepted is a nodeID"),
+        ("conf/group.1.genesis", "pbft", "pow", "accepted is pbft"),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        build_chain(&folder.path().join("old"), "pbft");
+        replace(&folder.path().join(NODE).join(file), from, to);
+        let Outcome { code, err, .. } = import(folder.path());
+        assert!(
+            code == Some(1) && err.contains(&format!("{NODE}/{file}")) && err.contains(words),
+            "{to}: {err}"
+        );
+        assert!(!folder.path().join("out").exists());
+    }
+}
+
+#[test]
+fn folder_without_nodes_and_full_output_are_refused() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::create_dir(folder.path().join("old")).unwrap();
+    assert!(import(folder.path()).err.contains("has no folder of a node"));
+    generator(&folder.path().join("old"));
+    write(&folder.path().join("out/nodes.yaml"), "mine");
+    assert!(import(folder.path()).err.contains("nothing is overwritten"));
+    assert_eq!(
+        fs::read_to_string(folder.path().join("out/nodes.yaml")).unwrap(),
+        "mine"
+    );
+    assert_eq!(fs::read_dir(folder.path().join("out")).unwrap().count(), 1);
+}

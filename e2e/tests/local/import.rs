@@ -1,0 +1,51 @@
+//! Folders of FISCO's tools become manifests that start, as the page "Coming from FISCO BCOS 2.x" says.
+
+#[path = "../../../cli/tests/it/fisco_folders.rs"]
+mod fisco_folders;
+
+use std::time::Duration;
+
+use althing_e2e::{Page, Shell};
+
+use crate::room;
+
+/// For the commands of one block.
+const COMMANDS: Duration = Duration::from_secs(180);
+
+async fn run(desk: &Shell, commands: &str) -> String {
+    desk.run_commands(commands, COMMANDS).await.unwrap()
+}
+
+fn block(section: &str, number: usize) -> String {
+    let page = Page::read("coming-from-fisco.md").unwrap();
+    page.section(section).unwrap().blocks("sh").unwrap().swap_remove(number)
+}
+
+#[tokio::test]
+async fn folders_of_build_chain_are_imported_and_start() {
+    let _room = room::enter().await;
+    let desk = Shell::new().unwrap();
+    fisco_folders::build_chain(&desk.folder().join("nodes"), "rpbft");
+    run(&desk, &block("## Write the manifests", 0)).await;
+    // `up` returns when each group has made blocks, also group 2, whose allowlist has no key of anybody here.
+    run(&desk, &block("## Start the groups", 0)).await;
+    let observers = run(&desk, "althing console getObserverList").await;
+    let id = |node| format!("cat $(find \"$ALTHING_STATE\" -path '*/{node}/conf/node.nodeid')");
+    assert!(
+        observers.contains(run(&desk, &id("node-3")).await.trim()),
+        "{observers}"
+    );
+    let sealers = run(&desk, "althing console --group 2 getSealerList").await;
+    assert!(sealers.contains(run(&desk, &id("node-2")).await.trim()), "{sealers}");
+}
+
+#[tokio::test]
+async fn sm_package_of_the_generator_is_imported_and_starts() {
+    let _room = room::enter().await;
+    let desk = Shell::new().unwrap();
+    fisco_folders::generator(&desk.folder().join("nodes"));
+    run(&desk, &block("## Write the manifests", 0)).await;
+    run(&desk, &block("## Start the groups", 0)).await;
+    let version = run(&desk, "althing console getNodeVersion").await;
+    assert!(version.contains(" gm"), "{version}");
+}

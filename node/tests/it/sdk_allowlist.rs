@@ -1,0 +1,103 @@
+//! `sdk_allowlist` and `check_cert_issuer`, and their changes while a node runs.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+
+use alloy_primitives::Address;
+use serde_json::{Value, json};
+
+use crate::rpc_access::{Person, anonymous, with_tls};
+use crate::standard::account::Account;
+use crate::standard::client::Client;
+use crate::standard::folder::{Folder, node_id};
+use crate::standard::running::PATIENCE;
+use crate::standard::voted::start;
+
+fn list(folder: &Folder, key: &str) {
+    folder.write("conf/next", format!("[sync]\n\n[sdk_allowlist]\npublic_key.0={key}\n"));
+    std::fs::rename(folder.file("conf/next"), folder.file("conf/group.1.ini")).unwrap();
+}
+
+/// The error code of FISCO's method, which Ethereum's must share.
+fn code(client: &mut Client) -> Value {
+    let asked = [("getBlockNumber", json!([1])), ("eth_blockNumber", json!([]))];
+    let [fisco, ethereum] = asked.map(|(method, params)| client.ask(method, params).unwrap()["error"]["code"].clone());
+    assert_eq!(fisco, ethereum);
+    fisco
+}
+
+#[test]
+fn allowlist_admits_its_keys_and_the_administrator() {
+    let folder = with_tls("optional");
+    let people = ["sdk", "sdk", "admin"].map(|role| Person::of(&folder.agency, role));
+    list(&folder, &node_id(&people[0].key));
+    let mut running = start(&folder);
+    let mut clients = people.each_ref().map(|person| person.connect(&folder));
+    assert_eq!(json!(clients.each_mut().map(code)), json!([null, -40012, null]));
+    let foreign_admin = Person::of(&folder.chain.agency("agency-b"), "admin");
+    for mut client in [anonymous(&folder), foreign_admin.connect(&folder)] {
+        assert_eq!(code(&mut client), -40012);
+    }
+    list(&folder, &node_id(&people[1].key));
+    running.until_said("sdk_allowlist was reloaded");
+    assert_eq!(json!(clients.each_mut().map(code)), json!([-40012, null, null]));
+    assert_eq!(running.times_said("applies at the next restart"), 0);
+}
+
+/// Reads until these words have come, and returns all that came.
+fn read_until(socket: &mut TcpStream, words: &str) -> String {
+    let (mut text, mut byte) = (String::new(), [0]);
+    while !text.ends_with(words) {
+        socket
+            .read_exact(&mut byte)
+            .unwrap_or_else(|error| panic!("{error} after {text:?}"));
+        text.push(byte[0].into());
+    }
+    text
+}
+
+#[test]
+fn subscription_ends_when_its_client_is_no_longer_allowed() {
+    let folder = Folder::new();
+    let mut running = start(&folder);
+    let mut socket = TcpStream::connect(("127.0.0.1", folder.ports.rpc)).unwrap();
+    socket.set_read_timeout(Some(PATIENCE)).unwrap();
+    let upgrade = "GET / HTTP/1.1\r\nhost: localhost\r\nconnection: upgrade\r\nupgrade: websocket\r\nsec-websocket-version: 13\r\n\
+                   sec-websocket-key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n";
+    socket.write_all(upgrade.as_bytes()).unwrap();
+    read_until(&mut socket, "\r\n\r\n");
+    let request = json!({"jsonrpc": "2.0", "id": 1, "method": "eth_subscribe", "params": ["newHeads"]}).to_string();
+    // One text frame, masked with zeros.
+    let head = [0x81, 0x80 | u8::try_from(request.len()).unwrap(), 0, 0, 0, 0];
+    socket.write_all(&[&head, request.as_bytes()].concat()).unwrap();
+    read_until(&mut socket, "result");
+    list(&folder, &"ab".repeat(64));
+    running.until_said("sdk_allowlist was reloaded");
+    Account::new(&running, 1).send(Address::ZERO, vec![], 21_000).unwrap();
+    assert!(!read_until(&mut socket, "may no longer read").contains("parentHash"));
+}
+
+#[test]
+fn check_cert_issuer_disconnects_and_refuses_other_agencies() {
+    let folder = with_tls("required");
+    let mut running = start(&folder);
+    // The same name over another key is another agency.
+    let (own, other) = (
+        Person::of(&folder.agency, "sdk"),
+        Person::of(&folder.chain.agency("agency-a"), "sdk"),
+    );
+    let (mut stays, mut goes) = (own.connect(&folder), other.connect(&folder));
+    assert_eq!(json!([&mut stays, &mut goes].map(code)), json!([null, null]));
+    folder.replace(
+        "config.ini",
+        "[network_security]\n",
+        "[network_security]\ncheck_cert_issuer=true\n",
+    );
+    running.until_said("check_cert_issuer is on");
+    assert!(goes.ask("getBlockNumber", json!([1])).is_err());
+    assert!(other.connect(&folder).ask("getBlockNumber", json!([1])).is_err());
+    assert_eq!(
+        json!([&mut stays, &mut own.connect(&folder)].map(code)),
+        json!([null, null])
+    );
+}
