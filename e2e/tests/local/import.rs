@@ -5,7 +5,7 @@ mod fisco_folders;
 
 use std::time::Duration;
 
-use althing_e2e::{Page, Shell};
+use althing_e2e::{Page, Shell, until_some};
 
 use crate::room;
 
@@ -29,12 +29,13 @@ async fn folders_of_build_chain_are_imported_and_start() {
     run(&desk, &block("## Write the manifests", 0)).await;
     // `up` returns when each group has made blocks, also group 2, whose allowlist has no key of anybody here.
     run(&desk, &block("## Start the groups", 0)).await;
-    let observers = run(&desk, "althing console getObserverList").await;
     let id = |node| format!("cat $(find \"$ALTHING_STATE\" -path '*/{node}/conf/node.nodeid')");
-    assert!(
-        observers.contains(run(&desk, &id("node-3")).await.trim()),
-        "{observers}"
-    );
+    let observer = run(&desk, &id("node-3")).await;
+    let voted_in = until_some("node-3 observes", COMMANDS, || async {
+        let observers = run(&desk, "althing console getObserverList").await;
+        observers.contains(observer.trim()).then_some(())
+    });
+    voted_in.await.unwrap();
     let sealers = run(&desk, "althing console --group 2 getSealerList").await;
     assert!(sealers.contains(run(&desk, &id("node-2")).await.trim()), "{sealers}");
 }

@@ -40,6 +40,7 @@ mod origins;
 mod path;
 mod permits;
 mod request;
+mod request_limit;
 mod request_rates;
 mod result_buffer;
 mod server;
