@@ -402,8 +402,9 @@ spec:
                 additionalProperties:
                   type: string
                 description: |-
-                  Limits in `config.ini`, as `section.key: value`, such as `rpc.max_connections: "4096"`. The keys are `rpc.max_*`, `rpc.cors_origin.N`
-                  and `p2p.max_nodes_limit`. A change restarts the node in its turn.
+                  Limits in `config.ini`, as `section.key: value`, such as `rpc.max_connections: "4096"`. The keys are `rpc.max_*`, `rpc.cors_origin.N`,
+                  `p2p.max_nodes_limit`, `flow_control.*` and `network_security.check_cert_issuer`. A change of any but the last restarts the node in
+                  its turn.
                 maxProperties: 64
                 type: object
               storage:
