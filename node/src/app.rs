@@ -116,7 +116,8 @@ impl Node {
         });
         let tls = rpc_tls(&files, &config)?;
         let channel_tls = ChannelTls::load(&files, &config)?.map(Arc::new);
-        let serve = serve_config(&config.rpc, tls.clone(), channel_tls, connections);
+        let mut serve = serve_config(&config.rpc, tls.clone(), channel_tls, connections);
+        serve.limits.requests_per_second = config.flow.requests_per_second;
         if tls.is_none() {
             token_file::publish(&serve.token, &files.data_folder(&config));
         }
@@ -232,6 +233,7 @@ async fn start_network(
     let listen = SocketAddr::new(config.p2p.listen_ip, config.p2p.listen_port);
     let mut network = althing_network::Config::new(tls, listen, format!("althing-node/{VERSION}"));
     network.limits.peers = config.p2p.max_nodes as usize;
+    network.limits.outgoing_bytes_per_second = config.flow.outgoing_bytes_per_second();
     let started = Network::start(network, settings, registry).await;
     started.map_err(|error| match error {
         StartError::Listen { .. } => anyhow::Error::new(error).context("config.ini [p2p] listen_ip, listen_port"),

@@ -15,6 +15,7 @@ mod faults;
 mod genesis;
 mod hostile;
 mod identity;
+mod import;
 mod isolation;
 mod java;
 mod lifecycle;

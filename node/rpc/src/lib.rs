@@ -43,6 +43,8 @@ mod origins;
 mod path;
 mod permits;
 mod request;
+mod request_limit;
+mod request_rates;
 mod result_buffer;
 mod server;
 mod session;

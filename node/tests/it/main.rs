@@ -11,6 +11,8 @@ mod standard;
 
 mod aura;
 mod ethereum;
+mod flow_control;
 mod one_choice;
 mod ports;
 mod rpc_access;
+mod sdk_allowlist;

@@ -29,6 +29,7 @@ mod code {
     pub(super) const INVALID_REQUEST: i32 = -41001;
     pub(super) const GROUP_MISSING: i32 = -41002;
     pub(super) const INVALID_RANGE: i32 = -41003;
+    pub(super) const NOT_PERMITTED: i32 = -41006;
     pub(super) const NO_SUCH_FILTER: i32 = -41007;
 }
 
@@ -102,6 +103,9 @@ impl Filters {
             Err(GroupUnavailable::NotReady(_)) => {}
             Err(why @ (GroupUnavailable::Missing(_) | GroupUnavailable::NotMember(_))) => {
                 return Err((code::GROUP_MISSING, why.to_string()));
+            }
+            Err(why @ (GroupUnavailable::NotOnAllowlist(_) | GroupUnavailable::NotPermitted(_))) => {
+                return Err((code::NOT_PERMITTED, why.to_string()));
             }
         }
         if let Some(from) = asked.from.filter(|from| *from > asked.to) {

@@ -91,7 +91,9 @@ impl Transactions {
         mut request: Request<'static>,
         in_flight: InFlight,
     ) {
-        let call = Call::new(&self.link.session, params_of(&request), Cancel::default());
+        let (session, params) = (&self.link.session, params_of(&request));
+        let counted = session.count_request(method, params);
+        let call = counted.and_then(|()| Call::new(session, params, Cancel::default()));
         let parsed = call.and_then(|call| Ok((fisco::group(&call)?.info().group, call.arguments.required(1, "rlp")?)));
         request.params = None;
         let asked = Asked {

@@ -17,7 +17,7 @@ mod transaction;
 
 pub(crate) use error::{group as unavailable, refused};
 pub(crate) use node::FISCO_VERSION;
-pub(crate) use parameters::{Decimal, group};
+pub(crate) use parameters::{Decimal, group, named_group};
 pub(crate) use pushed::Submitted;
 
 use crate::work::Work::{self, Async, Compute, Now, Read};

@@ -1,0 +1,46 @@
+//! The buckets of `flow_control.limit_req`, for the node and for each group.
+
+use std::collections::HashMap;
+use std::time::Instant;
+
+use althing_types::GroupId;
+use althing_types::bucket::Bucket;
+use parking_lot::Mutex;
+
+/// A group, or none for the node, with its requests a second. The rate is part of the key, because a group may start again with another.
+type Limit = (Option<GroupId>, u32);
+
+#[derive(Debug)]
+pub(crate) struct RequestRates {
+    began: Instant,
+    buckets: Mutex<HashMap<Limit, Bucket>>,
+}
+
+impl Default for RequestRates {
+    fn default() -> Self {
+        Self {
+            began: Instant::now(),
+            buckets: Mutex::default(),
+        }
+    }
+}
+
+impl RequestRates {
+    /// Charges all limits or none, so that the refused requests of one group cost the others nothing. Returns the limit that is used up.
+    pub(crate) fn take(&self, limits: [Option<Limit>; 2]) -> Result<(), Limit> {
+        if limits == [None, None] {
+            return Ok(());
+        }
+        let mut buckets = self.buckets.lock();
+        let now = self.began.elapsed();
+        for cost in [0, 1] {
+            for limit @ (_, rate) in limits.into_iter().flatten() {
+                let bucket = buckets.entry(limit).or_insert_with(|| Bucket::new(rate.into(), now));
+                if !bucket.take(cost, now).is_zero() && cost == 0 {
+                    return Err(limit);
+                }
+            }
+        }
+        Ok(())
+    }
+}
