@@ -3,9 +3,10 @@
 //!
 //! Block 1 alone shows that leader and voters agree once. Block 2 has another leader, builds on a block of the group's own
 //! making and is voted for over the same connections, so a group that has made it goes on. Where the ledger is that high
-//! already, nothing is sent.
+//! already, nothing is sent. A group that admits no such account gets a read of its governance state, signed by an agency.
 
 use alloy_primitives::{Address, Bytes};
+use althing_governance::abi;
 use althing_operator::edge::entropy;
 use althing_operator::governance::rpc;
 use althing_operator::pki::PrivateKey;
@@ -21,9 +22,35 @@ pub(crate) const HEIGHT: u64 = 2;
 
 /// Sends the transaction to a group that has so many blocks.
 pub(crate) async fn send(client: &NodeClient, genesis: &Genesis, height: u64) -> anyhow::Result<()> {
-    let transfer = signed_transfer(genesis, height)?;
+    submit(client, genesis, signed_transfer(genesis, height)?).await
+}
+
+/// The same with an agency's governance key, whose calls of the governance contract pass if it has a seat or keeps a list.
+pub(crate) async fn send_as(
+    client: &NodeClient,
+    genesis: &Genesis,
+    height: u64,
+    key: &PrivateKey,
+) -> anyhow::Result<()> {
+    let message = UnsignedTransaction {
+        chain: target(genesis, height),
+        to: abi::ADDRESS,
+        input: abi::state(),
+    };
+    submit(client, genesis, sign(key, &message)?).await
+}
+
+const fn target(genesis: &Genesis, height: u64) -> ChainTarget {
+    ChainTarget {
+        chain_id: genesis.chain_id,
+        group: genesis.group_id,
+        height,
+    }
+}
+
+async fn submit(client: &NodeClient, genesis: &Genesis, transaction: SignedTransaction) -> anyhow::Result<()> {
     let path = format!("/group/{}", genesis.group_id);
-    let answer = client.post(&path, &rpc::send(std::slice::from_ref(&transfer))).await?;
+    let answer = client.post(&path, &rpc::send(&[transaction])).await?;
     rpc::parse_submission(&answer, 1).context("send a transaction")
 }
 
@@ -32,11 +59,7 @@ fn signed_transfer(genesis: &Genesis, height: u64) -> anyhow::Result<SignedTrans
     let kind = KeyKind::new(KeyPurpose::Account, genesis.cryptography);
     let key = entropy::with_entropy(|entropy| PrivateKey::generate(kind, entropy))?;
     let message = UnsignedTransaction {
-        chain: ChainTarget {
-            chain_id: genesis.chain_id,
-            group: genesis.group_id,
-            height,
-        },
+        chain: target(genesis, height),
         to: Address::ZERO,
         input: Bytes::new(),
     };

@@ -8,7 +8,6 @@ use althing_operator::name::Namespace;
 use althing_operator::plan::{self, ProcessState};
 use althing_operator::status::ObjectRef;
 use althing_types::FaultModel;
-use althing_types::config::ADMIN_TOKEN_FILE;
 use althing_types::genesis::parse_genesis;
 use serde::Serialize;
 use serde_json::json;
@@ -23,6 +22,18 @@ use crate::rpc::NodeClient;
 pub(crate) struct MachineReport {
     pub nodes: Vec<NodeReport>,
     pub groups: Vec<GroupReport>,
+    /// Only `althing status` asks for them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub permissions: Vec<PermissionReport>,
+}
+
+/// A permission in force in a group.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct PermissionReport {
+    pub namespace: String,
+    pub group: String,
+    #[serde(flatten)]
+    pub status: althing_crds::v1alpha1::PermissionStatus,
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -187,16 +198,16 @@ pub(crate) async fn fetch(view: &LocalView) -> anyhow::Result<MachineReport> {
     }
     fill_roles_and_lag(&mut nodes);
     let groups = groups(&nodes);
-    Ok(MachineReport { nodes, groups })
+    Ok(MachineReport {
+        nodes,
+        groups,
+        permissions: vec![],
+    })
 }
 
 async fn fetch_node(node: LocalNode) -> anyhow::Result<NodeReport> {
     let process = &node.process;
-    let mut client = NodeClient::new(process.ports.rpc, process.ports.metrics)?;
-    // A node that has left a group serves its data only to administrators.
-    if node.folder.join("data").join(ADMIN_TOKEN_FILE).is_file() {
-        client = client.with_admin_token(&node);
-    }
+    let client = NodeClient::reader(&node)?;
     let mut groups = Vec::new();
     let mut peers = None;
     let samples = match node.pid {
@@ -405,6 +416,7 @@ pub(crate) mod tests {
     pub(crate) fn report(mut nodes: Vec<NodeReport>) -> MachineReport {
         fill_roles_and_lag(&mut nodes);
         MachineReport {
+            permissions: vec![],
             groups: groups(&nodes),
             nodes,
         }

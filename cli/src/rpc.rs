@@ -38,6 +38,13 @@ impl NodeClient {
         Self::with_timeout(rpc_port, metrics_port, TIMEOUT)
     }
 
+    /// A client that shows the admin token if there is one. A group with a permission read, or one that the node has left, answers no other.
+    pub(crate) fn reader(node: &LocalNode) -> anyhow::Result<Self> {
+        let mut client = Self::new(node.process.ports.rpc, node.process.ports.metrics)?.with_admin_token(node);
+        client.token_file.take_if(|file| !file.is_file());
+        Ok(client)
+    }
+
     /// A client for requests that take longer.
     pub(crate) fn with_timeout(rpc_port: u16, metrics_port: u16, timeout: Duration) -> anyhow::Result<Self> {
         let http = reqwest::Client::builder()

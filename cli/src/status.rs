@@ -1,18 +1,31 @@
 //! `althing status`: tables of the nodes and groups of this machine.
 
+use std::collections::BTreeSet;
+
+use althing_crds::v1alpha1::PermissionStatus;
 use althing_operator::edge::local::LocalView;
+use althing_operator::name::Namespace;
+use althing_operator::permissions::{in_force, of_name};
 use althing_operator::plan::ProcessState;
 
 use crate::args::GlobalArgs;
 use crate::output::{self, Format};
-use crate::report::{self, MachineReport, MemberReport, NodeReport};
-use crate::state;
+use crate::report::{self, MachineReport, MemberReport, NodeReport, PermissionReport};
 use crate::table::{Table, or_dash};
+use crate::{chain, state, vote};
 
 /// Prints facts; false when a node is not ready.
 pub(crate) async fn run(global: &GlobalArgs) -> anyhow::Result<bool> {
     let directory = state::directory(global)?;
-    let report = report::fetch(&LocalView::new(&directory)).await?;
+    let view = LocalView::new(&directory);
+    let mut report = report::fetch(&view).await?;
+    let namespaces: BTreeSet<_> = report.groups.iter().map(|group| group.namespace.clone()).collect();
+    for namespace in namespaces {
+        // The other tables show why a namespace does not answer.
+        report
+            .permissions
+            .extend(permissions(&view, &namespace).await.unwrap_or_default());
+    }
     if report.nodes.is_empty() && global.output == Format::Table {
         output::line_to_stderr(&format!(
             "no node runs from {}; start some with althing up -f DIR",
@@ -28,7 +41,51 @@ pub(crate) fn show(global: &GlobalArgs, report: &MachineReport) -> anyhow::Resul
     match global.output {
         Format::Json => output::json(report),
         Format::Table if report.nodes.is_empty() => Ok(()),
-        Format::Table => output::text(&format!("{}\n{}", node_table(report), group_table(report))),
+        Format::Table => {
+            let mut tables = vec![node_table(report).to_string(), group_table(report).to_string()];
+            tables.extend((!report.permissions.is_empty()).then(|| permission_table(report).to_string()));
+            output::text(&tables.join("\n"))
+        }
+    }
+}
+
+async fn permissions(view: &LocalView, name: &str) -> anyhow::Result<Vec<PermissionReport>> {
+    let namespace = Namespace::new(name)?;
+    let accounts = vote::read_index(view, &namespace)?.accounts;
+    let mut found = vec![];
+    for (group, chain) in chain::fetch_chains(view, &namespace).await? {
+        found.extend(
+            in_force(&chain.governance, &accounts)
+                .into_iter()
+                .map(|status| PermissionReport {
+                    namespace: name.to_owned(),
+                    group: group.to_string(),
+                    status,
+                }),
+        );
+    }
+    Ok(found)
+}
+
+fn permission_table(report: &MachineReport) -> Table {
+    let mut table = Table::new(&["GROUP", "PERMISSION", "CHANGE", "ALLOWS"]);
+    for PermissionReport { group, status, .. } in &report.permissions {
+        let permission = of_name(status.permission).to_string();
+        table.row(vec![
+            group.clone(),
+            permission,
+            status.change.to_string(),
+            allowed(status),
+        ]);
+    }
+    table
+}
+
+/// A permission's entries on one line.
+pub(crate) fn allowed(status: &PermissionStatus) -> String {
+    match status.allow.as_slice() {
+        [] => "nobody".to_owned(),
+        entries => entries.join(", "),
     }
 }
 

@@ -119,6 +119,7 @@ pub fn group() -> Group {
         evm_hash: crate::v1alpha1::EvmHash::Keccak256,
         millisecond_timestamps: false,
         privacy_contracts: false,
+        permissions: None,
         accounts: vec![],
         committee: Some(GenesisCommittee {
             seats: vec![seat("agency-a"), seat("agency-b")],

@@ -11,11 +11,13 @@ use althing_types::genesis::{
     Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, EvmOptions, Genesis, PROTOCOL_VERSION_DEFAULT,
     Predeploy, Seat, StateKind, canonical_document, default_evm_chain_id, differences, parse_canonical,
 };
+use althing_types::permissions::Permissions;
 use althing_types::{Address, B256, GroupId, NodeId, SealerSet};
 use jiff::SignedDuration;
 
 use crate::controller::{Hold, Outcome, duration};
 use crate::name::{AgencyName, NodeName};
+use crate::permissions::{self, EntryError};
 use crate::status::Reason;
 use crate::suite;
 
@@ -147,6 +149,7 @@ pub fn make(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<Genesis>
         gas_limit: number("spec.genesis.gasLimit", spec.gas_limit)?,
         block_bytes: number("spec.genesis.blockBytes", spec.block_bytes)?,
         committee: committee(spec, inputs)?,
+        permissions: initial_permissions(spec, inputs)?,
         predeploys: spec.predeploys.iter().map(predeploy).collect(),
     })
 }
@@ -232,6 +235,21 @@ fn committee(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<Committ
     let threshold = u32::try_from(committee.threshold)
         .map_err(|_| Hold::field("spec.genesis.committee.threshold", committee.threshold, "50 to 99"))?;
     Ok(Committee { seats, threshold })
+}
+
+fn initial_permissions(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<Permissions> {
+    let mut all = Permissions::default();
+    for (permission, entries) in permissions::of_genesis(spec.permissions.as_ref()) {
+        let grantees = permissions::resolve(permission, entries, inputs.accounts).map_err(|error| {
+            let text = format!("spec.genesis.permissions.{permission}: {error}");
+            match error {
+                EntryError::UnknownAgency(_) => Hold::pending(Reason::DependencyNotReady, text),
+                EntryError::Invalid(_) => Hold::stalled(Reason::InvalidSpec, text),
+            }
+        })?;
+        all.set(permission, grantees);
+    }
+    Ok(all)
 }
 
 const fn predeploy(predeploy: &SpecPredeploy) -> Predeploy {

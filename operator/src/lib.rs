@@ -20,6 +20,7 @@ pub mod governance;
 pub mod manifest;
 pub mod name;
 pub mod node_files;
+pub mod permissions;
 mod pipeline;
 pub mod pki;
 pub mod plan;

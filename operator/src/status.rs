@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use althing_crds::v1alpha1::{AgencyTrust, Attestation, Revocations, SignedWishes};
+use althing_crds::v1alpha1::{AgencyTrust, Attestation, PermissionStatus, Revocations, SignedWishes};
 use althing_types::{Address, B256, NodeId};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -521,6 +521,9 @@ pub struct StatusFacts {
     /// Group: how many sealers may fail.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults_tolerated: Option<u32>,
+    /// Group: the permissions in force.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub permissions: Vec<PermissionStatus>,
     /// Group: the changes that are open on the chain, or declared and not so.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<Change>,

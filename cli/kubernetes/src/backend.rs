@@ -23,6 +23,8 @@ use crate::reports::{self, NodeReports, tunnel};
 use crate::snapshot::{self, NamespaceSnapshot, describe_api_error};
 use crate::target::{Scope, Target};
 
+/// A node's error code for a client that it does not admit.
+const UNAUTHORIZED: i64 = 4100;
 /// How long a node may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(3);
 /// How long it may take to change one of its groups: it waits for the requests under way.
@@ -144,9 +146,17 @@ impl ClusterBackend {
         self.post(node, &format!("/group/{group}"), request).await
     }
 
-    /// Sends a request without a client certificate.
+    /// Sends a request without a client certificate, so that the user needs no key. If the permission read refuses that, asks as an administrator.
     pub(crate) async fn post(&self, node: &NodeName, path: &str, request: &Value) -> anyhow::Result<Value> {
-        self.exchange(node, path, request, None, TIMEOUT).await
+        let answer = self.exchange(node, path, request, None, TIMEOUT).await?;
+        let first = answer.get(0).unwrap_or(&answer);
+        let is_refused = first.pointer("/error/code").is_some_and(|code| *code == UNAUTHORIZED);
+        let Some(object) = self.snapshot.manifests.nodes.get(node).filter(|_| is_refused) else {
+            return Ok(answer);
+        };
+        let agency = AgencyName::new(object.spec.agency.as_str())?;
+        let answer = self.administer(node, &agency, path, request).await;
+        answer.context("the group's permission read needs a client certificate")
     }
 
     /// Asks a node as an administrator of its agency.

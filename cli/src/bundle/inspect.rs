@@ -212,6 +212,9 @@ fn of_group(name: &str, group: &Group) -> ObjectReport {
             report.add_fact("option", option);
         }
     }
+    for (permission, entries) in althing_operator::permissions::of_genesis(spec.genesis.permissions.as_ref()) {
+        report.add_fact("permission", &format!("{permission}: [{}]", entries.join(", ")));
+    }
     match accounts::of_spec(&spec.genesis.accounts) {
         Ok(found) if found.is_empty() => {}
         Ok(found) => {

@@ -22,7 +22,7 @@ pub struct RunningNode {
 /// The credentials of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
-    /// Without credentials.
+    /// For a method that needs no administrator. A group with a permission read may still need the credentials of one.
     Public,
     /// As an administrator of its agency.
     Admin,

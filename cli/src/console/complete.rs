@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use althing_governance::setting_names;
+use althing_types::permissions::Permission;
 
 use super::table::{self, Kind};
 
@@ -68,6 +69,7 @@ fn candidates(kind: Kind, prefix: &str, words: &Completions, functions: Option<&
         Kind::EndPoint => known(&[&words.end_points]),
         Kind::Key => with_prefix(setting_names().map(str::to_owned), prefix),
         Kind::Boolean => with_prefix(["true", "false"].map(str::to_owned).into_iter(), prefix),
+        Kind::Permission => with_prefix(Permission::ALL.iter().map(ToString::to_string), prefix),
         Kind::Command => with_prefix(table::rows().map(|row| row.name.to_owned()), prefix),
         Kind::Artifact | Kind::Registered => with_prefix(words.contracts.keys().cloned(), prefix),
         Kind::Function => known(functions.as_slice()),
@@ -75,6 +77,7 @@ fn candidates(kind: Kind, prefix: &str, words: &Completions, functions: Option<&
         Kind::Signer => known(&[&words.agencies, &words.stored]),
         Kind::Sql => with_prefix(SQL_WORDS.split(' ').map(str::to_owned), prefix),
         Kind::Value
+        | Kind::Grantee
         | Kind::Version
         | Kind::Table
         | Kind::KeyFile

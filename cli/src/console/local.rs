@@ -91,7 +91,7 @@ impl ConsoleBackend for LocalConsole {
         let found = found.context("it does not run any more")?;
         let ports = &found.process.ports;
         let client = match access {
-            Access::Public => NodeClient::new(ports.rpc, ports.metrics)?,
+            Access::Public => NodeClient::reader(found)?,
             Access::Admin => NodeClient::with_timeout(ports.rpc, ports.metrics, ADMIN_TIMEOUT)?.with_admin_token(found),
         };
         client.post(path, request).await

@@ -351,6 +351,7 @@ mod tests {
             endpoint: None,
         };
         MachineReport {
+            permissions: vec![],
             nodes: Vec::new(),
             groups: vec![group],
         }

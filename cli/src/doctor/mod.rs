@@ -43,7 +43,7 @@ pub(crate) async fn run(global: &GlobalArgs) -> anyhow::Result<bool> {
         let Some(found) = report.nodes.iter().find(of_it) else {
             continue;
         };
-        let client = NodeClient::new(node.process.ports.rpc, node.process.ports.metrics)?;
+        let client = NodeClient::reader(node)?;
         let metrics = client.metrics().await.unwrap_or_default();
         let snapshot = NodeSnapshot {
             node,

@@ -117,10 +117,17 @@ async fn send(view: &LocalView, group: &GroupReport, height: u64) -> bool {
         if !is_member || process.namespace.as_str() != group.namespace || node.pid.is_none() {
             continue;
         }
-        let Ok(client) = NodeClient::new(process.ports.rpc, process.ports.metrics) else {
+        let Ok(client) = NodeClient::reader(&node) else {
             continue;
         };
         if first_block::send(&client, &genesis.genesis, height).await.is_ok() {
+            return true;
+        }
+        if let Ok(key) = view.governance_key(&process.namespace, &process.agency)
+            && first_block::send_as(&client, &genesis.genesis, height, &key)
+                .await
+                .is_ok()
+        {
             return true;
         }
     }

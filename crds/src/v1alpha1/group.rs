@@ -11,6 +11,7 @@ use super::agency::SignedWishes;
 use super::common::Attestation;
 use super::genesis_account::GenesisAccount;
 use super::node::ServiceType;
+use super::permissions::{AgreedPermission, GenesisPermissions, PermissionStatus};
 
 /// Accepts a genesis that is not recorded yet, is unchanged, or only gains its hash (absent optional fields must stay absent). A genesis
 /// that differs from the record may be reverted. A test checks that the rule lists every field.
@@ -34,6 +35,8 @@ const GENESIS_IS_IMMUTABLE: &str = "!has(oldSelf.status) || !has(oldSelf.status.
     && (!has(self.spec.genesis.accounts) || self.spec.genesis.accounts == oldSelf.spec.genesis.accounts) \
     && has(self.spec.genesis.committee) == has(oldSelf.spec.genesis.committee) \
     && (!has(self.spec.genesis.committee) || self.spec.genesis.committee == oldSelf.spec.genesis.committee) \
+    && has(self.spec.genesis.permissions) == has(oldSelf.spec.genesis.permissions) \
+    && (!has(self.spec.genesis.permissions) || self.spec.genesis.permissions == oldSelf.spec.genesis.permissions) \
     && has(self.spec.genesis.predeploys) == has(oldSelf.spec.genesis.predeploys) \
     && (!has(self.spec.genesis.predeploys) || self.spec.genesis.predeploys == oldSelf.spec.genesis.predeploys))";
 
@@ -149,6 +152,9 @@ pub struct GroupGenesis {
     /// The committee that votes on changes. Without one, any account may propose changes, as in FISCO.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub committee: Option<GenesisCommittee>,
+    /// The clients that may read and the accounts that may send and deploy, until `agreed.permissions` changes them. Needs a committee.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub permissions: Option<GenesisPermissions>,
     /// Accounts with a balance, and contracts with their storage, in block 0; at most 192 KiB of JSON in all. `althing genesis accounts`
     /// writes this list from a file of geth, Besu or Parity.
     // An atomic list: with a key, the API server would repeat every address and storage key in `managedFields`.
@@ -314,6 +320,11 @@ pub struct Agreed {
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["key".to_string()]))]
     pub system_config: Vec<AgreedSetting>,
+    /// The permissions to read, send and deploy.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 3))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["permission".to_string()]))]
+    pub permissions: Vec<AgreedPermission>,
 }
 
 /// The role a node should have.
@@ -394,7 +405,7 @@ pub struct GroupLocal {
     pub service: Option<GroupService>,
 }
 
-/// The Service of a group. A client that it admits reaches every group of the nodes behind it.
+/// The Service of a group. A client that it admits reaches every group of the nodes behind it, subject to their permissions.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct GroupService {
@@ -468,6 +479,11 @@ pub struct GroupStatus {
     /// The number of sealers that can fail without stopping the group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults_tolerated: Option<i32>,
+    /// The permissions in force. Absent in a group that never had any, where everybody may read, send and deploy.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 3))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["permission".to_string()]))]
+    pub permissions: Vec<PermissionStatus>,
     /// Proposed changes that have not taken effect yet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
@@ -514,7 +530,7 @@ pub struct ChangeStatus {
     /// The identifier of the proposed change.
     #[schemars(length(max = 66))]
     pub id: String,
-    /// The nodeID, seat or configuration key to be changed.
+    /// The nodeID, seat, configuration key or permission to be changed.
     #[schemars(length(max = 160))]
     pub subject: String,
     /// The current value on the chain.

@@ -10,6 +10,7 @@ mod consortium;
 mod genesis_account;
 mod group;
 mod node;
+mod permissions;
 mod template;
 mod timestamp;
 
@@ -31,5 +32,6 @@ pub use node::{
     ExternalNode, LogLevel, Node, NodeListener, NodeLog, NodeP2p, NodeRpc, NodeSpec, NodeStatus, NodeStorage,
     ServiceType, StorageEngine,
 };
+pub use permissions::{AgreedPermission, GenesisPermissions, PermissionName, PermissionStatus};
 pub use template::{PullSecret, Template, Toleration};
 pub use timestamp::parse_timestamp;

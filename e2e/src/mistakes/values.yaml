@@ -35,6 +35,7 @@ around:
   Group:
     "agreed.members[]": {node: node-4, role: Observer, change: 1}
     "agreed.committee[]": {agency: agency-a, weight: 1, change: 1}
+    "agreed.permissions[]": {permission: deploy, allow: [everybody], change: 1}
     "agreed.systemConfig[]": {key: tx_count_limit, value: "900", change: 1}
     "genesis.accounts[]": {address: "0xc0dec0dec0dec0dec0dec0dec0dec0dec0dec0de", balance: "1000", code: "0x00"}
     genesis.committee: {seats: [{agency: agency-a}]}
@@ -127,6 +128,9 @@ values:
     "agreed.members[].force": {usual: true}
     "agreed.members[].node": {wrong: nobody, others: node-b}
     "agreed.members[].role": {usual: Sealer}
+    "agreed.permissions[].allow": {usual: [everybody], wrong: [somebody]}
+    "agreed.permissions[].change": {usual: 1, large: 99}
+    "agreed.permissions[].permission": {usual: deploy, wrong: moons}
     "agreed.systemConfig[].change": {usual: 1, large: 99}
     "agreed.systemConfig[].key": {usual: tx_gas_limit, wrong: moons}
     "agreed.systemConfig[].value": {usual: "800", small: "0", large: "99999999999999999999", wrong: many}
@@ -149,6 +153,9 @@ values:
     genesis.gasLimit: {usual: 100000000, small: 10000000, large: 9007199254740991}
     genesis.hash: {wrong: *hash, others: "$ledgergroup/group-2/status/genesisHash"}
     genesis.millisecondTimestamps: {usual: true}
+    genesis.permissions.deploy: {usual: [agency/agency-a], wrong: [agency/nobody]}
+    genesis.permissions.read: {usual: [everybody], wrong: [somebody]}
+    genesis.permissions.send: {usual: [everybody], wrong: [certificate/agency-a/sdk]}
     genesis.predeploys: {usual: [multicall3], wrong: [moons]}
     genesis.privacyContracts: {usual: true}
     genesis.protocolVersion: {usual: 1, large: 65535}

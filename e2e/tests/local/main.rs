@@ -20,6 +20,7 @@ mod listen;
 mod lists;
 mod load;
 mod membership;
+mod permissions;
 mod privacy;
 mod recovery;
 mod room;

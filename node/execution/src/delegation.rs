@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 
 use alloy_eips::eip7702::SignedAuthorization;
 use althing_crypto::{AccountSignature, Signer, Suite};
+use althing_types::permissions::Permission;
 use althing_types::{Address, StateError, U256};
 use revm::bytecode::Bytecode;
 use revm::context::{Block as _, ContextTr, JournalTr};
@@ -99,13 +100,19 @@ fn check(host: &mut Host<'_>, requests: &[Request]) -> Result<Option<DenialReaso
     if system::is_account_frozen(host, signer)? {
         return Ok(Some(DenialReason::Account(signer)));
     }
-    let may_deploy = system::may_deploy(host, signer, height)?;
+    if host.chain.checks_sender && !system::may_send(host, signer, None)? {
+        return Ok(Some(DenialReason::Unlisted(Permission::Send, signer)));
+    }
+    let no_deployer = system::check_deployer(host, signer, height)?;
     for request in requests.iter().filter(|request| !request.delegate.is_zero()) {
-        if !may_deploy {
-            return Ok(Some(DenialReason::Deployment(signer)));
+        if no_deployer.is_some() {
+            return Ok(no_deployer);
         }
         if system::is_account_frozen(host, request.authority)? {
             return Ok(Some(DenialReason::Account(request.authority)));
+        }
+        if !system::may_send(host, request.authority, None)? {
+            return Ok(Some(DenialReason::Unlisted(Permission::Send, request.authority)));
         }
     }
     Ok(None)

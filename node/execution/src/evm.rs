@@ -27,7 +27,7 @@ use revm::interpreter::{GasTracker, InitialAndFloorGas};
 use crate::denial::DenialReason;
 use crate::host::{CANCELLED, Host, HostContext};
 use crate::instructions::instructions;
-use crate::prices::CODE_BYTES_MAX;
+use crate::prices::{CODE_BYTES_MAX, SEND_CHECK_WORK};
 use crate::receipt::TransactionResult;
 use crate::recorder::Recorder;
 use crate::state::{ReadError, StateCache};
@@ -172,6 +172,9 @@ pub(crate) fn transact(
     host.chain.footprint.hold_listed(&host.tx.access_list);
     host.chain.is_fisco = matches!(purpose, Purpose::WithoutNonce | Purpose::FiscoCall);
     host.chain.has_write_rules = system::any_write_rules(host).map_err(TransactError::State)?;
+    // A call names any sender, and those who may only read make calls too.
+    let is_signed = matches!(purpose, Purpose::Transaction | Purpose::WithoutNonce);
+    host.chain.checks_sender = is_signed && system::is_sending_closed(host).map_err(TransactError::State)?;
     let mut handler = FeelessHandler {
         purpose,
         work,
@@ -206,7 +209,8 @@ impl<'a> Handler for FeelessHandler<'a> {
         gas: &mut InitialAndFloorGas,
     ) -> Result<(), TransactError> {
         // Before its lists are read: they are work too.
-        let (needed, accepted) = (intrinsic_work(gas, &evm.ctx.tx), self.work.own);
+        let check = u64::from(evm.ctx.chain.checks_sender) * SEND_CHECK_WORK;
+        let (needed, accepted) = (intrinsic_work(gas, &evm.ctx.tx) + check, self.work.own);
         if !evm.ctx.chain.meter.count(needed) {
             return Err(TransactError::IntrinsicWork { needed, accepted });
         }

@@ -60,7 +60,8 @@ fn begin(evm: &mut Machine<'_>, mut frame: FrameInit) -> Result<Option<FrameResu
         recorder.begin(&mut evm.ctx, &frame.frame_input);
     }
     let is_first = frame.depth == 0;
-    let Some(denied) = rights::check_frame(&mut evm.ctx, &frame).map_err(TransactError::State)? else {
+    let in_constructor = !is_first && matches!(evm.frame_stack.get().data, FrameData::Create(_));
+    let Some(denied) = rights::check_frame(&mut evm.ctx, &frame, in_constructor).map_err(TransactError::State)? else {
         if let FrameInput::Create(inputs) = &mut frame.frame_input {
             set_create_address(&mut evm.ctx, inputs)?;
         }
@@ -72,6 +73,7 @@ fn begin(evm: &mut Machine<'_>, mut frame: FrameInit) -> Result<Option<FrameResu
         transfers::record(&mut evm.ctx, transfer, result.as_ref());
         return Ok(result);
     };
+    evm.ctx.chain.refused = Some((denied, frame.depth));
     if is_first {
         evm.ctx.chain.denied = Some(denied);
         count_creation(evm)?;
@@ -99,9 +101,10 @@ fn resume<'a>(evm: &mut Machine<'a>) -> Result<FrameInitOrResult<<Machine<'a> as
     }
     let out_of_gas = || InterpreterAction::Return(InterpreterResult::new_oog(frame.interpreter.gas.limit(), 0));
     let action = action.unwrap_or_else(out_of_gas);
-    let next = frame.process_next_action::<_, TransactError>(host, action)?;
+    let mut next = frame.process_next_action::<_, TransactError>(host, action)?;
     frame.set_finished(next.is_result());
-    if next.is_result() {
+    if let ItemOrResult::Result(result) = &mut next {
+        rights::follow_refusal(host, frame.depth, result.interpreter_result_mut());
         release(frame);
     }
     Ok(next)

@@ -32,6 +32,10 @@ pub(crate) struct HostContext<'a> {
     pub(crate) hash: HashFn,
     /// Why the transaction as a whole is refused.
     pub(crate) denied: Option<DenialReason>,
+    /// The latest refusal after which no enclosing frame has succeeded, with the depth to which the failure has spread.
+    pub(crate) refused: Option<(DenialReason, usize)>,
+    /// Whether the sender needs the permission send: it has signed, and not everybody may send.
+    pub(crate) checks_sender: bool,
     /// FISCO's status number for a revert that is no refusal.
     pub(crate) revert_status: u32,
     /// Whether the transaction or call is in FISCO's format.
@@ -70,6 +74,8 @@ impl<'a> HostContext<'a> {
             cancel,
             hash,
             denied: None,
+            refused: None,
+            checks_sender: false,
             revert_status: status::REVERT,
             is_fisco: false,
             handles: Handles::default(),
@@ -89,6 +95,7 @@ impl<'a> HostContext<'a> {
     /// Begins a transaction that may do so much work, in a block that has loaded so much code.
     pub(crate) fn reset(&mut self, work: u64, code_bytes: u64) {
         self.denied = None;
+        self.refused = None;
         self.revert_status = status::REVERT;
         self.handles = Handles::default();
         self.meter = Meter::new(work);

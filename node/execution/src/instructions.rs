@@ -78,6 +78,7 @@ fn sstore<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
             if interpreter.input.depth() == 0 {
                 host.chain.denied = Some(denied);
             }
+            host.chain.refused = Some((denied, interpreter.input.depth()));
             let output = host.chain.output_of(denied);
             let action = InterpreterAction::new_return(InstructionResult::Revert, output, interpreter.gas);
             interpreter.bytecode.set_action(action);

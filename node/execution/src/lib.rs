@@ -65,6 +65,7 @@ pub use receipt::status;
 pub use recorder::{TraceTooLong, Tracer, TracerError};
 pub use replay::trace_block;
 pub use revert::decode_revert_reason;
+pub use rights::SendPermission;
 pub use sender::{SenderError, fisco_signature, is_replay_protected, recover};
 pub use system::{
     CHAIN_GOVERNANCE, CONSENSUS, CRYPTO, GOVERNANCE, LIFE_CYCLE, PERMISSION, PROTOCOL_VERSION_MAX, SYSTEM_CONFIG,

@@ -51,6 +51,8 @@ pub(crate) const CODE_BYTE_WORK: u64 = 40;
 pub(crate) const AUTHORIZATION_WORK: u64 = 21_000;
 /// The surcharge on a call to a delegated account, whose check for freezing hashes its address.
 pub(crate) const DELEGATED_CALL_WORK: u64 = 300;
+/// The check of an account against a closed permission send, which reads a cold word. The prices of creations and authorisations cover theirs.
+pub(crate) const SEND_CHECK_WORK: u64 = 2_100;
 /// A receipt keeps the output of a transaction that did this much work for each byte of it. Bytes from storage or from the
 /// transaction's input always cost more; untouched memory costs next to nothing, and would fill the disk of every node.
 pub(crate) const OUTPUT_BYTE_WORK: u64 = 8;

@@ -1,7 +1,8 @@
 //! Permission checks on every transaction, call, creation and storage write. The contracts in `system/` own the lists. Checks change no
 //! state, and read only a word or two per block when no rules exist.
 
-use althing_types::{Address, Bytes, StateError};
+use althing_types::permissions::Permission;
+use althing_types::{Address, Bytes, RecoveredTransaction, StateError, StateReader, U256};
 use revm::context::{Block, JournalTr, Transaction};
 use revm::handler::FrameResult;
 use revm::interpreter::interpreter_action::{FrameInit, FrameInput};
@@ -9,10 +10,15 @@ use revm::interpreter::{CallOutcome, CreateOutcome, Gas, InstructionResult, Inte
 
 use crate::denial::DenialReason;
 use crate::host::Host;
-use crate::{prices, system};
+use crate::transaction::of_envelope;
+use crate::{InvalidReason, prices, system};
 
 /// Returns the reason to deny a call or creation, if any. The signer's permissions apply at every call depth.
-pub(crate) fn check_frame(host: &mut Host<'_>, frame: &FrameInit) -> Result<Option<DenialReason>, StateError> {
+pub(crate) fn check_frame(
+    host: &mut Host<'_>,
+    frame: &FrameInit,
+    in_constructor: bool,
+) -> Result<Option<DenialReason>, StateError> {
     // The transaction's authorisations were refused.
     if frame.depth == 0 && host.chain.denied.is_some() {
         return Ok(host.chain.denied);
@@ -22,6 +28,12 @@ pub(crate) fn check_frame(host: &mut Host<'_>, frame: &FrameInit) -> Result<Opti
     let checks_sender = frame.depth == 0 && !system::is_authorised_by_content(&host.tx);
     if checks_sender && system::is_account_frozen(host, account)? {
         return Ok(Some(DenialReason::Account(account)));
+    }
+    if frame.depth == 0 && host.chain.checks_sender && !system::is_of_a_node(&host.tx) {
+        let to = host.tx.kind.to().copied();
+        if !system::may_send(host, account, to)? {
+            return Ok(Some(DenialReason::Unlisted(Permission::Send, account)));
+        }
     }
     match &frame.frame_input {
         FrameInput::Call(inputs) => {
@@ -39,15 +51,29 @@ pub(crate) fn check_frame(host: &mut Host<'_>, frame: &FrameInit) -> Result<Opti
                 if system::is_account_frozen(host, contract)? {
                     return Ok(Some(DenialReason::Account(contract)));
                 }
+                // Otherwise an account that has lost the permission would go on acting through any sender that has it.
+                if system::is_sending_closed(host)? {
+                    host.chain.meter.count(prices::SEND_CHECK_WORK);
+                    if !system::may_send(host, contract, None)? {
+                        return Ok(Some(DenialReason::Unlisted(Permission::Send, contract)));
+                    }
+                }
                 contract = delegate;
             }
             let is_frozen = has_code && system::is_contract_frozen(host, contract)?;
             Ok(is_frozen.then_some(DenialReason::Contract(contract)))
         }
-        FrameInput::Create(_) => {
+        // The creation that runs this code was permitted, and its creator has chosen the code. Code that it calls gains nothing.
+        FrameInput::Create(_) if in_constructor => Ok(None),
+        FrameInput::Create(inputs) => {
             let height = host.block.number().saturating_to();
-            let may = system::may_deploy(host, account, height)?;
-            Ok((!may).then_some(DenialReason::Deployment(account)))
+            let denied = system::check_deployer(host, account, height)?;
+            if denied.is_none() || frame.depth == 0 {
+                return Ok(denied);
+            }
+            // Under DELEGATECALL this is the proxy, so nobody becomes a factory by borrowing the code of one.
+            let creator = inputs.caller();
+            Ok((!system::is_factory(host, creator)?).then_some(DenialReason::NoFactory { account, creator }))
         }
         FrameInput::Empty => Ok(None),
     }
@@ -67,6 +93,66 @@ pub(crate) fn check_write(host: &mut Host<'_>, contract: Address) -> Result<Opti
     let (account, height) = (host.tx.caller(), host.block.number().saturating_to());
     let may = system::may_write(host, contract, account, height)?;
     Ok((!may).then_some(DenialReason::Write { account, contract }))
+}
+
+/// Notes the end of a frame. If failures lead from a refusal up to the transaction's revert, its output names the refusal: factories
+/// and wallets replace the data of a failed call with their own.
+pub(crate) fn follow_refusal(host: &mut Host<'_>, depth: usize, result: &mut InterpreterResult) {
+    let Some((reason, _)) = host.chain.refused.filter(|(_, reached)| *reached > depth) else {
+        return;
+    };
+    host.chain.refused = (!result.is_ok()).then_some((reason, depth));
+    if depth == 0 && result.result == InstructionResult::Revert {
+        result.output = reason.output_after(&result.output, host.chain.hash);
+    }
+}
+
+/// The permission send of one state, for checks before execution. A block may see another.
+#[derive(Clone, Copy)]
+pub struct SendPermission<'a> {
+    state: &'a dyn StateReader,
+    mask: U256,
+}
+
+impl std::fmt::Debug for SendPermission<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("SendPermission").finish_non_exhaustive()
+    }
+}
+
+impl<'a> SendPermission<'a> {
+    /// Reads one word.
+    pub fn of(state: &'a dyn StateReader) -> Result<Self, StateError> {
+        let mask = system::send_mask_in(state)?;
+        Ok(Self { state, mask })
+    }
+
+    /// Returns the reason for a pool to refuse a transaction, if any. Proofs of life pass from any account, but only `from_node`:
+    /// a client could fill blocks with false ones.
+    pub fn check(
+        &self,
+        recovered: &RecoveredTransaction,
+        from_node: bool,
+    ) -> Result<Option<InvalidReason>, StateError> {
+        if self.mask.is_zero() {
+            return Ok(None);
+        }
+        let transaction = of_envelope(&recovered.transaction, recovered.sender, 0);
+        if from_node && system::is_of_a_node(&transaction) {
+            return Ok(None);
+        }
+        let denied = self.check_account(recovered.sender, transaction.kind.to().copied())?;
+        Ok(denied.map(|reason| InvalidReason::NotPermitted(reason.to_string())))
+    }
+
+    pub(crate) fn check_account(
+        &self,
+        account: Address,
+        to: Option<Address>,
+    ) -> Result<Option<DenialReason>, StateError> {
+        let may = system::may_send_in(self.state, self.mask, account, to)?;
+        Ok((!may).then_some(DenialReason::Unlisted(Permission::Send, account)))
+    }
 }
 
 /// The end of a call or a creation that never began: it reverts, so its gas goes back.

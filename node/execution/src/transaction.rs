@@ -112,6 +112,9 @@ pub enum InvalidReason {
     /// Contracts sign nothing (EIP-3607).
     #[error("sender not an eoa: {sender} holds code")]
     SenderHasCode { sender: Address },
+    /// Its sender lacks the permission send. Only a pool refuses it for that; in a block it fails.
+    #[error("{0}")]
+    NotPermitted(String),
     /// Anything else the EVM refuses.
     #[error("{0}")]
     Other(String),
@@ -129,7 +132,7 @@ pub(crate) fn environment(recovered: &RecoveredTransaction, limits: &BlockLimits
     TxEnv { gas_limit, ..asked }
 }
 
-fn of_envelope(transaction: &Transaction, sender: Address, gas: u64) -> TxEnv {
+pub(crate) fn of_envelope(transaction: &Transaction, sender: Address, gas: u64) -> TxEnv {
     let envelope = match transaction.envelope() {
         Envelope::Ethereum(envelope) => envelope,
         Envelope::Fisco(transaction) => return of_fisco(transaction, sender, gas),

@@ -14,7 +14,7 @@ sol! {
     interface Interface {
         /// Votes for a role: 0 free, 1 observer, 2 sealer. `number` is the number of the change among those of the node,
         /// `seen` the height of the newest block that was known when it was decided: where the account has voted on it or taken its vote back
-        /// since, or the committee was changed, it is void. So are the next five.
+        /// since, or the committee was changed, it is void. So are the next six.
         function voteRole(string node, uint8 role, uint64 number, bool force, uint64 seen) returns (int256 code, string reason);
         /// Votes for the weight of a seat; 0 takes it away.
         function voteWeight(address account, uint32 weight, uint64 number, uint64 seen) returns (int256 code, string reason);
@@ -26,7 +26,9 @@ sol! {
         function voteOperator(address account, bool operator, uint64 number, uint64 seen) returns (int256 code, string reason);
         /// Votes for an account to be frozen, or not to be any more.
         function voteAccount(address account, bool frozen, uint64 number, uint64 seen) returns (int256 code, string reason);
-        /// Takes a vote on a node's role back: the one of the block of this height, and no other. So do the next five.
+        /// Votes for all entries of `read`, `send` or `deploy`: with commas between them, or `nobody`.
+        function votePermission(string permission, string entries, uint64 number, uint64 seen) returns (int256 code, string reason);
+        /// Takes a vote on a node's role back: the one of the block of this height, and no other. So do the next six.
         function withdrawRole(string node, uint64 votedIn) returns (int256 code, string reason);
         /// Takes a vote on a seat's weight back.
         function withdrawWeight(address account, uint64 votedIn) returns (int256 code, string reason);
@@ -38,6 +40,8 @@ sol! {
         function withdrawOperator(address account, uint64 votedIn) returns (int256 code, string reason);
         /// Takes a vote on whether an account is frozen back.
         function withdrawAccount(address account, uint64 votedIn) returns (int256 code, string reason);
+        /// Takes a vote on a permission back.
+        function withdrawPermission(string permission, uint64 votedIn) returns (int256 code, string reason);
         /// Retries an approved change that was deferred.
         function advance(bytes32 id) returns (int256 code, string reason);
         /// Proves that a node lives and holds a block.
@@ -53,7 +57,22 @@ sol! {
         /// The governance state, as [`crate::Governance::encode`] has it.
         function state() view returns (bytes);
     }
+
+    /// Althing's own functions at 0x1005, for the permissions `send` and `deploy`. A refused call reverts with a sentence.
+    interface Lists {
+        /// Puts accounts on the list of the caller, who must be an administrator. Returns how many were not on it.
+        function addAccounts(string permission, address[] accounts) returns (uint256);
+        /// Takes them off, and returns how many were on it.
+        function removeAccounts(string permission, address[] accounts) returns (uint256);
+        /// Up to [`LISTED_MAX`] accounts of a list, after its first `skip`.
+        function listAccounts(string permission, address administrator, uint64 skip) view returns (address[]);
+        /// Whether an account has the permission, by any entry or list.
+        function isPermitted(string permission, address account) view returns (bool);
+    }
 }
+
+/// The accounts in one answer of `listAccounts`.
+pub const LISTED_MAX: u64 = 1_000;
 
 pub use Interface::*;
 
@@ -106,6 +125,13 @@ pub fn vote(ballot: &Ballot, seen: u64) -> Bytes {
             seen,
         }
         .abi_encode(),
+        ChangeRequest::Permission(permission, grantees) => votePermissionCall {
+            permission: permission.to_string(),
+            entries: grantees.to_string(),
+            number,
+            seen,
+        }
+        .abi_encode(),
     };
     call.into()
 }
@@ -131,6 +157,11 @@ pub fn withdraw(subject: &Subject, voted_in: u64) -> Bytes {
         .abi_encode(),
         Subject::Operator(account) => withdrawOperatorCall {
             account: *account,
+            votedIn: voted_in,
+        }
+        .abi_encode(),
+        Subject::Permission(permission) => withdrawPermissionCall {
+            permission: permission.to_string(),
             votedIn: voted_in,
         }
         .abi_encode(),

@@ -2,6 +2,7 @@
 
 use alloy_primitives::keccak256;
 use alloy_rlp::{Encodable, RlpDecodable, RlpEncodable};
+use althing_types::permissions::{Grantees, Permission};
 use althing_types::{Address, B256, NodeId};
 
 use crate::Role;
@@ -27,6 +28,8 @@ pub enum Subject {
     Operator(Address),
     /// Whether an account is frozen.
     Account(Address),
+    /// The grantees of a permission, as a whole.
+    Permission(Permission),
 }
 
 impl Subject {
@@ -44,6 +47,7 @@ impl Subject {
             Self::Config(key) => (3, key.as_bytes().to_vec()),
             Self::Operator(account) => (4, account.to_vec()),
             Self::Account(account) => (5, account.to_vec()),
+            Self::Permission(permission) => (6, vec![*permission as u8]),
         }
     }
 
@@ -55,6 +59,7 @@ impl Subject {
             3 => Some(Self::Config(String::from_utf8(name.to_vec()).ok()?)),
             4 => Some(Self::Operator(Address::new(name.try_into().ok()?))),
             5 => Some(Self::Account(Address::new(name.try_into().ok()?))),
+            6 => Permission::from_number(u8::from_be_bytes(name.try_into().ok()?)).map(Self::Permission),
             _ => None,
         }
     }
@@ -71,15 +76,21 @@ pub enum Value {
     Text(String),
     /// Whether an account is an operator, or is frozen.
     Flag(bool),
+    /// Of a permission.
+    Grantees(Grantees),
 }
 
 impl Value {
+    /// The kind of [`Self::Grantees`], which a stored vote names by a place.
+    pub(crate) const GRANTEES: u8 = 4;
+
     pub(crate) fn parts(&self) -> (u8, Vec<u8>) {
         match self {
             Self::Role(role) => (0, vec![*role as u8]),
             Self::Number(number) => (1, number.to_be_bytes().to_vec()),
             Self::Text(text) => (2, text.as_bytes().to_vec()),
             Self::Flag(is) => (3, vec![u8::from(*is)]),
+            Self::Grantees(grantees) => (Self::GRANTEES, grantees.to_bytes()),
         }
     }
 
@@ -109,6 +120,8 @@ pub enum ChangeRequest {
     Operator(Address, bool),
     /// That an account is frozen, or is not.
     Frozen(Address, bool),
+    /// That exactly these have a permission.
+    Permission(Permission, Grantees),
 }
 
 impl ChangeRequest {
@@ -121,6 +134,9 @@ impl ChangeRequest {
             (Subject::Config(key), Value::Text(text)) => Self::Config(key.clone(), text.clone()),
             (Subject::Operator(account), Value::Flag(is)) => Self::Operator(*account, *is),
             (Subject::Account(account), Value::Flag(frozen)) => Self::Frozen(*account, *frozen),
+            (Subject::Permission(permission), Value::Grantees(grantees)) => {
+                Self::Permission(*permission, grantees.clone())
+            }
             _ => return None,
         })
     }
@@ -133,6 +149,7 @@ impl ChangeRequest {
             Self::Config(key, _) => Subject::Config(key.clone()),
             Self::Operator(account, _) => Subject::Operator(*account),
             Self::Frozen(account, _) => Subject::Account(*account),
+            Self::Permission(permission, _) => Subject::Permission(*permission),
         }
     }
 
@@ -143,6 +160,7 @@ impl ChangeRequest {
             Self::Weight(_, number) | Self::Threshold(number) => Value::Number(*number),
             Self::Config(_, text) => Value::Text(text.clone()),
             Self::Operator(_, is) | Self::Frozen(_, is) => Value::Flag(*is),
+            Self::Permission(_, grantees) => Value::Grantees(grantees.clone()),
         }
     }
 }

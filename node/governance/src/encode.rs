@@ -3,9 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable};
+use althing_types::permissions::Grantees;
 use althing_types::recovery::RecoveredHeight;
 use althing_types::{Address, B256, FaultModel, NodeId};
 
+use crate::permissions::PermissionsDocument;
 use crate::records::{ApprovedChange, BlockedReason, LapsedChange, Lease, Place, Vote};
 use crate::{BlockTime, Governance, Role, Setting, Subject, Value};
 
@@ -166,6 +168,7 @@ impl Governance {
             role: *role as u8,
             proof_ms: self.proofs.get(node).copied().unwrap_or(0),
         });
+        let proposed = self.proposed_grantees();
         let document = Document {
             fault_model: match self.fault_model {
                 FaultModel::Byzantine => None,
@@ -179,7 +182,11 @@ impl Governance {
             epoch: self.epoch,
             config: self.config.iter().map(config_row).collect(),
             counters: self.counters.iter().filter_map(counter_row).collect(),
-            votes: self.votes.iter().flat_map(vote_rows).collect(),
+            votes: self
+                .votes
+                .iter()
+                .flat_map(|votes| vote_rows(votes, &proposed))
+                .collect(),
             ended: self.ended.iter().map(ended_row).collect(),
             approved: self.approved.iter().map(approved_row).collect(),
             lapsed: self.lapsed.iter().map(lapsed_row).collect(),
@@ -190,6 +197,9 @@ impl Governance {
             recoveries: (!self.recoveries.is_empty()).then(|| self.recoveries.clone()),
         };
         let mut bytes = vec![LAYOUT];
+        if let Some(permissions) = PermissionsDocument::of(&self.permissions, &proposed) {
+            permissions.encode(&mut bytes);
+        }
         document.encode(&mut bytes);
         bytes
     }
@@ -218,7 +228,13 @@ impl Governance {
                 found: bytes.first().copied(),
             });
         };
-        let found = Document::decode(&mut rest)?.value()?;
+        // Of two lists, the first holds the permissions.
+        let permissions = if alloy_rlp::Header::decode(&mut &*rest)?.length_with_payload() < rest.len() {
+            PermissionsDocument::decode(&mut rest)?
+        } else {
+            PermissionsDocument::default()
+        };
+        let found = Document::decode(&mut rest)?.value(permissions)?;
         // Encoding again refuses unsorted and repeated rows, which the maps would silently accept.
         if rest.is_empty() && found.encode() == bytes {
             Ok(found)
@@ -229,7 +245,8 @@ impl Governance {
 }
 
 impl Document {
-    fn value(self) -> Result<Governance, DecodeError> {
+    fn value(self, permissions: PermissionsDocument) -> Result<Governance, DecodeError> {
+        let (permissions, proposed) = permissions.value().ok_or(DecodeError::Form("a permission"))?;
         let mut members = BTreeMap::new();
         let mut proofs = BTreeMap::new();
         for row in self.members {
@@ -242,8 +259,12 @@ impl Document {
         let mut votes: BTreeMap<Subject, BTreeMap<Address, Vote>> = BTreeMap::new();
         for row in self.votes {
             let subject = subject(row.kind, &row.subject)?;
+            let to = match (row.to_kind, row.to.as_slice()) {
+                (Value::GRANTEES, [place]) => proposed.get(usize::from(*place)).cloned().map(Value::Grantees),
+                (kind, bytes) => Value::from_parts(kind, bytes),
+            };
             let vote = Vote {
-                to: Value::from_parts(row.to_kind, &row.to).ok_or(DecodeError::Form("a vote's value"))?,
+                to: to.ok_or(DecodeError::Form("a vote's value"))?,
                 force: row.force,
                 at: BlockTime {
                     height: row.height,
@@ -294,6 +315,7 @@ impl Document {
             recoveries: self.recoveries.unwrap_or_default(),
             operators,
             frozen,
+            permissions,
             sealers_changed_at: Some(self.sealers_changed_at).filter(|height| *height != 0),
             events: vec![],
         })
@@ -347,9 +369,19 @@ fn counter_row((subject, number): (&Subject, &u64)) -> Option<CounterRow> {
     })
 }
 
-fn vote_rows<'a>((subject, votes): (&'a Subject, &'a BTreeMap<Address, Vote>)) -> impl Iterator<Item = VoteRow> + 'a {
-    votes.iter().map(|(account, vote)| {
-        let ((kind, subject), (to_kind, to)) = (subject.parts(), vote.to.parts());
+fn vote_rows<'a>(
+    (subject, votes): (&'a Subject, &'a BTreeMap<Address, Vote>),
+    proposed: &'a [&'a Grantees],
+) -> impl Iterator<Item = VoteRow> + 'a {
+    votes.iter().map(move |(account, vote)| {
+        let (kind, subject) = subject.parts();
+        let (to_kind, to) = match &vote.to {
+            Value::Grantees(grantees) => {
+                let place = proposed.iter().position(|found| *found == grantees);
+                (Value::GRANTEES, vec![place.unwrap_or_default() as u8])
+            }
+            other => other.parts(),
+        };
         VoteRow {
             kind,
             subject,

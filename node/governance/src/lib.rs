@@ -18,6 +18,7 @@ pub mod fisco_abi;
 mod lease;
 pub mod logs;
 mod membership;
+mod permissions;
 mod proof;
 mod records;
 mod recovery;

@@ -29,6 +29,7 @@ pub fn subject_name(subject: &Subject) -> String {
         Subject::Config(key) => format!("configuration {key}"),
         Subject::Operator(account) => format!("operator {account:#x}"),
         Subject::Account(account) => format!("account {account:#x}"),
+        Subject::Permission(permission) => format!("permission {permission}"),
     }
 }
 

@@ -42,7 +42,13 @@ impl Governance {
             + map_bytes(&self.lapsed)
             + map_bytes(&self.operators);
         let short = self.frozen.len() + self.line.len() + self.recoveries.len();
-        768 * (self.votes.len() + self.approved.len()) + 256 * votes + 64 * short + rows
+        let lists = self
+            .permissions
+            .stated()
+            .map(|(_, grantees)| grantees)
+            .chain(self.proposed_grantees());
+        let grantees: usize = lists.map(|grantees| grantees.entries().len()).sum();
+        768 * (self.votes.len() + self.approved.len()) + 256 * (votes + grantees) + 64 * short + rows
     }
 }
 

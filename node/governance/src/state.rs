@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use althing_types::permissions::Permissions;
 use althing_types::recovery::RecoveredHeight;
 use althing_types::{Address, B256, FaultModel, Genesis, NodeId, SealerSet};
 
@@ -25,6 +26,8 @@ impl GovernanceLimits {
     pub const OPERATORS: usize = 256;
     /// Accounts that a change was ever about, as operators and as frozen ones: each keeps its number for good.
     pub const ACCOUNTS: usize = 4_096;
+    /// Different lists that open votes ask for, for one permission.
+    pub const PROPOSALS: usize = 3;
     /// Letters of a reason.
     pub const REASON_BYTES: usize = 128;
     /// Bytes of all of it. Everything else at its limit fits; the numbers of changes, one for every node and seat that ever had one,
@@ -63,6 +66,7 @@ pub struct Governance {
     /// The operators, with the first block in which they are.
     pub(crate) operators: BTreeMap<Address, u64>,
     pub(crate) frozen: BTreeSet<Address>,
+    pub(crate) permissions: Permissions,
     /// The last block that changed the sealers of the next one.
     pub(crate) sealers_changed_at: Option<u64>,
     /// Events since the last [`Self::take_events`]; not part of the state.
@@ -94,6 +98,7 @@ impl Governance {
             recoveries: vec![],
             operators: BTreeMap::new(),
             frozen: BTreeSet::new(),
+            permissions: genesis.permissions.clone(),
             sealers_changed_at: None,
             events: vec![],
         }
@@ -244,6 +249,7 @@ impl Governance {
             Subject::Config(key) => Value::Text(self.config(key).unwrap_or_default().to_owned()),
             Subject::Operator(account) => Value::Flag(self.operators.contains_key(account)),
             Subject::Account(account) => Value::Flag(self.frozen.contains(account)),
+            Subject::Permission(permission) => Value::Grantees(self.permissions.get(*permission).clone()),
         }
     }
 

@@ -42,7 +42,7 @@ impl Governance {
         }
         self.check_not_stale(now, &account, &subject, seen)?;
         // Checked at every vote: the state may have changed since the first one.
-        self.check_request(&ballot.request)?;
+        self.check_request(&account, &ballot.request)?;
         self.check_capacity(&account, &subject)?;
         self.check_counter_limit(&subject)?;
         let vote = Vote {
@@ -184,7 +184,7 @@ impl Governance {
     }
 
     /// Checks that the requested change is allowed.
-    fn check_request(&self, request: &ChangeRequest) -> Result<(), GovernanceRefusal> {
+    fn check_request(&self, voter: &Address, request: &ChangeRequest) -> Result<(), GovernanceRefusal> {
         // First, because an unset key reads as "": an empty value must be refused as invalid, not as unchanged.
         if let ChangeRequest::Config(key, value) = request {
             crate::config::check_setting(key, value)?;
@@ -209,6 +209,7 @@ impl Governance {
                 Err(GovernanceRefusal::SeatCannotBeFrozen(*account))
             }
             ChangeRequest::Frozen(..) => Ok(()),
+            ChangeRequest::Permission(permission, grantees) => self.check_proposal(voter, *permission, grantees),
         }
     }
 
@@ -383,6 +384,7 @@ impl Governance {
             ChangeRequest::Operator(account, false) => drop(self.operators.remove(account)),
             ChangeRequest::Frozen(account, true) => drop(self.frozen.insert(*account)),
             ChangeRequest::Frozen(account, false) => drop(self.frozen.remove(account)),
+            ChangeRequest::Permission(permission, grantees) => self.permissions.set(*permission, grantees.clone()),
         }
         if subject.changes_committee() {
             self.begin_epoch(now);

@@ -1,4 +1,4 @@
-//! Identifies a client and decides whether it may administer the node.
+//! Identifies a client and decides whether it may read a group or administer the node.
 //!
 //! | listener | administrators |
 //! | --- | --- |
@@ -12,6 +12,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use althing_types::config::ADMIN_TOKEN_FILE;
+use althing_types::permissions::Grantees;
 use http::uri::Authority;
 use http::{HeaderMap, HeaderValue, header};
 use parking_lot::Mutex;
@@ -83,6 +84,13 @@ impl Access {
             Self::Loopback if token.is_presented_in(headers) => Self::Token,
             other => other.clone(),
         }
+    }
+
+    /// Whether a group with these readers answers it. Administrators can read the node's disk, and the operator needs the state to vote.
+    pub(crate) fn may_read(&self, readers: &Grantees) -> bool {
+        let is_named =
+            || matches!(self, Self::Authenticated(client) if readers.name_client(&client.agency, &client.name));
+        readers.is_open() || is_named() || self.is_administrator()
     }
 
     /// Whether it may ask administrative methods.
@@ -197,5 +205,36 @@ pub(crate) struct ClientRegistration {
 impl Drop for ClientRegistration {
     fn drop(&mut self) {
         self.clients.0.lock().remove(&self.number);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_types::permissions::Permission;
+
+    use super::*;
+
+    #[test]
+    fn a_reader_is_known_by_its_agency_or_by_agency_and_name() {
+        let readers = Grantees::parse(Permission::Read, "agency/a,certificate/b/audit").unwrap();
+        for (agency, name, role, own_agency, may) in [
+            ("a", "any", "sdk", false, true),
+            ("b", "audit", "sdk", false, true),
+            ("b", "b-sdk", "sdk", true, false),
+            ("c", "audit", "sdk", false, false),
+            ("c", "a", ADMIN, false, false),
+            ("c", "c-admin", ADMIN, true, true),
+        ] {
+            let access = Access::Authenticated(Arc::new(Client {
+                role: Some(role.to_owned()),
+                agency: agency.to_owned(),
+                name: name.to_owned(),
+                own_agency,
+            }));
+            assert_eq!(access.may_read(&readers), may, "{access:?}");
+        }
+        for access in [Access::Loopback, Access::WebPage, Access::Plain, Access::Anonymous] {
+            assert!(!access.may_read(&readers) && access.may_read(&Grantees::default()));
+        }
     }
 }

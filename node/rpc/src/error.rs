@@ -122,6 +122,7 @@ impl From<GroupUnavailable> for RpcError {
         let code = match error {
             GroupUnavailable::Missing(_) | GroupUnavailable::NotMember(_) => NOT_FOUND,
             GroupUnavailable::NotReady(_) => UNAVAILABLE,
+            GroupUnavailable::NotPermitted(_) => UNAUTHORIZED,
         };
         Self::new(code, error.to_string())
     }

@@ -18,12 +18,12 @@ pub(crate) struct Method {
 }
 
 impl Method {
-    /// Fails if the method is administrative and the client is no administrator.
+    /// Fails if the method is administrative and the client is no administrator, or if the client may read no group.
     pub(crate) fn authorize(&self, session: &Session) -> Result<(), RpcError> {
         if self.administrative {
             session.access.authorize_admin(self.name)
         } else {
-            Ok(())
+            session.authorize_node()
         }
     }
 }

@@ -33,7 +33,7 @@ pub(crate) fn prepare(
     if let Some(Err(error)) = path.map(|id| connection.context.node.group(id)) {
         return Err(match error {
             GroupUnavailable::NotReady(_) => Box::new(refusal(StatusCode::SERVICE_UNAVAILABLE, &error.into())),
-            GroupUnavailable::Missing(_) | GroupUnavailable::NotMember(_) => not_found(&error.into()),
+            _ => not_found(&error.into()),
         });
     }
     let websocket = request.headers().contains_key(header::UPGRADE);

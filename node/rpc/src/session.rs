@@ -7,10 +7,10 @@ use althing_types::GroupId;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use crate::backend::{Cancel, GroupBackend, GroupUnavailable, NodeBackend};
+use crate::backend::{Cancel, GroupBackend, GroupUnavailable, HOW_TO_READ, NodeBackend};
 use crate::client::Access;
 use crate::decode_queue::DecodeQueues;
-use crate::error::{INTERNAL, NOT_FOUND, RpcError, UNAVAILABLE};
+use crate::error::{INTERNAL, NOT_FOUND, RpcError, UNAUTHORIZED, UNAVAILABLE};
 use crate::eth::{FilterStore, MissedHeads, NonceQueries, ReceiptWaits};
 use crate::flow_control::FlowControl;
 use crate::limits::Limits;
@@ -98,11 +98,35 @@ impl Session {
     /// from them that its node has left.
     pub(crate) fn group_of(&self, id: GroupId) -> Result<Arc<dyn GroupBackend>, GroupUnavailable> {
         let group = self.context.node.group(id)?;
+        if !self.access.may_read(&group.readers()) {
+            return Err(GroupUnavailable::NotPermitted(id));
+        }
         if group.is_member() || self.access.is_administrator() {
             Ok(group)
         } else {
             Err(GroupUnavailable::NotMember(id))
         }
+    }
+
+    /// Whether the permission read of a group admits this client; none if the group does not run.
+    pub(crate) fn may_read(&self, id: GroupId) -> Option<bool> {
+        let group = self.context.node.group(id).ok()?;
+        Some(self.access.may_read(&group.readers()))
+    }
+
+    /// Fails if groups run here and this client may read none of them. It then learns nothing about the node either, such as its peers.
+    pub(crate) fn authorize_node(&self) -> Result<(), RpcError> {
+        let mut verdicts = self
+            .context
+            .node
+            .groups()
+            .into_iter()
+            .filter_map(|id| self.may_read(id));
+        if verdicts.next() != Some(false) || verdicts.any(|may| may) {
+            return Ok(());
+        }
+        let message = format!("permission read admits this client to no group of this node; {HOW_TO_READ}");
+        Err(RpcError::new(UNAUTHORIZED, message))
     }
 
     /// The id of that group.

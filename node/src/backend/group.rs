@@ -11,6 +11,7 @@ use althing_rpc::backend::{
     Head, HeaderView, LogCursor, LogEntry, LogFilter, LogPage, LogSearch, MinedReceipt, MinedTransaction, PeerHead,
     PoolContent, PoolStatus, Simulation, SimulationOutcome, SubmitError, SyncStatus, Totals, TraceError, TraceOptions,
 };
+use althing_types::permissions::Grantees;
 use althing_types::{
     Account, Address, B256, Bytes, CommitCertificate, NodeId, Receipt, RecoveredTransaction, StateReader, U256,
 };
@@ -72,6 +73,10 @@ impl GroupBackend for GroupRpc {
 
     fn is_member(&self) -> bool {
         self.group.is_member()
+    }
+
+    fn readers(&self) -> Grantees {
+        self.group.assembler().active_config().readers()
     }
 
     fn head(&self) -> Head {

@@ -59,6 +59,7 @@ fn invalid(reason: InvalidReason) -> SubmitError {
         InvalidReason::GasLimit { found, accepted } => SubmitError::GasOverLimit { found, limit: accepted },
         InvalidReason::IntrinsicGas { found, needed } => SubmitError::IntrinsicGas { found, needed },
         InvalidReason::InsufficientFunds { balance, value } => SubmitError::InsufficientFunds { balance, cost: value },
+        InvalidReason::NotPermitted(why) => SubmitError::NotPermitted(why),
         other => SubmitError::Invalid(other.to_string()),
     }
 }

@@ -1,4 +1,4 @@
-//! The system configuration that applies to the next block. Like the sealers, it follows from the state after the head. It is read when the
+//! The system configuration that applies to the next block, and the readers. Like the sealers, they follow from the state after the head. They are read when the
 //! group is opened and updated after every block.
 
 use std::sync::Arc;
@@ -6,6 +6,7 @@ use std::sync::Arc;
 use althing_execution::{BlockLimits, governance};
 use althing_governance::{Governance, SystemConfig};
 use althing_ledger::Ledger;
+use althing_types::permissions::{Grantees, Permission};
 use althing_types::{StateError, StateReader};
 use arc_swap::ArcSwap;
 
@@ -15,6 +16,7 @@ pub struct ActiveConfig {
     genesis: SystemConfig,
     block_bytes: u64,
     next: Arc<ArcSwap<SystemConfig>>,
+    readers: Arc<ArcSwap<Grantees>>,
 }
 
 impl ActiveConfig {
@@ -22,17 +24,32 @@ impl ActiveConfig {
     pub(super) fn of(ledger: &Ledger) -> Result<Self, StateError> {
         let genesis = SystemConfig::from(ledger.genesis());
         let found = governance(&ledger.state_latest())?;
+        let readers = found.as_ref().map(Self::readers_in).unwrap_or_default();
         let next = found.map_or(genesis, |found| found.system_config(&genesis));
         Ok(Self {
             genesis,
             block_bytes: ledger.genesis().block_bytes,
             next: Arc::new(ArcSwap::from_pointee(next)),
+            readers: Arc::new(ArcSwap::from_pointee(readers)),
         })
     }
 
     /// The configuration that applies to the next block.
     pub fn config(&self) -> SystemConfig {
         **self.next.load()
+    }
+
+    /// The grantees of the permission read.
+    pub fn readers(&self) -> Grantees {
+        Grantees::clone(&self.readers.load())
+    }
+
+    pub(super) fn readers_in(governance: &Governance) -> Grantees {
+        governance.permissions().get(Permission::Read).clone()
+    }
+
+    pub(super) fn set_readers(&self, readers: Grantees) {
+        self.readers.store(Arc::new(readers));
     }
 
     /// The limits of the next block.

@@ -13,6 +13,7 @@ use althing_execution::{
 };
 use althing_governance::{RecoveryRefusal, SystemConfig};
 use althing_ledger::{Ledger, LedgerError, PreparedState};
+use althing_types::permissions::Grantees;
 use althing_types::{
     Address, B256, Block, Bytes, HaltCause, Header, NodeId, RecoveredTransaction, SealerSet, Section, StateReader,
     Transaction,
@@ -42,6 +43,8 @@ pub struct SealedBlock {
     pub next_sealers: SealerSet,
     /// The configuration that applies to the next block.
     pub next_config: SystemConfig,
+    /// The grantees of the permission read, if the block changes the governance state.
+    pub next_readers: Option<Grantees>,
     /// The sealers and observers of that height; none when the block changed nothing about them.
     pub next_members: Option<BTreeSet<NodeId>>,
     /// The recovery it carries.
@@ -326,6 +329,7 @@ impl Assembler {
         let governance = changed_governance(&ledger.state_latest(), &executed.changes);
         let governance = governance.map_err(|error| AssembleError::Fatal(HaltReason::storage(error)))?;
         let next_config = self.active_config.after(governance.as_ref());
+        let next_readers = governance.as_ref().map(ActiveConfig::readers_in);
         let next_members = governance.as_ref().map(members);
         let first = transactions.first().map(|recovered| &recovered.transaction);
         let carried = self.carried_in(ledger, parent, first)?;
@@ -376,6 +380,7 @@ impl Assembler {
             prepared,
             next_sealers,
             next_config,
+            next_readers,
             next_members,
             carried,
             seconds: 0.0,

@@ -19,6 +19,7 @@ pub mod genesis;
 pub mod halt;
 pub mod identity;
 pub mod ini_file;
+pub mod permissions;
 pub mod receipt;
 pub mod recovery;
 pub mod sealers;

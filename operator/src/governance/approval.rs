@@ -102,6 +102,12 @@ fn effect(state: &Governance, request: &ChangeRequest) -> String {
             format!("transactions of {account} have no effect until a vote unfreezes it")
         }
         ChangeRequest::Frozen(account, false) => format!("transactions of {account} take effect again"),
+        ChangeRequest::Permission(permission, grantees) => {
+            let (before, after) = (state.permissions().get(*permission).entries(), grantees.entries());
+            let added = after.difference(before).map(|entry| format!("adds {entry}"));
+            let removed = before.difference(after).map(|entry| format!("removes {entry}"));
+            added.chain(removed).collect::<Vec<_>>().join("; ")
+        }
         ChangeRequest::Config(key, _) => match state.config(key) {
             Some(value) => format!("{key} was set to {value}"),
             None => format!("{key} has the value of the genesis"),

@@ -5,6 +5,9 @@ use std::fmt;
 use althing_governance::{Role, Value};
 use serde::{Deserialize, Serialize};
 
+/// Letters of a value that a status holds.
+const VALUE_LETTERS: usize = 64;
+
 /// A change that is voted on, carried out, or declared and not possible.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -80,5 +83,9 @@ pub fn value_text(value: &Value) -> String {
         Value::Text(text) => text.clone(),
         Value::Flag(true) => "Yes".to_owned(),
         Value::Flag(false) => "No".to_owned(),
+        Value::Grantees(grantees) => match grantees.to_string() {
+            text if text.len() <= VALUE_LETTERS => text,
+            _ => format!("{} entries", grantees.entries().len()),
+        },
     }
 }

@@ -7,6 +7,7 @@ use althing_governance::{Ballot, ChangeRequest, Governance, Role};
 use althing_types::{Address, NodeId};
 
 use crate::name::{AgencyName, NodeName};
+use crate::permissions::{of_name, resolve};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
@@ -88,9 +89,20 @@ pub fn entries(
         let request = ChangeRequest::Config(setting.key.clone(), setting.value.clone());
         entry(field, request, setting.change, false)
     });
+    let permissions = agreed.permissions.iter().map(|declared| {
+        let permission = of_name(declared.permission);
+        let field = format!("spec.agreed.permissions[{permission}]");
+        let grantees = resolve(permission, &declared.allow, accounts).map_err(|error| format!("{field}: {error}"))?;
+        entry(
+            field,
+            ChangeRequest::Permission(permission, grantees),
+            declared.change,
+            false,
+        )
+    });
     let mut resolved = vec![];
     let mut unresolved = vec![];
-    for entry in members.chain(seats).chain(settings) {
+    for entry in members.chain(seats).chain(settings).chain(permissions) {
         match entry {
             Ok(entry) => resolved.push(entry),
             Err(why) => unresolved.push(why),
@@ -114,7 +126,7 @@ pub fn requested_entries(
     let agreed = Agreed {
         members: wishes.members.clone(),
         committee: seat.into_iter().collect(),
-        system_config: vec![],
+        ..Agreed::default()
     };
     entries(Some(&agreed), nodes, accounts).0
 }

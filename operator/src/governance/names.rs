@@ -31,6 +31,7 @@ impl Names<'_> {
             Subject::Config(key) => key.clone(),
             Subject::Operator(account) => format!("operator {account}"),
             Subject::Account(account) => format!("frozen {account}"),
+            Subject::Permission(permission) => format!("permission {permission}"),
         }
     }
 

@@ -13,6 +13,7 @@ mod contracts;
 mod group;
 mod membership;
 mod names;
+mod permissions;
 mod query;
 mod read;
 mod send;
@@ -107,6 +108,7 @@ impl<P: ConsoleBackend> Session<P> {
             Action::Send(function) => self.send(command.row.name, function, arguments).await,
             Action::Read(view) => self.read(command.row.name, view, arguments).await.map(Reply::from),
             Action::Contract(action) => self.contract(action, arguments).await,
+            Action::Permission(action) => self.permission(command.row.name, action, arguments).await,
             Action::Sql => self.sql(arguments).await.map(Reply::from),
             Action::Trace => self.trace(arguments).await,
             Action::Connections => self.connections().map(Reply::from),

@@ -48,11 +48,23 @@ impl<P: ConsoleBackend> Session<P> {
         let hash = outcome.hash.unwrap_or_default().to_string();
         let code = self.result_code(&node, command, &call, outcome.returned())?;
         let wish = function.change_request(arguments);
+        self.sent(&node, command, hash, code, wish.as_ref()).await
+    }
+
+    /// The reply to a transaction that returned this code, with the state of its vote if it is one.
+    pub(super) async fn sent(
+        &self,
+        node: &RunningNode,
+        command: &'static str,
+        hash: String,
+        code: i64,
+        wish: Option<&ChangeRequest>,
+    ) -> Result<Reply, Refusal> {
         let mut sent = SentTransaction { hash, vote: None };
         let mut note = None;
-        if let Some(wish) = &wish {
+        if let Some(wish) = wish {
             match code {
-                0 => sent.vote = Some(self.tally(&node, command, wish).await?),
+                0 => sent.vote = Some(self.tally(node, command, wish).await?),
                 _ => note = self.describe_effect(wish),
             }
         }
@@ -147,13 +159,16 @@ impl<P: ConsoleBackend> Session<P> {
 
     /// How far a vote that was recorded has come.
     async fn tally(&self, node: &RunningNode, command: &'static str, wish: &ChangeRequest) -> anyhow::Result<Tally> {
+        Ok(self.count_votes(&self.chain_view(node).await?, command, wish))
+    }
+
+    pub(super) async fn chain_view(&self, node: &RunningNode) -> anyhow::Result<ChainView> {
         let path = format!("/group/{}", self.group);
         let response = self
             .backend
             .request(node, &path, &rpc::state_request(), Access::Public)
             .await?;
-        let view = rpc::parse_state(&response).context("read the state of the vote")?;
-        Ok(self.count_votes(&view, command, wish))
+        rpc::parse_state(&response).context("read the state of the vote")
     }
 
     fn count_votes(&self, view: &ChainView, command: &'static str, wish: &ChangeRequest) -> Tally {
@@ -179,6 +194,7 @@ impl<P: ConsoleBackend> Session<P> {
             ChangeRequest::Role(..)
             | ChangeRequest::Config(..)
             | ChangeRequest::Operator(..)
+            | ChangeRequest::Permission(..)
             | ChangeRequest::Frozen(..) => "",
         };
         Tally {
@@ -206,6 +222,7 @@ impl<P: ConsoleBackend> Session<P> {
             ChangeRequest::Weight(..)
             | ChangeRequest::Threshold(_)
             | ChangeRequest::Operator(..)
+            | ChangeRequest::Permission(..)
             | ChangeRequest::Frozen(..) => None,
         }
     }

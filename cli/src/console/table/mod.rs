@@ -8,10 +8,11 @@ mod groups;
 mod membership;
 mod own;
 mod parameter;
+mod permissions;
 mod spec;
 
 pub(super) use parameter::{Arity, Kind};
-pub(super) use spec::{Action, CommandSpec, ContractAction, ResultFormat, RpcQuery, Section};
+pub(super) use spec::{Action, CommandSpec, ContractAction, PermissionAction, ResultFormat, RpcQuery, Section};
 
 /// Every command, by section.
 pub(super) fn rows() -> impl Iterator<Item = &'static CommandSpec> {
@@ -21,6 +22,7 @@ pub(super) fn rows() -> impl Iterator<Item = &'static CommandSpec> {
         membership::ROWS,
         groups::ROWS,
         governance::ROWS,
+        permissions::ROWS,
         accounts::ROWS,
         own::ROWS,
     ];

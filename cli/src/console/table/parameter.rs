@@ -2,6 +2,7 @@
 
 use althing_governance::setting_names;
 use althing_operator::governance::Names;
+use althing_types::permissions::Permission;
 use althing_types::{GroupId, NodeId};
 
 use crate::console::argument::Argument;
@@ -74,6 +75,10 @@ pub(crate) enum Kind {
     Key,
     /// A value of the system configuration; its key comes before it.
     Setting,
+    /// Read, send or deploy.
+    Permission,
+    /// An entry of the permission before it.
+    Grantee,
     /// The weight of a seat.
     Weight,
     /// A threshold.
@@ -130,6 +135,10 @@ impl Kind {
             Self::Key => "tx_count_limit, tx_gas_limit, consensus_timeout or heartbeat",
             Self::Setting => {
                 "1 to 100000 for tx_count_limit, 10000000 to 2^53 - 1 for tx_gas_limit, 3 to 60 for consensus_timeout, 0 to 3600 for heartbeat"
+            }
+            Self::Permission => "read, send or deploy",
+            Self::Grantee => {
+                "everybody or agency/NAME; for read certificate/AGENCY/NAME; otherwise account/0x... or administrator/0x...; for deploy factory/0x..."
             }
             Self::Weight => "a whole number from 1 to 1000000",
             Self::Percent => "a whole number from 50 to 99",
@@ -201,7 +210,11 @@ impl Kind {
             Self::Deployed if word == "latest" => Some(Argument::Latest),
             Self::Deployed => address().map(Argument::Address),
             Self::KeyFile => word.ends_with(".pem").then(|| Argument::Text(word.to_owned())),
-            Self::Value => Some(Argument::Text(word.to_owned())),
+            Self::Permission => word
+                .parse::<Permission>()
+                .is_ok()
+                .then(|| Argument::Text(word.to_owned())),
+            Self::Value | Self::Grantee => Some(Argument::Text(word.to_owned())),
             Self::Artifact | Self::Function | Self::Registered | Self::Version | Self::Table | Self::Signer => {
                 (!word.is_empty()).then(|| Argument::Text(word.to_owned()))
             }

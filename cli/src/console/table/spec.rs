@@ -95,6 +95,8 @@ pub(in crate::console) enum Action {
     Read(View),
     /// A user's contract is deployed, called or named.
     Contract(ContractAction),
+    /// One of the permissions read, send and deploy is shown or changed.
+    Permission(PermissionAction),
     /// The line is an SQL statement.
     Sql,
     /// The calls of a transaction are shown.
@@ -129,6 +131,17 @@ pub(in crate::console) enum ContractAction {
     CallNamed,
     Register,
     Query,
+}
+
+/// The commands about permissions. The last three concern an administrator's list.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::console) enum PermissionAction {
+    List,
+    Grant,
+    Revoke,
+    AddAccounts,
+    RemoveAccounts,
+    ListAccounts,
 }
 
 /// A method of a node's RPC.

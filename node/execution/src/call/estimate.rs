@@ -6,8 +6,8 @@ use althing_types::state::EMPTY_CODE_HASH;
 use revm::context::result::{ExecutionResult, HaltReason};
 
 use super::{AccessList, CallContext, CallError, CallRequest, Halt, OverriddenState, allowance, run};
-use crate::InvalidReason;
 use crate::receipt::TransactionResult;
+use crate::{InvalidReason, SendPermission};
 use althing_types::StateReader as _;
 
 /// Gas of a plain transfer.
@@ -40,6 +40,12 @@ pub enum GasEstimate {
 /// until it is narrow. A request that runs out of gas with everything it may have is [`CallError::Allowance`] or
 /// [`CallError::TransactionCap`].
 pub fn estimate_gas(context: &CallContext<'_>, request: &CallRequest) -> Result<GasEstimate, CallError> {
+    // Unlike a call, an estimate is for a transaction. Without `from`, its sender is not known.
+    let denied = SendPermission::of(context.state)?.check_account(request.from, request.to)?;
+    if let Some(denied) = denied.filter(|_| !request.from.is_zero()) {
+        let (output, status) = (denied.output(context.rules.evm_hash()), denied.status());
+        return Ok(GasEstimate::Revert { output, status });
+    }
     let mut high = allowance(context, request);
     if is_plain_transfer(context, request)? && high >= TRANSFER_GAS && succeeds(context, request, TRANSFER_GAS)? {
         return Ok(GasEstimate::Gas(TRANSFER_GAS));

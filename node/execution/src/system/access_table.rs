@@ -111,8 +111,13 @@ impl Table {
     }
 
     pub(super) fn rows<W: StorageReader>(self, storage: &mut W) -> Result<Vec<Row>, W::Error> {
+        self.page(storage, 0, u64::MAX)
+    }
+
+    /// Up to `count` rows after the first `skip`.
+    pub(super) fn page<W: StorageReader>(self, storage: &mut W, skip: u64, count: u64) -> Result<Vec<Row>, W::Error> {
         let mut rows = vec![];
-        for index in 0..self.len(storage)? {
+        for index in skip..self.len(storage)?.min(skip.saturating_add(count)) {
             let word = storage.read(PERMISSION, self.row(index))?;
             rows.push(row_in(word));
         }

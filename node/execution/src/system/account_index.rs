@@ -1,4 +1,4 @@
-//! A copy of the operators and frozen accounts in single storage words, so that a transaction checks its sender without decoding the
+//! A copy of the operators, frozen accounts and permissions in single storage words, so that a transaction checks its sender without decoding the
 //! governance value.
 
 use std::collections::BTreeSet;
@@ -10,15 +10,17 @@ use althing_types::{Address, U256};
 use super::access_table::Table;
 use super::addresses::CHAIN_GOVERNANCE;
 use super::budget::ContractError;
+use super::permits::VotedPermits;
 use super::storage::{Storage, StorageReader, slot_of};
 
 /// The slot with the number of frozen accounts. While it is zero, a check reads nothing else.
 const FROZEN_COUNT: U256 = U256::ZERO;
 
-/// Operators and frozen accounts before a call.
+/// Operators, frozen accounts and permissions before a call.
 pub(super) struct AccountSnapshot {
     operators: BTreeSet<Address>,
     frozen: BTreeSet<Address>,
+    permits: VotedPermits,
 }
 
 impl AccountSnapshot {
@@ -26,6 +28,7 @@ impl AccountSnapshot {
         Self {
             operators: governance.operators().keys().copied().collect(),
             frozen: governance.frozen().clone(),
+            permits: VotedPermits::of(governance),
         }
     }
 
@@ -39,6 +42,7 @@ impl AccountSnapshot {
         for account in now.operators.symmetric_difference(&self.operators) {
             write_operator(storage, *account, now.operators.contains(account))?;
         }
+        self.permits.write_changes(storage, &now.permits)?;
         if now.frozen == self.frozen {
             return Ok(());
         }

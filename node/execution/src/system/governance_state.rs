@@ -9,6 +9,7 @@ use super::account_index::AccountSnapshot;
 use super::addresses::GOVERNANCE;
 use super::budget::{Budget, ContractError};
 use super::call::{Call, Reply};
+use super::permits::VotedPermits;
 use super::storage::READ_GAS;
 use super::{events, governance_layout};
 use crate::host::Host;
@@ -45,12 +46,13 @@ pub(super) fn update(
     Ok(reply)
 }
 
-/// The words of the value in block 0.
+/// The words of the value in block 0, and those of its permissions.
 pub(crate) fn genesis_storage(governance: &Governance) -> impl Iterator<Item = ((Address, U256), U256)> {
     let words = governance_layout::words(governance).into_iter();
     words
         .filter(|(_, word)| !word.is_zero())
         .map(|(slot, word)| ((GOVERNANCE, slot), word))
+        .chain(VotedPermits::of(governance).genesis_storage())
 }
 
 /// The governance value, with the words that it is in.

@@ -24,6 +24,7 @@ mod dispatch;
 mod events;
 mod governance_layout;
 mod governance_state;
+mod permits;
 mod reasons;
 mod recovery;
 mod recovery_transaction;
@@ -35,8 +36,8 @@ mod tests;
 mod user_table;
 
 pub(crate) use checks::{
-    any_write_rules, is_account_frozen, is_authorised_by_content, is_contract_frozen, may_deploy, may_write,
-    record_creation,
+    any_write_rules, check_deployer, is_account_frozen, is_authorised_by_content, is_contract_frozen, is_factory,
+    is_of_a_node, is_sending_closed, may_send, may_send_in, may_write, record_creation, send_mask_in,
 };
 pub(crate) use contracts::parallel_config::Declaration;
 pub(crate) use contracts::{is_contract, is_refused};

@@ -1,7 +1,7 @@
 //! The storage of system contracts: metered for calls, unmetered for permission checks.
 
 use alloy_primitives::keccak256;
-use althing_types::{Address, Bytes, StateError, U256};
+use althing_types::{Address, Bytes, StateError, StateReader, U256};
 use revm::context::{Block, ContextTr, JournalTr, Transaction};
 use revm::interpreter::InstructionResult;
 
@@ -191,6 +191,15 @@ impl StorageReader for UnmeteredReader<'_, '_> {
             Some(word) => Ok(word.present_value),
             None => journal.database.parent_storage(contract, slot),
         }
+    }
+}
+
+/// Outside of execution, as for a pool.
+impl StorageReader for &dyn StateReader {
+    type Error = StateError;
+
+    fn read(&mut self, contract: Address, slot: U256) -> Result<U256, StateError> {
+        self.storage(&contract, &slot)
     }
 }
 

@@ -2,12 +2,14 @@
 
 use althing_governance::fisco_abi::DEPLOY_TABLE;
 use althing_types::Bytes;
+use althing_types::permissions::Permission;
 
 use super::access_table::Table;
 use super::budget::ContractError;
 use super::codes::{DONE, NO_PERMISSION};
+use super::permits;
 use super::rows::Rows;
-use super::storage::Storage;
+use super::storage::{Storage, UnmeteredReader};
 use crate::tables::prices::{CREATION_GAS, PRINTED_BYTE_GAS, fields_gas};
 use crate::tables::{Condition, Exception, Fields, Schema, check_key, json, stored_name};
 
@@ -39,7 +41,9 @@ pub(super) fn create(
     if rows.at(storage, 0)?.is_some() {
         return Ok(TABLE_EXISTS);
     }
-    if !is_writable(storage, DEPLOY_TABLE)? {
+    let mask = permits::mask(&mut UnmeteredReader(storage.context), Permission::Deploy)?;
+    let (signer, height) = (storage.signer(), storage.height());
+    if !permits::may_deploy(storage, mask, signer, height)? {
         return Ok(NO_PERMISSION);
     }
     rows.append(storage, &row)?;

@@ -13,6 +13,7 @@ use althing_execution::{
     status,
 };
 use althing_governance::abi::aliveCall;
+use althing_types::permissions::Permission;
 use althing_types::{Address, Bytes, FiscoRequest, RecoveredTransaction, StateReader, Transaction, U256};
 
 use crate::standard::suite::lifecycle::{freeze, unfreeze};
@@ -121,6 +122,23 @@ fn delegate_runs_on_the_account_s_storage_until_cleared() {
     assert_eq!(chain.delegate(8, Address::ZERO), status::OK);
     chain.call(sender(9), owner(), words(&[5, 6]));
     assert_eq!((chain.owner_s_code(), chain.slots(owner())), (Bytes::new(), 2));
+}
+
+#[test]
+fn an_account_that_may_not_send_acts_through_no_delegate() {
+    let (mut chain, store) = delegated(STORE);
+    chain.permit(Permission::Send, &format!("account/{}", sender(8)));
+    let (status, output, _) = chain.call(sender(8), owner(), words(&[1, 2]));
+    assert_eq!(status, status::PERMISSION_DENIED);
+    let why = decode_revert_reason(&output).unwrap();
+    assert!(why.contains(&format!("{:#x} may not send", owner())), "{why}");
+    assert_eq!(chain.delegate(9, Address::ZERO), status::PERMISSION_DENIED);
+    assert_eq!(chain.owner_s_code(), designator(store));
+    assert_eq!(chain.delegate(8, Address::ZERO), status::OK);
+    assert_eq!(chain.delegate(8, store), status::PERMISSION_DENIED);
+    chain.permit(Permission::Send, &format!("account/{},account/{}", sender(8), owner()));
+    assert_eq!(chain.delegate(8, store), status::OK);
+    assert_eq!(chain.call(sender(8), owner(), words(&[1, 2])).0, status::OK);
 }
 
 #[test]

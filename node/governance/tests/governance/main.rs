@@ -8,5 +8,6 @@ mod fixture;
 mod histories;
 mod leases;
 mod membership;
+mod permissions;
 mod recovery;
 mod votes;

@@ -15,6 +15,7 @@ mod trace;
 
 use std::sync::Arc;
 
+use althing_types::permissions::Grantees;
 use althing_types::{
     Account, Address, B256, Bytes, CommitCertificate, GroupId, NodeId, Receipt, RecoveredTransaction, U256,
 };
@@ -77,7 +78,14 @@ pub enum GroupUnavailable {
     /// The group exists and is not running yet or any more.
     #[error("group {0} is not ready")]
     NotReady(GroupId),
+    /// The group's permission read does not admit the client.
+    #[error("permission read of group {0} does not admit this client; {HOW_TO_READ}")]
+    NotPermitted(GroupId),
 }
+
+/// The remedy for a client without the permission read.
+pub(crate) const HOW_TO_READ: &str = "show a client certificate that it names, or on a plain loopback port the node's admin token \
+    (`Authorization: Bearer TOKEN`); a vote of the committee can add an agency or a certificate";
 
 /// One node, as a server of its groups.
 pub trait NodeBackend: Send + Sync {
@@ -111,6 +119,8 @@ pub trait GroupBackend: Send + Sync {
     fn is_member(&self) -> bool {
         true
     }
+    /// The grantees of the permission read after the last committed block. Cheap.
+    fn readers(&self) -> Grantees;
     /// The last committed block. Cheap.
     fn head(&self) -> Head;
     /// The header of a block. Cheap.

@@ -102,6 +102,9 @@ pub enum SubmitError {
     /// Its account has a transaction with this randomid, in one of the last blocks or in the pool.
     #[error("randomid already used: the account has another transaction with randomid {0}")]
     RandomIdUsed(U256),
+    /// Its sender lacks the permission send; the text says so.
+    #[error("{0}")]
+    NotPermitted(String),
     /// The pool is full.
     #[error("txpool is full")]
     PoolFull,

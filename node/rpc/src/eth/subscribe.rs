@@ -196,6 +196,9 @@ impl Subscription {
 
     /// Hands notifications to the transport. They count as unread from now on.
     async fn send(&self, messages: Vec<Box<RawValue>>) -> Result<(), EndReason> {
+        if self.session.may_read(self.group.info().group) == Some(false) {
+            return Err("permission read of the group no longer admits this client");
+        }
         let bytes = |message: &RawValue| message.get().len();
         let unread = &self.session.flow.unread;
         let mut unsent = unread.reserve(messages.iter().map(|message| bytes(message)).sum());

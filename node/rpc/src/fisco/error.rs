@@ -36,6 +36,7 @@ pub(super) fn group(error: GroupUnavailable) -> RpcError {
         GroupUnavailable::Missing(_) => GROUP_MISSING,
         GroupUnavailable::NotMember(_) => NOT_IN_GROUP,
         GroupUnavailable::NotReady(_) => NOT_READY,
+        GroupUnavailable::NotPermitted(_) => return error.into(),
     };
     RpcError::new(code, error.to_string())
 }

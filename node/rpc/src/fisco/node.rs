@@ -45,9 +45,11 @@ pub(super) fn client_version(call: &Call<'_>) -> Answer {
     })
 }
 
-/// `getGroupList`.
+/// `getGroupList`, without the groups that the client may not read.
 pub(super) fn group_list(call: &Call<'_>) -> Answer {
-    call.answer(&call.session.context.node.groups())
+    let mut groups = call.session.context.node.groups();
+    groups.retain(|id| call.session.may_read(*id) != Some(false));
+    call.answer(&groups)
 }
 
 /// `getNodeIDList`: this node and its peers. The group that it names does not matter.

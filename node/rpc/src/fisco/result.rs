@@ -69,6 +69,7 @@ pub(super) const fn refusal_status(error: &SubmitError) -> Option<u32> {
         SubmitError::GasOverLimit { .. } => 9,
         SubmitError::RandomIdUsed(_) => 15,
         SubmitError::BlockLimit { .. } => 16,
+        SubmitError::NotPermitted(_) => 25,
         SubmitError::PoolFull => 28,
         SubmitError::Invalid(_) => 29,
         SubmitError::AlreadyKnown => ALREADY_KNOWN,

@@ -289,6 +289,7 @@ impl Executor {
             prepared,
             next_sealers,
             next_config,
+            next_readers,
             next_members,
             carried,
             seconds,
@@ -318,6 +319,9 @@ impl Executor {
         let active_config = context.assembler.active_config();
         let less_gas = next_config.gas < active_config.config().gas;
         active_config.set(next_config);
+        if let Some(readers) = next_readers {
+            active_config.set_readers(readers);
+        }
         if let Some(members) = next_members {
             context.outlet.audience().set(members);
             context.local_settings.warn_of_votes(&context.ledger, active_config);

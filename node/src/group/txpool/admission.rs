@@ -89,6 +89,7 @@ impl PoolError {
             Self::NotReady(_) => "not_ready",
             Self::Invalid(InvalidReason::RandomIdUsed(_)) => "randomid_used",
             Self::Invalid(InvalidReason::BlockLimit { .. }) => "block_limit",
+            Self::Invalid(InvalidReason::NotPermitted(_)) => "not_permitted",
             Self::Invalid(_) => "invalid",
             Self::Decode(_) => "malformed",
             Self::Sender(_) => "signature",

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use althing_execution::{InvalidReason, SenderError};
+use althing_execution::{InvalidReason, SendPermission, SenderError};
 use althing_ledger::Ledger;
 use althing_types::{Address, B256, Bytes, RecoveredTransaction, StateReader, Transaction, U256};
 use parking_lot::{Mutex, MutexGuard};
@@ -76,11 +76,17 @@ impl TxPool {
         let now_ms = self.clock.monotonic_ms();
         let mut pool = self.lock();
         let state = ledger.state_latest();
+        let permission = SendPermission::of(&state);
+        let from_node = origin == Origin::OWN || !origin.is_ours();
         let answers = admitted
             .into_iter()
             .map(|admitted| {
                 let recovered = admitted?;
                 let hash = recovered.transaction.hash();
+                let denied = permission.clone().and_then(|it| it.check(&recovered, from_node));
+                if let Some(reason) = denied.map_err(|error| PoolError::State(error.to_string()))? {
+                    return Err(reason.into());
+                }
                 self.admission.used.check_id(&recovered)?;
                 self.admission
                     .check_room(&recovered.transaction, || pool.before(origin))?;

@@ -4,7 +4,7 @@
 //! JSON without white space, keys in alphabetical order, every default explicit but those of `accounts`, nodeIDs and accounts in lower case and
 //! ascending order. A document that is not written this way is refused, so that one value never has two hashes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -12,6 +12,7 @@ use super::{
     Accounts, Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, EvmOptions, FORMAT_VERSION, Genesis,
     GenesisAccount, GenesisError, Predeploy, Seat, StateKind, limits,
 };
+use crate::permissions::{Grantees, PermissionError, Permissions};
 use crate::{Address, B256, GroupId, HashFn, NodeId, SealerSet};
 
 /// Bytes a document may have: room for all sealers, seats and accounts that a genesis may have.
@@ -35,6 +36,8 @@ struct Document {
     group_id: GroupId,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     millisecond_timestamps: bool,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    permissions: BTreeMap<String, String>,
     predeploys: BTreeSet<Predeploy>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     privacy_contracts: bool,
@@ -168,6 +171,7 @@ impl From<&Genesis> for Document {
             account: format!("{:#x}", seat.account),
             weight: seat.weight,
         };
+        let permissions = genesis.permissions.stated();
         Self {
             accounts: genesis.accounts.clone(),
             block_bytes: genesis.block_bytes,
@@ -189,6 +193,9 @@ impl From<&Genesis> for Document {
             gas_limit: genesis.gas_limit,
             group_id: genesis.group_id,
             millisecond_timestamps: genesis.evm_options.millisecond_timestamps,
+            permissions: permissions
+                .map(|(permission, grantees)| (permission.to_string(), grantees.to_string()))
+                .collect(),
             predeploys: genesis.predeploys.clone(),
             privacy_contracts: genesis.evm_options.privacy_contracts,
             protocol_version: genesis.protocol_version,
@@ -240,7 +247,18 @@ impl Document {
                 seats: self.committee.seats.into_iter().map(seat).collect::<Result<_, _>>()?,
                 threshold: self.committee.threshold,
             },
+            permissions: permissions(&self.permissions)
+                .map_err(|error| GenesisError::Document(format!("has wrong permissions: {error}")))?,
             predeploys: self.predeploys,
         })
     }
+}
+
+fn permissions(stated: &BTreeMap<String, String>) -> Result<Permissions, PermissionError> {
+    let mut permissions = Permissions::default();
+    for (name, grantees) in stated {
+        let permission = name.parse()?;
+        permissions.set(permission, Grantees::parse(permission, grantees)?);
+    }
+    Ok(permissions)
 }

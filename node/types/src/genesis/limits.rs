@@ -105,6 +105,10 @@ fn check_accounts(genesis: &Genesis) -> Result<(), AccountsError> {
 fn check_committee(source: &str, genesis: &Genesis) -> Result<(), GenesisError> {
     let committee = &genesis.committee;
     if committee.seats.is_empty() {
+        if genesis.permissions.stated().next().is_some() {
+            let accepted = "permissions only with a committee, since without one any account could change them";
+            return Err(rule(source, "permissions", "given without a committee", accepted));
+        }
         return match committee.threshold {
             0 => Ok(()),
             found => Err(rule(source, "committee.threshold", found, "0 without seats")),

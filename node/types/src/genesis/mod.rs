@@ -24,6 +24,7 @@ use std::collections::BTreeSet;
 use alloy_primitives::address;
 use serde::{Deserialize, Serialize};
 
+use crate::permissions::Permissions;
 use crate::{Address, FaultModel, GroupId, SealerSet};
 
 /// The format version of the canonical document.
@@ -68,6 +69,8 @@ pub struct Genesis {
     pub block_bytes: u64,
     /// The accounts that vote on changes.
     pub committee: Committee,
+    /// The grantees of read, send and deploy until a vote changes them.
+    pub permissions: Permissions,
     /// The balances and contracts of block 0.
     pub accounts: Accounts,
     /// Contracts that exist from block 0 on.
@@ -98,6 +101,7 @@ impl Genesis {
             gas_limit: GAS_LIMIT_DEFAULT,
             block_bytes: BLOCK_BYTES_DEFAULT,
             committee: Committee::default(),
+            permissions: Permissions::default(),
             accounts: Accounts::default(),
             predeploys: BTreeSet::new(),
         })

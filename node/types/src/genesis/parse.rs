@@ -10,6 +10,7 @@ use super::{
 };
 use crate::ini_file::syntax::{boolean, choice, number, thousandths};
 use crate::ini_file::{IniError, IniFile, SectionReader};
+use crate::permissions::{Grantees, Permission, Permissions};
 use crate::{GroupId, NodeId, SealerSet};
 
 /// FISCO's chain id when nothing says otherwise.
@@ -55,6 +56,7 @@ pub fn parse_genesis(file_name: &str, text: &str) -> Result<Genesis, GenesisErro
     let committee = read_committee(file_name, file.section(&["committee"])?)?;
     let accounts = read_accounts(file_name, file.section(&["accounts"])?)?;
     let predeploys = read_predeploys(file.section(&["predeploy"])?)?;
+    let permissions = read_permissions(file.section(&["permissions"])?)?;
     ignore_fisco_only(&mut file)?;
     file.finish()?;
     let genesis = Genesis {
@@ -76,6 +78,7 @@ pub fn parse_genesis(file_name: &str, text: &str) -> Result<Genesis, GenesisErro
         block_bytes,
         accounts,
         committee,
+        permissions,
         predeploys,
     };
     limits::check(file_name, &genesis)?;
@@ -231,6 +234,18 @@ fn read_seat(text: &str) -> Option<Seat> {
         account: hex.parse().ok()?,
         weight,
     })
+}
+
+fn read_permissions(mut section: SectionReader) -> Result<Permissions, IniError> {
+    let mut permissions = Permissions::default();
+    for permission in Permission::ALL {
+        let accepted = "nobody, or up to 128 entries with commas between them (docs/permissions.md)";
+        let read = |text: &str| Grantees::parse(permission, text).ok();
+        let grantees = section.optional(&[permission.as_str()], accepted, read)?;
+        permissions.set(permission, grantees.unwrap_or_default());
+    }
+    section.finish()?;
+    Ok(permissions)
 }
 
 fn read_predeploys(mut section: SectionReader) -> Result<BTreeSet<Predeploy>, IniError> {

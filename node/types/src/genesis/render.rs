@@ -38,6 +38,12 @@ pub fn render_genesis(genesis: &Genesis) -> String {
             );
         }
     }
+    if genesis.permissions.stated().next().is_some() {
+        ini.section("permissions");
+        for (permission, grantees) in genesis.permissions.stated() {
+            ini.plain(permission.as_str(), grantees);
+        }
+    }
     if !genesis.accounts.is_empty() {
         ini.section("accounts").plain("list", genesis.accounts.json());
     }

@@ -7,6 +7,7 @@ use althing_types::genesis::{
     canonical_document, default_evm_chain_id, differences, genesis_hash, parse_canonical, parse_genesis,
     render_genesis,
 };
+use althing_types::permissions::{Grantees, Permission, Permissions};
 use althing_types::{Address, B256, GroupId, NodeId, SealerSet};
 use proptest::prelude::*;
 
@@ -81,6 +82,7 @@ fn genesis() -> impl Strategy<Value = Genesis> {
             },
             gas_limit: numbers.4,
             block_bytes: words.3,
+            permissions: permissions(!committee.seats.is_empty() && words.4),
             committee,
             accounts: Default::default(),
             predeploys: predeploys
@@ -90,6 +92,16 @@ fn genesis() -> impl Strategy<Value = Genesis> {
                 .collect(),
         }
     })
+}
+
+fn permissions(are_stated: bool) -> Permissions {
+    let mut permissions = Permissions::default();
+    let factory = format!("everybody,factory/0x{:040}", 7);
+    let texts = ["agency/a,certificate/b/b-sdk", "nobody", &factory];
+    for (permission, text) in Permission::ALL.into_iter().zip(texts).filter(|_| are_stated) {
+        permissions.set(permission, Grantees::parse(permission, text).unwrap());
+    }
+    permissions
 }
 
 fn node_id(half: [u8; 32]) -> NodeId {

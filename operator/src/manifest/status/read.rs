@@ -63,6 +63,7 @@ pub fn read_group(object: &Group) -> Option<ObjectStatus> {
             .filter_map(|name| name.clone().try_into().ok())
             .collect(),
         faults_tolerated: status.faults_tolerated.and_then(|faults| u32::try_from(faults).ok()),
+        permissions: status.permissions.clone(),
         changes: status.changes.iter().filter_map(change).collect(),
         attestations: status.attestations.iter().filter_map(signed).collect(),
         wishes: status.wishes.iter().filter_map(agency_wishes).collect(),

@@ -64,6 +64,7 @@ pub(super) fn status(status: &ObjectStatus, generation: Option<i64>) -> Value {
                 .map(ToString::to_string)
                 .collect(),
             faults_tolerated: facts.faults_tolerated.and_then(|faults| i32::try_from(faults).ok()),
+            permissions: facts.permissions.clone(),
             changes: facts.changes.iter().take(CHANGES_MAX).map(change).collect(),
             attestations: facts.attestations.iter().take(MEMBERS_MAX).map(signed).collect(),
             wishes: facts.wishes.iter().take(MEMBERS_MAX).map(agency_wishes).collect(),

@@ -61,6 +61,7 @@ impl StatusContext<'_> {
                 // Asked after the reports, of the node with the most blocks: what it says is the newest.
                 facts.sealers = chain.governance.sealers().as_slice().to_vec();
                 facts.observers = chain.governance.observers();
+                facts.permissions = crate::permissions::in_force(&chain.governance, &self.outcomes.accounts);
             } else if snapshot.is_reported {
                 facts.sealers = snapshot.sealers.iter().filter_map(|sealer| sealer.id).collect();
                 facts.observers = snapshot.observers.clone();

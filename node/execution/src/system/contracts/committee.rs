@@ -141,7 +141,7 @@ fn open_votes(governance: &Governance, subject: &Subject) -> Vec<(Address, u32)>
     let votes = governance.votes().get(subject).into_iter().flatten();
     let number = |value: &Value| match value {
         Value::Number(number) => Some(*number),
-        Value::Role(_) | Value::Text(_) | Value::Flag(_) => None,
+        Value::Role(_) | Value::Text(_) | Value::Flag(_) | Value::Grantees(_) => None,
     };
     votes
         .filter_map(|(account, vote)| Some((*account, number(&vote.to)?)))

@@ -4,13 +4,15 @@ use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue};
 use althing_governance::abi::{
     advanceCall, aliveCall, askLeaseCall, recoverCall, returnLeaseCall, stateCall, voteAccountCall, voteOperatorCall,
-    voteRoleCall, voteSettingCall, voteThresholdCall, voteWeightCall, withdrawAccountCall, withdrawOperatorCall,
-    withdrawRoleCall, withdrawSettingCall, withdrawThresholdCall, withdrawWeightCall,
+    votePermissionCall, voteRoleCall, voteSettingCall, voteThresholdCall, voteWeightCall, withdrawAccountCall,
+    withdrawOperatorCall, withdrawPermissionCall, withdrawRoleCall, withdrawSettingCall, withdrawThresholdCall,
+    withdrawWeightCall,
 };
 use althing_governance::{
     Ballot, ChangeRequest, Governance, GovernanceOutcome, GovernanceRefusal, LeaseRequest, PROOF_BLOCKS, Proof,
     RecoveryRefusal, Role, Subject,
 };
+use althing_types::permissions::Grantees;
 use althing_types::{B256, Bytes, HashFn, NodeId, StateError};
 
 use crate::system::addresses::GOVERNANCE;
@@ -37,6 +39,8 @@ const PROOF_GAS: u64 = 55_000;
 const ALIVE: &[u8] = b"althing/alive/v1";
 /// The code and reason for a malformed nodeID.
 const NO_NODE_ID: (i32, &str) = (BAD_NODE_ID, "InvalidNodeId");
+/// The same for an unknown permission, or entries that it does not take.
+const INVALID_PERMISSION: (i32, &str) = (NO_PERMISSION, "InvalidPermission");
 
 /// The digest that a node signs to prove that it holds a block of a group.
 pub fn alive_digest(hash: HashFn, genesis: &B256, node: &NodeId, height: u64, block: &B256) -> B256 {
@@ -149,6 +153,17 @@ fn run_seat_function(
                 call.seen,
             )
         }
+        Some(votePermissionCall::SELECTOR) => {
+            let call = votePermissionCall::abi_decode(input)?;
+            let request = call.permission.parse().and_then(|permission| {
+                Grantees::parse(permission, &call.entries)
+                    .map(|grantees| ChangeRequest::Permission(permission, grantees))
+            });
+            match request {
+                Ok(request) => vote(request, call.number, false, call.seen),
+                Err(_) => Err(INVALID_PERMISSION),
+            }
+        }
         Some(advanceCall::SELECTOR) => {
             let id = advanceCall::abi_decode(input)?.id;
             Ok(env
@@ -210,6 +225,11 @@ fn withdraw(
         Some(withdrawAccountCall::SELECTOR) => {
             let call = withdrawAccountCall::abi_decode(input)?;
             Ok(withdraw(&Subject::Account(call.account), call.votedIn))
+        }
+        Some(withdrawPermissionCall::SELECTOR) => {
+            let call = withdrawPermissionCall::abi_decode(input)?;
+            let permission = call.permission.parse().map_err(|_| INVALID_PERMISSION);
+            permission.map(|permission| withdraw(&Subject::Permission(permission), call.votedIn))
         }
         _ => return Err(alloy_sol_types::Error::custom("no such function")),
     })

@@ -13,6 +13,7 @@ pub(super) mod example;
 pub(super) mod governance;
 pub(super) mod handles;
 pub(super) mod lifecycle;
+mod lists;
 pub(super) mod parallel_config;
 mod permission;
 mod privacy;

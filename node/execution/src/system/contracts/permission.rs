@@ -2,12 +2,13 @@
 //! the name service, to a table or to a contract. Where a list is empty, everybody may.
 
 use alloy_sol_types::{SolCall, SolValue};
+use althing_governance::abi::Lists::ListsCalls;
 use althing_governance::fisco_abi::Permission::*;
 use althing_governance::fisco_abi::{CNS_TABLE, DEPLOY_TABLE};
 use althing_governance::{Governance, GovernanceLimits};
 use althing_types::Address;
 
-use super::lifecycle;
+use super::{lifecycle, lists};
 use crate::system::access_table::{Row, Table};
 use crate::system::addresses::PERMISSION;
 use crate::system::budget::ContractError;
@@ -19,10 +20,13 @@ use crate::tables::stored_name;
 
 pub(super) const CONTRACT: Contract = Contract {
     address: PERMISSION,
-    interfaces: &[PermissionCalls::SIGNATURES],
+    interfaces: &[PermissionCalls::SIGNATURES, ListsCalls::SIGNATURES],
     gas: governance_state::gas,
     run: |call, input| {
         let governance = governance_state::load(call)?;
+        if let Some(reply) = lists::run(&governance, call, input) {
+            return reply;
+        }
         let may_decide = call
             .voter(&governance)
             .is_ok_and(|account| governance.may_decide(&account));

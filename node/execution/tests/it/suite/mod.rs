@@ -16,6 +16,7 @@ mod limits;
 mod membership;
 mod options;
 pub(crate) mod permission;
+mod permissions;
 mod recovery;
 mod rights;
 mod seats;

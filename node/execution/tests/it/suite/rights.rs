@@ -35,7 +35,7 @@ impl Chain {
         self.state.account(&account).unwrap().map_or(0, |account| account.nonce)
     }
 
-    fn with_call_context<T>(&self, question: impl FnOnce(&CallContext<'_>) -> T) -> T {
+    pub(crate) fn with_call_context<T>(&self, question: impl FnOnce(&CallContext<'_>) -> T) -> T {
         question(&CallContext {
             rules: &rules(),
             state: &self.state,
@@ -343,7 +343,7 @@ impl StateReader for CountingState<'_> {
 }
 
 #[test]
-fn where_nobody_made_a_rule_a_whole_block_reads_three_words() {
+fn where_nobody_made_a_rule_a_whole_block_reads_four_words() {
     let mut chain = Chain::new();
     let contract = chain.deploy(sender(7), STORE);
     let caller = chain.deploy(sender(7), &proxy(contract));
@@ -364,5 +364,5 @@ fn where_nobody_made_a_rule_a_whole_block_reads_three_words() {
     )
     .unwrap();
     assert!(executed.receipts.iter().all(|receipt| receipt.status == status::OK));
-    assert_eq!(state.reads.into_inner(), 3);
+    assert_eq!(state.reads.into_inner(), 4);
 }

@@ -73,6 +73,7 @@ pub(crate) fn genesis(state: StateKind) -> Genesis {
             seats: vec![seat],
             threshold: 50,
         },
+        permissions: Default::default(),
         predeploys: Default::default(),
     }
 }

@@ -9,6 +9,7 @@ use alloy_primitives::{Address, B256, Bloom, Bytes, U256, address, b256};
 use alloy_sol_types::{Revert, SolError};
 use althing_rpc::backend::*;
 use althing_types::genesis::{ConsensusKind, StateKind};
+use althing_types::permissions::Grantees;
 use althing_types::{
     Account, Block, CommitCertificate, GroupId, Header, NodeId, Receipt, RecoveredTransaction, Section, Transaction,
 };
@@ -51,6 +52,7 @@ pub(crate) struct MemoryGroup {
     events: broadcast::Sender<GroupEvent>,
     /// The blocks that its peer lacks.
     pub(crate) peer_lag: AtomicU64,
+    pub(crate) readers: RwLock<Grantees>,
 }
 
 impl MemoryGroup {
@@ -83,6 +85,7 @@ impl MemoryGroup {
             chain: RwLock::new(chain),
             events: broadcast::channel(16).0,
             peer_lag: AtomicU64::new(0),
+            readers: RwLock::default(),
         }
     }
 
@@ -196,6 +199,10 @@ fn place(chain: &Chain, hash: &B256) -> Option<(usize, usize)> {
 impl GroupBackend for MemoryGroup {
     fn info(&self) -> &GroupInfo {
         &self.info
+    }
+
+    fn readers(&self) -> Grantees {
+        self.readers.read().unwrap().clone()
     }
 
     fn head(&self) -> Head {

@@ -10,6 +10,7 @@ mod fisco;
 mod hostile;
 mod limits;
 mod node;
+mod readers;
 mod receipts;
 mod scan;
 pub(crate) mod server;

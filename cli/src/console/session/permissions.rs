@@ -1,0 +1,154 @@
+//! The permissions read, send and deploy: votes on their entries, and the lists of administrators.
+
+use alloy_sol_types::SolCall;
+use althing_governance::abi::Lists::{addAccountsCall, listAccountsCall, removeAccountsCall};
+use althing_governance::fisco_abi::PERMISSION;
+use althing_governance::{Ballot, ChangeRequest, abi};
+use althing_operator::governance::ChainView;
+use althing_operator::permissions::{in_force, of_name, resolve};
+use althing_types::Address;
+use althing_types::permissions::{Grantees, Permission};
+use anyhow::{Context, anyhow};
+use serde_json::json;
+
+use super::Session;
+use crate::console::answer::{Answer, Reply};
+use crate::console::argument::{Argument, texts};
+use crate::console::backend::{ConsoleBackend, RunningNode};
+use crate::console::contract::{Call, code};
+use crate::console::error::Refusal;
+use crate::console::table::PermissionAction;
+
+/// Accounts in one transaction: within the least gas that a group may give one.
+const ACCOUNTS_AT_ONCE: usize = 100;
+
+impl<P: ConsoleBackend> Session<P> {
+    pub(super) async fn permission(
+        &self,
+        command: &'static str,
+        action: PermissionAction,
+        arguments: &[Argument],
+    ) -> Result<Reply, Refusal> {
+        let words = texts(arguments);
+        let Some((permission, entries)) = words.split_first() else {
+            return Ok(self.list_permissions().await?.into());
+        };
+        let permission: Permission = permission.parse().context("read the permission")?;
+        let accounts = arguments.iter().filter_map(|argument| match argument {
+            Argument::Address(account) => Some(*account),
+            _ => None,
+        });
+        let accounts: Vec<Address> = accounts.collect();
+        let answer = match action {
+            PermissionAction::Grant | PermissionAction::Revoke => {
+                let is_grant = action == PermissionAction::Grant;
+                return self.vote_on_permission(command, permission, entries, is_grant).await;
+            }
+            PermissionAction::List => self.list_permissions().await?,
+            PermissionAction::AddAccounts => self.change_list(permission, &accounts, true).await?,
+            PermissionAction::RemoveAccounts => self.change_list(permission, &accounts, false).await?,
+            PermissionAction::ListAccounts => {
+                let administrator = accounts.first().context("name the administrator")?;
+                self.read_list(permission, *administrator).await?
+            }
+        };
+        Ok(answer.into())
+    }
+
+    async fn any_view(&self) -> Result<(RunningNode, ChainView), Refusal> {
+        let (node, _) = self.call_any("getBlockNumber", json!([self.group])).await?;
+        let view = self.chain_view(&node).await?;
+        Ok((node, view))
+    }
+
+    async fn list_permissions(&self) -> Result<Answer, Refusal> {
+        let (_, view) = self.any_view().await?;
+        let found = in_force(&view.governance, self.names().accounts);
+        if found.is_empty() {
+            let text = "this group has no permissions: everybody may read, send and deploy";
+            return Ok(Answer::Text(text.to_owned(), json!([])));
+        }
+        let lines = found.iter().map(|it| {
+            let allow = crate::status::allowed(it);
+            format!("{} (change {}): {allow}", of_name(it.permission), it.change)
+        });
+        Ok(Answer::Text(lines.collect::<Vec<_>>().join("\n"), json!(found)))
+    }
+
+    async fn vote_on_permission(
+        &self,
+        command: &'static str,
+        permission: Permission,
+        entries: &[&str],
+        is_grant: bool,
+    ) -> Result<Reply, Refusal> {
+        let given =
+            resolve(permission, entries, self.names().accounts).map_err(|error| Refusal::usage(error.into()))?;
+        let (signer, (node, mut view)) = (self.signer().await?, self.any_view().await?);
+        let (before, given) = (view.governance.permissions().get(permission).entries(), given.entries());
+        let after = if is_grant { before | given } else { before - given };
+        let after = Grantees::new(after).map_err(|error| Refusal::usage(error.into()))?;
+        let stays_open = after.is_open();
+        let request = ChangeRequest::Permission(permission, after);
+        let ballot = Ballot {
+            number: view.governance.next_number(&request.subject()),
+            request,
+            force: false,
+        };
+        // The chain would give only an identifier for its refusal.
+        let trial = view.governance.vote(view.now, signer.address, &ballot, view.now.height);
+        trial.map_err(|refusal| Refusal::Node {
+            code: refusal.code().into(),
+            message: refusal.to_string(),
+        })?;
+        let input = abi::vote(&ballot, view.now.height);
+        let outcome = self.transact(&node, abi::ADDRESS.into(), input, &signer).await?;
+        let code = match outcome.checked()?.get(..32).and_then(code) {
+            Some(code) if code >= 0 => code,
+            _ => return Err(anyhow!("the chain changed while the vote was under way; vote again").into()),
+        };
+        let hash = outcome.hash.unwrap_or_default().to_string();
+        let mut reply = self.sent(&node, command, hash, code, Some(&ballot.request)).await?;
+        if stays_open {
+            reply.note = Some(format!(
+                "everybody may {permission} until a vote for revokePermission {permission} everybody"
+            ));
+        }
+        Ok(reply)
+    }
+
+    async fn change_list(
+        &self,
+        permission: Permission,
+        accounts: &[Address],
+        is_added: bool,
+    ) -> Result<Answer, Refusal> {
+        let mut changed = 0;
+        for some in accounts.chunks(ACCOUNTS_AT_ONCE) {
+            let arguments = (permission.to_string(), some.to_vec());
+            let input = if is_added {
+                addAccountsCall::new(arguments).abi_encode()
+            } else {
+                removeAccountsCall::new(arguments).abi_encode()
+            };
+            changed += self.write(Call::new(PERMISSION, input), "listPermissions").await?.1;
+        }
+        let done = if is_added { "added" } else { "removed" };
+        let text = format!("{done} {changed} of {}", accounts.len());
+        Ok(Answer::Text(text, json!({done: changed})))
+    }
+
+    async fn read_list(&self, permission: Permission, administrator: Address) -> Result<Answer, Refusal> {
+        let mut accounts = vec![];
+        loop {
+            let call = listAccountsCall::new((permission.to_string(), administrator, accounts.len() as u64));
+            let call = Call::new(PERMISSION, call.abi_encode());
+            let (_, outcome) = self.simulate(&call, Address::ZERO).await?;
+            let page = listAccountsCall::abi_decode_returns(outcome.checked()?).context("read the list")?;
+            accounts.extend(page.iter().map(|account| format!("{account:#x}")));
+            if (page.len() as u64) < abi::LISTED_MAX {
+                return Ok(Answer::Text(accounts.join("\n"), json!(accounts)));
+            }
+        }
+    }
+}

@@ -1,0 +1,69 @@
+//! Commands for the permissions read, send and deploy. FISCO has none of them.
+
+use super::parameter::{Kind, Parameter};
+use super::spec::{Action, CommandSpec, PermissionAction, Section};
+
+const PERMISSION: Parameter = Parameter::new("permission", Kind::Permission);
+const ENTRIES: &[Parameter] = &[PERMISSION, Parameter::several("entry", Kind::Grantee)];
+const ACCOUNTS: &[Parameter] = &[PERMISSION, Parameter::several("account", Kind::Account)];
+const VOTES: &str = "A vote of this agency for the permission's whole new list. Others vote with the same entries.";
+const KEEPS: &str =
+    "The signing account must be an administrator of send or deploy, as an agency in its list is. Needs no vote.";
+
+const fn row(
+    name: &'static str,
+    parameters: &'static [Parameter],
+    action: PermissionAction,
+    summary: &'static str,
+) -> CommandSpec {
+    CommandSpec::new(
+        Section::Permissions,
+        name,
+        parameters,
+        Action::Permission(action),
+        summary,
+    )
+}
+
+pub(super) const ROWS: &[CommandSpec] = &[
+    row(
+        "listPermissions",
+        &[],
+        PermissionAction::List,
+        "The voted entries of the permissions read, send and deploy",
+    ),
+    row(
+        "grantPermission",
+        ENTRIES,
+        PermissionAction::Grant,
+        "Votes to add entries to a permission",
+    )
+    .details(VOTES),
+    row(
+        "revokePermission",
+        ENTRIES,
+        PermissionAction::Revoke,
+        "Votes to remove entries from a permission; removing everybody closes it",
+    )
+    .details(VOTES),
+    row(
+        "addPermittedAccounts",
+        ACCOUNTS,
+        PermissionAction::AddAccounts,
+        "Puts accounts on this administrator's list",
+    )
+    .details(KEEPS),
+    row(
+        "removePermittedAccounts",
+        ACCOUNTS,
+        PermissionAction::RemoveAccounts,
+        "Takes accounts off this administrator's list",
+    )
+    .details(KEEPS),
+    row(
+        "listPermittedAccounts",
+        &[PERMISSION, Parameter::new("administrator", Kind::Account)],
+        PermissionAction::ListAccounts,
+        "The accounts on an administrator's list",
+    ),
+];

@@ -1,0 +1,73 @@
+//! Althing's own functions of 0x1005: the lists that administrators keep for the permissions send and deploy.
+
+use alloy_primitives::U256;
+use alloy_sol_types::{SolCall, SolValue};
+use althing_governance::Governance;
+use althing_governance::abi::LISTED_MAX;
+use althing_governance::abi::Lists::{addAccountsCall, isPermittedCall, listAccountsCall, removeAccountsCall};
+use althing_types::Address;
+use althing_types::permissions::{Grantee, Permission};
+
+use crate::system::budget::ContractError;
+use crate::system::call::{Call, Reply, selector};
+use crate::system::permits::{self, List};
+
+/// None for the selector of another function.
+pub(super) fn run(
+    governance: &Governance,
+    call: &mut Call<'_, '_>,
+    input: &[u8],
+) -> Option<Result<Reply, ContractError>> {
+    let output = match selector(input)? {
+        addAccountsCall::SELECTOR => {
+            addAccountsCall::abi_decode(input).map(|it| set(governance, call, &it.permission, &it.accounts, true))
+        }
+        removeAccountsCall::SELECTOR => {
+            removeAccountsCall::abi_decode(input).map(|it| set(governance, call, &it.permission, &it.accounts, false))
+        }
+        listAccountsCall::SELECTOR => listAccountsCall::abi_decode(input).map(|it| list(call, &it)),
+        isPermittedCall::SELECTOR => isPermittedCall::abi_decode(input).map(|it| is_permitted(call, &it)),
+        _ => return None,
+    };
+    Some(output.map_or(Ok(Reply::Unknown), |output| output.map(Reply::Output)))
+}
+
+fn of_accounts(name: &str) -> Result<Permission, ContractError> {
+    let found = name.parse().ok().filter(|permission| *permission != Permission::Read);
+    found.ok_or_else(|| ContractError::Exception("only the permissions send and deploy have accounts".to_owned()))
+}
+
+/// The caller counts, not the signer: an administrator may be a contract, and lends nothing to the contracts that it calls.
+fn set(
+    governance: &Governance,
+    call: &mut Call<'_, '_>,
+    permission: &str,
+    accounts: &[Address],
+    is_listed: bool,
+) -> Result<Vec<u8>, ContractError> {
+    let (permission, caller) = (of_accounts(permission)?, call.caller);
+    let grantees = governance.permissions().get(permission);
+    if !grantees.entries().contains(&Grantee::Administrator(caller)) {
+        return Err(ContractError::Exception(format!(
+            "{caller:#x} is no administrator of permission {permission}; a vote of the committee can appoint it"
+        )));
+    }
+    let changed = List::of(permission, caller).set(&mut call.storage(), grantees, accounts, is_listed)?;
+    Ok(U256::from(changed).abi_encode())
+}
+
+fn list(call: &mut Call<'_, '_>, asked: &listAccountsCall) -> Result<Vec<u8>, ContractError> {
+    let table = List::of(of_accounts(&asked.permission)?, asked.administrator).table;
+    let rows = table.page(&mut call.storage(), asked.skip, LISTED_MAX)?;
+    Ok(rows.iter().map(|row| row.account).collect::<Vec<_>>().abi_encode())
+}
+
+fn is_permitted(call: &mut Call<'_, '_>, asked: &isPermittedCall) -> Result<Vec<u8>, ContractError> {
+    let (permission, storage) = (of_accounts(&asked.permission)?, &mut call.storage());
+    let (mask, height) = (permits::mask(storage, permission)?, storage.height());
+    let may = match permission {
+        Permission::Deploy => permits::may_deploy(storage, mask, asked.account, height)?,
+        Permission::Send | Permission::Read => permits::may_send(storage, mask, asked.account, None)?,
+    };
+    Ok(may.abi_encode())
+}

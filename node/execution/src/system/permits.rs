@@ -1,0 +1,249 @@
+//! The permissions send and deploy in single words of 0x1005, so that a check reads two whatever the length of the lists (ADR 0076).
+//!
+//! ```text
+//! word of an account      bit 0: a vote names it   bit 1: see SPECIAL   bit n: it is on the list of the administrator with column n
+//! mask of a permission    0 while it is open; else bit 0 and the columns of today's administrators
+//! ```
+//!
+//! An account has the permission if the two share a bit. A vote that dismisses an administrator therefore voids its list in one write.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use althing_governance::Governance;
+use althing_governance::fisco_abi::DEPLOY_TABLE;
+use althing_types::permissions::{Grantee, Grantees, Permission, Permissions};
+use althing_types::{Address, U256};
+
+use super::access_table::Table;
+use super::addresses::{CHAIN_GOVERNANCE, CONSENSUS, GOVERNANCE, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG};
+use super::budget::ContractError;
+use super::storage::{Storage, StorageReader, slot_of};
+
+/// The permissions that accounts have.
+const OF_ACCOUNTS: [Permission; 2] = [Permission::Send, Permission::Deploy];
+
+const VOTED: u8 = 1;
+/// For send, an account that may call [`GOVERNING`] in any case. For deploy, a factory.
+const SPECIAL: u8 = 2;
+/// The bits of a word beside those two.
+const COLUMNS: std::ops::Range<usize> = 2..256;
+
+/// The contracts that seats and administrators need for their office.
+const GOVERNING: [Address; 6] = [
+    GOVERNANCE,
+    SYSTEM_CONFIG,
+    CONSENSUS,
+    PERMISSION,
+    LIFE_CYCLE,
+    CHAIN_GOVERNANCE,
+];
+
+/// Slots 1 and 2. Slot 0 belongs to `access_table`.
+fn mask_slot(permission: Permission) -> U256 {
+    U256::from(permission as u8)
+}
+
+fn account_slot(permission: Permission, account: Address) -> U256 {
+    slot_of(&[b"may", &[permission as u8], account.as_slice()])
+}
+
+fn column_slot(permission: Permission, administrator: Address) -> U256 {
+    slot_of(&[b"column", &[permission as u8], administrator.as_slice()])
+}
+
+/// Zero while everybody has the permission.
+pub(super) fn mask<W: StorageReader>(storage: &mut W, permission: Permission) -> Result<U256, W::Error> {
+    storage.read(PERMISSION, mask_slot(permission))
+}
+
+fn has_bits<W: StorageReader>(
+    storage: &mut W,
+    permission: Permission,
+    account: Address,
+    bits: U256,
+) -> Result<bool, W::Error> {
+    Ok(!(storage.read(PERMISSION, account_slot(permission, account))? & bits).is_zero())
+}
+
+/// Whether an account may send a transaction to this address, under the [`mask`] of send.
+pub(super) fn may_send<W: StorageReader>(
+    storage: &mut W,
+    mask: U256,
+    account: Address,
+    to: Option<Address>,
+) -> Result<bool, W::Error> {
+    let governs = to.is_some_and(|to| GOVERNING.contains(&to));
+    let bits = if governs { mask | U256::from(SPECIAL) } else { mask };
+    Ok(mask.is_zero() || has_bits(storage, Permission::Send, account, bits)?)
+}
+
+/// The same for deploy. FISCO's list counts only while the permission is open: one seat alone changes it.
+pub(super) fn may_deploy<W: StorageReader>(
+    storage: &mut W,
+    mask: U256,
+    account: Address,
+    height: u64,
+) -> Result<bool, W::Error> {
+    if mask.is_zero() {
+        Table::named(DEPLOY_TABLE).admits(storage, account, height)
+    } else {
+        has_bits(storage, Permission::Deploy, account, mask)
+    }
+}
+
+pub(super) fn is_factory<W: StorageReader>(storage: &mut W, contract: Address) -> Result<bool, W::Error> {
+    has_bits(storage, Permission::Deploy, contract, U256::from(SPECIAL))
+}
+
+/// All that follows from the governance value.
+#[derive(PartialEq, Eq)]
+pub(super) struct VotedPermits {
+    permissions: Permissions,
+    bits: BTreeMap<(Permission, Address), u8>,
+}
+
+impl VotedPermits {
+    pub(super) fn of(governance: &Governance) -> Self {
+        let permissions = governance.permissions().clone();
+        let mut bits = BTreeMap::new();
+        let mut set = |permission, account: &Address, bit| *bits.entry((permission, *account)).or_insert(0) |= bit;
+        let is_closed = |permission| !permissions.get(permission).is_open();
+        for permission in OF_ACCOUNTS {
+            for grantee in permissions.get(permission).entries() {
+                match grantee {
+                    Grantee::Account(account) => set(permission, account, VOTED),
+                    Grantee::Administrator(account) => {
+                        set(permission, account, VOTED);
+                        set(Permission::Send, account, SPECIAL);
+                    }
+                    Grantee::Factory(contract) => set(Permission::Deploy, contract, SPECIAL),
+                    Grantee::Everybody | Grantee::Agency(_) | Grantee::Certificate { .. } => {}
+                }
+            }
+        }
+        if is_closed(Permission::Send) {
+            for seat in governance.seats().keys() {
+                set(Permission::Send, seat, SPECIAL);
+            }
+        }
+        if is_closed(Permission::Deploy) {
+            for operator in governance.operators().keys() {
+                set(Permission::Deploy, operator, VOTED);
+            }
+        }
+        Self { permissions, bits }
+    }
+
+    /// The words of block 0, in which no administrator has a column yet.
+    pub(super) fn genesis_storage(&self) -> Vec<((Address, U256), U256)> {
+        let closed = OF_ACCOUNTS.into_iter();
+        let closed = closed.filter(|permission| !self.permissions.get(*permission).is_open());
+        let masks = closed.map(|permission| (mask_slot(permission), VOTED));
+        let accounts = self.bits.iter();
+        let accounts = accounts.map(|((permission, account), bits)| (account_slot(*permission, *account), *bits));
+        let words = masks.chain(accounts);
+        words
+            .map(|(slot, bits)| ((PERMISSION, slot), U256::from(bits)))
+            .collect()
+    }
+
+    /// Writes the words in which `now` differs.
+    pub(super) fn write_changes(&self, storage: &mut Storage<'_, '_>, now: &Self) -> Result<(), ContractError> {
+        if self == now {
+            return Ok(());
+        }
+        for key in self.bits.keys().chain(now.bits.keys()).collect::<BTreeSet<_>>() {
+            let bits = now.bits.get(key);
+            if bits != self.bits.get(key) {
+                let slot = account_slot(key.0, key.1);
+                let listed = storage.read(PERMISSION, slot)? & !U256::from(VOTED | SPECIAL);
+                storage.write(PERMISSION, slot, listed | U256::from(bits.copied().unwrap_or(0)))?;
+            }
+        }
+        for permission in OF_ACCOUNTS {
+            let grantees = now.permissions.get(permission);
+            if grantees != self.permissions.get(permission) {
+                write_mask(storage, permission, grantees)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn write_mask(storage: &mut Storage<'_, '_>, permission: Permission, grantees: &Grantees) -> Result<(), ContractError> {
+    let mut mask = U256::ZERO;
+    if !grantees.is_open() {
+        mask = U256::from(VOTED);
+        for grantee in grantees.entries() {
+            if let Grantee::Administrator(account) = grantee {
+                mask |= storage.read(PERMISSION, column_slot(permission, *account))?;
+            }
+        }
+    }
+    storage.write(PERMISSION, mask_slot(permission), mask)
+}
+
+/// The accounts to which one administrator has given a permission.
+pub(super) struct List {
+    permission: Permission,
+    administrator: Address,
+    /// The same accounts in rows, to be listed.
+    pub(super) table: Table,
+}
+
+impl List {
+    pub(super) fn of(permission: Permission, administrator: Address) -> Self {
+        Self {
+            permission,
+            administrator,
+            table: Table::named(&format!("{permission}/{administrator:x}")),
+        }
+    }
+
+    /// Puts accounts on the list or takes them off, and returns how many that changed. The administrator must be among `grantees`.
+    pub(super) fn set(
+        &self,
+        storage: &mut Storage<'_, '_>,
+        grantees: &Grantees,
+        accounts: &[Address],
+        is_listed: bool,
+    ) -> Result<usize, ContractError> {
+        let column = self.column(storage, grantees)?;
+        let mut changed = 0;
+        for account in accounts {
+            let slot = account_slot(self.permission, *account);
+            let word = storage.read(PERMISSION, slot)?;
+            match ((word & column).is_zero(), is_listed) {
+                (true, true) => self.table.insert(storage, *account)?,
+                (false, false) => self.table.remove(storage, *account)?,
+                (true, false) | (false, true) => continue,
+            }
+            storage.write(PERMISSION, slot, word ^ column)?;
+            changed += 1;
+        }
+        Ok(changed)
+    }
+
+    /// The administrator's bit. It gets one at its first call and keeps it for good, since accounts may still carry it.
+    fn column(&self, storage: &mut Storage<'_, '_>, grantees: &Grantees) -> Result<U256, ContractError> {
+        let slot = column_slot(self.permission, self.administrator);
+        let known = storage.read(PERMISSION, slot)?;
+        if !known.is_zero() {
+            return Ok(known);
+        }
+        let counter = slot_of(&[b"columns", &[self.permission as u8]]);
+        let taken: usize = storage.read(PERMISSION, counter)?.saturating_to();
+        let Some(number) = COLUMNS.clone().nth(taken) else {
+            return Err(ContractError::Exception(format!(
+                "permission {} has had {} administrators with a list, and can have no other",
+                self.permission,
+                COLUMNS.len()
+            )));
+        };
+        let column = U256::from(1) << number;
+        storage.write(PERMISSION, counter, U256::from(taken + 1))?;
+        storage.write(PERMISSION, slot, column)?;
+        write_mask(storage, self.permission, grantees)?;
+        Ok(column)
+    }
+}

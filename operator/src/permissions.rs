@@ -1,0 +1,97 @@
+//! A permission's entries as manifests write them, and as the chain has them.
+//!
+//! They differ in one thing. For send and deploy, `agency/NAME` stands for the agency's governance account as an administrator.
+
+use std::collections::BTreeMap;
+
+use althing_crds::v1alpha1::{GenesisPermissions, PermissionName, PermissionStatus};
+use althing_governance::{Governance, Subject};
+use althing_types::Address;
+use althing_types::permissions::{Grantee, Grantees, Permission, PermissionError};
+
+use crate::name::AgencyName;
+
+/// The governance accounts of the namespace's Agencies.
+type Accounts = BTreeMap<AgencyName, Address>;
+
+/// Why entries cannot be used.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum EntryError {
+    #[error("the governance account of Agency {0} is not known yet")]
+    UnknownAgency(String),
+    #[error(transparent)]
+    Invalid(#[from] PermissionError),
+}
+
+pub fn resolve(
+    permission: Permission,
+    entries: &[impl AsRef<str>],
+    accounts: &Accounts,
+) -> Result<Grantees, EntryError> {
+    let grantee = |entry: &str| match entry.strip_prefix("agency/").filter(|_| permission != Permission::Read) {
+        None => Ok(Grantee::parse(permission, entry)?),
+        Some(agency) => {
+            let account = accounts.get(agency).copied().map(Grantee::Administrator);
+            account.ok_or_else(|| EntryError::UnknownAgency(agency.to_owned()))
+        }
+    };
+    let entries = entries.iter().map(|entry| grantee(entry.as_ref()));
+    Ok(Grantees::new(entries.collect::<Result<Vec<_>, _>>()?)?)
+}
+
+/// The entries that a genesis gives.
+pub fn of_genesis(spec: Option<&GenesisPermissions>) -> impl Iterator<Item = (Permission, &Vec<String>)> {
+    let lists = spec.into_iter().flat_map(|spec| [&spec.read, &spec.send, &spec.deploy]);
+    let named = Permission::ALL.into_iter().zip(lists);
+    named.filter_map(|(permission, entries)| Some((permission, entries.as_ref()?)))
+}
+
+pub const fn of_name(name: PermissionName) -> Permission {
+    match name {
+        PermissionName::Read => Permission::Read,
+        PermissionName::Send => Permission::Send,
+        PermissionName::Deploy => Permission::Deploy,
+    }
+}
+
+/// All three permissions of a chain, with agencies by their names; none while nothing was ever said about any.
+pub fn in_force(governance: &Governance, accounts: &Accounts) -> Vec<PermissionStatus> {
+    let status = |name| {
+        let permission = of_name(name);
+        let entries = governance.permissions().get(permission).entries().iter();
+        let mut allow: Vec<_> = entries.map(|grantee| describe(grantee, accounts)).collect();
+        allow.sort();
+        let last = governance.next_number(&Subject::Permission(permission)) - 1;
+        PermissionStatus {
+            permission: name,
+            allow,
+            change: i64::try_from(last).unwrap_or(i64::MAX),
+        }
+    };
+    let all = [PermissionName::Read, PermissionName::Send, PermissionName::Deploy].map(status);
+    let is_stated = governance.permissions().stated().next().is_some() || all.iter().any(|it| it.change > 0);
+    if is_stated { all.into() } else { vec![] }
+}
+
+fn describe(grantee: &Grantee, accounts: &Accounts) -> String {
+    let mut known = accounts.iter();
+    let agency = known.find(|(_, account)| *grantee == Grantee::Administrator(**account));
+    agency.map_or_else(|| grantee.to_string(), |(name, _)| format!("agency/{name}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_agency_is_an_issuer_or_an_administrator() {
+        let accounts = Accounts::from([(AgencyName::new("bank").unwrap(), Address::repeat_byte(1))]);
+        let text = |permission, entry| resolve(permission, &[entry], &accounts).map(|found| found.to_string());
+        assert_eq!(text(Permission::Read, "agency/bank").unwrap(), "agency/bank");
+        let administrator = Grantee::Administrator(Address::repeat_byte(1));
+        assert_eq!(text(Permission::Send, "agency/bank"), Ok(administrator.to_string()));
+        assert_eq!(describe(&administrator, &accounts), "agency/bank");
+        let unknown = EntryError::UnknownAgency("shop".to_owned());
+        assert_eq!(text(Permission::Deploy, "agency/shop"), Err(unknown));
+    }
+}
