@@ -138,6 +138,45 @@ spec:
                     x-kubernetes-list-map-keys:
                     - node
                     x-kubernetes-list-type: map
+                  permissions:
+                    description: The permissions to read, send and deploy.
+                    items:
+                      description: The entries that a permission should have.
+                      properties:
+                        allow:
+                          description: >-
+                            All of its entries, written as in `genesis.permissions`. They replace the
+                            earlier ones; the lists of remaining administrators stay.
+                          items:
+                            maxLength: 141
+                            pattern: >-
+                              ^(everybody|(account|administrator|factory)/0x[0-9a-fA-F]{40}|(agency|certificate/[-._@a-zA-Z0-9]{1,64})/[-._@a-zA-Z0-9]{1,64})$
+                            type: string
+                          maxItems: 128
+                          type: array
+                        change:
+                          description: "The sequence number of this change: one more than the chain's count of changes to the same permission."
+                          format: int64
+                          maximum: 9007199254740991.0
+                          minimum: 1.0
+                          type: integer
+                        permission:
+                          description: One of the three that a group has.
+                          enum:
+                          - read
+                          - send
+                          - deploy
+                          type: string
+                      required:
+                      - allow
+                      - change
+                      - permission
+                      type: object
+                    maxItems: 3
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - permission
+                    x-kubernetes-list-type: map
                   systemConfig:
                     description: System configuration.
                     items:
@@ -363,6 +402,47 @@ spec:
                       Makes `block.timestamp` milliseconds, as contracts written for FISCO expect.
                       Headers and Ethereum's JSON-RPC API keep seconds.
                     type: boolean
+                  permissions:
+                    description: >-
+                      The clients that may read and the accounts that may send and deploy, until
+                      `agreed.permissions` changes them. Needs a committee.
+                    nullable: true
+                    properties:
+                      deploy:
+                        description: >-
+                          The accounts that may create contracts, written as for `send`; and as
+                          `factory/0x…` the contracts that may do so for any sender.
+                        items:
+                          maxLength: 141
+                          pattern: >-
+                            ^(everybody|(account|administrator|factory)/0x[0-9a-fA-F]{40}|(agency|certificate/[-._@a-zA-Z0-9]{1,64})/[-._@a-zA-Z0-9]{1,64})$
+                          type: string
+                        maxItems: 128
+                        nullable: true
+                        type: array
+                      read:
+                        description: "The clients that nodes answer: `agency/NAME`, `certificate/AGENCY/NAME` or `everybody`. A node's administrators always may read."
+                        items:
+                          maxLength: 141
+                          pattern: >-
+                            ^(everybody|(account|administrator|factory)/0x[0-9a-fA-F]{40}|(agency|certificate/[-._@a-zA-Z0-9]{1,64})/[-._@a-zA-Z0-9]{1,64})$
+                          type: string
+                        maxItems: 128
+                        nullable: true
+                        type: array
+                      send:
+                        description: |-
+                          The accounts that may send transactions: `account/0x…`, `administrator/0x…`, `agency/NAME` or `everybody`. An administrator, or an
+                          agency's governance account, keeps a list of further accounts on the chain. Seats always may vote.
+                        items:
+                          maxLength: 141
+                          pattern: >-
+                            ^(everybody|(account|administrator|factory)/0x[0-9a-fA-F]{40}|(agency|certificate/[-._@a-zA-Z0-9]{1,64})/[-._@a-zA-Z0-9]{1,64})$
+                          type: string
+                        maxItems: 128
+                        nullable: true
+                        type: array
+                    type: object
                   predeploys:
                     description: Contracts that exist from block 0 on.
                     items:
@@ -573,7 +653,7 @@ spec:
                       maxLength: 32
                       type: string
                     subject:
-                      description: The nodeID, seat or configuration key to be changed.
+                      description: The nodeID, seat, configuration key or permission to be changed.
                       maxLength: 160
                       type: string
                     to:
@@ -673,6 +753,41 @@ spec:
                   type: string
                 maxItems: 256
                 type: array
+              permissions:
+                description: >-
+                  The permissions in force. Absent in a group that never had any, where everybody
+                  may read, send and deploy.
+                items:
+                  description: The entries that a permission has on the chain.
+                  properties:
+                    allow:
+                      description: Its entries, without the accounts on the lists of administrators.
+                      items:
+                        maxLength: 141
+                        type: string
+                      maxItems: 128
+                      type: array
+                    change:
+                      description: The number of its last change; 0 for the genesis.
+                      format: int64
+                      type: integer
+                    permission:
+                      description: One of the three that a group has.
+                      enum:
+                      - read
+                      - send
+                      - deploy
+                      type: string
+                  required:
+                  - allow
+                  - change
+                  - permission
+                  type: object
+                maxItems: 3
+                type: array
+                x-kubernetes-list-map-keys:
+                - permission
+                x-kubernetes-list-type: map
               sealers:
                 description: The nodeIDs of the sealers.
                 items:
@@ -819,7 +934,7 @@ spec:
             self.metadata.name.size() <= 40 &&
             self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
         - message: "spec.genesis is immutable as a whole: it is recorded; only its own hash (status.genesisHash) may be added. To correct a group that never started, see docs/spec/manifests.md 3"
-          rule: "!has(oldSelf.status) || !has(oldSelf.status.genesisHash) || (has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'GenesisRecordDiffers')) || self.spec.genesis == oldSelf.spec.genesis || (!has(oldSelf.spec.genesis.hash) && has(self.spec.genesis.hash) && self.spec.genesis.hash == oldSelf.status.genesisHash && self.spec.genesis.timestamp == oldSelf.spec.genesis.timestamp && self.spec.genesis.sealers == oldSelf.spec.genesis.sealers && self.spec.genesis.consensus == oldSelf.spec.genesis.consensus && self.spec.genesis.state == oldSelf.spec.genesis.state && self.spec.genesis.gasLimit == oldSelf.spec.genesis.gasLimit && self.spec.genesis.blockBytes == oldSelf.spec.genesis.blockBytes && self.spec.genesis.evmHash == oldSelf.spec.genesis.evmHash && (has(self.spec.genesis.millisecondTimestamps) && self.spec.genesis.millisecondTimestamps) == (has(oldSelf.spec.genesis.millisecondTimestamps) && oldSelf.spec.genesis.millisecondTimestamps) && (has(self.spec.genesis.privacyContracts) && self.spec.genesis.privacyContracts) == (has(oldSelf.spec.genesis.privacyContracts) && oldSelf.spec.genesis.privacyContracts) && has(self.spec.genesis.protocolVersion) == has(oldSelf.spec.genesis.protocolVersion) && (!has(self.spec.genesis.protocolVersion) || self.spec.genesis.protocolVersion == oldSelf.spec.genesis.protocolVersion) && has(self.spec.genesis.evmChainId) == has(oldSelf.spec.genesis.evmChainId) && (!has(self.spec.genesis.evmChainId) || self.spec.genesis.evmChainId == oldSelf.spec.genesis.evmChainId) && has(self.spec.genesis.accounts) == has(oldSelf.spec.genesis.accounts) && (!has(self.spec.genesis.accounts) || self.spec.genesis.accounts == oldSelf.spec.genesis.accounts) && has(self.spec.genesis.committee) == has(oldSelf.spec.genesis.committee) && (!has(self.spec.genesis.committee) || self.spec.genesis.committee == oldSelf.spec.genesis.committee) && has(self.spec.genesis.predeploys) == has(oldSelf.spec.genesis.predeploys) && (!has(self.spec.genesis.predeploys) || self.spec.genesis.predeploys == oldSelf.spec.genesis.predeploys))"
+          rule: "!has(oldSelf.status) || !has(oldSelf.status.genesisHash) || (has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'GenesisRecordDiffers')) || self.spec.genesis == oldSelf.spec.genesis || (!has(oldSelf.spec.genesis.hash) && has(self.spec.genesis.hash) && self.spec.genesis.hash == oldSelf.status.genesisHash && self.spec.genesis.timestamp == oldSelf.spec.genesis.timestamp && self.spec.genesis.sealers == oldSelf.spec.genesis.sealers && self.spec.genesis.consensus == oldSelf.spec.genesis.consensus && self.spec.genesis.state == oldSelf.spec.genesis.state && self.spec.genesis.gasLimit == oldSelf.spec.genesis.gasLimit && self.spec.genesis.blockBytes == oldSelf.spec.genesis.blockBytes && self.spec.genesis.evmHash == oldSelf.spec.genesis.evmHash && (has(self.spec.genesis.millisecondTimestamps) && self.spec.genesis.millisecondTimestamps) == (has(oldSelf.spec.genesis.millisecondTimestamps) && oldSelf.spec.genesis.millisecondTimestamps) && (has(self.spec.genesis.privacyContracts) && self.spec.genesis.privacyContracts) == (has(oldSelf.spec.genesis.privacyContracts) && oldSelf.spec.genesis.privacyContracts) && has(self.spec.genesis.protocolVersion) == has(oldSelf.spec.genesis.protocolVersion) && (!has(self.spec.genesis.protocolVersion) || self.spec.genesis.protocolVersion == oldSelf.spec.genesis.protocolVersion) && has(self.spec.genesis.evmChainId) == has(oldSelf.spec.genesis.evmChainId) && (!has(self.spec.genesis.evmChainId) || self.spec.genesis.evmChainId == oldSelf.spec.genesis.evmChainId) && has(self.spec.genesis.accounts) == has(oldSelf.spec.genesis.accounts) && (!has(self.spec.genesis.accounts) || self.spec.genesis.accounts == oldSelf.spec.genesis.accounts) && has(self.spec.genesis.committee) == has(oldSelf.spec.genesis.committee) && (!has(self.spec.genesis.committee) || self.spec.genesis.committee == oldSelf.spec.genesis.committee) && has(self.spec.genesis.permissions) == has(oldSelf.spec.genesis.permissions) && (!has(self.spec.genesis.permissions) || self.spec.genesis.permissions == oldSelf.spec.genesis.permissions) && has(self.spec.genesis.predeploys) == has(oldSelf.spec.genesis.predeploys) && (!has(self.spec.genesis.predeploys) || self.spec.genesis.predeploys == oldSelf.spec.genesis.predeploys))"
     served: true
     storage: true
     subresources:

@@ -41,7 +41,7 @@ pub enum PermissionName {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct AgreedPermission {
-    /// The permission.
+    /// One of the three that a group has.
     pub permission: PermissionName,
     /// All of its entries, written as in `genesis.permissions`. They replace the earlier ones; the lists of remaining administrators stay.
     #[schemars(length(max = 128), inner(length(max = 141), regex(pattern = ENTRY)))]
@@ -55,7 +55,7 @@ pub struct AgreedPermission {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct PermissionStatus {
-    /// The permission.
+    /// One of the three that a group has.
     pub permission: PermissionName,
     /// Its entries, without the accounts on the lists of administrators.
     #[schemars(length(max = 128), inner(length(max = 141)))]

@@ -4,12 +4,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use alloy_primitives::hex;
 use althing_execution::memory::MemoryState;
-use althing_execution::{BlockBuilder, ExecutionError, Limit, PushOutcome, execute_block};
+use althing_execution::{BlockBuilder, ExecutionError, Limit, PERMISSION, PushOutcome, execute_block};
 use althing_types::{Account, Address, B256, Bytes, StateError, StateReader, U256};
 
 use super::support::*;
 
-/// A state that raises the flag when slot 1 is read.
+/// A state that raises the flag when slot 1 of a user's contract is read.
 struct CancellingState<'a> {
     state: &'a MemoryState,
     flag: &'a AtomicBool,
@@ -20,7 +20,7 @@ impl StateReader for CancellingState<'_> {
         self.state.account(address)
     }
     fn storage(&self, address: &Address, slot: &U256) -> Result<U256, StateError> {
-        if *slot == U256::from(1) {
+        if *slot == U256::from(1) && *address != PERMISSION {
             self.flag.store(true, Ordering::Relaxed);
         }
         self.state.storage(address, slot)
