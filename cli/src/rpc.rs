@@ -38,6 +38,11 @@ impl NodeClient {
         Self::with_timeout(rpc_port, metrics_port, TIMEOUT)
     }
 
+    /// A client that shows the admin token if there is one. A group with a permission read, or one that the node has left, answers no other.
+    pub(crate) fn reader(node: &LocalNode) -> anyhow::Result<Self> {
+        Ok(Self::new(node.process.ports.rpc, node.process.ports.metrics)?.with_any_admin_token(node))
+    }
+
     /// A client for requests that take longer.
     pub(crate) fn with_timeout(rpc_port: u16, metrics_port: u16, timeout: Duration) -> anyhow::Result<Self> {
         let http = reqwest::Client::builder()

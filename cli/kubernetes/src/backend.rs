@@ -23,6 +23,8 @@ use crate::reports::{self, NodeReports, tunnel};
 use crate::snapshot::{self, NamespaceSnapshot, describe_api_error};
 use crate::target::{Scope, Target};
 
+/// A node's error code for a client that it does not admit.
+const UNAUTHORIZED: i64 = 4100;
 /// How long a node may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(3);
 /// How long it may take to change one of its groups: it waits for the requests under way.
@@ -153,7 +155,9 @@ impl ClusterBackend {
         };
         let agency = AgencyName::new(&*found.spec.agency)?;
         let answer = self.administer(node, &agency, path, request).await;
-        answer.context("the node's sdk_allowlist or limit_req refuses this client, so it asks as an administrator")
+        answer.context(
+            "the permission read, sdk_allowlist or limit_req refuses this client, so it asks as an administrator",
+        )
     }
 
     /// Asks a node as an administrator of its agency.
@@ -193,11 +197,11 @@ impl ClusterBackend {
     }
 }
 
-/// Whether an answer, or one in a batch, has the code of `flow_control.limit_req` or of `sdk_allowlist`.
+/// Whether an answer, or one in a batch, has the code of the permission read, of `flow_control.limit_req` or of `sdk_allowlist`.
 fn is_restricted(answer: &Value) -> bool {
     match answer.as_array() {
         Some(batch) => batch.iter().any(is_restricted),
-        None => matches!(answer["error"]["code"].as_i64(), Some(-40011 | -40012)),
+        None => matches!(answer["error"]["code"].as_i64(), Some(UNAUTHORIZED | -40011 | -40012)),
     }
 }
 

@@ -23,6 +23,7 @@ mod listen;
 mod lists;
 mod load;
 mod membership;
+mod permissions;
 mod privacy;
 mod protocols;
 mod recovery;

@@ -190,7 +190,12 @@ impl NetworkHandle {
         let connection = self.context.table.connection(peer, Lane::Bulk);
         connection.map_or(SendOutcome::NotConnected, |connection| {
             let now = self.context.now();
-            if !self.context.outgoing.lock().admit(Lane::Bulk, 0, payload.len(), now) {
+            if !self
+                .context
+                .outgoing
+                .lock()
+                .admit(Lane::Bulk, CONTROL_GROUP, payload.len(), now)
+            {
                 return SendOutcome::OverBandwidth;
             }
             connection.queue.push_amop(payload)

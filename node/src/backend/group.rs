@@ -12,6 +12,7 @@ use althing_rpc::backend::{
     PoolContent, PoolStatus, Simulation, SimulationOutcome, SubmitError, SyncStatus, Totals, TraceError, TraceOptions,
 };
 use althing_types::genesis::ConsensusKind;
+use althing_types::permissions::Grantees;
 use althing_types::{
     Account, Address, B256, Bytes, CommitCertificate, HashFn, NodeId, Receipt, RecoveredTransaction, StateReader, U256,
 };
@@ -86,6 +87,10 @@ impl GroupBackend for GroupRpc {
 
     fn requests_per_second(&self) -> Option<u32> {
         self.group.clients.requests_per_second
+    }
+
+    fn readers(&self) -> Grantees {
+        self.group.assembler().active_config().readers()
     }
 
     fn head(&self) -> Head {

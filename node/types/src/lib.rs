@@ -20,6 +20,7 @@ pub mod genesis;
 pub mod halt;
 pub mod identity;
 pub mod ini_file;
+pub mod permissions;
 pub mod proof;
 pub mod receipt;
 pub mod recovery;

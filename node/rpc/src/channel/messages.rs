@@ -6,7 +6,7 @@ use bytes::Bytes;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::frame::{Frame, Header, kind};
+use super::frame::{Frame, Header, Seq, kind};
 use super::link::Link;
 use super::topics::Topics;
 use crate::amop::{Application, FromApplication, ToApplication, code};
@@ -46,7 +46,9 @@ impl Messages {
             body,
         }: Frame,
     ) {
+        let is_stranger = || self.link.session.authorize_node().is_err();
         let message = match kind {
+            kind::AMOP_REQUEST | kind::AMOP_MULTICAST if is_stranger() => return self.link.push(refusal(seq)),
             kind::AMOP_REQUEST => Some(FromApplication::Request { seq, body }),
             kind::AMOP_MULTICAST => Some(FromApplication::Multicast { seq, body }),
             kind::AMOP_ANSWER => Some(FromApplication::Answer { seq, result, body }),
@@ -61,15 +63,19 @@ impl Messages {
 
     /// Reports a frame whose body the node had no room for.
     pub(super) fn refuse(&self, header: Header) {
-        let refusal = Frame {
-            result: code::REFUSED,
-            ..Frame::new(kind::AMOP_ANSWER, header.seq, Bytes::new())
-        };
+        let refusal = refusal(header.seq);
         match header.kind {
             kind::AMOP_ANSWER => self.receive(refusal),
             kind::AMOP_REQUEST | kind::AMOP_MULTICAST => self.link.push(refusal),
             _ => {}
         }
+    }
+}
+
+fn refusal(seq: Seq) -> Frame {
+    Frame {
+        result: code::REFUSED,
+        ..Frame::new(kind::AMOP_ANSWER, seq, Bytes::new())
     }
 }
 
@@ -95,7 +101,8 @@ fn push(link: &Link, message: ToApplication) -> bool {
     let has_room = match &message {
         // One for each of its own requests, which were read only while it had room.
         ToApplication::Answer { body, .. } => body.len() <= SHORT_ANSWER_BYTES || unread.has_capacity(),
-        _ => unread.is_half_empty(),
+        // A client that may read no group of this node gets no messages either, whenever it lost the right.
+        _ => unread.is_half_empty() && link.session.authorize_node().is_ok(),
     };
     if has_room {
         link.push(frame(message));

@@ -74,6 +74,7 @@ pub(crate) fn genesis(state: StateKind) -> Genesis {
             seats: vec![seat],
             threshold: 50,
         },
+        permissions: Default::default(),
         predeploys: Default::default(),
     }
 }

@@ -9,6 +9,7 @@ use alloy_primitives::{Address, B256, Bloom, Bytes, U256, address, b256};
 use alloy_sol_types::{Revert, SolError};
 use althing_rpc::backend::*;
 use althing_types::genesis::{ConsensusKind, StateKind};
+use althing_types::permissions::Grantees;
 use althing_types::{
     Account, Block, CommitCertificate, GroupId, HashFn, Header, NodeId, ProofRoots, ProofTree, Receipt,
     RecoveredTransaction, Section, Transaction,
@@ -54,6 +55,7 @@ pub(crate) struct MemoryGroup {
     pub(crate) peer_lag: AtomicU64,
     /// How often all receipts of a block were read.
     pub(crate) receipt_reads: AtomicUsize,
+    pub(crate) readers: RwLock<Grantees>,
 }
 
 impl MemoryGroup {
@@ -88,6 +90,7 @@ impl MemoryGroup {
             events: broadcast::channel(16).0,
             peer_lag: AtomicU64::new(0),
             receipt_reads: AtomicUsize::new(0),
+            readers: RwLock::default(),
         }
     }
 
@@ -211,6 +214,10 @@ impl GroupBackend for MemoryGroup {
 
     fn hash_fn(&self) -> HashFn {
         suite().hash_fn()
+    }
+
+    fn readers(&self) -> Grantees {
+        self.readers.read().unwrap().clone()
     }
 
     fn head(&self) -> Head {

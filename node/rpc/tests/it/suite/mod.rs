@@ -12,6 +12,7 @@ mod hostile;
 mod limits;
 mod node;
 mod proofs;
+mod readers;
 mod receipts;
 mod scan;
 pub(crate) mod server;

@@ -44,6 +44,7 @@ impl ListenerTls for OneClient {
             agency: "agency-a".into(),
             name: "sdk".into(),
             own_agency: true,
+            public_key: None,
         })
     }
 }
