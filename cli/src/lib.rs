@@ -6,6 +6,7 @@
 //! console FISCO's console         bundle     exchange public facts between agencies
 //! status  show nodes and groups   doctor     diagnose problems      down     stop the nodes
 //! privacy keys, ciphertexts and signatures for the privacy contracts
+//! sdk     the folder that FISCO's SDKs connect with
 //! genesis convert the accounts of another node's genesis file
 //! ```
 //!
@@ -35,6 +36,7 @@ mod progress;
 pub mod recover;
 mod report;
 mod rpc;
+pub mod sdk;
 mod state;
 mod status;
 mod table;

@@ -6,7 +6,7 @@ use clap::{Parser, Subcommand};
 
 use crate::args::GlobalArgs;
 use crate::outcome::{ExitStatus, run_to_exit_code};
-use crate::{bundle, console, doctor, down, genesis, privacy, recover, status, up, vote};
+use crate::{bundle, console, doctor, down, genesis, privacy, recover, sdk, status, up, vote};
 
 /// Run consortium ledgers on this machine.
 #[derive(Debug, Parser)]
@@ -43,6 +43,8 @@ enum Command {
     /// Query nodes, vote and administer groups with the commands of FISCO's console
     #[command(after_help = console::ABOUT)]
     Console(console::LocalConsoleArgs),
+    /// Write the certificates, key and config.toml that FISCO's SDKs connect with
+    Sdk(sdk::local::Options),
     /// Export, inspect, compare and import bundles: the public facts that agencies exchange
     #[command(subcommand)]
     Bundle(bundle::Command),
@@ -69,6 +71,7 @@ async fn run(cli: &Cli) -> anyhow::Result<ExitStatus> {
         Command::Doctor => doctor::run(&cli.global).await,
         Command::Approvals(args) => vote::approvals(&cli.global, args).await,
         Command::Vote(args) => vote::vote(&cli.global, args).await,
+        Command::Sdk(options) => sdk::local::run(&cli.global, options),
         Command::Bundle(command) => bundle::run(&cli.global, command),
         Command::Privacy(command) => privacy::run(&cli.global, command),
         Command::Genesis(command) => genesis::run(command, cli.global.output),

@@ -108,6 +108,15 @@ impl NodeFiles {
             let files = [Some(&tls.certificate), Some(&tls.key), tls.client_ca.as_ref()];
             watched.extend(files.into_iter().flatten().map(|file| self.base.join(file)));
         }
+        let channel = &config.rpc.channel_tls;
+        let files = [
+            &channel.certificate,
+            &channel.key,
+            &channel.client_ca,
+            &channel.secp256k1_certificate,
+            &channel.secp256k1_key,
+        ];
+        watched.extend(files.into_iter().flatten().map(|file| self.base.join(file)));
         watched
     }
 

@@ -1,5 +1,6 @@
 //! TLS of the RPC listener, with its own certificate, support for TLS 1.2 and optional client certificates. It is separate from peer TLS
 //! and uses standard algorithms in both editions (spec/ledger.md 6). All of it reloads, and the peer blacklist also applies to clients.
+//! The channel uses it too, as another [`Port`].
 
 use std::sync::Arc;
 
@@ -10,6 +11,7 @@ use althing_rpc::{Client, ListenerTls};
 use althing_types::config::{ClientAuth, NodeConfig, RpcTls};
 use arc_swap::ArcSwap;
 use rustls::client::danger::HandshakeSignatureValid;
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{PrivateKeyDer, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
@@ -34,6 +36,29 @@ pub(crate) enum RpcTlsError {
         what: String,
     },
 }
+
+/// The ways in which listeners differ. The defaults are those of JSON-RPC.
+pub(crate) trait Port: std::fmt::Debug + Send + Sync {
+    fn provider(&self) -> CryptoProvider {
+        rustls::crypto::ring::default_provider()
+    }
+
+    /// Completes a configuration that was just read. Returns the last second (since 1970) of a certificate that it adds.
+    fn adapt(&self, _: &NodeFiles, _: &mut ServerConfig) -> Result<Option<u64>, RpcTlsError> {
+        Ok(None)
+    }
+
+    /// Reports a certificate that was refused in a handshake.
+    fn refused(&self, refusal: &Refusal) {
+        tracing::debug!("RPC client refused: {refusal}");
+    }
+}
+
+/// The port of HTTP and WebSocket.
+#[derive(Debug)]
+pub(crate) struct JsonRpc;
+
+impl Port for JsonRpc {}
 
 /// One snapshot of the files.
 struct PemFiles {
@@ -88,33 +113,45 @@ struct LoadedTls {
 
 /// The listener's last valid TLS configuration.
 #[derive(Debug)]
-pub(crate) struct RpcListenerTls(ArcSwap<LoadedTls>);
+pub(crate) struct RpcListenerTls {
+    current: ArcSwap<LoadedTls>,
+    /// The listener keeps the paths that it started with; only their contents and the lists are reloaded.
+    names: RpcTls,
+    port: Arc<dyn Port>,
+}
 
 impl RpcListenerTls {
     /// Reads the files that the configuration names.
-    pub(crate) fn load(files: &NodeFiles, config: &NodeConfig, tls: &RpcTls) -> Result<Self, RpcTlsError> {
-        LoadedTls::load(files, config, tls).map(|current| Self(ArcSwap::from_pointee(current)))
+    pub(crate) fn load(
+        files: &NodeFiles,
+        config: &NodeConfig,
+        names: RpcTls,
+        port: Arc<dyn Port>,
+    ) -> Result<Self, RpcTlsError> {
+        let current = ArcSwap::from_pointee(LoadedTls::load(files, config, &names, &port)?);
+        Ok(Self { current, names, port })
     }
 
     /// Keeps the current configuration on an error.
-    pub(crate) fn reload(&self, files: &NodeFiles, config: &NodeConfig, tls: &RpcTls) -> Result<(), RpcTlsError> {
-        self.0.store(Arc::new(LoadedTls::load(files, config, tls)?));
+    pub(crate) fn reload(&self, files: &NodeFiles, config: &NodeConfig) -> Result<(), RpcTlsError> {
+        self.current
+            .store(Arc::new(LoadedTls::load(files, config, &self.names, &self.port)?));
         Ok(())
     }
 
-    /// The last second (since 1970) of the listener's certificate.
+    /// The last second (since 1970) of the listener's certificate that ends first.
     pub(crate) fn not_after(&self) -> u64 {
-        self.0.load().not_after
+        self.current.load().not_after
     }
 }
 
 impl ListenerTls for RpcListenerTls {
     fn server_config(&self) -> Arc<ServerConfig> {
-        Arc::clone(&self.0.load().config)
+        Arc::clone(&self.current.load().config)
     }
 
     fn client(&self, chain: &[CertificateDer<'static>]) -> Result<Client, String> {
-        let current = self.0.load();
+        let current = self.current.load();
         let policy = current.policy.as_ref().ok_or("no client certificates are asked for")?;
         policy
             .client(chain, unix_seconds())
@@ -123,19 +160,22 @@ impl ListenerTls for RpcListenerTls {
 }
 
 impl LoadedTls {
-    fn load(files: &NodeFiles, config: &NodeConfig, tls: &RpcTls) -> Result<Self, RpcTlsError> {
+    fn load(files: &NodeFiles, config: &NodeConfig, tls: &RpcTls, port: &Arc<dyn Port>) -> Result<Self, RpcTlsError> {
         let material = PemFiles {
             certificate: files.pem(&tls.certificate)?,
             key: files.pem(&tls.key)?,
             client_ca: tls.client_ca.as_ref().map(|file| files.pem(file)).transpose()?,
             own: files.own_certificate(config)?,
         };
-        material.check(files.blacklist(config)?, tls.client_auth)
+        let mut loaded = material.check(files.blacklist(config)?, tls.client_auth, port)?;
+        let added = port.adapt(files, Arc::make_mut(&mut loaded.config))?;
+        loaded.not_after = loaded.not_after.min(added.unwrap_or(u64::MAX));
+        Ok(loaded)
     }
 }
 
 impl PemFiles {
-    fn check(self, blacklist: Blacklist, auth: ClientAuth) -> Result<LoadedTls, RpcTlsError> {
+    fn check(self, blacklist: Blacklist, auth: ClientAuth, port: &Arc<dyn Port>) -> Result<LoadedTls, RpcTlsError> {
         let chain = certificates(&self.certificate)?;
         let key = PrivateKeyDer::from_pem_slice(self.key.bytes()).map_err(|e| {
             content(
@@ -143,7 +183,7 @@ impl PemFiles {
                 format!("{e}; accepted is one private key in PEM, unencrypted"),
             )
         })?;
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(port.provider());
         let builder = ServerConfig::builder_with_provider(Arc::clone(&provider))
             .with_safe_default_protocol_versions()
             .map_err(|e| content(&self.certificate, e))?;
@@ -152,7 +192,7 @@ impl PemFiles {
             None => (builder.with_no_client_auth(), None),
             Some(file) => {
                 let policy = Arc::new(self.policy(file, &chain, blacklist)?);
-                let verifier = ClientVerifier::new(file, Arc::clone(&policy), auth, provider)?;
+                let verifier = ClientVerifier::new(file, Arc::clone(&policy), auth, provider, Arc::clone(port))?;
                 (builder.with_client_cert_verifier(Arc::new(verifier)), Some(policy))
             }
         };
@@ -211,6 +251,7 @@ struct ClientVerifier {
     policy: Arc<ClientPolicy>,
     signatures: Arc<dyn ClientCertVerifier>,
     mandatory: bool,
+    port: Arc<dyn Port>,
 }
 
 impl ClientVerifier {
@@ -218,7 +259,8 @@ impl ClientVerifier {
         client_ca: &PemText,
         policy: Arc<ClientPolicy>,
         auth: ClientAuth,
-        provider: Arc<rustls::crypto::CryptoProvider>,
+        provider: Arc<CryptoProvider>,
+        port: Arc<dyn Port>,
     ) -> Result<Self, RpcTlsError> {
         let mut roots = RootCertStore::empty();
         for root in certificates(client_ca)? {
@@ -231,6 +273,7 @@ impl ClientVerifier {
             policy,
             signatures,
             mandatory: auth == ClientAuth::Required,
+            port,
         })
     }
 }
@@ -254,7 +297,7 @@ impl ClientCertVerifier for ClientVerifier {
         match self.policy.client(&chain, now.as_secs()) {
             Ok(_) => Ok(ClientCertVerified::assertion()),
             Err(refusal) => {
-                tracing::debug!("RPC client refused: {refusal}");
+                self.port.refused(&refusal);
                 Err(Error::InvalidCertificate(alert(refusal.reason)))
             }
         }
@@ -295,7 +338,7 @@ const fn alert(reason: RefusalReason) -> CertificateError {
     }
 }
 
-fn certificates(file: &PemText) -> Result<Vec<CertificateDer<'static>>, RpcTlsError> {
+pub(crate) fn certificates(file: &PemText) -> Result<Vec<CertificateDer<'static>>, RpcTlsError> {
     let read = CertificateDer::pem_slice_iter(file.bytes());
     let chain: Vec<_> = read.collect::<Result<_, _>>().map_err(|e| content(file, e))?;
     if chain.is_empty() {
@@ -305,7 +348,7 @@ fn certificates(file: &PemText) -> Result<Vec<CertificateDer<'static>>, RpcTlsEr
     }
 }
 
-fn content(file: &PemText, what: impl ToString) -> RpcTlsError {
+pub(crate) fn content(file: &PemText, what: impl ToString) -> RpcTlsError {
     RpcTlsError::Content {
         file: file.file().to_owned(),
         what: what.to_string(),

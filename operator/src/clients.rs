@@ -62,6 +62,11 @@ impl ListenerFiles {
         key: "origin_cert/node.key",
     };
 
+    /// The certificate for clients that know only secp256k1, in both editions (ADR 0072).
+    pub const CHANNEL_CERTIFICATE: &'static str = "channel.crt";
+    /// Its key.
+    pub const CHANNEL_KEY: &'static str = "channel.key";
+
     /// Those of a node in a consortium of this edition.
     pub const fn in_consortium(edition: Cryptography) -> Self {
         match ClientSet::of(edition) {
@@ -94,6 +99,12 @@ impl NamespaceManifests {
         let always = [Identity::AgencyCa, Identity::Governance, Identity::Sdk, Identity::Admin];
         let always = always.map(|kind| kind(agency.clone()));
         always.into_iter().chain(self.client_authority(agency))
+    }
+
+    /// The identities of an own node.
+    pub fn keys_of_node(&self, node: &NodeName) -> impl Iterator<Item = Identity> {
+        let always = [Identity::Node, Identity::Channel].map(|kind| kind(node.clone()));
+        always.into_iter().chain(self.listener(node))
     }
 
     /// The identity that a node presents to RPC clients over TLS: its listener's, else its own.

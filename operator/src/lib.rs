@@ -25,6 +25,7 @@ pub mod pki;
 pub mod plan;
 pub mod quantity;
 pub mod recovery;
+pub mod sdk;
 pub mod status;
 pub mod suite;
 pub mod transaction;

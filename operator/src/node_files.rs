@@ -7,8 +7,8 @@ use std::slice;
 
 use alloy_primitives::keccak256;
 use althing_types::config::{
-    Blacklist, ClientAuth, GroupConfig, IdentityFiles, LogFormat, NetworkSecurity, NodeConfig, PeerAddress, RpcTls,
-    parse_group_config, parse_node_config, parse_nodes_json, render_group_config, render_node_config,
+    Blacklist, ChannelTls, ClientAuth, GroupConfig, IdentityFiles, LogFormat, NetworkSecurity, NodeConfig, PeerAddress,
+    RpcTls, parse_group_config, parse_node_config, parse_nodes_json, render_group_config, render_node_config,
     render_nodes_json,
 };
 use althing_types::genesis::{parse_genesis, render_genesis};
@@ -91,6 +91,10 @@ pub fn node_files(
             ),
         ]);
     }
+    // A client authority is a root, which clients have. An agency's certificate is sent along.
+    let above = own.listener.is_none().then(|| own.agency_certificate.clone());
+    let channel: Vec<_> = [own.channel.clone()].into_iter().chain(above).collect();
+    texts.push((folders.configured(ListenerFiles::CHANNEL_CERTIFICATE), bundle(&channel)));
     let file = |path: String, content| File {
         at: FileRef {
             node: node.name.clone(),
@@ -105,6 +109,10 @@ pub fn node_files(
     files.push(file(
         folders.configured(names.key),
         FileContent::PrivateKey(Identity::Node(node.name.clone())),
+    ));
+    files.push(file(
+        folders.configured(ListenerFiles::CHANNEL_KEY),
+        FileContent::PrivateKey(Identity::Channel(node.name.clone())),
     ));
     if own.listener.is_some() {
         files.push(file(
@@ -168,6 +176,7 @@ fn complete_config(own: &OwnNode, chain: &ChainFacts, cut_off: &RevocationList) 
     config.rpc.channel_listen_ip = client;
     config.rpc.channel_listen_port = ports.channel;
     config.rpc.tls = rpc_tls(&own.endpoint, ListenerFiles::in_consortium(cryptography));
+    config.rpc.channel_tls = channel_tls(&own.endpoint, ListenerFiles::in_consortium(cryptography));
     config.p2p.listen_ip = address("the p2p address", &own.endpoint.p2p_listen)?;
     config.p2p.listen_port = ports.p2p;
     config.metrics.listen_ip = client;
@@ -202,6 +211,18 @@ fn rpc_tls(endpoint: &Endpoint, names: ListenerFiles) -> Option<RpcTls> {
             // Any client that reaches the port may read and submit; administration requires an administrator's certificate.
             client_auth: ClientAuth::Optional,
         }),
+    }
+}
+
+/// The channel has TLS also where RPC has none, because FISCO's SDKs cannot do without.
+fn channel_tls(endpoint: &Endpoint, names: ListenerFiles) -> ChannelTls {
+    let file = |name| Some(endpoint.folders.configured(name));
+    ChannelTls {
+        certificate: file(names.certificate),
+        key: file(names.key),
+        client_ca: file(names.authority),
+        secp256k1_certificate: file(ListenerFiles::CHANNEL_CERTIFICATE),
+        secp256k1_key: file(ListenerFiles::CHANNEL_KEY),
     }
 }
 

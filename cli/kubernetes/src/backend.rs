@@ -92,7 +92,8 @@ impl ClusterBackend {
         Api::namespaced(self.client.clone(), self.namespace())
     }
 
-    async fn secret(&self, name: &str) -> anyhow::Result<Secret> {
+    /// One of its Secrets.
+    pub(crate) async fn secret(&self, name: &str) -> anyhow::Result<Secret> {
         let found = self.api::<Secret>().get(name).await;
         found.map_err(|error| {
             anyhow!(

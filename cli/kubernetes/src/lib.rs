@@ -9,9 +9,10 @@
 //!                               └─▶ console FISCO's console commands
 //! ```
 //!
-//! Nothing is written to the cluster but by `bundle import` and `restore`: nodes are asked through the API server, as `kubectl port-forward`
+//! Nothing is written to the cluster but by `bundle import`, `restore` and `sdk`: nodes are asked through the API server, as `kubectl port-forward`
 //! would; `backend` gives access to their RPC and to keys. Only `backup` and `restore` read all private keys: `vote`, `recover` and `console`
-//! sign with the governance key of the agency that votes, and `console` administers groups with the admin key of a node's agency.
+//! sign with the governance key of the agency that votes, and `console` administers groups with the admin key of a node's agency. `sdk` copies the key
+//! of applications.
 
 mod backend;
 mod backup;
@@ -22,6 +23,7 @@ mod index;
 mod program;
 mod recover;
 mod reports;
+mod sdk;
 mod snapshot;
 mod state;
 mod target;

@@ -11,7 +11,7 @@ use clap::{Parser, Subcommand};
 
 use crate::target::Target;
 use crate::why::WhyArgs;
-use crate::{backup, bundle, console, doctor, recover, tree, vote, why};
+use crate::{backup, bundle, console, doctor, recover, sdk, tree, vote, why};
 
 /// Manage consortium ledgers on a Kubernetes cluster.
 #[derive(Debug, Parser)]
@@ -48,6 +48,8 @@ enum Command {
     /// Query nodes, vote and administer groups with the commands of FISCO's console
     #[command(after_help = althing_cli::console::ABOUT)]
     Console(ConsoleArgs),
+    /// Copy the certificates, key and config.toml that FISCO's SDKs connect with, to a folder or another namespace
+    Sdk(sdk::Options),
     /// Export, inspect, compare and import bundles: the public facts that agencies exchange
     #[command(subcommand)]
     Bundle(bundle::Command),
@@ -77,6 +79,7 @@ async fn run(cli: &Cli) -> anyhow::Result<ExitStatus> {
         Command::Recover(options) => recover::run(target, options, output).await,
         Command::Backup(options) => backup::backup(target, options, output).await,
         Command::Restore(options) => backup::restore(target, options, output).await,
+        Command::Sdk(options) => sdk::run(target, options, output).await,
         Command::Bundle(command) => bundle::run(target, command, output).await,
     };
     is_success.map(ExitStatus::from)

@@ -389,7 +389,7 @@ pub struct GroupLocal {
         deserialize_with = "super::timestamp::optional"
     )]
     pub pause_until: Option<Time>,
-    /// One address for clients: the Service `GROUP-rpc` over the nodes that serve the group. Ignored by `althing up`.
+    /// One address for clients of JSON-RPC and of the channel: the Service `GROUP-rpc` over the nodes that serve the group. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<GroupService>,
 }

@@ -100,7 +100,7 @@ pub struct NodeSpec {
     /// The listener for JSON-RPC over HTTP and WebSocket.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rpc: Option<NodeRpc>,
-    /// The port reserved for FISCO's channel protocol, which is not implemented yet.
+    /// The port of the channel, which FISCO's SDKs connect to. It always uses TLS and requires a client certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub channel: Option<NodeListener>,
     /// The listener for metrics and health probes.
@@ -234,7 +234,7 @@ pub struct NodeRpc {
         )
     )]
     pub dns_names: Vec<String>,
-    /// Other namespaces whose pods with the label `althing.dev/client: "true"` may reach this port. Ignored by `althing up`.
+    /// Other namespaces whose pods with the label `althing.dev/client: "true"` may reach this port and the channel. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 64),
@@ -329,7 +329,7 @@ pub struct NodeStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 63))]
     pub blocked_by: Option<String>,
-    /// The expiry time of the node's certificate or of its listener's, whichever is earlier.
+    /// The earliest expiry time of the node's certificates: those for peers, for JSON-RPC and for the channel.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_not_after: Option<Time>,
     /// The `host:port` at which peers reach the node. For an external node, the latest accepted one.

@@ -67,10 +67,11 @@ impl Inventory {
 
     /// The uid of every Secret that holds a key.
     pub fn keys(&self) -> BTreeMap<&str, &str> {
-        let keys = self
-            .0
-            .iter()
-            .filter(|(_, object)| object["data"].get("key.pem").is_some());
+        let keys = self.0.iter().filter(|(_, object)| {
+            ["key.pem", "sdk.key"]
+                .iter()
+                .any(|file| object["data"].get(file).is_some())
+        });
         keys.filter_map(|(name, object)| Some((name.as_str(), object["metadata"]["uid"].as_str()?)))
             .collect()
     }

@@ -10,6 +10,7 @@ use althing_operator::clients::ListenerFiles;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, ChainKeyName, ConsortiumName, GroupName, NodeName};
 use althing_operator::plan::Identity;
+use althing_operator::sdk;
 use althing_operator::status::ObjectRef;
 use althing_types::config::IdentityFiles;
 use althing_types::genesis::Cryptography;
@@ -78,7 +79,7 @@ pub const KEY_FILE: &str = "key.pem";
 pub const PROVIDED_KEY_FILE: &str = "tls.key";
 /// The key under which a certificate Secret holds the trusted chain certificates.
 pub const TRUST_FILE: &str = "ca.crt";
-/// The key under which the certificate Secrets of a node and of its listener hold the certificate.
+/// The key under which the certificate Secrets of a node, its listener and its channel hold the certificate.
 pub const NODE_CERTIFICATE_FILE: &str = "node.crt";
 /// The key under which an agency's certificate Secret holds its certificate signing request.
 pub const REQUEST_FILE: &str = "tls.csr";
@@ -173,6 +174,15 @@ pub fn key_secret(identity: &Identity) -> String {
         Identity::Node(name) => format!("{name}-key"),
         Identity::ClientAuthority(name) => format!("{name}-clients-key"),
         Identity::Listener(name) => format!("{name}-tls-key"),
+        Identity::Channel(name) => format!("{name}-channel-key"),
+    }
+}
+
+/// The key under which that Secret holds the private key. The Secret of applications is their SDK's folder, and has its file names.
+pub const fn key_file(identity: &Identity) -> &'static str {
+    match identity {
+        Identity::Sdk(_) => sdk::KEY,
+        _ => KEY_FILE,
     }
 }
 
@@ -195,13 +205,14 @@ pub fn certificate_secret(identity: &Identity) -> Option<String> {
         Identity::Node(name) => Some(format!("{name}-certificate")),
         Identity::ClientAuthority(name) => Some(format!("{name}-clients")),
         Identity::Listener(name) => Some(format!("{name}-tls")),
+        Identity::Channel(name) => Some(format!("{name}-channel")),
     }
 }
 
 /// The key under which the certificate Secret of an identity holds the certificate, the leaf first.
 pub const fn certificate_file(identity: &Identity) -> &'static str {
     match identity {
-        Identity::Node(_) | Identity::Listener(_) => NODE_CERTIFICATE_FILE,
+        Identity::Node(_) | Identity::Listener(_) | Identity::Channel(_) => NODE_CERTIFICATE_FILE,
         _ => "tls.crt",
     }
 }
@@ -212,13 +223,13 @@ pub const fn certificate_file(identity: &Identity) -> &'static str {
 pub struct MountedIdentity {
     pub identity: Identity,
     pub certificate: &'static str,
-    /// The file name of the trusted certificates.
-    pub trust: &'static str,
+    /// The file name of the trusted certificates, if its Secret has any.
+    pub trust: Option<&'static str>,
     pub key: &'static str,
 }
 
 impl MountedIdentity {
-    /// The identities mounted in a node's pod: the node's, and its listener's if that is separate.
+    /// The identities mounted in a node's pod: the node's, its channel's, and its listener's if that is separate.
     pub fn of_node(manifests: &NamespaceManifests, node: &NodeName) -> Vec<Self> {
         let agency = manifests.nodes.get(node).map(|object| &object.spec.agency);
         let edition = agency.and_then(|agency| manifests.edition_of_agency(agency));
@@ -226,21 +237,28 @@ impl MountedIdentity {
         let own = Self {
             identity: Identity::Node(node.clone()),
             certificate: files.certificate,
-            trust: files.chain_certificates,
+            trust: Some(files.chain_certificates),
             key: files.key,
         };
         let listener = manifests.listener(node).map(|identity| Self {
             identity,
             certificate: ListenerFiles::SECOND.certificate,
-            trust: ListenerFiles::SECOND.authority,
+            trust: Some(ListenerFiles::SECOND.authority),
             key: ListenerFiles::SECOND.key,
         });
-        iter::once(own).chain(listener).collect()
+        let channel = Self {
+            identity: Identity::Channel(node.clone()),
+            certificate: ListenerFiles::CHANNEL_CERTIFICATE,
+            trust: None,
+            key: ListenerFiles::CHANNEL_KEY,
+        };
+        iter::once(own).chain(listener).chain([channel]).collect()
     }
 
     /// The public files: their keys in the Secret, and their names in the folder.
-    pub const fn public(&self) -> [(&'static str, &'static str); 2] {
-        [(NODE_CERTIFICATE_FILE, self.certificate), (TRUST_FILE, self.trust)]
+    pub fn public(&self) -> impl Iterator<Item = (&'static str, &'static str)> + use<> {
+        let trust = self.trust.map(|name| (TRUST_FILE, name));
+        iter::once((NODE_CERTIFICATE_FILE, self.certificate)).chain(trust)
     }
 }
 
@@ -253,7 +271,7 @@ pub fn owner_of(identity: &Identity) -> ObjectRef {
         | Identity::Sdk(name)
         | Identity::Admin(name)
         | Identity::ClientAuthority(name) => ObjectRef::Agency(name.clone()),
-        Identity::Node(name) | Identity::Listener(name) => ObjectRef::Node(name.clone()),
+        Identity::Node(name) | Identity::Listener(name) | Identity::Channel(name) => ObjectRef::Node(name.clone()),
     }
 }
 
@@ -318,6 +336,7 @@ mod tests {
             Identity::Node(node_name.clone()),
             Identity::ClientAuthority(agency),
             Identity::Listener(node_name.clone()),
+            Identity::Channel(node_name.clone()),
         ];
         let secrets = identities
             .iter()
@@ -347,7 +366,7 @@ mod tests {
         ];
         let identities = identities.map(|kind| kind(agency.clone()));
         let node = NodeName::new("a").unwrap();
-        let of_node = [Identity::Node, Identity::Listener].map(|kind| kind(node.clone()));
+        let of_node = [Identity::Node, Identity::Listener, Identity::Channel].map(|kind| kind(node.clone()));
         let identities: Vec<_> = identities.into_iter().chain(of_node).collect();
         let names: Vec<_> = identities
             .iter()
@@ -368,21 +387,23 @@ mod tests {
 
     #[test]
     fn edition_changes_mounted_names_but_not_certificate_secret() {
+        let channel = ("channel/node-0", "channel.crt", None, "channel.key");
         for (edition, expected) in [
             (
                 Cryptography::Standard,
-                vec![("node/node-0", "node.crt", "ca.crt", "node.key")],
+                vec![("node/node-0", "node.crt", Some("ca.crt"), "node.key"), channel],
             ),
             (
                 Cryptography::Sm,
                 vec![
-                    ("node/node-0", "gmnode.crt", "gmca.crt", "gmnode.key"),
+                    ("node/node-0", "gmnode.crt", Some("gmca.crt"), "gmnode.key"),
                     (
                         "listener/node-0",
                         "origin_cert/node.crt",
-                        "origin_cert/ca.crt",
+                        Some("origin_cert/ca.crt"),
                         "origin_cert/node.key",
                     ),
+                    channel,
                 ],
             ),
         ] {
@@ -396,7 +417,11 @@ mod tests {
             assert_eq!(seen.collect::<Vec<_>>(), expected.collect::<Vec<_>>());
             for it in mounted {
                 let keys = it.public().map(|(key, _)| key);
-                assert_eq!(keys, ["node.crt", "ca.crt"], "{}", it.identity);
+                assert!(
+                    ["node.crt", "ca.crt"].starts_with(&keys.collect::<Vec<_>>()),
+                    "{}",
+                    it.identity
+                );
             }
         }
     }

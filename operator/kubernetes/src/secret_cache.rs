@@ -10,7 +10,9 @@ use k8s_openapi::api::core::v1::Secret;
 use crate::apply::{CONCURRENCY, WriteError, Writer};
 use crate::cache::{Entry, Item, Kind, NamespaceObjects, SecretMetadata};
 use crate::names::{self, label};
-use crate::secrets::{KeyLocation, PROVIDED_CERTIFICATE_FILE, PublicFiles, SecretContents, key_state, texts};
+use crate::secrets::{
+    KeyLocation, PROVIDED_CERTIFICATE_FILE, PublicFiles, SdkDigests, SecretContents, key_state, sdk_digests, texts,
+};
 
 /// Bytes of all certificate Secrets of a namespace. Its budget cannot count them: the watch shows only their metadata.
 const PUBLIC_BYTES_MAX: usize = 16 << 20;
@@ -53,6 +55,7 @@ fn bytes_of(files: &PublicFiles) -> usize {
 struct ObservedKey {
     state: KeyState,
     provided_certificate: Option<String>,
+    sdk_files: Option<SdkDigests>,
 }
 
 impl SecretCache {
@@ -128,6 +131,9 @@ impl SecretCache {
                 contents
                     .provided_certificate
                     .extend(found.provided_certificate.map(|pem| (identity.clone(), pem)));
+                contents
+                    .sdk_files
+                    .extend(found.sdk_files.map(|files| (identity.clone(), files)));
                 contents.keys.insert(identity, found.state);
             }
         }
@@ -171,6 +177,7 @@ impl SecretCache {
         let found = ObservedKey {
             state,
             provided_certificate: provided_certificate.flatten(),
+            sdk_files: sdk_digests(identity, &secret).filter(|_| is_usable),
         };
         let is_adopted = location.is_provided || watched.is_some() || is_labelled(&secret, identity);
         if is_usable && !is_adopted {
@@ -236,6 +243,7 @@ mod tests {
         let found = ObservedKey {
             state: KeyState::Unreadable("as the agency's".to_owned()),
             provided_certificate: None,
+            sdk_files: None,
         };
         let secrets = SecretCache::default();
         secrets.insert("a", &entry, CachedContent::Key(agency.clone(), found));

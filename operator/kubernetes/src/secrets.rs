@@ -1,19 +1,17 @@
 //! Locates the Secret of each key, and decodes keys, certificates and requests. Pure.
 
 use std::collections::BTreeMap;
-use std::iter;
 use std::sync::Arc;
 
 use althing_operator::controller::consortium;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::pki::{PrivateKey, inspect};
-use althing_operator::plan::{Identity, KeyState, PublicKey};
+use althing_operator::plan::{FileDigest, Identity, KeyState, PublicKey};
+use althing_operator::sdk;
 use k8s_openapi::api::core::v1::Secret;
 
 use crate::names::{self, label};
 
-/// The files that may hold a key: the operator's own, and that of a user-provided TLS Secret.
-const KEY_FILES: [&str; 2] = [names::KEY_FILE, names::PROVIDED_KEY_FILE];
 /// The certificate of a provided pair.
 pub const PROVIDED_CERTIFICATE_FILE: &str = "tls.crt";
 
@@ -84,15 +82,15 @@ pub fn key_locations(manifests: &NamespaceManifests) -> BTreeMap<Identity, KeyLo
         .nodes
         .iter()
         .filter(|(_, object)| object.spec.external.is_none());
-    let nodes = nodes.flat_map(|(name, _)| {
-        let identities = iter::once(Identity::Node(name.clone())).chain(manifests.listener(name));
-        identities.map(own)
-    });
+    let nodes = nodes.flat_map(|(name, _)| manifests.keys_of_node(name).map(own));
     chains.chain(agencies).chain(nodes).collect()
 }
 
 /// The text files of a Secret that holds nothing private.
 pub type PublicFiles = BTreeMap<String, String>;
+
+/// By file name. Digests keep the cache small, whatever somebody has put into the Secret.
+pub type SdkDigests = BTreeMap<&'static str, FileDigest>;
 
 /// The public contents of one namespace's Secrets.
 #[derive(Clone, Debug, Default)]
@@ -101,6 +99,8 @@ pub struct SecretContents {
     pub keys: BTreeMap<Identity, KeyState>,
     /// Everything else, by the name of the Secret.
     pub public: BTreeMap<String, Arc<PublicFiles>>,
+    /// The digests of the public files beside each key of applications, unless its Secret is immutable.
+    pub sdk_files: BTreeMap<Identity, SdkDigests>,
     /// The certificate beside a key that a person provided.
     pub provided_certificate: BTreeMap<Identity, String>,
 }
@@ -112,6 +112,16 @@ pub fn texts(secret: &Secret) -> PublicFiles {
         Some((name.clone(), String::from_utf8(bytes.0.clone()).ok()?))
     };
     data.filter_map(text).collect()
+}
+
+/// The public files of the SDK's folder that a key's Secret has; `None` if the Secret is no such folder or cannot be changed.
+pub(crate) fn sdk_digests(identity: &Identity, secret: &Secret) -> Option<SdkDigests> {
+    let digest = |file| {
+        let bytes = secret.data.as_ref()?.get(file)?;
+        Some((file, FileDigest::of(std::str::from_utf8(&bytes.0).ok()?)))
+    };
+    let files = [sdk::CONFIG, sdk::TRUST, sdk::CERTIFICATE].into_iter();
+    (matches!(identity, Identity::Sdk(_)) && secret.immutable != Some(true)).then(|| files.filter_map(digest).collect())
 }
 
 /// The object that a Secret's labels name.
@@ -143,8 +153,10 @@ pub(crate) fn key_state(identity: &Identity, location: &KeyLocation, secret: &Se
 /// The private key in a Secret; the error never holds any of it.
 pub fn private_key(identity: &Identity, secret: &Secret) -> Result<PrivateKey, String> {
     let data = secret.data.as_ref();
-    let found = KEY_FILES.iter().find_map(|file| data?.get(*file));
-    let bytes = found.ok_or_else(|| format!("it has none of {}", KEY_FILES.join(", ")))?;
+    // The operator's own file, and that of a user-provided TLS Secret.
+    let files = [names::key_file(identity), names::PROVIDED_KEY_FILE];
+    let found = files.iter().find_map(|file| data?.get(*file));
+    let bytes = found.ok_or_else(|| format!("it has none of {}", files.join(", ")))?;
     let text = std::str::from_utf8(&bytes.0).map_err(|_| "it is not text".to_owned())?;
     PrivateKey::from_pem(identity.purpose(), text).map_err(|error| error.to_string())
 }

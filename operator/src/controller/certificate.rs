@@ -66,7 +66,7 @@ pub fn ensure(
         .identity(&desired.subject)
         .and_then(|observed| observed.certificate.as_deref());
     let found = found.and_then(|pem| Certificate::read(pem).ok());
-    let certifies_key = |certificate: &Certificate| certificate.facts.public_key == Some(desired.public_key);
+    let certifies_key = |certificate: &Certificate| certificate.facts.point() == Some(desired.public_key);
     // A certificate over a key that was made anew is as none.
     let found = found.filter(|certificate| certifies_key(certificate) || !desired.subject.kind().is_replaceable());
     if let Some(certificate) = &found

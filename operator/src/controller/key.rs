@@ -35,7 +35,7 @@ pub fn identity(
     evidence: &KeyEvidence<NodeId>,
     orders: &mut Vec<KeyOrder>,
 ) -> Outcome<NodeId> {
-    ensure(ctx, identity, edition, evidence, PublicKey::node_id, orders)
+    ensure(ctx, identity, edition, evidence, PublicKey::point, orders)
 }
 
 /// The same of an account: its address.

@@ -1,7 +1,6 @@
 //! Lists everything that should exist, and the steps that create the missing keys, records and files.
 
 use std::collections::BTreeMap;
-use std::iter;
 
 use super::accepted;
 use super::outcomes::Outcomes;
@@ -10,8 +9,8 @@ use crate::controller::agency::Orders;
 use crate::controller::certificate::Certificate;
 use crate::controller::group::GroupFacts;
 use crate::controller::{Context, consortium};
-use crate::name::{ConsortiumName, NodeName};
-use crate::plan::{Desired, File, GenesisRecord, Identity, RpcSecurity, Step};
+use crate::name::ConsortiumName;
+use crate::plan::{Desired, File, GenesisRecord, Identity, Step};
 
 /// The steps that come before any process is started or restarted.
 pub(super) fn writes(ctx: &Context<'_>, outcomes: &Outcomes, desired: &Desired, orders: Orders) -> Vec<Step> {
@@ -83,14 +82,7 @@ impl Outcomes {
             .nodes
             .iter()
             .filter(|(_, object)| object.spec.external.is_none());
-        let uses_tls = |node: &NodeName| {
-            let endpoint = ctx.placement.get(node);
-            endpoint.is_some_and(|endpoint| endpoint.rpc_security == RpcSecurity::Tls)
-        };
-        let nodes = nodes.flat_map(|(name, _)| {
-            let listener = ctx.manifests.listener(name).filter(|_| uses_tls(name));
-            iter::once(Identity::Node(name.clone())).chain(listener)
-        });
+        let nodes = nodes.flat_map(|(name, _)| ctx.manifests.keys_of_node(name));
         let mut identities: Vec<_> = chains.chain(agencies).chain(nodes).collect();
         identities.sort();
         identities

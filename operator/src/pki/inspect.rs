@@ -14,6 +14,7 @@ use x509_parser::x509::X509Name;
 
 use super::profile::Role;
 use super::request::account_of;
+use super::signer::SECP256K1_INFO_HEAD;
 use crate::plan::{KeyKind, KeyPurpose, PublicKey};
 
 /// Bytes a certificate file may have.
@@ -87,6 +88,9 @@ pub struct CertificateFacts {
     pub is_ca: bool,
     /// The public key, when it is an uncompressed point of P-256 or SM2; of a node it is the nodeID.
     pub public_key: Option<NodeId>,
+    /// The public key, when it is an uncompressed point of secp256k1. Such a key is never a nodeID.
+    #[serde(skip)]
+    pub secp256k1_key: Option<NodeId>,
     /// The edition whose identities have such keys.
     pub cryptography: Option<Cryptography>,
     /// DNS names and IPv4 addresses, in order; the first 1,024.
@@ -106,6 +110,11 @@ impl CertificateFacts {
     /// The key it is over, when it can be an identity's.
     pub fn key(&self) -> Option<PublicKey> {
         Some(PublicKey::Identity(self.cryptography?, self.public_key?))
+    }
+
+    /// The point that it is over, on any curve of this operator's keys.
+    pub fn point(&self) -> Option<NodeId> {
+        self.public_key.or(self.secp256k1_key)
     }
 
     /// Describes the certified key, for use inside a sentence.
@@ -267,6 +276,7 @@ fn facts(certificate: &X509Certificate<'_>, der: &[u8]) -> CertificateFacts {
         .flat_map(|names| names.value.general_names.iter())
         .collect();
     let key = key_of(certificate);
+    let secp256k1 = certificate.public_key().raw.strip_prefix(&SECP256K1_INFO_HEAD);
     let moment = |at: i64| Timestamp::from_second(at).unwrap_or(if at < 0 { Timestamp::MIN } else { Timestamp::MAX });
     CertificateFacts {
         common_name: common_name(subject),
@@ -280,6 +290,7 @@ fn facts(certificate: &X509Certificate<'_>, der: &[u8]) -> CertificateFacts {
         not_after: moment(certificate.validity().not_after.timestamp()),
         is_ca: certificate.is_ca(),
         public_key: key.map(|(_, id)| id),
+        secp256k1_key: secp256k1.and_then(|point| point.try_into().ok()).map(NodeId::new),
         cryptography: key.map(|(cryptography, _)| cryptography),
         dns_names: names.iter().filter_map(|name| dns_name(name)).take(NAMES_MAX).collect(),
         governance_account: names.iter().find_map(|name| account_of(name)),

@@ -100,10 +100,10 @@ pub fn issue(
 
 /// The subject's key, when it is an identity of the issuer's edition.
 fn certified(order: &CertificateOrder, subject: &PublicKey, issuer: KeyKind) -> Result<VerifyingKey, IssueError> {
-    if subject.kind().purpose() != issuer.purpose() {
+    if subject.point().is_none() {
         return Err(IssueError::Account(order.subject.to_string()));
     }
-    if subject.kind() != issuer {
+    if subject.kind().cryptography() != issuer.cryptography() {
         return Err(IssueError::Edition {
             subject: order.subject.to_string(),
             issuer: order.issuer.to_string(),

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use althing_crypto::{AccountKey, AccountSignature, NodeKey, SM2_ID};
+use althing_crypto::{AccountKey, AccountSignature, NodeKey, SM2_ID, StandardSuite, Suite};
 use althing_types::genesis::Cryptography;
 use althing_types::{B256, NodeId};
 use p256::pkcs8::der::pem;
@@ -52,6 +52,8 @@ pub struct PrivateKey {
 enum SigningKey {
     Identity(Arc<dyn NodeKey>),
     Account(Arc<dyn AccountKey>),
+    /// Only a node signs with it, so this is its public point.
+    Channel(NodeId),
 }
 
 impl std::fmt::Debug for PrivateKey {
@@ -82,6 +84,12 @@ impl PrivateKey {
         let signing_key = match kind.purpose() {
             KeyPurpose::Identity => SigningKey::Identity(suite.node_key_of(&secret)?),
             KeyPurpose::Account => SigningKey::Account(suite.account_key_of(&secret)?),
+            KeyPurpose::Channel => {
+                // The suite refuses a scalar that is out of range.
+                suite.account_key_of(&secret)?;
+                let [_, point @ ..] = secp256k1_point(&secret).unwrap_or([0; 65]);
+                SigningKey::Channel(NodeId::new(point))
+            }
         };
         Ok(Self {
             kind,
@@ -98,6 +106,7 @@ impl PrivateKey {
             let read = match purpose {
                 KeyPurpose::Identity => suite.node_secret(text),
                 KeyPurpose::Account => suite.account_secret(text),
+                KeyPurpose::Channel => StandardSuite.account_secret(text),
             };
             match read.and_then(|secret| Self::from_scalar(KeyKind::new(purpose, cryptography), secret)) {
                 Ok(key) => return Ok(key),
@@ -109,7 +118,11 @@ impl PrivateKey {
         let [standard, sm] = [Cryptography::Standard, Cryptography::Sm].map(|edition| KeyKind::new(purpose, edition));
         Err(KeyError::Curve {
             found: format!("a {other} key"),
-            accepted: format!("{standard}, or {sm} in a consortium whose cryptography is SM"),
+            accepted: if standard == sm {
+                standard.to_string()
+            } else {
+                format!("{standard}, or {sm} in a consortium whose cryptography is SM")
+            },
         })
     }
 
@@ -123,7 +136,7 @@ impl PrivateKey {
             KeyKind::Sm2 | KeyKind::Sm2Account => sm2::SecretKey::from_slice(self.secret.as_slice())
                 .ok()
                 .and_then(|key| key.to_pkcs8_pem(LineEnding::LF).ok()),
-            KeyKind::Secp256k1 => Some(secp256k1_to_pem(&self.secret)),
+            KeyKind::Secp256k1 | KeyKind::Secp256k1Channel => Some(secp256k1_to_pem(&self.secret)),
         };
         pem.unwrap_or_default()
     }
@@ -139,6 +152,7 @@ impl PrivateKey {
         match &self.signing_key {
             SigningKey::Identity(key) => PublicKey::Identity(cryptography, NodeId::new(key.public_key())),
             SigningKey::Account(key) => PublicKey::Account(cryptography, key.address()),
+            SigningKey::Channel(point) => PublicKey::Channel(*point),
         }
     }
 
@@ -147,14 +161,14 @@ impl PrivateKey {
     pub fn sign(&self, digest: &B256) -> Option<[u8; 64]> {
         match &self.signing_key {
             SigningKey::Identity(key) => Some(key.sign(digest)),
-            SigningKey::Account(_) => None,
+            SigningKey::Account(_) | SigningKey::Channel(_) => None,
         }
     }
 
     /// An account's signature over a digest, as its edition signs and as deterministically. None for an identity's key.
     pub fn sign_account(&self, digest: &B256) -> Option<AccountSignature> {
         match &self.signing_key {
-            SigningKey::Identity(_) => None,
+            SigningKey::Identity(_) | SigningKey::Channel(_) => None,
             SigningKey::Account(key) => Some(key.sign(digest)),
         }
     }
@@ -170,7 +184,7 @@ impl PrivateKey {
                 let signer = sm2::dsa::SigningKey::from_slice(SM2_ID, self.secret.as_slice()).ok()?;
                 Some(CertificateSigner::Sm2(signer))
             }
-            KeyKind::Secp256k1 | KeyKind::Sm2Account => None,
+            KeyKind::Secp256k1 | KeyKind::Sm2Account | KeyKind::Secp256k1Channel => None,
         }
     }
 }
@@ -195,7 +209,13 @@ mod tests {
     use super::*;
     use crate::pki::testing::entropy;
 
-    const KINDS: [KeyKind; 4] = [KeyKind::P256, KeyKind::Secp256k1, KeyKind::Sm2, KeyKind::Sm2Account];
+    const KINDS: [KeyKind; 5] = [
+        KeyKind::P256,
+        KeyKind::Secp256k1,
+        KeyKind::Sm2,
+        KeyKind::Sm2Account,
+        KeyKind::Secp256k1Channel,
+    ];
 
     fn key(kind: KeyKind, seed: u64) -> PrivateKey {
         PrivateKey::generate(kind, &mut entropy(seed)).unwrap()

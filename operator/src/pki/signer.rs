@@ -1,5 +1,6 @@
 //! Keys as X.509 sees them, in both editions: what signs, and what is signed over.
 
+use althing_types::NodeId;
 use althing_types::genesis::Cryptography;
 use p256::ecdsa::signature::{Error, Keypair, Signer};
 use x509_cert::der::oid::db::rfc5912::ECDSA_WITH_SHA_256;
@@ -9,6 +10,10 @@ use x509_cert::spki::{
 };
 
 use crate::plan::PublicKey;
+
+/// A SubjectPublicKeyInfo of secp256k1 has a fixed shape (RFC 5480): this, then X‖Y.
+pub(super) const SECP256K1_INFO_HEAD: [u8; 24] =
+    alloy_primitives::hex!("3056301006072a8648ce3d020106052b8104000a03420004");
 
 /// An identity's key as certificates are signed with it: deterministic (RFC 6979), so that no randomness is needed here.
 pub(super) enum CertificateSigner {
@@ -69,13 +74,17 @@ impl Keypair for CertificateSigner {
 pub(super) enum VerifyingKey {
     P256(p256::ecdsa::VerifyingKey),
     Sm2(sm2::PublicKey),
+    /// The point X‖Y of a channel's key.
+    Secp256k1(NodeId),
 }
 
 impl VerifyingKey {
     /// None when the point is not on the curve, or the key is an account's.
     pub(super) fn of(key: &PublicKey) -> Option<Self> {
-        let PublicKey::Identity(cryptography, id) = key else {
-            return None;
+        let (cryptography, id) = match key {
+            PublicKey::Identity(cryptography, id) => (cryptography, id),
+            PublicKey::Channel(point) => return Some(Self::Secp256k1(*point)),
+            PublicKey::Account(..) => return None,
         };
         let mut point = [4; 65];
         point.get_mut(1..)?.copy_from_slice(id.as_bytes());
@@ -91,6 +100,9 @@ impl EncodePublicKey for VerifyingKey {
         match self {
             Self::P256(key) => key.to_public_key_der(),
             Self::Sm2(key) => key.to_public_key_der(),
+            Self::Secp256k1(point) => Ok(Document::try_from(
+                [&SECP256K1_INFO_HEAD[..], point.as_bytes()].concat(),
+            )?),
         }
     }
 }

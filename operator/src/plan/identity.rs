@@ -32,6 +32,8 @@ pub enum Identity {
     ClientAuthority(AgencyName),
     /// The identity that a node's listener presents to clients, if separate from the node's.
     Listener(NodeName),
+    /// The identity that a node's channel presents to clients that know only secp256k1 (ADR 0072).
+    Channel(NodeName),
 }
 
 /// The role of an identity; the first half of its text form.
@@ -54,11 +56,13 @@ pub enum IdentityKind {
     ClientAuthority,
     /// [`Identity::Listener`].
     Listener,
+    /// [`Identity::Channel`].
+    Channel,
 }
 
 impl IdentityKind {
     /// Every kind.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::ChainCa,
         Self::AgencyCa,
         Self::Governance,
@@ -67,9 +71,10 @@ impl IdentityKind {
         Self::Node,
         Self::ClientAuthority,
         Self::Listener,
+        Self::Channel,
     ];
 
-    /// `chain-ca`, `agency-ca`, `governance`, `sdk`, `admin`, `node`, `client-authority` or `listener`.
+    /// `chain-ca`, `agency-ca`, `governance`, `sdk`, `admin`, `node`, `client-authority`, `listener` or `channel`.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::ChainCa => "chain-ca",
@@ -80,17 +85,19 @@ impl IdentityKind {
             Self::Node => "node",
             Self::ClientAuthority => "client-authority",
             Self::Listener => "listener",
+            Self::Channel => "channel",
         }
     }
 
     /// Whether a lost key can be generated again: it is recorded nowhere, and its certificate can be reissued at any time.
     pub const fn is_replaceable(self) -> bool {
-        matches!(self, Self::Sdk | Self::Admin)
+        matches!(self, Self::Sdk | Self::Admin | Self::Channel)
     }
 
     pub const fn purpose(self) -> KeyPurpose {
         match self {
             Self::Governance => KeyPurpose::Account,
+            Self::Channel => KeyPurpose::Channel,
             _ => KeyPurpose::Identity,
         }
     }
@@ -98,7 +105,7 @@ impl IdentityKind {
     /// The kind of its keys in a consortium of this edition. Clients use standard TLS in both.
     pub const fn key(self, consortium: Cryptography) -> KeyKind {
         let edition = match self {
-            Self::Sdk | Self::Admin | Self::ClientAuthority | Self::Listener => Cryptography::Standard,
+            Self::Sdk | Self::Admin | Self::ClientAuthority | Self::Listener | Self::Channel => Cryptography::Standard,
             Self::ChainCa | Self::AgencyCa | Self::Governance | Self::Node => consortium,
         };
         KeyKind::new(self.purpose(), edition)
@@ -121,6 +128,7 @@ impl Identity {
             Self::Node(_) => IdentityKind::Node,
             Self::ClientAuthority(_) => IdentityKind::ClientAuthority,
             Self::Listener(_) => IdentityKind::Listener,
+            Self::Channel(_) => IdentityKind::Channel,
         }
     }
 
@@ -133,7 +141,7 @@ impl Identity {
             | Self::Sdk(name)
             | Self::Admin(name)
             | Self::ClientAuthority(name) => name.as_str(),
-            Self::Node(name) | Self::Listener(name) => name.as_str(),
+            Self::Node(name) | Self::Listener(name) | Self::Channel(name) => name.as_str(),
         }
     }
 
@@ -157,6 +165,8 @@ pub enum KeyPurpose {
     Identity,
     /// Its address signs transactions.
     Account,
+    /// A certificate is over it, and it signs nothing but the handshakes of a channel.
+    Channel,
 }
 
 /// A key's purpose and curve.
@@ -171,6 +181,8 @@ pub enum KeyKind {
     Sm2,
     /// SM2: accounts of the SM edition.
     Sm2Account,
+    /// secp256k1: channels of both editions.
+    Secp256k1Channel,
 }
 
 impl KeyKind {
@@ -181,6 +193,7 @@ impl KeyKind {
             (KeyPurpose::Account, Cryptography::Standard) => Self::Secp256k1,
             (KeyPurpose::Identity, Cryptography::Sm) => Self::Sm2,
             (KeyPurpose::Account, Cryptography::Sm) => Self::Sm2Account,
+            (KeyPurpose::Channel, _) => Self::Secp256k1Channel,
         }
     }
 
@@ -188,13 +201,14 @@ impl KeyKind {
         match self {
             Self::P256 | Self::Sm2 => KeyPurpose::Identity,
             Self::Secp256k1 | Self::Sm2Account => KeyPurpose::Account,
+            Self::Secp256k1Channel => KeyPurpose::Channel,
         }
     }
 
     /// The edition that this kind of key belongs to.
     pub const fn cryptography(self) -> Cryptography {
         match self {
-            Self::P256 | Self::Secp256k1 => Cryptography::Standard,
+            Self::P256 | Self::Secp256k1 | Self::Secp256k1Channel => Cryptography::Standard,
             Self::Sm2 | Self::Sm2Account => Cryptography::Sm,
         }
     }
@@ -205,7 +219,7 @@ impl fmt::Display for KeyKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::P256 => "a P-256 key",
-            Self::Secp256k1 => "a secp256k1 key",
+            Self::Secp256k1 | Self::Secp256k1Channel => "a secp256k1 key",
             Self::Sm2 | Self::Sm2Account => "an SM2 key",
         })
     }
@@ -219,6 +233,8 @@ pub enum PublicKey {
     Identity(Cryptography, NodeId),
     /// The address of an account.
     Account(Cryptography, Address),
+    /// A point X‖Y of secp256k1.
+    Channel(NodeId),
 }
 
 impl PublicKey {
@@ -227,6 +243,7 @@ impl PublicKey {
         match self {
             Self::Identity(cryptography, _) => KeyKind::new(KeyPurpose::Identity, *cryptography),
             Self::Account(cryptography, _) => KeyKind::new(KeyPurpose::Account, *cryptography),
+            Self::Channel(_) => KeyKind::Secp256k1Channel,
         }
     }
 
@@ -234,6 +251,14 @@ impl PublicKey {
     pub const fn node_id(&self) -> Option<NodeId> {
         match self {
             Self::Identity(_, id) => Some(*id),
+            Self::Account(..) | Self::Channel(_) => None,
+        }
+    }
+
+    /// The point of any key that a certificate can be over.
+    pub const fn point(&self) -> Option<NodeId> {
+        match self {
+            Self::Identity(_, point) | Self::Channel(point) => Some(*point),
             Self::Account(..) => None,
         }
     }
@@ -242,7 +267,7 @@ impl PublicKey {
     pub const fn account(&self) -> Option<Address> {
         match self {
             Self::Account(_, address) => Some(*address),
-            Self::Identity(..) => None,
+            Self::Identity(..) | Self::Channel(_) => None,
         }
     }
 }

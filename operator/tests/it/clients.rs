@@ -88,6 +88,10 @@ fn listener() -> Identity {
     Identity::Listener(node("node-0"))
 }
 
+fn channel() -> Identity {
+    Identity::Channel(node("node-0"))
+}
+
 fn status(plan: &NamespacePlan, object: &ObjectRef) -> ObjectStatus {
     plan.statuses
         .iter()
@@ -161,11 +165,11 @@ fn listener_and_client_certificates_share_an_issuer() {
 }
 
 #[test]
-fn second_set_needs_sm_and_listener_identity_needs_tls() {
+fn second_set_exists_in_the_sm_edition_on_both_edges() {
     for (edition, in_cluster, expected) in [
         (Cryptography::Standard, true, vec![]),
         (Cryptography::Standard, false, vec![]),
-        (Cryptography::Sm, false, vec![authority()]),
+        (Cryptography::Sm, false, vec![authority(), listener()]),
         (Cryptography::Sm, true, vec![authority(), listener()]),
     ] {
         let fixture = Fixture::running(edition, in_cluster);
@@ -282,10 +286,49 @@ fn rule_1_lost_listener_key_stalls_node_and_is_not_remade() {
 }
 
 #[test]
+fn channel_has_a_secp256k1_certificate_under_the_clients_roots() {
+    for (edition, in_cluster) in EDITIONS.into_iter().flat_map(|it| [(it, true), (it, false)]) {
+        let fixture = Fixture::running(edition, in_cluster);
+        let config = parse_node_config("config.ini", &fixture.file("config.ini")).unwrap();
+        let names = config.rpc.channel_tls;
+        let [shown, key, trust] = [names.secp256k1_certificate, names.secp256k1_key, names.client_ca]
+            .map(|name| fixture.file(&name.unwrap()));
+        assert_eq!(key, "the key of channel/node-0");
+        let facts = inspect::first(&shown).unwrap();
+        assert!(
+            facts.secp256k1_key.is_some() && facts.public_key.is_none(),
+            "it is no nodeID"
+        );
+        let path: Vec<_> = shown
+            .split_inclusive("-----END CERTIFICATE-----\n")
+            .chain([&*trust])
+            .collect();
+        for pair in path.windows(2) {
+            inspect::verify_issued_by(pair[0], pair[1]).unwrap();
+        }
+    }
+}
+
+#[test]
+fn lost_channel_key_is_replaced_without_a_restart() {
+    let mut fixture = Fixture::running(Cryptography::Standard, true);
+    let old = fixture.facts(&channel()).secp256k1_key;
+    fixture.edge.keys.remove(&channel());
+    fixture.edge.observed.identities.get_mut(&channel()).unwrap().key = KeyState::Missing;
+    let (steps, plan) = fixture.edge.converge(&fixture.all, "trade", now());
+    assert!(
+        !steps.iter().any(|step| step.contains("start") || step.contains("stop")),
+        "{steps:#?}"
+    );
+    assert_ne!(fixture.facts(&channel()).secp256k1_key, old);
+    assert!(status(&plan, &ObjectRef::Node(node("node-0"))).is(ConditionType::Ready));
+}
+
+#[test]
 fn client_facing_certificates_renew_without_new_key_or_restart() {
     for edition in EDITIONS {
         let mut fixture = Fixture::running(edition, true);
-        let before: Vec<_> = [Identity::Sdk(agency()), Identity::Admin(agency())]
+        let before: Vec<_> = [Identity::Sdk(agency()), Identity::Admin(agency()), channel()]
             .into_iter()
             .chain((edition == Cryptography::Sm).then(listener))
             .map(|identity| (identity.clone(), fixture.facts(&identity)))
@@ -302,7 +345,7 @@ fn client_facing_certificates_renew_without_new_key_or_restart() {
         for (identity, old) in before {
             let new = fixture.facts(&identity);
             assert!(new.not_after > old.not_after && new.serial != old.serial, "{identity}");
-            assert_eq!(new.public_key, old.public_key, "{identity}");
+            assert_eq!(new.point(), old.point(), "{identity}");
         }
     }
 }

@@ -156,6 +156,7 @@ fn keys_use_edition_curve_and_client_keys_use_p_256() {
             let expected = match order.identity {
                 Identity::Governance(_) => account,
                 Identity::Sdk(_) | Identity::Admin(_) | Identity::ClientAuthority(_) => KeyKind::P256,
+                Identity::Channel(_) => KeyKind::Secp256k1Channel,
                 _ => identity,
             };
             assert_eq!(order.kind, expected, "{}", order.identity);

@@ -91,6 +91,12 @@ async fn takes_up(case: &Case, node: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Of a node's own certificate and that of its channel, the one that ends first.
+async fn earlier(case: &Case, node: &str, own: &CertificateFacts) -> anyhow::Result<CertificateFacts> {
+    let channel = facts(case, &format!("{node}-channel"), "node.crt").await?;
+    Ok(std::cmp::min_by_key(own.clone(), channel, |it| it.not_after))
+}
+
 /// The object is Ready, and its status comes to say when its certificate ends.
 async fn says_the_end(case: &Case, object: &Object<'_>, facts: &CertificateFacts) -> anyhow::Result<()> {
     object.is_ready(TOLD).await?;
@@ -113,7 +119,7 @@ pub(crate) async fn a_lost_certificate_is_issued_again_under_the_same_key(case: 
     let before = footprints(&case).await?;
     let node = Object::node(&case, "node-0");
     let first = facts(&case, "node-0-certificate", "node.crt").await?;
-    says_the_end(&case, &node, &first).await?;
+    says_the_end(&case, &node, &earlier(&case, "node-0", &first).await?).await?;
     let agency = facts(&case, "agency-a-ca", "tls.crt").await?;
     says_the_end(&case, &Object::agency(&case, "agency-a"), &agency).await?;
     let chain = facts(&case, "trade-chain", "tls.crt").await?;
@@ -129,7 +135,7 @@ pub(crate) async fn a_lost_certificate_is_issued_again_under_the_same_key(case: 
         .await?;
     ensure!(second.serial != first.serial, "it has the serial of the lost one");
     ensure!(second.public_key == first.public_key, "it is over another key");
-    says_the_end(&case, &node, &second).await?;
+    says_the_end(&case, &node, &earlier(&case, "node-0", &second).await?).await?;
     takes_up(&case, "node-0").await?;
     ensure!(footprints(&case).await? == before, "a pod or a StatefulSet was touched");
     watchdog.finish(TOLD).await?;
@@ -213,7 +219,12 @@ pub(crate) async fn certificates_are_renewed_in_time_while_blocks_go_on(case: Ca
     for node in &nodes {
         takes_up(&case, node).await?;
         let renewed = facts(&case, &format!("{node}-certificate"), "node.crt").await?;
-        says_the_end(&case, &Object::node(&case, node), &renewed).await?;
+        says_the_end(
+            &case,
+            &Object::node(&case, node),
+            &earlier(&case, node, &renewed).await?,
+        )
+        .await?;
     }
     ensure!(footprints(&case).await? == before, "a pod or a StatefulSet was touched");
     watchdog.finish(TOLD).await?;

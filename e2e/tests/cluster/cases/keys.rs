@@ -132,8 +132,8 @@ pub(crate) async fn a_replica_that_takes_over_in_the_middle_makes_no_second_key(
     second.stop().await
 }
 
-/// The sample's keys: one of the chain, four of each of four agencies, one of each of six nodes.
-const KEYS: usize = 23;
+/// The sample's keys: one of the chain, four of each of four agencies, two of each of six nodes.
+const KEYS: usize = 29;
 /// How many of them an operator makes at the same time.
 const AT_ONCE: usize = 16;
 
@@ -204,7 +204,7 @@ async fn key_uids(case: &Case) -> anyhow::Result<BTreeMap<String, String>> {
     let secrets = case.api::<Secret>().list(&ListParams::default()).await?;
     let keys = secrets.into_iter().filter(|secret| {
         let data = secret.data.as_ref();
-        data.is_some_and(|data| data.contains_key("key.pem"))
+        data.is_some_and(|data| data.contains_key("key.pem") || data.contains_key("sdk.key"))
     });
     let uid = |secret: Secret| Some((secret.metadata.name?, secret.metadata.uid?));
     Ok(keys.filter_map(uid).collect())

@@ -31,6 +31,7 @@ mod revocation;
 mod rollout;
 mod rotation;
 mod scene;
+mod sdk;
 mod seed_000;
 mod sovereign;
 mod tenants;
@@ -99,6 +100,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(genesis::genesis_mismatch_blocks_group_and_names_field),
         case!(rotation::a_chain_key_rolls_over_without_a_lost_session_or_transaction),
         case!(seed_000::seed_000_between_four_agencies_runs_on_bundles),
+        case!(sdk::java_in_another_namespace_needs_only_the_secret),
         case!(keys::a_missing_key_stalls_its_node_alone_and_is_never_made_again),
         case!(keys::node_abstains_until_safe_when_ledger_is_lost),
         case!(keys::two_operators_at_once_never_make_a_second_key),

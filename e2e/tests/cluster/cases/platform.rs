@@ -42,7 +42,8 @@ pub(crate) async fn node_runs_when_policies_demand_labels(case: Case) -> anyhow:
     ensure!(names.contains(&"ledger.bank.example".to_owned()), "{names:?}");
     let rule = field(&case, "networkpolicy/node-0", "/spec/ingress/2").await?;
     ensure!(rule["from"][0]["namespaceSelector"]["matchExpressions"][0]["values"] == json!(["shop"]));
-    ensure!(rule["ports"] == json!([{"port": 8545, "protocol": "TCP"}]), "{rule}");
+    let ports = [8545, 20200].map(|port| json!({"port": port, "protocol": "TCP"}));
+    ensure!(rule["ports"] == json!(ports), "{rule}");
 
     let less = json!({"spec": {"template": {"labels": {"tier": null}, "nodeSelector": null}}});
     case.patch("consortium/trade", &less).await?;

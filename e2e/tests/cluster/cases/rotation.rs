@@ -32,7 +32,7 @@ pub(super) async fn session((client, agency): (&Case, &str), (server, node): (&C
     }
     let chain = text(client, &format!("{agency}-sdk"), "tls.crt").await?;
     let chain: Vec<_> = CertificateDer::pem_slice_iter(chain.as_bytes()).collect::<Result<_, _>>()?;
-    let key = text(client, &format!("{agency}-sdk-key"), "key.pem").await?;
+    let key = text(client, &format!("{agency}-sdk-key"), "sdk.key").await?;
     let key = PrivateKeyDer::from_pem_slice(key.as_bytes())?;
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ClientConfig::builder_with_provider(provider)

@@ -19,8 +19,8 @@ pub use conflicts::{ChainSettings, Conflict};
 pub use group::{GroupConfig, StorageEngine, SyncConfig, TxPoolConfig};
 pub use group_file::{group_settings, parse_group_config, render_group_config};
 pub use node::{
-    Blacklist, ChainConfig, ClientAuth, GroupPaths, IdentityFiles, LogConfig, LogFormat, LogLevel, MetricsConfig,
-    NetworkSecurity, NodeConfig, P2pConfig, RpcConfig, RpcTls,
+    Blacklist, ChainConfig, ChannelTls, ClientAuth, GroupPaths, IdentityFiles, LogConfig, LogFormat, LogLevel,
+    MetricsConfig, NetworkSecurity, NodeConfig, P2pConfig, RpcConfig, RpcTls,
 };
 pub use node_file::{node_settings, parse_node_config, render_node_config};
 pub use nodes_json::{NodesJsonError, parse_nodes_json, render_nodes_json};

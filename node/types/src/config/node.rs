@@ -45,6 +45,8 @@ pub struct RpcConfig {
     pub default_group: Option<GroupId>,
     /// `tls_cert`, `tls_key`, `tls_client_ca`, `tls_client_auth`: plain HTTP without.
     pub tls: Option<RpcTls>,
+    /// `channel_cert` and the other files of the channel's TLS.
+    pub channel_tls: ChannelTls,
     /// `cors_origin.N`: the origins browsers may call from; all where none is named.
     pub cors_origins: Vec<String>,
     /// `max_connections`.
@@ -72,6 +74,7 @@ impl Default for RpcConfig {
             channel_listen_port: 20_200,
             default_group: None,
             tls: None,
+            channel_tls: ChannelTls::default(),
             cors_origins: Vec::new(),
             max_connections: 1024,
             max_request_bytes: 5 * 1024 * 1024,
@@ -95,6 +98,21 @@ pub struct RpcTls {
     pub client_ca: Option<String>,
     /// `tls_client_auth`: whether clients must show one. Only with `tls_client_ca`.
     pub client_auth: ClientAuth,
+}
+
+/// TLS of the channel (ADR 0072). All files are PEM, and their paths start at the folder of `config.ini`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ChannelTls {
+    /// `channel_cert`, leaf first; without it, the node's own.
+    pub certificate: Option<String>,
+    /// `channel_key`; without it, the node's own.
+    pub key: Option<String>,
+    /// `channel_client_ca`; without it, the chain certificates.
+    pub client_ca: Option<String>,
+    /// `channel_secp256k1_cert`: for clients that know no other curve.
+    pub secp256k1_certificate: Option<String>,
+    /// `channel_secp256k1_key`.
+    pub secp256k1_key: Option<String>,
 }
 
 /// Whether clients of a TLS listener show a certificate.

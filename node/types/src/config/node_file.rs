@@ -131,6 +131,12 @@ fn rpc(s: &mut SectionVisitor<'_>, c: &mut RpcConfig, tls: &mut TlsKeys) -> Rows
     s.optional_text("tls_key", &mut tls.key, "The key file of that certificate.")?;
     s.optional_text("tls_client_ca", &mut tls.client_ca, "The file with the authorities of client certificates.")?;
     s.value("tls_client_auth", &mut tls.client_auth, auth.optional(), "Whether a client needs a certificate. Only with `tls_client_ca`.")?;
+    let channel = &mut c.channel_tls;
+    s.optional_text("channel_cert", &mut channel.certificate, "The certificate file of the channel. Without it, the node's own; an SM node then has no channel.")?;
+    s.optional_text("channel_key", &mut channel.key, "The key file of that certificate. Without it, the node's own.")?;
+    s.optional_text("channel_client_ca", &mut channel.client_ca, "The file with the authorities of applications' certificates. Without it, the chain certificates.")?;
+    s.optional_text("channel_secp256k1_cert", &mut channel.secp256k1_certificate, "A second certificate file, over a secp256k1 key, for FISCO's Python and Node.js SDKs and Caliper.")?;
+    s.optional_text("channel_secp256k1_key", &mut channel.secp256k1_key, "The key file of that certificate.")?;
     s.list("cors_origin", &mut c.cors_origins, origin(), "Web pages that may call.")?;
     s.value("max_connections", &mut c.max_connections, number(1..=100_000), "Connections of all clients.")?;
     s.value("max_request_bytes", &mut c.max_request_bytes, number(1024..=64 << 20), "Bytes of one request.")?;

@@ -112,12 +112,14 @@ impl StepExecutor<'_> {
             why,
         })?;
         let builder = self.builder(&names::owner_of(&order.identity))?;
+        // The other files of the SDK's folder are written beside the key of applications (ADR 0072).
+        let is_immutable = !matches!(order.identity, Identity::Sdk(_));
         let content = Map::from_iter([
             ("type".to_owned(), json!("Opaque")),
-            ("immutable".to_owned(), json!(true)),
+            ("immutable".to_owned(), json!(is_immutable)),
             (
                 "data".to_owned(),
-                json!({ names::KEY_FILE: STANDARD.encode(pem.as_bytes()) }),
+                json!({ names::key_file(&order.identity): STANDARD.encode(pem.as_bytes()) }),
             ),
         ]);
         let retention = if order.identity.kind().is_replaceable() {

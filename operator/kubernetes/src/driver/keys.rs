@@ -1,10 +1,14 @@
 //! The metadata of keys, which are no children. They follow `spec.template`, and a node's keys outlive its manifest unless that says otherwise:
-//! then they are owned, and collected with it.
+//! then they are owned, and collected with it. The Secret with the key of applications also gets the public files of the SDK's folder.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use althing_crds::v1alpha1::DeletionPolicy;
+use althing_operator::plan::{FileDigest, Identity};
 use althing_operator::status::ObjectRef;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use serde_json::{Value, json};
 use tracing::{info, warn};
@@ -18,6 +22,10 @@ use crate::diff::metadata_patch;
 use crate::lower::LoweringContext;
 use crate::metrics::Failure;
 use crate::names::{self, label};
+use crate::secrets::SdkDigests;
+
+/// Files of a Secret.
+type Data = BTreeMap<&'static str, String>;
 
 /// When a change that was not accepted is tried again.
 const RETRY: Duration = Duration::from_secs(5);
@@ -34,7 +42,9 @@ pub(super) async fn patch_metadata(
         let (object, name) = (names::owner_of(identity), &location.secret);
         let entry = snapshot.objects.get(&(Kind::Secret, name.clone()));
         let entry = entry.filter(|_| !location.is_provided && !snapshot.cached.terminating.contains(&object));
-        let Some(patch) = entry.and_then(|entry| patch(lowering, &object, entry)) else {
+        let data = outdated_sdk_files(lowering, identity, snapshot.state.contents.sdk_files.get(identity));
+        let files = Vec::from_iter(data.keys().copied());
+        let Some(patch) = entry.and_then(|entry| patch(lowering, &object, entry, data)) else {
             continue;
         };
         match context
@@ -43,7 +53,7 @@ pub(super) async fn patch_metadata(
             .await
         {
             Ok(()) => {
-                info!(%namespace, %object, "patched the key {name}: {patch}");
+                info!(%namespace, %object, ?files, "patched the key {name}: {}", patch["metadata"]);
                 context.metrics.count_write();
                 changed += 1;
             }
@@ -57,8 +67,18 @@ pub(super) async fn patch_metadata(
     changed
 }
 
+/// The public files of the SDK's folder that are missing or differ, in base64. The key is never among them.
+fn outdated_sdk_files(lowering: &LoweringContext<'_>, identity: &Identity, found: Option<&SdkDigests>) -> Data {
+    let (Identity::Sdk(agency), Some(found)) = (identity, found) else {
+        return Data::new();
+    };
+    let wanted = lowering.sdk_files(agency).into_iter().flatten();
+    let outdated = wanted.filter(|(file, text)| found.get(file) != Some(&FileDigest::of(text)));
+    outdated.map(|(file, text)| (file, STANDARD.encode(text))).collect()
+}
+
 /// A Secret that is not labelled as the object's is left alone.
-fn patch(lowering: &LoweringContext<'_>, object: &ObjectRef, entry: &Entry) -> Option<Value> {
+fn patch(lowering: &LoweringContext<'_>, object: &ObjectRef, entry: &Entry, data: Data) -> Option<Value> {
     let Item::Secret(facts) = &entry.item else { return None };
     if facts.is_terminating
         || ObjectRef::new(facts.labels.get(label::KIND)?, facts.labels.get(label::OWNER)?)? != *object
@@ -74,6 +94,9 @@ fn patch(lowering: &LoweringContext<'_>, object: &ObjectRef, entry: &Entry) -> O
         if let Some(owners) = owners(&facts.owners, node.as_str(), &builder.owner.uid, should_be_owned) {
             patch.get_or_insert_default()["metadata"]["ownerReferences"] = json!(owners);
         }
+    }
+    if !data.is_empty() {
+        patch.get_or_insert_default()["data"] = json!(data);
     }
     let mut patch = patch?;
     patch["metadata"]["uid"] = json!(entry.uid);
@@ -103,7 +126,49 @@ fn owners(found: &[OwnerReference], node: &str, uid: &str, should_be_owned: bool
 
 #[cfg(test)]
 mod tests {
+    use althing_operator::name::AgencyName;
+    use althing_operator::pki::inspect;
+    use althing_operator::sdk;
+    use althing_types::genesis::Cryptography;
+
     use super::*;
+    use crate::diff::LiveChild;
+    use crate::lower::LiveFacts;
+    use crate::testing::{Fixture, applied};
+
+    /// Gives the client Services of these nodes their cluster IPs, as the API server does.
+    fn assign(fixture: &mut Fixture, addresses: [(&str, &str); 2]) {
+        let mut live = applied(&fixture.children());
+        for (name, ip) in addresses {
+            let at = (ChildKind::Service, name.to_owned());
+            let mut body = live[&at].body().clone();
+            body["spec"]["clusterIP"] = json!(ip);
+            live.insert(at, LiveChild::new(ChildKind::Service, name, body));
+        }
+        fixture.facts = LiveFacts::of(&live);
+    }
+
+    #[test]
+    fn sdk_folder_follows_the_cluster_ips_of_the_agency() {
+        let agency = AgencyName::new("agency-a").unwrap();
+        let identity = Identity::Sdk(agency.clone());
+        for (edition, certificates) in [(Cryptography::Standard, 2), (Cryptography::Sm, 1)] {
+            let mut fixture = Fixture::in_edition(edition);
+            assign(&mut fixture, [("node-0", "10.0.0.1"), ("node-5", "10.0.0.5")]);
+            let files = BTreeMap::from(fixture.lowering().sdk_files(&agency).unwrap());
+            assert!(sdk::peers(&files[sdk::CONFIG]).contains(&"10.0.0.1:20200".to_owned()));
+            assert!(!files[sdk::CONFIG].contains("10.0.0.5"), "node-5 is another agency's");
+            assert_eq!(inspect::all(&files[sdk::CERTIFICATE]).unwrap().len(), certificates);
+            let found = files.iter().map(|(file, text)| (*file, FileDigest::of(text))).collect();
+            let outdated = |fixture: &Fixture, found| {
+                Vec::from_iter(outdated_sdk_files(&fixture.lowering(), &identity, found).into_keys())
+            };
+            assert_eq!(outdated(&fixture, Some(&found)), [""; 0]);
+            assign(&mut fixture, [("node-0", "10.0.0.2"), ("node-5", "10.0.0.5")]);
+            assert_eq!(outdated(&fixture, Some(&found)), [sdk::CONFIG]);
+            assert_eq!(outdated(&fixture, None), [""; 0], "an immutable Secret");
+        }
+    }
 
     #[test]
     fn a_key_is_owned_exactly_when_it_is_to_go_with_its_node() {

@@ -61,7 +61,7 @@ pub async fn drive(context: Arc<Context>, concurrency: usize, stop: Cancellation
         let context = Arc::clone(&context);
         tasks.spawn(async move {
             let started = Instant::now();
-            let next = isolate(reconcile(&context, &namespace)).await.unwrap_or_else(|_| {
+            let next = isolate(Box::pin(reconcile(&context, &namespace))).await.unwrap_or_else(|_| {
                 tracing::error!(%namespace, "the reconciliation panicked and will be retried; report this log as a bug");
                 context.metrics.count_failure(Failure::Panic);
                 context.queue.pause(&namespace, PANIC_PAUSE);

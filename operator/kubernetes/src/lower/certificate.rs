@@ -6,6 +6,7 @@ use std::iter;
 
 use althing_operator::name::AgencyName;
 use althing_operator::plan::Identity;
+use althing_operator::sdk;
 use althing_operator::status::ObjectRef;
 use k8s_openapi::ByteString;
 use serde_json::{Map, json as value};
@@ -30,7 +31,7 @@ pub fn leaf(pem: &str) -> &str {
 
 /// A certificate of a node and those it trusts, as the plan rendered them.
 pub(super) fn mounted(node: &NodeContext<'_>, mounted: &MountedIdentity) -> Child {
-    let files = mounted.public().into_iter();
+    let files = mounted.public();
     let data = files.filter_map(|(key, path)| Some((key, (*node.texts.get(path)?).to_owned())));
     let data = data.collect();
     let name = names::certificate_secret(&mounted.identity).unwrap_or_default();
@@ -52,7 +53,7 @@ impl LoweringContext<'_> {
         let observed = self
             .identities
             .iter()
-            .filter(|(identity, _)| !matches!(identity, Identity::Node(_) | Identity::Listener(_)));
+            .filter(|(identity, _)| !matches!(names::owner_of(identity), ObjectRef::Node(_)));
         observed
             .filter(|(_, found)| found.certificate.is_some() || found.request.is_some())
             .filter_map(|(identity, found)| {
@@ -71,15 +72,10 @@ impl LoweringContext<'_> {
             object.spec.registrar.as_ref()?.managed.as_ref()?;
         }
         let mut data = BTreeMap::new();
-        if let Some(leaf) = certificate.map(leaf) {
-            let issuer = self.issuer(identity);
-            let chain = [Some(leaf), issuer].into_iter().flatten();
-            data.insert(names::certificate_file(identity), bundle(chain));
+        if let Some(certificate) = certificate {
+            data.insert(names::certificate_file(identity), self.chain(identity, certificate));
         }
-        let trusted = self.trusted(identity, certificate, &builder);
-        // While a consortium is held nothing is known of what it trusts, and clients keep what they have.
-        let trusted = trusted.or_else(|| self.identities.get(identity)?.trusted.clone());
-        if let Some(trusted) = trusted {
+        if let Some(trusted) = self.trusted(identity, certificate, &builder) {
             data.insert(names::TRUST_FILE, trusted);
         }
         if let Some(request) = request {
@@ -93,9 +89,44 @@ impl LoweringContext<'_> {
         Some(secret(&builder, name, retention, data))
     }
 
-    /// The trust anchors for users of a certificate: its client authority if it has one, else the chain certificates.
+    /// The public files that lie beside the key of an agency's applications, and make its Secret the SDK's folder (ADR 0072). `None` until
+    /// there is a certificate.
+    pub fn sdk_files(&self, agency: &AgencyName) -> Option<[(&'static str, String); 3]> {
+        let identity = Identity::Sdk(agency.clone());
+        let certificate = self.identities.get(&identity)?.certificate.as_deref()?;
+        let trusted = self.trusted(
+            &identity,
+            Some(certificate),
+            &self.builder(&names::owner_of(&identity))?,
+        )?;
+        // Each node's own Service, because that of a group may lead to a node of another agency, which refuses this certificate.
+        let nodes = self.manifests.nodes.iter();
+        let own = nodes.filter(|(_, node)| node.spec.agency == agency.as_str());
+        let addresses = own.filter_map(|(name, _)| self.live.channels.get(name).copied());
+        let peers: Vec<_> = addresses.map(sdk::peer).collect();
+        Some([
+            (sdk::CONFIG, sdk::config(agency, sdk::MOUNT_PATH, &peers)),
+            (sdk::TRUST, trusted),
+            (sdk::CERTIFICATE, self.chain(&identity, certificate)),
+        ])
+    }
+
+    /// A certificate, followed by the one that is sent along with it.
+    fn chain(&self, identity: &Identity, certificate: &str) -> String {
+        bundle(iter::once(leaf(certificate)).chain(self.issuer(identity)))
+    }
+
+    /// While a consortium is held nothing is known of what it trusts, and clients keep what they have.
     fn trusted(&self, identity: &Identity, certificate: Option<&str>, builder: &ChildBuilder<'_>) -> Option<String> {
+        let anchors = self.anchors(identity, certificate, builder);
+        anchors.or_else(|| self.identities.get(identity)?.trusted.clone())
+    }
+
+    /// The trust anchors for users of a certificate: its client authority if it has one, else the chain certificates.
+    fn anchors(&self, identity: &Identity, certificate: Option<&str>, builder: &ChildBuilder<'_>) -> Option<String> {
         let authority = match identity {
+            // The channel verifies clients with the anchors of the node's other certificate.
+            Identity::Channel(_) => return None,
             Identity::ClientAuthority(_) => return certificate.map(|own| bundle(iter::once(leaf(own)))),
             Identity::ChainCa(_) | Identity::AgencyCa(_) | Identity::Node(_) => None,
             _ => self
@@ -118,7 +149,9 @@ impl LoweringContext<'_> {
     fn issuer(&self, identity: &Identity) -> Option<&str> {
         let agency = self.agency(identity)?;
         let is_under_agency = match identity {
-            Identity::Sdk(_) | Identity::Admin(_) => self.manifests.client_authority(agency).is_none(),
+            Identity::Sdk(_) | Identity::Admin(_) | Identity::Channel(_) => {
+                self.manifests.client_authority(agency).is_none()
+            }
             Identity::Node(_) => true,
             _ => false,
         };

@@ -1,11 +1,13 @@
 //! Values of existing children that a new rendering preserves.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 
 use althing_operator::name::{GroupName, NodeName};
 use althing_operator::plan::Ports;
 use althing_operator::status::ObjectRef;
 
+use super::pod::port;
 use crate::child::ChildKind;
 use crate::diff::{LiveChild, LiveChildren};
 use crate::names::{self, annotation};
@@ -23,6 +25,8 @@ pub struct LiveFacts {
     pub ports: BTreeMap<NodeName, Ports>,
     /// The port of the machines that Kubernetes has chosen for each node's external Service.
     pub node_ports: BTreeMap<NodeName, u64>,
+    /// The address of each node's channel: the cluster IP that Kubernetes has chosen for its Service, and the port there.
+    pub channels: BTreeMap<NodeName, SocketAddr>,
     /// The groups that have their Service.
     pub group_services: BTreeSet<GroupName>,
     /// The nodes that have a disruption budget.
@@ -73,6 +77,9 @@ impl LiveFacts {
                     let port = child.body()["spec"]["ports"][0]["nodePort"].as_u64();
                     facts.node_ports.extend(port.map(|port| (node, port)));
                 }
+                ChildKind::Service if child.name == names::node(&node) => {
+                    facts.channels.extend(channel(child).map(|address| (node, address)));
+                }
                 ChildKind::PodDisruptionBudget if child.name == names::node(&node) => {
                     facts.budgets.insert(node);
                 }
@@ -81,6 +88,13 @@ impl LiveFacts {
         }
         facts
     }
+}
+
+fn channel(service: &LiveChild) -> Option<SocketAddr> {
+    let ip = text(service, &["spec", "clusterIP"])?.parse().ok()?;
+    let mut ports = service.body()["spec"]["ports"].as_array()?.iter();
+    let port = ports.find(|it| it["name"] == port::CHANNEL)?["port"].as_u64()?;
+    Some(SocketAddr::new(ip, port.try_into().ok()?))
 }
 
 fn annotated_image(child: &LiveChild) -> Option<String> {

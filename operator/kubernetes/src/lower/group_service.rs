@@ -58,7 +58,10 @@ fn service(wanted: &GroupService, selector: BTreeMap<String, String>) -> Service
                 timeout_seconds: Some(AFFINITY_SECONDS),
             }),
         }),
-        ports: Some(vec![service::service_port(port::RPC, Ports::FIRST.rpc)]),
+        ports: Some(vec![
+            service::service_port(port::RPC, Ports::FIRST.rpc),
+            service::service_port(port::CHANNEL, Ports::FIRST.channel),
+        ]),
         ..ServiceSpec::default()
     }
 }
@@ -75,8 +78,8 @@ fn policy(wanted: &GroupService, selector: BTreeMap<String, String>) -> NetworkP
         ..NetworkPolicyPeer::default()
     }));
     // By name, because each node may have another number.
-    let rpc = NetworkPolicyPort {
-        port: Some(IntOrString::String(port::RPC.to_owned())),
+    let named = |name: &str| NetworkPolicyPort {
+        port: Some(IntOrString::String(name.to_owned())),
         protocol: Some("TCP".to_owned()),
         end_port: None,
     };
@@ -84,7 +87,7 @@ fn policy(wanted: &GroupService, selector: BTreeMap<String, String>) -> NetworkP
         pod_selector: Some(network::matching(selector)),
         policy_types: Some(vec!["Ingress".to_owned()]),
         ingress: Some(vec![NetworkPolicyIngressRule {
-            ports: Some(vec![rpc]),
+            ports: Some(vec![named(port::RPC), named(port::CHANNEL)]),
             from: Some(from),
         }]),
         egress: None,

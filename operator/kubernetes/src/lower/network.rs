@@ -33,7 +33,7 @@ pub(super) fn policy(node: &NodeContext<'_>) -> Child {
         .as_ref()
         .and_then(|rpc| clients_in(&rpc.client_namespaces));
     let elsewhere = elsewhere.map(|clients| NetworkPolicyIngressRule {
-        ports: ports(|it| vec![it.rpc]),
+        ports: ports(|it| vec![it.rpc, it.channel]),
         from: Some(vec![clients]),
     });
     let mut policy = NetworkPolicySpec {

@@ -245,14 +245,13 @@ pub fn default_resources() -> ResourceRequirements {
 /// How a certificate Secret's files are called in the folder; none where they are called as in the Secret, so that pods stay as they
 /// are.
 fn renamed(mounted: &MountedIdentity) -> Option<Vec<KeyToPath>> {
-    let files = mounted.public();
     let item = |(key, path): (&str, &str)| KeyToPath {
         key: key.to_owned(),
         path: path.to_owned(),
         ..KeyToPath::default()
     };
-    let is_renamed = files.iter().any(|(key, path)| key != path);
-    is_renamed.then(|| files.map(item).to_vec())
+    let is_renamed = mounted.public().any(|(key, path)| key != path);
+    is_renamed.then(|| mounted.public().map(item).collect())
 }
 
 /// The Secrets with a certificate and with its key; of the latter exactly the key.

@@ -31,7 +31,6 @@ pub(super) fn files(input: &ObservationInput<'_>) -> BTreeMap<FileRef, ObservedF
             for (key, text) in public.iter().flat_map(|files| files.iter()) {
                 let name = mounted
                     .public()
-                    .into_iter()
                     .find_map(|(known, name)| (known == key).then_some(name));
                 files.insert(at(node, name.unwrap_or(key)), ObservedFile::Text(FileDigest::of(text)));
             }

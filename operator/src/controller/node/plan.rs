@@ -12,7 +12,7 @@ use crate::controller::key::{self, KeyEvidence};
 use crate::controller::{Context, Hold, Outcome, edition};
 use crate::name::{AgencyName, NodeName};
 use crate::pki::{Profile, Role};
-use crate::plan::{Endpoint, Identity, RpcSecurity};
+use crate::plan::{Endpoint, Identity};
 use crate::status::{ObjectRef, Reason};
 
 /// A node that is known: its identity, and what is needed to run it when it is this namespace's.
@@ -34,6 +34,8 @@ pub struct OwnNode {
     pub agency_certificate: Certificate,
     /// The identity presented to clients, if it differs from the node's certificate ([`crate::clients`]).
     pub listener: Option<Listener>,
+    /// The certificate of its channel for clients that know only secp256k1.
+    pub channel: Certificate,
     pub endpoint: Endpoint,
     pub spec: OwnNodeSpec,
 }
@@ -137,7 +139,25 @@ pub fn plan(
     };
     let subject = Identity::Node(node.name.clone());
     let certificate = leaf(ctx, agency, &endpoint, (subject, node_id), &by_agency, orders);
-    let listener = listener(ctx, node, agency, &endpoint, orders);
+    let by_authority = agency.client_authority.as_ref().map(|certificate| Issuer {
+        identity: Identity::ClientAuthority(node.agency.clone()),
+        certificate,
+    });
+    let mut for_clients = |subject: Identity, issuer: &Issuer<'_>| {
+        let edition = edition::of_agency(ctx, node.agency.as_str());
+        let key = key::identity(ctx, &subject, edition, &KeyEvidence::default(), &mut orders.keys)?;
+        leaf(ctx, agency, &endpoint, (subject, key), issuer, orders)
+    };
+    let listener = by_authority.as_ref().map(|issuer| {
+        for_clients(Identity::Listener(node.name.clone()), issuer).map(|certificate| Listener {
+            certificate,
+            authority: issuer.certificate.clone(),
+        })
+    });
+    let channel = for_clients(
+        Identity::Channel(node.name.clone()),
+        by_authority.as_ref().unwrap_or(&by_agency),
+    );
     // After the orders, so that a node that runs an image which is no longer allowed still gets its renewals.
     check_image(spec, &endpoint)?;
     let (certificate, listener) = (certificate?, listener.transpose()?);
@@ -145,6 +165,7 @@ pub fn plan(
         certificate,
         agency_certificate: agency.certificate.clone(),
         listener,
+        channel: channel?,
         endpoint,
         spec: spec.clone(),
     })))
@@ -170,30 +191,6 @@ fn check_image(spec: &OwnNodeSpec, endpoint: &Endpoint) -> Outcome<()> {
         allowed.join(", ")
     );
     Err(Hold::field("spec.image", format!("{image:?}"), &accepted))
-}
-
-/// The listener's own key and certificate; none where the node's serve clients, or clients are served in plain.
-fn listener(
-    ctx: &Context<'_>,
-    node: &ValidatedNode,
-    agency: &AgencyFacts,
-    endpoint: &Endpoint,
-    orders: &mut Orders,
-) -> Option<Outcome<Listener>> {
-    let authority = agency.client_authority.as_ref();
-    let authority = authority.filter(|_| endpoint.rpc_security == RpcSecurity::Tls)?;
-    let subject = Identity::Listener(node.name.clone());
-    let edition = edition::of_agency(ctx, node.agency.as_str());
-    let key = key::identity(ctx, &subject, edition, &KeyEvidence::default(), &mut orders.keys);
-    let issuer = Issuer {
-        identity: Identity::ClientAuthority(node.agency.clone()),
-        certificate: authority,
-    };
-    let certificate = key.and_then(|key| leaf(ctx, agency, endpoint, (subject, key), &issuer, orders));
-    Some(certificate.map(|certificate| Listener {
-        certificate,
-        authority: authority.clone(),
-    }))
 }
 
 /// A certificate with the names that the node is reached by.

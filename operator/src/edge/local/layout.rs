@@ -10,7 +10,7 @@
 //!     identities/<kind>/<owner>/  key.pem (0600, made once), certificate.pem, request.pem,
 //!                                 attestations.json
 //!     genesis/<group>.json        canonical documents, written once
-//!     nodes/<node>/               config.ini nodes.json conf/{ca.crt,node.crt,node.key,node.nodeid,group.N.*} data/ log/
+//!     nodes/<node>/               config.ini nodes.json conf/{ca.crt,node.crt,node.key,node.nodeid,channel.*,group.N.*} data/ log/
 //!     processes/<node>.json       what was started: plan, pid, start time, boot
 //!     accepted.json               the specs that worked last
 //!     statuses.json               the statuses written last

@@ -58,6 +58,7 @@ fn identity_of(kind: IdentityKind, owner: &str) -> Option<Identity> {
         IdentityKind::Node => NodeName::new(owner).ok().map(Identity::Node),
         IdentityKind::ClientAuthority => agency().map(Identity::ClientAuthority),
         IdentityKind::Listener => NodeName::new(owner).ok().map(Identity::Listener),
+        IdentityKind::Channel => NodeName::new(owner).ok().map(Identity::Channel),
     }
 }
 
@@ -172,7 +173,7 @@ struct OwnKeys(Vec<(Identity, Zeroizing<Vec<u8>>)>);
 impl OwnKeys {
     fn read(layout: &Layout, namespace: &Namespace, node: &NodeName) -> Result<Self, LocalError> {
         let mut keys = Vec::new();
-        for identity in [Identity::Node, Identity::Listener].map(|kind| kind(node.clone())) {
+        for identity in [Identity::Node, Identity::Listener, Identity::Channel].map(|kind| kind(node.clone())) {
             if let Some(key) = durable::read(&layout.key(namespace, &identity))? {
                 keys.push((identity, Zeroizing::new(key)));
             }

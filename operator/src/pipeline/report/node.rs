@@ -1,7 +1,5 @@
 //! The status of a Node.
 
-use std::iter;
-
 use althing_types::GroupId;
 
 use super::StatusContext;
@@ -32,7 +30,7 @@ impl StatusContext<'_> {
         match node {
             Ok(NodeFacts { own: Some(own), .. }) => {
                 let listener = own.listener.as_ref().map(|listener| &listener.certificate);
-                let all: Vec<_> = iter::once(&own.certificate).chain(listener).collect();
+                let all: Vec<_> = [&own.certificate, &own.channel].into_iter().chain(listener).collect();
                 let (valid, end) = self.certificates(&all);
                 found.push(valid);
                 facts.certificate_not_after = end;

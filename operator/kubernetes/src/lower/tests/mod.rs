@@ -184,6 +184,11 @@ fn a_renewed_certificate_touches_its_secret_and_nothing_else() {
     for (edition, identity, expected) in [
         (Cryptography::Standard, &own, vec![secret("node-0-certificate"), signed]),
         (Cryptography::Sm, &own, vec![secret("node-0-certificate"), signed]),
+        (
+            Cryptography::Standard,
+            &Identity::Channel(node("node-0")),
+            vec![secret("node-0-channel")],
+        ),
         (Cryptography::Sm, &listener, vec![secret("node-0-tls")]),
     ] {
         let mut fixture = Fixture::in_edition(edition);
@@ -200,8 +205,8 @@ fn a_renewed_certificate_touches_its_secret_and_nothing_else() {
 #[test]
 fn issued_certificate_equals_lowered_certificate() {
     for (edition, expected) in [
-        (Cryptography::Standard, 1 + 4 * 3 + 6),
-        (Cryptography::Sm, 1 + 4 * 4 + 6 * 2),
+        (Cryptography::Standard, 1 + 4 * 3 + 6 * 2),
+        (Cryptography::Sm, 1 + 4 * 4 + 6 * 3),
     ] {
         let fixture = Fixture::in_edition(edition);
         let lowering = fixture.lowering();

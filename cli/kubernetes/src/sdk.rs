@@ -1,0 +1,136 @@
+//! `sdk`: copies the folder of an agency's applications from its Secret to a folder, or to a Secret of another namespace. A person does
+//! this with their own rights, because the operator copies no key (spec/safety.md 3).
+
+use std::path::PathBuf;
+
+use althing_cli::output::{self, Format};
+use althing_cli::sdk::{SdkArgs, SdkFolder};
+use althing_kubernetes::names::{self, label};
+use althing_kubernetes::secrets;
+use althing_operator::manifest::NamespaceManifests;
+use althing_operator::name::AgencyName;
+use althing_operator::plan::Identity;
+use althing_operator::sdk;
+use anyhow::{anyhow, ensure};
+use clap::{ArgGroup, Args};
+use k8s_openapi::ByteString;
+use k8s_openapi::api::core::v1::Secret;
+use kube::api::PostParams;
+use kube::{Api, ResourceExt};
+
+use crate::backend::ClusterBackend;
+use crate::snapshot::describe_api_error;
+use crate::target::Target;
+
+/// On a copy: `NAMESPACE/AGENCY`. It has none of the operator's labels, which would make an operator read it.
+const SOURCE_ANNOTATION: &str = "althing.dev/sdk-of";
+
+#[derive(Debug, Args)]
+#[command(group(ArgGroup::new("place").required(true).args(["out", "to_namespace"])))]
+pub(crate) struct Options {
+    #[command(flatten)]
+    sdk: SdkArgs,
+    /// The folder to write; run the command again to renew it
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    /// Write a Secret to this namespace instead; run the command again to renew it
+    #[arg(long, value_name = "NAMESPACE")]
+    to_namespace: Option<String>,
+    /// The name of that Secret
+    #[arg(long, value_name = "NAME", default_value = "althing-sdk", conflicts_with = "out")]
+    secret: String,
+}
+
+pub(crate) async fn run(target: &Target, options: &Options, format: Format) -> anyhow::Result<bool> {
+    let (backend, _) = ClusterBackend::connect(target).await?;
+    let (agency, here) = (&options.sdk.agency, backend.namespace());
+    let agencies = backend.manifests().agencies.iter();
+    let own: Vec<_> = agencies
+        .filter(|(_, it)| it.spec.external.is_none())
+        .map(|(name, _)| name.as_str())
+        .collect();
+    ensure!(
+        own.contains(&agency.as_str()),
+        "no agency {agency} has its keys in namespace {here}; there are: {}",
+        own.join(", ")
+    );
+    let files = secrets::texts(
+        &backend
+            .secret(&names::key_secret(&Identity::Sdk(agency.clone())))
+            .await?,
+    );
+    let peers = files.get(sdk::CONFIG).map(|text| sdk::peers(text)).unwrap_or_default();
+    let folder = SdkFolder::new(&options.sdk, files, peers)?;
+    if let Some(out) = &options.out {
+        folder.write(out, format)?;
+        if options.sdk.peers.is_empty() {
+            output::line_to_stderr(
+                "althing: these are cluster IPs; outside the cluster, name the address of a load balancer with --peer",
+            );
+        }
+    }
+    if let Some(there) = &options.to_namespace {
+        let place = format!("Secret {} in namespace {there}", options.secret);
+        let api = Api::namespaced(backend.api::<Secret>().into_client(), there);
+        copy(&folder, &api, (&options.secret, &place), format!("{here}/{agency}")).await?;
+        let steps = format!(
+            "Mount it at {}, and label the pod {}=true.\n",
+            sdk::MOUNT_PATH,
+            label::CLIENT
+        );
+        folder.report(&place, sdk::MOUNT_PATH, &steps, format)?;
+        if there != here && !admits(backend.manifests(), agency, there) {
+            output::line_to_stderr(&format!(
+                "althing: no node of {agency} admits namespace {there} yet; add it to spec.rpc.clientNamespaces of the Nodes, or to \
+                 spec.local.service.clientNamespaces of a Group"
+            ));
+        }
+    }
+    Ok(true)
+}
+
+/// Creates the Secret, or renews one that was copied from the same `source`.
+async fn copy(
+    folder: &SdkFolder,
+    api: &Api<Secret>,
+    (name, place): (&str, &str),
+    source: String,
+) -> anyhow::Result<()> {
+    let failed = |error| anyhow!("write {place}: {}", describe_api_error(&error));
+    let found = api.get_opt(name).await.map_err(failed)?;
+    let is_new = found.is_none();
+    let mut secret = found.unwrap_or_default();
+    ensure!(
+        is_new || secret.annotations().get(SOURCE_ANNOTATION) == Some(&source),
+        "{place} is no copy of {source}; nothing was changed. Choose another name with --secret"
+    );
+    let changes = folder.changes(place, sdk::MOUNT_PATH, &secrets::texts(&secret))?;
+    let changes = changes
+        .into_iter()
+        .map(|(file, text)| (file, ByteString(text.into_bytes())));
+    secret.data.get_or_insert_default().extend(changes);
+    secret.metadata.name = Some(name.to_owned());
+    secret.annotations_mut().insert(SOURCE_ANNOTATION.to_owned(), source);
+    // Both requests fail if somebody else has written since the Secret was read.
+    let written = if is_new {
+        api.create(&PostParams::default(), &secret).await
+    } else {
+        api.replace(name, &PostParams::default(), &secret).await
+    };
+    written.map(drop).map_err(failed)
+}
+
+/// Whether a NetworkPolicy may let pods of `namespace` reach a node of the agency.
+fn admits(manifests: &NamespaceManifests, agency: &AgencyName, namespace: &str) -> bool {
+    let own = manifests
+        .nodes
+        .values()
+        .filter(|node| node.spec.agency == agency.as_str());
+    let by_nodes = own
+        .flat_map(|node| &node.spec.rpc)
+        .flat_map(|rpc| &rpc.client_namespaces);
+    let services = manifests.groups.values().filter_map(|group| group.spec.service());
+    by_nodes
+        .chain(services.flat_map(|service| &service.client_namespaces))
+        .any(|admitted| admitted == namespace)
+}

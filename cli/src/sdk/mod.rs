@@ -1,0 +1,227 @@
+//! `sdk`: hands out the folder that an agency's applications connect with. Both programs gather its files, and the rest is here.
+
+pub(crate) mod local;
+
+use std::collections::BTreeMap;
+use std::fs::{self, DirBuilder};
+use std::io::ErrorKind;
+use std::net::SocketAddr;
+use std::os::unix::fs::DirBuilderExt;
+use std::path::Path;
+
+use althing_operator::name::AgencyName;
+use althing_operator::pki::{PrivateKey, inspect};
+use althing_operator::plan::KeyPurpose;
+use althing_operator::sdk;
+use anyhow::{Context, ensure};
+use clap::Args;
+use serde_json::json;
+
+use crate::key_file;
+use crate::output::{self, Format};
+
+/// Texts by file name. One of them is a private key.
+pub type Files = BTreeMap<String, String>;
+
+/// The configuration comes first, because it marks the folder as the agency's: an interrupted run can be repeated.
+const FILES: [&str; 4] = [sdk::CONFIG, sdk::TRUST, sdk::CERTIFICATE, sdk::KEY];
+
+/// The options of `sdk` in both programs.
+#[derive(Debug, Args)]
+pub struct SdkArgs {
+    /// The agency whose applications connect
+    #[arg(value_name = "AGENCY", value_parser = |text: &str| AgencyName::new(text))]
+    pub agency: AgencyName,
+    /// List this channel address instead of the agency's nodes; may be given several times. java-sdk accepts no host names
+    #[arg(long = "peer", value_name = "IP:PORT")]
+    pub peers: Vec<SocketAddr>,
+}
+
+/// The folder of an agency, before it has a place. It has no `Debug`, because it holds a key.
+pub struct SdkFolder {
+    agency: AgencyName,
+    /// All files but the configuration.
+    credentials: Files,
+    peers: Vec<String>,
+    /// 128 hex digits.
+    public_key: String,
+    not_after: jiff::Timestamp,
+}
+
+impl SdkFolder {
+    /// Takes the certificates and the key from `found`. `peers` are the agency's nodes, as [`sdk::peer`] formats them.
+    pub fn new(args: &SdkArgs, mut found: Files, peers: Vec<String>) -> anyhow::Result<Self> {
+        let agency = args.agency.clone();
+        found.retain(|file, _| file != sdk::CONFIG && FILES.contains(&file.as_str()));
+        let text = |file| {
+            found
+                .get(file)
+                .with_context(|| format!("{agency} has no {file} yet; try again when it is Ready"))
+        };
+        text(sdk::TRUST)?;
+        let facts = inspect::first(text(sdk::CERTIFICATE)?).context(sdk::CERTIFICATE)?;
+        let key = PrivateKey::from_pem(KeyPurpose::Identity, text(sdk::KEY)?).context(sdk::KEY)?;
+        let public_key = key.public().node_id().filter(|key| Some(*key) == facts.public_key);
+        let public_key = public_key
+            .with_context(|| format!("the new key of {agency} has no certificate yet; try again when it is Ready"))?;
+        let peers = if args.peers.is_empty() {
+            peers
+        } else {
+            args.peers.iter().copied().map(sdk::peer).collect()
+        };
+        ensure!(
+            !peers.is_empty(),
+            "{agency} has no node here; declare one, or name an address with --peer"
+        );
+        Ok(Self {
+            agency,
+            credentials: found,
+            peers,
+            public_key: public_key.to_string(),
+            not_after: facts.not_after,
+        })
+    }
+
+    /// The files to write to a `place` that holds `found`, and that applications see at `path`. Refuses a place with files of these names
+    /// from anybody else. A configuration that a person has edited is left out.
+    pub fn changes(&self, place: &str, path: &str, found: &Files) -> anyhow::Result<Files> {
+        let config = found.get(sdk::CONFIG);
+        let is_own = config.is_some_and(|text| text.starts_with(&sdk::heading(&self.agency)));
+        let taken: Vec<_> = FILES.into_iter().filter(|file| found.contains_key(*file)).collect();
+        ensure!(
+            is_own || taken.is_empty(),
+            "{place} holds {}, which this command did not write for {}; nothing was changed. Choose another place",
+            taken.join(", "),
+            self.agency
+        );
+        let mut files = self.credentials.clone();
+        if config.is_some_and(|text| *text != sdk::config(&self.agency, path, &sdk::peers(text))) {
+            output::line_to_stderr(&format!(
+                "althing: {} was edited and stays as it is; it needs certPath = {} and peers = {}",
+                sdk::CONFIG,
+                json!(path),
+                json!(self.peers)
+            ));
+        } else {
+            files.insert(sdk::CONFIG.to_owned(), sdk::config(&self.agency, path, &self.peers));
+        }
+        Ok(files)
+    }
+
+    /// Writes the folder to `out`, or renews it there, and reports.
+    pub fn write(&self, out: &Path, format: Format) -> anyhow::Result<()> {
+        let created = DirBuilder::new().recursive(true).mode(0o700).create(out);
+        // An absolute path, because java-sdk starts a relative one at the working directory.
+        let out = created
+            .and_then(|()| out.canonicalize())
+            .with_context(|| format!("create {}", out.display()))?;
+        let path = out.to_str().context("the folder's path is not UTF-8")?;
+        let changes = self.changes(path, path, &read(&out)?)?;
+        for (file, text) in FILES.into_iter().filter_map(|file| Some((file, changes.get(file)?))) {
+            // By renaming, so that an application never reads half a file.
+            let new = out.join(format!(".{file}.{}", std::process::id()));
+            key_file::create(&new, text)?;
+            fs::rename(&new, out.join(file)).with_context(|| format!("write {path}/{file}"))?;
+        }
+        self.report(path, path, "", format)
+    }
+
+    /// Prints where the folder is and what to do next. `steps` are lines that come before the SDK is started.
+    pub fn report(&self, place: &str, path: &str, steps: &str, format: Format) -> anyhow::Result<()> {
+        let Self {
+            agency,
+            peers,
+            public_key,
+            not_after,
+            ..
+        } = self;
+        let config = format!("{path}/{}", sdk::CONFIG);
+        match format {
+            Format::Json => output::json(&json!({
+                "agency": agency, "config": config, "peers": peers, "publicKey": public_key, "notAfter": not_after,
+            })),
+            Format::Table => output::text(&format!(
+                "{place} has the SDK files of {agency}, with a private key.\n\
+                 nodes       {}\n\
+                 valid until {}; run this command again before then\n\
+                 public key  {public_key} (for sdk_allowlist)\n\n\
+                 {steps}In Java: BcosSDK.build({}).getClient(GROUP_NUMBER)\n",
+                peers.join(", "),
+                not_after.strftime("%Y-%m-%d"),
+                json!(config)
+            )),
+        }
+    }
+}
+
+/// Those of the SDK's files that a folder has.
+fn read(folder: &Path) -> anyhow::Result<Files> {
+    let mut found = Files::new();
+    for file in FILES {
+        let path = folder.join(file);
+        match fs::read(&path) {
+            Ok(bytes) => drop(found.insert(file.to_owned(), String::from_utf8_lossy(&bytes).into_owned())),
+            Err(error) if error.kind() == ErrorKind::NotFound => {}
+            Err(error) => return Err(error).with_context(|| format!("read {}", path.display())),
+        }
+    }
+    Ok(found)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
+    use super::*;
+
+    fn folder(agency: &str, text: &str) -> SdkFolder {
+        SdkFolder {
+            agency: AgencyName::new(agency).unwrap(),
+            credentials: FILES[1..]
+                .iter()
+                .map(|file| ((*file).to_owned(), text.to_owned()))
+                .collect(),
+            peers: vec![text.to_owned()],
+            public_key: String::new(),
+            not_after: jiff::Timestamp::UNIX_EPOCH,
+        }
+    }
+
+    #[test]
+    fn own_folder_is_renewed_and_an_edited_config_stays() {
+        let place = tempfile::tempdir().unwrap();
+        let out = place.path().join("sdk");
+        for text in ["first", "second"] {
+            folder("a", text).write(&out, Format::Json).unwrap();
+            let found = read(&out).unwrap();
+            assert_eq!(found[sdk::KEY], text);
+            assert_eq!(sdk::peers(&found[sdk::CONFIG]), [text]);
+            assert_eq!(
+                fs::metadata(out.join(sdk::KEY)).unwrap().permissions().mode() & 0o777,
+                0o600
+            );
+        }
+        let edited = format!("{}[account]\n", read(&out).unwrap()[sdk::CONFIG]);
+        fs::write(out.join(sdk::CONFIG), &edited).unwrap();
+        folder("a", "third").write(&out, Format::Json).unwrap();
+        let found = read(&out).unwrap();
+        assert_eq!((&*found[sdk::CONFIG], &*found[sdk::CERTIFICATE]), (&*edited, "third"));
+        assert_eq!(fs::read_dir(&out).unwrap().count(), FILES.len());
+    }
+
+    #[test]
+    fn foreign_files_are_never_overwritten() {
+        let (other, fisco) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        folder("ab", "of ab").write(other.path(), Format::Json).unwrap();
+        fs::write(fisco.path().join(sdk::KEY), [0xff]).unwrap();
+        for place in [other.path(), fisco.path()] {
+            let before = read(place).unwrap();
+            let refusal = folder("a", "of a").write(place, Format::Json).unwrap_err().to_string();
+            assert!(
+                refusal.contains("sdk.key, which this command did not write for a"),
+                "{refusal}"
+            );
+            assert_eq!(read(place).unwrap(), before);
+        }
+    }
+}
