@@ -11,6 +11,7 @@ pub(crate) mod voted;
 
 mod bad_files;
 mod bad_identity;
+mod channel_tls;
 mod compact;
 mod costs;
 mod fisco;

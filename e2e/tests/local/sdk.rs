@@ -1,0 +1,74 @@
+//! The folder that `althing sdk` writes, with clients that know only secp256k1 (ADR 0072).
+
+use std::time::Duration;
+
+use althing_e2e::{Consortium, Edition, Manifests, Member, SdkFolder, repository, run};
+use tokio::process::Command;
+
+use crate::room;
+
+const BOUND: Duration = Duration::from_secs(60);
+
+async fn start(edition: Edition) -> (Consortium, Member, SdkFolder) {
+    let manifests = Manifests {
+        edition,
+        ..Manifests::uniform(1, 1)
+    };
+    let consortium = Consortium::start(&manifests).await.unwrap();
+    let node = consortium.member(0).unwrap();
+    let folder = SdkFolder::write(&consortium, "agency-a", &node).await.unwrap();
+    (consortium, node, folder)
+}
+
+/// Runs a script of `e2e/clients/secp256k1`.
+async fn ask(program: &str, script: &str, folder: &SdkFolder, node: &Member) -> anyhow::Result<String> {
+    let mut command = Command::new(program);
+    command.arg(repository().join("e2e/clients/secp256k1").join(script));
+    run(command.arg(&folder.0).arg(node.channel_port.to_string()), BOUND).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn secp256k1_clients_connect_and_foreign_ones_are_refused() {
+    let _room = room::enter().await;
+    let (standard, sm) = tokio::join!(start(Edition::Standard), start(Edition::Sm));
+    for (_, node, folder) in [&standard, &sm] {
+        for (program, script) in [("python3", "ask.py"), ("node", "ask.mjs")] {
+            let answer = ask(program, script, folder, node).await.unwrap();
+            assert!(answer.contains("Supported Version"), "{script}: {answer}");
+        }
+    }
+
+    // An application of one consortium that trusts the nodes of the other.
+    let ((_, node, own), (_, _, foreign)) = (&standard, &sm);
+    std::fs::copy(own.0.join("ca.crt"), foreign.0.join("ca.crt")).unwrap();
+    ask("python3", "ask.py", foreign, node).await.unwrap_err();
+    let refused = r#"althing_channel_tls_refused_total{reason="foreign_chain"}"#;
+    assert_eq!(node.metric(refused).await, Some(1.0));
+    let logged = althing_e2e::eventually("the refusal in the log", BOUND, || async {
+        let log = node.log();
+        let line = log.lines().find(|line| line.contains("the channel refused an application"));
+        anyhow::Context::context(line.map(str::to_owned), "not yet")
+    });
+    let line = logged.await.unwrap();
+    println!("{line}");
+    assert!(line.contains("agency-a"), "{line}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn running_node_takes_up_a_new_secp256k1_key() {
+    let _room = room::enter().await;
+    let (consortium, node, folder) = start(Edition::Standard).await;
+    let serial = || async {
+        let answer = ask("python3", "ask.py", &folder, &node).await?;
+        anyhow::Ok(answer.split(' ').next().unwrap().to_owned())
+    };
+    let first = serial().await.unwrap();
+    std::fs::remove_file(node.folder.join("../../identities/channel/node-0/key.pem")).unwrap();
+    consortium.up().await.unwrap();
+    let renewed = althing_e2e::eventually("another certificate", BOUND, || async {
+        anyhow::ensure!(serial().await? != first, "it is the first one");
+        Ok(())
+    });
+    renewed.await.unwrap();
+    assert_eq!(consortium.member(0).unwrap().pid, node.pid);
+}
