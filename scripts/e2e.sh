@@ -76,10 +76,11 @@ for kind in "${kinds[@]}"; do
   found=yes
   if [ "$kind" = local ]; then
     scripts/setup.sh clients
-    [ -n "$fast" ] || scripts/setup.sh zk
+    [ -n "$fast" ] || scripts/setup.sh zk java
     step 'build' cargo build --workspace --bins
   elif has_cluster; then
     scripts/setup.sh cluster kube-checks
+    [ -n "$fast" ] || [ "$kind" != cluster ] || scripts/setup.sh solc java
     step 'images' scripts/images.sh
   fi
   case $kind in

@@ -7,7 +7,7 @@ use std::time::Duration;
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_ledger::Engines;
 use althing_network::{Network, NetworkHandle, StartError, TlsEdition};
-use althing_rpc::{AdminToken, Limits as RpcLimits, ListenerTls, Origins, ServeConfig};
+use althing_rpc::{AdminToken, ChannelConfig, Limits as RpcLimits, ListenerTls, Origins, ServeConfig};
 use althing_types::NodeId;
 use althing_types::config::{NodeConfig, RpcConfig};
 use althing_types::genesis::Cryptography;
@@ -28,10 +28,10 @@ use crate::groups::Groups;
 use crate::lifecycle::GroupLifecycles;
 use crate::metrics::NodeMetrics;
 use crate::reload::{ReloadContext, Watcher};
-use crate::rpc_tls::RpcListenerTls;
+use crate::rpc_tls::{JsonRpc, RpcListenerTls};
 use crate::sampler::Sampler;
 use crate::starter::Starter;
-use crate::{descriptors, token_file};
+use crate::{channel_tls, descriptors, token_file};
 
 /// How long connections may take to end once the node stops.
 const GRACE: Duration = Duration::from_secs(5);
@@ -112,7 +112,8 @@ impl Node {
             lifecycle: (!config.rpc.disable_dynamic_group).then(|| GroupLifecycles::new(Arc::clone(&starter))),
         });
         let tls = rpc_tls(&files, &config)?;
-        let serve = serve_config(&config.rpc, tls.clone(), connections);
+        let channel_tls = channel_tls::load(&files, &config, &mut registry)?;
+        let serve = serve_config(&config.rpc, tls.clone(), channel_tls.clone(), connections);
         if tls.is_none() {
             token_file::publish(&serve.token, &files.data_folder(&config));
         }
@@ -124,6 +125,7 @@ impl Node {
             groups: Arc::clone(&groups),
             network: network.clone(),
             rpc_tls: tls.clone(),
+            channel_tls: channel_tls.clone(),
             data: files.data_folder(&config),
         };
         let address = SocketAddr::new(config.metrics.listen_ip, config.metrics.listen_port);
@@ -133,11 +135,13 @@ impl Node {
             network: network.clone(),
             rpc: Arc::clone(&rpc),
             rpc_tls: tls,
+            channel_tls,
         };
         watcher.watch(reloaded, stop.clone());
         unless_started.0 = None;
         info!(
-            node = %own, p2p = %network.local_address(), rpc = %rpc.local_addr, metrics = %admin, version = VERSION,
+            node = %own, p2p = %network.local_address(), rpc = %rpc.local_addr, metrics = %admin,
+            channel = rpc.channel_addr().map(tracing::field::display), version = VERSION,
             "node started"
         );
         Ok(Self {
@@ -234,11 +238,16 @@ async fn start_network(
 }
 
 fn rpc_tls(files: &NodeFiles, config: &NodeConfig) -> anyhow::Result<Option<Arc<RpcListenerTls>>> {
-    let load = |tls| RpcListenerTls::load(files, config, tls).map(Arc::new);
-    Ok(config.rpc.tls.as_ref().map(load).transpose()?)
+    let load = |tls| RpcListenerTls::load(files, config, tls, Arc::new(JsonRpc)).map(Arc::new);
+    Ok(config.rpc.tls.clone().map(load).transpose()?)
 }
 
-fn serve_config(rpc: &RpcConfig, tls: Option<Arc<RpcListenerTls>>, connections: usize) -> ServeConfig {
+fn serve_config(
+    rpc: &RpcConfig,
+    tls: Option<Arc<RpcListenerTls>>,
+    channel_tls: Option<Arc<RpcListenerTls>>,
+    connections: usize,
+) -> ServeConfig {
     let origins = match rpc.cors_origins.as_slice() {
         [] => Origins::default(),
         [any] if any == "*" => Origins::Any,
@@ -257,6 +266,10 @@ fn serve_config(rpc: &RpcConfig, tls: Option<Arc<RpcListenerTls>>, connections: 
     ServeConfig {
         listen,
         tls: tls.map(|tls| tls as Arc<dyn ListenerTls>),
+        channel: channel_tls.map(|tls| ChannelConfig {
+            listen: SocketAddr::new(rpc.channel_listen_ip, rpc.channel_listen_port),
+            tls,
+        }),
         token: AdminToken::generate(),
         origins,
         limits,

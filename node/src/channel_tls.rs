@@ -26,7 +26,11 @@ use crate::rpc_tls::{Port, RpcListenerTls, RpcTlsError, certificates, content};
 use crate::secp256k1_tls::{HandshakeKey, KeyExchange, KeyPair};
 
 /// Loads the channel's TLS. None if `config.ini` names no certificate for it and the node's own does not serve, as in the SM edition.
-pub(crate) fn load(files: &NodeFiles, config: &NodeConfig, registry: &mut Registry) -> anyhow::Result<Option<Arc<RpcListenerTls>>> {
+pub(crate) fn load(
+    files: &NodeFiles,
+    config: &NodeConfig,
+    registry: &mut Registry,
+) -> anyhow::Result<Option<Arc<RpcListenerTls>>> {
     let named = &config.rpc.channel_tls;
     let secp256k1 = named.secp256k1_certificate.clone().zip(named.secp256k1_key.clone());
     anyhow::ensure!(
@@ -82,7 +86,10 @@ impl Port for ChannelPort {
     }
 
     fn adapt(&self, files: &NodeFiles, config: &mut ServerConfig) -> Result<Option<u64>, RpcTlsError> {
-        let secp256k1 = self.secp256k1.as_ref().map(|(certificate, key)| certified(files, certificate, key));
+        let secp256k1 = self
+            .secp256k1
+            .as_ref()
+            .map(|(certificate, key)| certified(files, certificate, key));
         let secp256k1 = secp256k1.transpose()?.map(Arc::new);
         let end = secp256k1.as_ref().and_then(|it| it.cert.first()).map(not_after);
         config.cert_resolver = Arc::new(ByCurve {
@@ -97,7 +104,8 @@ impl Port for ChannelPort {
         self.refusals.count(refusal.reason);
         warn!(
             reason = refusal.reason.as_str(),
-            "the channel refused an application: {}; give it a current SDK folder of this node's agency (althing sdk)", refusal.detail
+            "the channel refused an application: {}; give it a current SDK folder of this node's agency (althing sdk)",
+            refusal.detail
         );
     }
 }
@@ -132,7 +140,9 @@ impl ResolvesServerCert for ByCurve {
         }
         if self.secp256k1.is_none() {
             self.refusals.count(RefusalReason::OtherCurve);
-            warn!("the channel refused an application that knows only secp256k1; config.ini [rpc] needs channel_secp256k1_cert and channel_secp256k1_key");
+            warn!(
+                "the channel refused an application that knows only secp256k1; config.ini [rpc] needs channel_secp256k1_cert and channel_secp256k1_key"
+            );
         }
         self.secp256k1.clone()
     }

@@ -12,6 +12,7 @@
 pub mod admin;
 pub mod app;
 pub mod backend;
+mod channel_tls;
 mod client_threads;
 pub mod clock;
 mod cpu;
@@ -31,6 +32,7 @@ pub mod program;
 pub mod reload;
 mod rpc_tls;
 pub mod sampler;
+mod secp256k1_tls;
 mod starter;
 pub mod telemetry;
 mod token_file;

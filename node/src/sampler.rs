@@ -15,6 +15,7 @@ pub struct Sampler {
     pub(crate) groups: Arc<Groups>,
     pub(crate) network: NetworkHandle,
     pub(crate) rpc_tls: Option<Arc<RpcListenerTls>>,
+    pub(crate) channel_tls: Option<Arc<RpcListenerTls>>,
     /// The folder of the groups' data.
     pub(crate) data: PathBuf,
 }
@@ -39,6 +40,9 @@ impl Sampler {
         self.metrics.certificate_end("p2p", self.network.identity().not_after);
         if let Some(tls) = &self.rpc_tls {
             self.metrics.certificate_end("rpc", tls.not_after());
+        }
+        if let Some(tls) = &self.channel_tls {
+            self.metrics.certificate_end("channel", tls.not_after());
         }
         // A missing data folder is already reported by the groups that it halted.
         if let Ok(disk) = rustix::fs::statvfs(&self.data) {

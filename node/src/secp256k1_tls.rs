@@ -100,8 +100,11 @@ impl SigningKey for HandshakeKey {
 
 impl Signer for HandshakeKey {
     fn sign(&self, message: &[u8]) -> Result<Vec<u8>, Error> {
-        let hash = <[u8; 32]>::try_from(digest(&SHA256, message).as_ref()).map_err(|e| Error::General(e.to_string()))?;
-        Ok(ecdsa::sign(Message::from_digest(hash), &self.0.secret).serialize_der().to_vec())
+        let hash =
+            <[u8; 32]>::try_from(digest(&SHA256, message).as_ref()).map_err(|e| Error::General(e.to_string()))?;
+        Ok(ecdsa::sign(Message::from_digest(hash), &self.0.secret)
+            .serialize_der()
+            .to_vec())
     }
 
     fn scheme(&self) -> SignatureScheme {

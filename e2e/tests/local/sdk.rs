@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use althing_e2e::{Consortium, Edition, Manifests, Member, SdkFolder, repository, run};
+use althing_e2e::{Consortium, Edition, Manifests, Member, SdkFolder, repository, run, until, until_some};
 use tokio::process::Command;
 
 use crate::room;
@@ -44,10 +44,12 @@ async fn secp256k1_clients_connect_and_foreign_ones_are_refused() {
     ask("python3", "ask.py", foreign, node).await.unwrap_err();
     let refused = r#"althing_channel_tls_refused_total{reason="foreign_chain"}"#;
     assert_eq!(node.metric(refused).await, Some(1.0));
-    let logged = althing_e2e::eventually("the refusal in the log", BOUND, || async {
+    let logged = until_some("the refusal in the log", BOUND, || async {
         let log = node.log();
-        let line = log.lines().find(|line| line.contains("the channel refused an application"));
-        anyhow::Context::context(line.map(str::to_owned), "not yet")
+        let line = log
+            .lines()
+            .find(|line| line.contains("the channel refused an application"));
+        line.map(str::to_owned)
     });
     let line = logged.await.unwrap();
     println!("{line}");
@@ -58,6 +60,12 @@ async fn secp256k1_clients_connect_and_foreign_ones_are_refused() {
 async fn running_node_takes_up_a_new_secp256k1_key() {
     let _room = room::enter().await;
     let (consortium, node, folder) = start(Edition::Standard).await;
+    let mut again = consortium.althing().unwrap();
+    let said = run(again.args(["sdk", "agency-a", "--out"]).arg(&folder.0), BOUND)
+        .await
+        .unwrap();
+    println!("{said}");
+    assert!(said.contains(&format!(" 127.0.0.1:{}\n", node.channel_port)), "{said}");
     let serial = || async {
         let answer = ask("python3", "ask.py", &folder, &node).await?;
         anyhow::Ok(answer.split(' ').next().unwrap().to_owned())
@@ -65,9 +73,8 @@ async fn running_node_takes_up_a_new_secp256k1_key() {
     let first = serial().await.unwrap();
     std::fs::remove_file(node.folder.join("../../identities/channel/node-0/key.pem")).unwrap();
     consortium.up().await.unwrap();
-    let renewed = althing_e2e::eventually("another certificate", BOUND, || async {
-        anyhow::ensure!(serial().await? != first, "it is the first one");
-        Ok(())
+    let renewed = until("another certificate", BOUND, || async {
+        serial().await.is_ok_and(|now| now != first)
     });
     renewed.await.unwrap();
     assert_eq!(consortium.member(0).unwrap().pid, node.pid);

@@ -4,7 +4,7 @@
 //! The files may be symbolic links that are swapped together, as in Kubernetes mounts. Each poll follows the links again.
 //!
 //! ```text
-//! every second: stamps ─changed?─▶ node files ─▶ network, RPC listener
+//! every second: stamps ─changed?─▶ node files ─▶ network, RPC listener, channel
 //!                                  group files ─▶ new groups start, failed ones are tried again, other changes are logged
 //!               free space ─▶ groups that lacked space or descriptors are opened again
 //! ```
@@ -39,6 +39,7 @@ pub(crate) struct ReloadContext {
     pub(crate) network: NetworkHandle,
     pub(crate) rpc: Arc<ServerHandle>,
     pub(crate) rpc_tls: Option<Arc<RpcListenerTls>>,
+    pub(crate) channel_tls: Option<Arc<RpcListenerTls>>,
 }
 
 /// The files of a node as they were last seen.
@@ -115,13 +116,15 @@ impl Watcher {
             warn!("config.ini has changed settings that cannot be reloaded: they apply at the next restart");
             self.static_config = static_config;
         }
-        // The listener keeps the paths that it started with; only their contents and the lists are reloaded.
-        if let (Some(tls), Some(names)) = (&to.rpc_tls, &to.starter.config.rpc.tls) {
-            tls.reload(&self.files, &config, names)?;
+        if let Some(tls) = &to.rpc_tls {
+            tls.reload(&self.files, &config)?;
         }
         let network = to.network.reload(settings)?;
         let closed: Vec<String> = network.closed.iter().map(althing_types::NodeId::short).collect();
+        // The channel may show the node's own certificate, which the network has to accept first.
+        let channel = to.channel_tls.as_ref().map(|tls| tls.reload(&self.files, &config));
         let clients = to.rpc.recheck_clients();
+        channel.transpose()?;
         info!(
             ?closed,
             ?clients,
