@@ -433,7 +433,7 @@ spec:
                     nullable: true
                     type: string
                   service:
-                    description: "One address for clients: the Service `GROUP-rpc` over the nodes that serve the group. Ignored by `althing up`."
+                    description: "One address for clients of JSON-RPC and of the channel: the Service `GROUP-rpc` over the nodes that serve the group. Ignored by `althing up`."
                     nullable: true
                     properties:
                       clientNamespaces:

@@ -70,7 +70,9 @@ spec:
                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                 type: string
               channel:
-                description: The port reserved for FISCO's channel protocol, which is not implemented yet.
+                description: >-
+                  The port of the channel, which FISCO's SDKs connect to. It always uses TLS and
+                  requires a client certificate.
                 nullable: true
                 properties:
                   port:
@@ -371,7 +373,7 @@ spec:
                 nullable: true
                 properties:
                   clientNamespaces:
-                    description: "Other namespaces whose pods with the label `althing.dev/client: \"true\"` may reach this port. Ignored by `althing up`."
+                    description: "Other namespaces whose pods with the label `althing.dev/client: \"true\"` may reach this port and the channel. Ignored by `althing up`."
                     items:
                       maxLength: 63
                       minLength: 1
@@ -593,9 +595,7 @@ spec:
                 nullable: true
                 type: string
               certificateNotAfter:
-                description: >-
-                  The expiry time of the node's certificate or of its listener's, whichever is
-                  earlier.
+                description: "The earliest expiry time of the node's certificates: those for peers, for JSON-RPC and for the channel."
                 format: date-time
                 nullable: true
                 type: string

@@ -201,7 +201,8 @@ fn node_folder_and_config_ini_use_edition_file_names() {
         let own = node.own.clone().unwrap();
         let made = node_files(&node, &own, (&chain, &Default::default()), &[], &[]).unwrap();
         let mut paths: Vec<_> = made.files.iter().map(|file| file.at.path.as_str()).collect();
-        paths.retain(|path| path.starts_with("conf/"));
+        // Those for clients are the subject of clients.rs.
+        paths.retain(|path| path.starts_with("conf/") && !path.contains("channel.") && !path.contains("origin_cert/"));
         assert_eq!(paths, names.map(|name| format!("conf/{name}")));
         let config = made.files.iter().find(|file| file.at.path == "config.ini").unwrap();
         let FileContent::Text(text) = &config.content else {

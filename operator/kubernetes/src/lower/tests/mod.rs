@@ -530,7 +530,9 @@ fn children_carry_the_files_of_the_plan_and_no_others() {
                 .cloned()
                 .collect::<Vec<_>>()
         };
-        assert!(wanted.remove("node.key"), "a file of the key's own Secret");
+        for file in ["node.key", "channel.crt", "channel.key"] {
+            assert!(wanted.remove(file), "{file} has a Secret of its own");
+        }
         let rendered: BTreeSet<String> = keys(&config).into_iter().chain(keys(&certificate)).collect();
         assert_eq!(rendered, wanted);
     }
