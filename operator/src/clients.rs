@@ -64,7 +64,7 @@ impl ListenerFiles {
 
     /// The certificate for clients that know only secp256k1, in both editions (ADR 0072).
     pub const CHANNEL_CERTIFICATE: &'static str = "channel.crt";
-    /// Its key.
+    /// On secp256k1, and made again when it is lost.
     pub const CHANNEL_KEY: &'static str = "channel.key";
 
     /// Those of a node in a consortium of this edition.
