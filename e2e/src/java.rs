@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 use tokio::process::Command;
 
 use crate::{Consortium, Member, cache, repository, run};
@@ -19,24 +19,13 @@ impl SdkFolder {
     /// Writes the folder of an agency's application that connects to one of the agency's nodes.
     pub async fn write(consortium: &Consortium, agency: &str, node: &Member) -> anyhow::Result<Self> {
         let folder = consortium.scratch().join(format!("sdk-{}", node.name));
-        let (conf, sdk) = (
-            node.folder.join("conf"),
-            node.folder.join("../../identities/sdk").join(agency),
-        );
-        let read = |file: PathBuf| std::fs::read_to_string(&file).with_context(|| format!("read {}", file.display()));
-        let own = read(conf.join("node.crt"))?;
-        let issuer = &own[own.rfind("-----BEGIN").context("a certificate in node.crt")?..];
-        let (path, port) = (folder.display(), node.channel_port);
-        let config = format!("[cryptoMaterial]\ncertPath = \"{path}\"\n\n[network]\npeers = [\"127.0.0.1:{port}\"]\n");
-        tokio::fs::create_dir_all(&folder).await?;
-        for (name, text) in [
-            ("ca.crt", read(conf.join("ca.crt"))?),
-            ("sdk.crt", read(sdk.join("certificate.pem"))? + issuer),
-            ("sdk.key", read(sdk.join("key.pem"))?),
-            ("config.toml", config),
-        ] {
-            tokio::fs::write(folder.join(name), text).await?;
-        }
+        let peer = format!("127.0.0.1:{}", node.channel_port);
+        let mut althing = consortium.althing()?;
+        run(
+            althing.args(["sdk", agency, "--peer", &peer, "--out"]).arg(&folder),
+            BOUND,
+        )
+        .await?;
         Ok(Self(folder))
     }
 }

@@ -21,7 +21,6 @@ use tracing::{error, info};
 use crate::VERSION;
 use crate::admin::Admin;
 use crate::backend::{NodeFacts, NodeRpc};
-use crate::channel_tls::ChannelTls;
 use crate::client_threads::ClientThreads;
 use crate::clock::Clock;
 use crate::files::NodeFiles;
@@ -29,10 +28,10 @@ use crate::groups::Groups;
 use crate::lifecycle::GroupLifecycles;
 use crate::metrics::NodeMetrics;
 use crate::reload::{ReloadContext, Watcher};
-use crate::rpc_tls::RpcListenerTls;
+use crate::rpc_tls::{JsonRpc, RpcListenerTls};
 use crate::sampler::Sampler;
 use crate::starter::Starter;
-use crate::{descriptors, token_file};
+use crate::{channel_tls, descriptors, token_file};
 
 /// How long connections may take to end once the node stops.
 const GRACE: Duration = Duration::from_secs(5);
@@ -115,8 +114,8 @@ impl Node {
             lifecycle: (!config.rpc.disable_dynamic_group).then(|| GroupLifecycles::new(Arc::clone(&starter))),
         });
         let tls = rpc_tls(&files, &config)?;
-        let channel_tls = ChannelTls::load(&files, &config)?.map(Arc::new);
-        let mut serve = serve_config(&config.rpc, tls.clone(), channel_tls, connections);
+        let channel_tls = channel_tls::load(&files, &config, &mut registry)?;
+        let mut serve = serve_config(&config.rpc, tls.clone(), channel_tls.clone(), connections);
         serve.limits.requests_per_second = config.flow.requests_per_second;
         if tls.is_none() {
             token_file::publish(&serve.token, &files.data_folder(&config));
@@ -130,6 +129,7 @@ impl Node {
             groups: Arc::clone(&groups),
             network: network.clone(),
             rpc_tls: tls.clone(),
+            channel_tls: channel_tls.clone(),
             data: files.data_folder(&config),
         };
         let address = SocketAddr::new(config.metrics.listen_ip, config.metrics.listen_port);
@@ -139,6 +139,7 @@ impl Node {
             network: network.clone(),
             rpc: Arc::clone(&rpc),
             rpc_tls: tls,
+            channel_tls,
         };
         watcher.watch(reloaded, stop.clone());
         unless_started.0 = None;
@@ -242,14 +243,14 @@ async fn start_network(
 }
 
 fn rpc_tls(files: &NodeFiles, config: &NodeConfig) -> anyhow::Result<Option<Arc<RpcListenerTls>>> {
-    let load = |tls| RpcListenerTls::load(files, config, tls).map(Arc::new);
-    Ok(config.rpc.tls.as_ref().map(load).transpose()?)
+    let load = |tls| RpcListenerTls::load(files, config, tls, Arc::new(JsonRpc)).map(Arc::new);
+    Ok(config.rpc.tls.clone().map(load).transpose()?)
 }
 
 fn serve_config(
     rpc: &RpcConfig,
     tls: Option<Arc<RpcListenerTls>>,
-    channel_tls: Option<Arc<ChannelTls>>,
+    channel_tls: Option<Arc<RpcListenerTls>>,
     connections: usize,
 ) -> ServeConfig {
     let origins = match rpc.cors_origins.as_slice() {

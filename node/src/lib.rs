@@ -33,6 +33,7 @@ pub mod program;
 pub mod reload;
 mod rpc_tls;
 pub mod sampler;
+mod secp256k1_tls;
 mod starter;
 pub mod telemetry;
 mod token_file;

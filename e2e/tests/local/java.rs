@@ -1,6 +1,6 @@
 //! FISCO's Java SDK over the channel, with the scenarios of `e2e/clients/java`.
 
-use althing_e2e::{Consortium, JavaSdk, Manifests, SdkFolder};
+use althing_e2e::{Consortium, Edition, JavaSdk, Manifests, SdkFolder};
 
 use crate::room;
 
@@ -15,6 +15,20 @@ async fn passes(scenario: &str) {
 #[tokio::test(flavor = "multi_thread")]
 async fn java_sdk_deploys_calls_sends_and_subscribes() {
     passes("Basics").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn java_sdk_uses_an_sm_group_over_the_standard_channel() {
+    let _room = room::enter().await;
+    let manifests = Manifests {
+        edition: Edition::Sm,
+        ..Manifests::uniform(1, 1)
+    };
+    let consortium = Consortium::start(&manifests).await.unwrap();
+    let folder = SdkFolder::write(&consortium, "agency-a", &consortium.member(0).unwrap())
+        .await
+        .unwrap();
+    println!("{}", JavaSdk::LATEST.run("Basics", &folder, &[]).await.unwrap());
 }
 
 #[tokio::test(flavor = "multi_thread")]

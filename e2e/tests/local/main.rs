@@ -29,6 +29,7 @@ mod protocols;
 mod recovery;
 mod room;
 mod rotation;
+mod sdk;
 mod seed_000;
 mod settings;
 mod torture;

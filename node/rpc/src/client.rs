@@ -250,6 +250,7 @@ mod tests {
                 agency: agency.to_owned(),
                 name: name.to_owned(),
                 own_agency,
+                public_key: None,
             }));
             assert_eq!(access.may_read(&readers), may, "{access:?}");
         }

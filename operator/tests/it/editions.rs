@@ -156,6 +156,7 @@ fn keys_use_edition_curve_and_client_keys_use_p_256() {
             let expected = match order.identity {
                 Identity::Governance(_) => account,
                 Identity::Sdk(_) | Identity::Admin(_) | Identity::ClientAuthority(_) => KeyKind::P256,
+                Identity::Channel(_) => KeyKind::Secp256k1Channel,
                 _ => identity,
             };
             assert_eq!(order.kind, expected, "{}", order.identity);
@@ -200,7 +201,8 @@ fn node_folder_and_config_ini_use_edition_file_names() {
         let own = node.own.clone().unwrap();
         let made = node_files(&node, &own, (&chain, &Default::default()), &[], &[]).unwrap();
         let mut paths: Vec<_> = made.files.iter().map(|file| file.at.path.as_str()).collect();
-        paths.retain(|path| path.starts_with("conf/"));
+        // Those for clients are the subject of clients.rs.
+        paths.retain(|path| path.starts_with("conf/") && !path.contains("channel.") && !path.contains("origin_cert/"));
         assert_eq!(paths, names.map(|name| format!("conf/{name}")));
         let config = made.files.iter().find(|file| file.at.path == "config.ini").unwrap();
         let FileContent::Text(text) = &config.content else {
