@@ -72,7 +72,8 @@ rendered() {
   "$HELM" template althing charts/althing --kube-version 1.35.0 -n agency-a --set 'watch.namespaces={agency-a,agency-b}'
   local folder
   for folder in deploy/kustomize/overlays/hosted deploy/kustomize/overlays/per-agency deploy/samples/four-agencies \
-    deploy/samples/four-agencies-sm deploy/samples/fisco deploy/samples/fisco-sm deploy/samples/raft deploy/gitops/argocd/health; do
+    deploy/samples/four-agencies-sm deploy/samples/fisco deploy/samples/fisco-sm deploy/samples/raft \
+    deploy/samples/home-chain deploy/gitops/argocd/health; do
     echo ---
     "$KUBECTL" kustomize "$folder"
   done

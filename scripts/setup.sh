@@ -21,6 +21,7 @@
 #   scripts/setup.sh npm       of the clients, only the npm packages: the contract of the benchmarks, and anvil
 #   scripts/setup.sh solc      of the clients, only FISCO's compilers
 #   scripts/setup.sh zk        circom, snarkjs and solc, for the zero-knowledge example
+#   scripts/setup.sh poco      iExec's contracts, for the home chain
 #   scripts/setup.sh peers     the peer of the benchmarks
 #   scripts/setup.sh conformance  web3.py, and the clock that OpenZeppelin's tests move
 set -euo pipefail
@@ -109,6 +110,26 @@ npm_packages() {
   fi
   (cd "$folder" && npm ci --ignore-scripts --no-fund --no-audit --loglevel=error)
   write_stamp "$stamp" "$folder/package-lock.json"
+}
+
+# Only the package itself, which has the bytecode: its dependencies are sources, two of them on GitHub.
+poco() {
+  local version=6.1.0 sha256=3ee5d88d5531ca9ef13f30ef434fb92b40562edcc1a23e852715dff3e655ff1a folder archive
+  if [ -d "$cache/poco-$version" ]; then
+    say 'already there'
+    return
+  fi
+  mkdir -p "$cache"
+  folder=$(mktemp -d -p "$cache")
+  archive=$folder/$(cd "$folder" && npm pack --loglevel=error --ignore-scripts "@iexec/poco@$version")
+  if ! sha256sum --check --status <<<"$sha256  $archive"; then
+    say "@iexec/poco@$version is not what scripts/setup.sh pins; check your npm registry" >&2
+    rm -r "$folder"
+    return 1
+  fi
+  tar -xzf "$archive" -C "$folder"
+  mv "$folder/package" "$cache/poco-$version"
+  rm -r "$folder"
 }
 
 python_packages() {
@@ -270,6 +291,7 @@ for part in "$@"; do
     npm) npm_only ;;
     solc) fisco_compilers ;;
     zk) step 'npm packages (circom, snarkjs, solc)' npm_packages zk ;;
+    poco) step "iExec's PoCo" poco ;;
     checks) checks ;;
     cluster) cluster ;;
     kube-checks) kube_checks ;;
@@ -284,7 +306,7 @@ for part in "$@"; do
     conformance) conformance ;;
     *)
       echo "setup.sh: unknown part '$part'; accepted are packages, build, clients, checks, cluster, kube-checks, sm-peers, helm4, helm3," \
-        'images, gitops, scale, npm, zk, book, peers, conformance or none' >&2 && exit 2
+        'images, gitops, scale, npm, zk, poco, book, peers, conformance or none' >&2 && exit 2
       ;;
   esac
 done

@@ -41,13 +41,18 @@ impl Chain {
 
     /// The same with another number of sealers.
     pub(crate) async fn of(sealers: usize, free: usize, edition: Edition, accounts: usize) -> anyhow::Result<Self> {
-        let group = Manifests::uniform(sealers, 1);
         let manifests = Manifests {
             edition,
             nodes: sealers + free,
-            ..group
+            ..Manifests::uniform(sealers, 1)
         };
-        let consortium = Consortium::start(&manifests).await?;
+        Self::from_manifests(&manifests, accounts).await
+    }
+
+    /// The same for the first group of these manifests, which the first nodes seal.
+    pub(crate) async fn from_manifests(manifests: &Manifests, accounts: usize) -> anyhow::Result<Self> {
+        let (sealers, edition) = (manifests.groups[0].sealers.len(), manifests.edition);
+        let consortium = Consortium::start(manifests).await?;
         let members: Vec<Member> = consortium.members()?.into_iter().take(sealers).collect();
         let clients = members
             .iter()

@@ -55,7 +55,7 @@ struct Cli {
 #[derive(Clone, Debug, Subcommand)]
 enum Part {
     /// Transfers included a second under a load beyond what the group takes
-    Throughput,
+    Throughput(throughput::Settings),
     /// Time to receipt at half the throughput
     Latency,
     /// Time to receipt of a single transaction on an idle group
@@ -91,7 +91,7 @@ async fn main() -> anyhow::Result<()> {
     let Cli { part, options } = Cli::parse();
     report::machine()?;
     match part {
-        Part::Throughput => throughput::run(&options).await.map(|_| ()),
+        Part::Throughput(settings) => throughput::run_with(&options, settings).await.map(|_| ()),
         Part::Latency => latency::run(&options, None).await,
         Part::Idle => idle::run(&options).await,
         Part::Memory => memory::run(&options).await,

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use althing_e2e::{Edition, Member, own_cpu};
+use althing_e2e::{Edition, Manifests, Member, own_cpu};
 use anyhow::{Context, ensure};
+use clap::{Args, ValueEnum};
 
-use crate::chain::Chain;
+use crate::chain::{Chain, SEALERS};
 use crate::load::{self, Counter, Senders, WARM_UP, bodies};
 use crate::options::Options;
 use crate::report::{self, Figures};
@@ -15,6 +16,43 @@ use crate::token;
 /// In transactions per second.
 const TARGET: &str = "at least 3000";
 const DAG_TARGET: &str = "at least 6000";
+
+/// The group of the part `throughput`.
+#[derive(Clone, Copy, Debug, Args)]
+pub(crate) struct Settings {
+    /// The group's consensus
+    #[arg(long, value_enum, default_value_t = Consensus::Pbft)]
+    consensus: Consensus,
+    /// The number of its sealers
+    #[arg(long, default_value_t = SEALERS, value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(1..=16))]
+    sealers: usize,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Consensus {
+    Pbft,
+    Raft,
+    /// With steps of 200 ms, which hold 5,000 transfers a second
+    Aura,
+}
+
+impl Settings {
+    fn manifests(self, edition: Edition) -> Manifests {
+        let mut manifests = Manifests::uniform(self.sealers, 1);
+        manifests.edition = edition;
+        manifests.groups[0].consensus = match self.consensus {
+            Consensus::Pbft => "type: PBFT",
+            Consensus::Raft => "type: Raft",
+            Consensus::Aura => "type: Aura, stepDuration: 200ms",
+        };
+        manifests
+    }
+
+    fn arguments(self) -> String {
+        let consensus = format!("{:?}", self.consensus).to_lowercase();
+        format!("--consensus {consensus} --sealers {}", self.sealers)
+    }
+}
 
 #[derive(Clone, Debug)]
 struct Run {
@@ -27,17 +65,26 @@ struct Run {
     refused: u64,
 }
 
-/// Runs the part; gives the medians.
+/// Runs the part on four PBFT sealers; gives the medians.
 pub(crate) async fn run(options: &Options) -> anyhow::Result<Figures> {
+    let settings = Settings {
+        consensus: Consensus::Pbft,
+        sealers: SEALERS,
+    };
+    run_with(options, settings).await
+}
+
+/// The same on another group.
+pub(crate) async fn run_with(options: &Options, settings: Settings) -> anyhow::Result<Figures> {
     let mut runs = Vec::new();
     for number in 1..=options.runs {
-        let one = measure(options)
+        let one = measure(options, settings)
             .await
             .with_context(|| format!("throughput, run {number}"))?;
         report::line(&format!("throughput  run {number}: {:.0} transfers/s", one.per_second))?;
         runs.push(one);
     }
-    show(options, &runs)
+    show(options, settings, &runs)
 }
 
 /// Target throughput of an SM group relative to a standard group on the same machine.
@@ -63,8 +110,8 @@ pub(crate) async fn editions(options: &Options) -> anyhow::Result<()> {
     report::figure("editions", "SM by standard: CPU for a transfer", &cost, "")
 }
 
-async fn measure(options: &Options) -> anyhow::Result<Run> {
-    let chain = Chain::start(options.edition, options.accounts).await?;
+async fn measure(options: &Options, settings: Settings) -> anyhow::Result<Run> {
+    let chain = Chain::from_manifests(&settings.manifests(options.edition), options.accounts).await?;
     let signed = if options.dag_transfer {
         token::sign_dag_transfers(&chain.accounts, options.transfers_per_account())
     } else {
@@ -166,7 +213,7 @@ fn difference(before: &Snapshot, after: &Snapshot, refused: u64) -> Run {
     }
 }
 
-fn show(options: &Options, runs: &[Run]) -> anyhow::Result<Figures> {
+fn show(options: &Options, settings: Settings, runs: &[Run]) -> anyhow::Result<Figures> {
     let of = |pick: fn(&Run) -> f64| report::median(&runs.iter().map(pick).collect::<Vec<_>>()).unwrap_or(0.0);
     let part = match options.edition {
         Edition::Standard => "throughput",
@@ -189,7 +236,7 @@ fn show(options: &Options, runs: &[Run]) -> anyhow::Result<Figures> {
     )?;
     report::figure(
         part,
-        "nodes: CPU of all four for a transfer",
+        "nodes: CPU of all sealers for a transfer",
         &format!("{node_micros:.0} us"),
         "",
     )?;
@@ -206,7 +253,8 @@ fn show(options: &Options, runs: &[Run]) -> anyhow::Result<Figures> {
         }
         report::figure(part, "refused by a pool, last run", &last.refused.to_string(), "")?;
     }
-    report::command("throughput", &options.load_arguments())?;
+    let arguments = format!("{} {}", settings.arguments(), options.load_arguments());
+    report::command("throughput", &arguments)?;
     Ok(Figures {
         per_second,
         node_micros,

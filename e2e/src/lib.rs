@@ -9,6 +9,7 @@
 //! the SM edition and, in `hostile`, for the messages between group members.
 
 mod account;
+mod aura;
 mod binaries;
 mod clock;
 pub mod cluster;
@@ -30,6 +31,7 @@ pub mod token;
 mod wait;
 
 pub use account::{Account, SmChain};
+pub use aura::seals_in_turn;
 pub use binaries::{binary, cache, repository};
 pub use clock::faketime_library;
 pub use consortium::Consortium;

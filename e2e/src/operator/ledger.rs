@@ -11,7 +11,7 @@ use anyhow::{Context, bail, ensure};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Pod, Secret};
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, ServerName};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
 use serde_json::json;
 use tokio::net::{TcpListener, TcpStream};
@@ -38,6 +38,8 @@ pub struct Ledger {
     namespace: String,
     group: u32,
     members: Vec<String>,
+    /// The agency whose certificate for applications the client shows.
+    agency: Option<String>,
 }
 
 impl Ledger {
@@ -48,6 +50,7 @@ impl Ledger {
             namespace: case.namespace().to_owned(),
             group,
             members: members.iter().map(|member| (*member).to_owned()).collect(),
+            agency: None,
         }
     }
 
@@ -55,6 +58,13 @@ impl Ledger {
     #[must_use]
     pub fn within(mut self, namespace: &str) -> Self {
         namespace.clone_into(&mut self.namespace);
+        self
+    }
+
+    /// The same for a client that shows the certificate of this agency's applications.
+    #[must_use]
+    pub fn for_application_of(mut self, agency: &str) -> Self {
+        self.agency = Some(agency.to_owned());
         self
     }
 
@@ -108,12 +118,23 @@ impl Ledger {
         for certificate in CertificateDer::pem_slice_iter(&pem.0) {
             roots.add(certificate?)?;
         }
-        Ok(
-            ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-                .with_safe_default_protocol_versions()?
-                .with_root_certificates(roots)
-                .with_no_client_auth(),
-        )
+        let config = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+            .with_safe_default_protocol_versions()?
+            .with_root_certificates(roots);
+        let Some(agency) = &self.agency else {
+            return Ok(config.with_no_client_auth());
+        };
+        let public = secrets.get(&format!("{agency}-sdk")).await?.data.unwrap_or_default();
+        let private = secrets
+            .get(&format!("{agency}-sdk-key"))
+            .await?
+            .data
+            .unwrap_or_default();
+        let chain = CertificateDer::pem_slice_iter(&public.get("tls.crt").context("it has no tls.crt")?.0);
+        let key = private
+            .values()
+            .find_map(|pem| PrivateKeyDer::from_pem_slice(&pem.0).ok());
+        Ok(config.with_client_auth_cert(chain.collect::<Result<_, _>>()?, key.context("it has no key")?)?)
     }
 
     /// The account that `seed` names, for this group's chain and edition.

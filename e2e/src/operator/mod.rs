@@ -29,5 +29,5 @@ pub use pods::{Footprint, PodHistory, PodWatch, footprints, is_up, pods, uid};
 pub use process::{Operator, Options};
 pub use proxy::{Call, Proxy, ProxyAction};
 pub use rights::definitions;
-pub use sample::{four_agencies, in_namespace};
+pub use sample::{four_agencies, in_namespace, sample};
 pub use watchdog::{Watchdog, WatchdogReport};

@@ -9,7 +9,12 @@ use crate::repository;
 
 /// The sample of four agencies, in another namespace than its own.
 pub fn four_agencies(namespace: &str) -> anyhow::Result<String> {
-    let folder = repository().join("deploy/samples/four-agencies");
+    sample("four-agencies", namespace)
+}
+
+/// A folder of `deploy/samples`, in another namespace than its own.
+pub fn sample(name: &str, namespace: &str) -> anyhow::Result<String> {
+    let folder = repository().join("deploy/samples").join(name);
     let mut texts = vec![];
     for entry in std::fs::read_dir(&folder).with_context(|| format!("read {}", folder.display()))? {
         let path = entry?.path();

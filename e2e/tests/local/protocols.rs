@@ -9,8 +9,10 @@ use serde_json::{Value, json};
 use crate::load::{Load, is_all_there};
 use crate::membership::{addObserverCall, addSealerCall, id, listed, send};
 use crate::room;
+use crate::socket::Socket;
 
 const WORKERS: u64 = 4;
+const AURA: &str = "type: Aura, stepDuration: 300ms";
 
 async fn consensus_status(rpc: &Rpc) -> Option<Value> {
     let status: Value = rpc.call("getConsensusStatus", json!([1])).await.ok()?;
@@ -100,4 +102,52 @@ async fn raft_survives_a_vote_restarts_and_a_killed_leader() {
     assert_eq!(found, [Some(1 << 16 | 11), Some(1), None]);
     let refusal = rpc.quantity("getPbftView", json!([1])).await.unwrap_err();
     assert!(refusal.to_string().contains("-40007"), "{refusal}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn aura_survives_a_vote_restarts_and_a_killed_leader() {
+    let _room = room::enter().await;
+    let consortium = survives_a_vote_restarts_and_a_killed_leader(AURA, 4).await;
+    let node = consortium.member(0).unwrap();
+    let mut socket = Socket::open(&node.web_socket(1)).await;
+    socket.ask("eth_subscribe", json!(["newHeads"])).await;
+    let head = socket.next().await["params"]["result"].take();
+    let (rpc, hash) = (node.rpc(1).unwrap(), json!([head["hash"], false]));
+    let block: Value = rpc.call("eth_getBlockByHash", hash).await.unwrap();
+    assert!(head["step"].is_string() && head["author"].is_string(), "{head}");
+    assert_eq!((&head["step"], &head["author"]), (&block["step"], &block["miner"]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_node_runs_groups_of_all_three_protocols() {
+    let _room = room::enter().await;
+    let mut manifests = Manifests::uniform(4, 3);
+    manifests.groups[1].consensus = "type: Raft";
+    manifests.groups[1].sealers.pop();
+    manifests.groups[2].consensus = AURA;
+    let consortium = Consortium::start(&manifests).await.unwrap();
+    let nodes = consortium.members().unwrap();
+    let mut loads = Vec::new();
+    // FISCO's module number, and whether it has steps.
+    for (plan, (module, has_steps)) in manifests.groups.iter().zip([(8, false), (11, false), (8, true)]) {
+        let sealers = &nodes[..plan.sealers.len()];
+        let clients: Vec<Rpc> = sealers.iter().map(|node| node.rpc(plan.id).unwrap()).collect();
+        let status: Value = clients[0].call("getConsensusStatus", json!([plan.id])).await.unwrap();
+        assert_eq!(status[0]["protocolId"], plan.id << 16 | module);
+        assert_eq!(status[0]["stepDuration"].is_u64(), has_steps);
+        let account = consortium.account("worker", &clients[0]).await.unwrap();
+        loads.push((plan.id, sealers, Load::start(vec![account], &clients)));
+    }
+
+    // Each group loses a sealer, and gets it back.
+    nodes[0].kill().await.unwrap();
+    for (_, _, load) in &loads {
+        goes_on(load).await;
+    }
+    consortium.up().await.unwrap();
+    for (group, sealers, load) in loads {
+        let acknowledged = load.stop().await;
+        consortium.ledgers_are_equal(group, sealers, PATIENCE).await.unwrap();
+        is_all_there(&acknowledged, &nodes[0].rpc(group).unwrap()).await;
+    }
 }

@@ -103,9 +103,9 @@ impl Outcomes {
         };
         Some(ChainSettings {
             timeout_ms,
-            block_bytes: genesis.block_bytes,
             sealers,
             is_genesis: false,
+            ..genesis.into()
         })
     }
 

@@ -138,7 +138,7 @@ const KEYS: usize = 23;
 const AT_ONCE: usize = 16;
 
 /// The sample, whose nodes ask for little, so that many fit a machine.
-fn light(yaml: &str) -> anyhow::Result<String> {
+pub(super) fn light(yaml: &str) -> anyhow::Result<String> {
     let mut texts = vec![];
     for mut object in documents(yaml)? {
         if object.types.as_ref().is_some_and(|types| types.kind == "Node") {

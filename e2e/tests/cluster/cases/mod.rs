@@ -13,6 +13,7 @@ mod documents;
 mod drift;
 mod genesis;
 mod groups;
+mod home_chain;
 mod hostile;
 mod interrupted;
 mod keys;
@@ -25,6 +26,7 @@ mod neighbours;
 mod outages;
 mod platform;
 mod points;
+mod protocols;
 mod refusals;
 mod registry;
 mod revocation;
@@ -116,6 +118,9 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(rollout::a_broken_image_stops_after_one_pod),
         case!(rollout::another_operator_restarts_no_pod),
         case!(rollout::a_drain_opens_one_budget_at_a_time),
+        case!(protocols::raft_survives_a_vote_a_rollout_and_a_killed_leader),
+        case!(protocols::aura_survives_a_vote_a_rollout_and_a_killed_leader),
+        case!(home_chain::home_chain_has_four_peers_each_and_seals_in_turn),
         case!(documents::documented_start_join_rotation_and_revocation_work),
         case!(clock::fast_clock_issues_nothing_and_locks_no_successor_out),
         case!(turns::a_restart_that_a_person_asks_for_waits_for_its_turn),

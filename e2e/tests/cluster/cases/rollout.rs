@@ -21,14 +21,14 @@ use super::scene::{AT_REST, CONVERGED, QUIET, Scene};
 /// How soon it is said what stands in the way.
 const TOLD: Duration = Duration::from_secs(10);
 /// The longest pause of a group that loses one sealer: a few rounds' timeouts of 3 s, each longer than the last.
-const ONE_SEALER_AWAY: Duration = Duration::from_secs(30);
+pub(super) const ONE_SEALER_AWAY: Duration = Duration::from_secs(30);
 /// The image that every node runs unless told otherwise, and the same under another name.
 const IMAGE: &str = "localhost/althing/node:0.1.0";
 pub(super) const NEXT: &str = "localhost/althing/node:next";
 const MISSING: &str = "localhost/althing/node:does-not-exist";
 
 /// A change that needs another container.
-fn more_memory(mebibytes: u32) -> Value {
+pub(super) fn more_memory(mebibytes: u32) -> Value {
     let memory = format!("{mebibytes}Mi");
     json!({"resources": {"requests": {"cpu": "100m", "memory": "256Mi"}, "limits": {"cpu": "2", "memory": memory}}})
 }
@@ -128,7 +128,7 @@ pub(crate) async fn the_leader_is_restarted_last(case: Case) -> anyhow::Result<(
 }
 
 /// The names of the nodes by their identities.
-async fn names(scene: &Scene) -> anyhow::Result<BTreeMap<String, String>> {
+pub(super) async fn names(scene: &Scene) -> anyhow::Result<BTreeMap<String, String>> {
     let mut names = BTreeMap::new();
     for node in &scene.nodes {
         let object = Object::node(&scene.case, node).get().await?;
@@ -139,7 +139,7 @@ async fn names(scene: &Scene) -> anyhow::Result<BTreeMap<String, String>> {
 }
 
 /// The node that leads now, as the first one that answers says.
-async fn leader(scene: &Scene, names: &BTreeMap<String, String>) -> anyhow::Result<String> {
+pub(super) async fn leader(scene: &Scene, names: &BTreeMap<String, String>) -> anyhow::Result<String> {
     for node in &scene.nodes {
         let asked = async {
             let rpc = scene.ledger.rpc(node).await?;

@@ -32,10 +32,15 @@ impl Scene {
 
     /// The same under an operator that is started so.
     pub(super) async fn under(case: &Case, sealers: usize, options: Options) -> anyhow::Result<Self> {
+        Self::from_manifests(case, &Manifests::uniform(sealers, 1), options).await
+    }
+
+    /// The same for manifests in which all nodes are members of group 1.
+    pub(super) async fn from_manifests(case: &Case, manifests: &Manifests, options: Options) -> anyhow::Result<Self> {
         let operator = Operator::start_with(case, options).await?;
         let audit = Audit::begin(case)?;
-        case.apply(&Manifests::uniform(sealers, 1).render()).await?;
-        let nodes: Vec<String> = (0..sealers).map(|node| format!("node-{node}")).collect();
+        case.apply(&manifests.render()).await?;
+        let nodes: Vec<String> = (0..manifests.nodes).map(|node| format!("node-{node}")).collect();
         let names: Vec<&str> = nodes.iter().map(String::as_str).collect();
         let scene = Self {
             case: case.clone(),

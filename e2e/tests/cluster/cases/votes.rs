@@ -87,7 +87,7 @@ fn in_sync(status: &Value) -> anyhow::Result<&Value> {
 }
 
 /// Waits until the chain matches the manifest; the status then.
-async fn agreed(case: &Case) -> anyhow::Result<Value> {
+pub(super) async fn agreed(case: &Case) -> anyhow::Result<Value> {
     case.eventually("the chain to hold what is declared", CONVERGENCE, || async {
         let status = group(case).await?;
         let condition = in_sync(&status)?;

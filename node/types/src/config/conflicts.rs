@@ -7,6 +7,8 @@ use crate::{Genesis, NodeId, SealerSet};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChainSettings {
     pub timeout_ms: u64,
+    /// Only Aura has steps.
+    pub step_ms: Option<u64>,
     pub block_bytes: u64,
     pub sealers: SealerSet,
     pub is_genesis: bool,
@@ -31,6 +33,11 @@ pub enum Conflict {
     )]
     ExpiryWithinRound { seconds: u32, timeout_ms: u64 },
     #[error(
+        "tx_pool.txs_expiration_time is {seconds} s and the group's stepDuration {step_ms} ms, so transactions expire between two \
+         steps; set the expiration above the step"
+    )]
+    ExpiryWithinStep { seconds: u32, step_ms: u64 },
+    #[error(
         "p2p.max_nodes_limit is {places} and {} has {others} other sealers, each of which this sealer must reach; set the limit to \
          {others} or more", if *is_genesis { "the group's genesis" } else { "the group" }
     )]
@@ -50,6 +57,7 @@ impl From<&Genesis> for ChainSettings {
     fn from(genesis: &Genesis) -> Self {
         Self {
             timeout_ms: genesis.consensus.timeout_ms,
+            step_ms: genesis.consensus.step_ms,
             block_bytes: genesis.block_bytes,
             sealers: genesis.sealers.clone(),
             is_genesis: true,
@@ -60,7 +68,9 @@ impl From<&Genesis> for ChainSettings {
 impl ChainSettings {
     /// The first conflict of a `group.N.ini`, in itself or with the chain.
     pub fn check_group(&self, config: &GroupConfig) -> Result<(), Conflict> {
-        let (pause_ms, timeout_ms) = (config.min_block_generation_ms, self.timeout_ms);
+        // Aura's primaries wait for their step, and ignore the pause.
+        let pause_ms = self.step_ms.map_or(config.min_block_generation_ms, |_| 0);
+        let timeout_ms = self.timeout_ms;
         let seconds = config.tx_pool.expiration_seconds;
         let expiration_ms = u64::from(seconds) * 1000;
         // A single sealer waits for no other leader.
@@ -71,6 +81,8 @@ impl ChainSettings {
             Err(Conflict::ExpiryWithinRound { seconds, timeout_ms })
         } else if expiration_ms <= pause_ms {
             Err(Conflict::ExpiryWithinPause { seconds, pause_ms })
+        } else if let Some(step_ms) = self.step_ms.filter(|step_ms| expiration_ms <= *step_ms) {
+            Err(Conflict::ExpiryWithinStep { seconds, step_ms })
         } else {
             Ok(())
         }
@@ -104,6 +116,7 @@ mod tests {
     fn chain(sealers: u8) -> ChainSettings {
         ChainSettings {
             timeout_ms: 3_000,
+            step_ms: None,
             block_bytes: 4 << 20,
             sealers: SealerSet::new((0..sealers).map(|byte| NodeId::new([byte; 64])).collect()),
             is_genesis: true,
@@ -141,6 +154,21 @@ mod tests {
             (config.min_block_generation_ms, config.tx_pool.expiration_seconds) = (pause_ms, seconds);
             assert_eq!(chain(sealers).check_group(&config).err(), expected);
         }
+    }
+
+    #[test]
+    fn aura_needs_an_expiration_above_its_step_and_has_no_pause() {
+        let step_ms = 5_000;
+        let aura = ChainSettings {
+            step_ms: Some(step_ms),
+            ..chain(4)
+        };
+        let mut config = GroupConfig::default();
+        (config.min_block_generation_ms, config.tx_pool.expiration_seconds) = (7_000, 6);
+        assert_eq!(aura.check_group(&config), Ok(()));
+        config.tx_pool.expiration_seconds = 5;
+        let refused = Conflict::ExpiryWithinStep { seconds: 5, step_ms };
+        assert_eq!(aura.check_group(&config), Err(refused));
     }
 
     #[test]

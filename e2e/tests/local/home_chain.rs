@@ -1,0 +1,79 @@
+//! Seed 004: the sample `home-chain`, and docs/home-chain.md followed word by word.
+
+use std::time::Duration;
+
+use althing_e2e::{Consortium, PATIENCE, Page, Rpc, RpcError, Shell, cache, repository, seals_in_turn, until};
+use serde_json::{Value, json};
+
+use crate::room;
+use crate::socket::Socket;
+
+/// For all commands of the page.
+const COMMANDS: Duration = Duration::from_secs(600);
+/// The error of a client without the permission read.
+const UNAUTHORIZED: i64 = 4100;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn five_authorities_have_four_peers_and_seal_in_turn() {
+    let _room = room::enter().await;
+    let sample = repository().join("deploy/samples/home-chain");
+    let consortium = Consortium::start_folder(&sample).await.unwrap();
+    let nodes = consortium.members().unwrap();
+    assert_eq!(nodes.len(), 5);
+    for node in &nodes {
+        let rpc = node.admin(1).unwrap();
+        let has_four = || async { matches!(rpc.quantity("net_peerCount", json!([])).await, Ok(4)) };
+        until(&format!("four peers of {}", node.name), PATIENCE, has_four)
+            .await
+            .unwrap();
+    }
+    let rpc = nodes[4].admin(1).unwrap();
+    assert_eq!(rpc.call::<String>("net_version", json!([])).await.unwrap(), "20265");
+    seals_in_turn(&rpc, nodes.len(), 2).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_user_registers_an_app_in_poco_and_strangers_get_nothing() {
+    let _room = room::enter().await;
+    let (shell, page) = (Shell::new().unwrap(), Page::read("home-chain.md").unwrap());
+    let blocks = page.blocks("sh").unwrap();
+    let (install, steps) = blocks.split_first().unwrap();
+    // In place of the first block: `scripts/setup.sh poco` has unpacked the same version.
+    assert!(install.contains("@iexec/poco@6.1.0"));
+    let poco = cache().unwrap().join("poco-6.1.0");
+    assert!(poco.is_dir(), "run scripts/setup.sh poco");
+    let modules = repository().join("e2e/clients/js/node_modules");
+    for (target, name) in [(poco, "poco"), (modules, "node_modules")] {
+        std::os::unix::fs::symlink(target, shell.folder().join(name)).unwrap();
+    }
+    let shorten = "sed -i 's/stepDuration: 2s/stepDuration: 500ms/' home-chain/groups.yaml\n";
+    let deploy_own = "(node home-chain/poco.mjs deploy user.key 2>&1 || true) | grep -o 'may not deploy: [^;]*'\n";
+    let commands = [&steps[0], shorten, &steps[1..].concat(), deploy_own].concat();
+    let refusal = "may not deploy: permission deploy of this group does not admit it\n";
+    let said = shell.run_commands(&commands, COMMANDS).await.unwrap();
+    assert_eq!(said, page.blocks("text").unwrap().concat() + refusal);
+
+    let offset = shell.run_commands("echo $ALTHING_PORT_OFFSET", COMMANDS).await.unwrap();
+    let first = 8545 + offset.trim().parse::<u16>().unwrap();
+    for port in first..first + 5 {
+        for path in ["", "group/1"] {
+            no_method_answers(&format!("127.0.0.1:{port}/{path}")).await;
+        }
+    }
+}
+
+/// Asks every method without credentials, over HTTP and WebSocket.
+async fn no_method_answers(address: &str) {
+    let rpc = Rpc::new(format!("http://{address}")).unwrap();
+    let mut socket = Socket::open(&format!("ws://{address}")).await;
+    for method in althing_rpc::method_names() {
+        let params = if method.contains('_') { json!([]) } else { json!([1]) };
+        let answer = rpc.call::<Value>(method, params.clone()).await;
+        let is_refused = matches!(answer, Err(RpcError::Refused { code: UNAUTHORIZED, .. }));
+        assert!(is_refused, "{method} at {address}: {answer:?}");
+        let answer = socket.ask(method, params).await;
+        assert_eq!(answer["error"]["code"], UNAUTHORIZED, "{method} at {address}: {answer}");
+    }
+    let answer = socket.ask("eth_subscribe", json!(["newHeads"])).await;
+    assert_eq!(answer["error"]["code"], UNAUTHORIZED, "{answer}");
+}
