@@ -103,9 +103,9 @@ impl Outcomes {
         };
         Some(ChainSettings {
             timeout_ms,
-            block_bytes: genesis.block_bytes,
             sealers,
             is_genesis: false,
+            ..genesis.into()
         })
     }
 
@@ -126,7 +126,9 @@ fn with_genesis(conflict: Conflict) -> String {
              starts from them"
             )
         }
-        Conflict::ExpiryWithinPause { .. } | Conflict::BlockExceedsAnswer { .. } => conflict.to_string(),
+        Conflict::ExpiryWithinPause { .. }
+        | Conflict::ExpiryWithinStep { .. }
+        | Conflict::BlockExceedsAnswer { .. } => conflict.to_string(),
     }
 }
 
