@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::super::chain::{TOKEN, TRANSFER, access_list};
 use super::{Application, Channel};
 
-const REGISTER: u16 = 0x15;
+pub(super) const REGISTER: u16 = 0x15;
 const UNREGISTER: u16 = 0x16;
 
 /// The result of a request about a filter, which differs from one for all events of group 1 by `changes`.

@@ -2,6 +2,7 @@
 
 mod events;
 mod hostile;
+mod readers;
 mod requests;
 
 use std::sync::Arc;
@@ -15,7 +16,9 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-use super::server::{TestServer, config, soon, try_start};
+use super::chain::MemoryGroup;
+use super::node::MemoryNode;
+use super::server::{TestServer, config, node, soon, start_with};
 use super::transport::tls;
 
 const RPC: u16 = 0x12;
@@ -57,6 +60,11 @@ struct Channel {
 
 impl Channel {
     async fn start(limits: Limits) -> Self {
+        let (first, node) = node();
+        Self::start_on(limits, first, node).await
+    }
+
+    async fn start_on(limits: Limits, first: Arc<MemoryGroup>, node: MemoryNode) -> Self {
         let (server, client) = tls(&[&rustls::version::TLS12]);
         let tls = Arc::new(OneClient {
             config: Arc::new(server),
@@ -66,12 +74,11 @@ impl Channel {
             listen: "127.0.0.1:0".parse().unwrap(),
             tls: Arc::clone(&tls) as _,
         });
-        let server = try_start(ServeConfig {
+        let config = ServeConfig {
             channel,
             ..config(limits)
-        })
-        .await
-        .unwrap();
+        };
+        let server = start_with(config, first, node).await.unwrap();
         let connector = TlsConnector::from(Arc::new(client));
         Self { server, tls, connector }
     }
