@@ -49,7 +49,7 @@ pub enum Refusal {
     WrongParent,
     /// A proposal whose time is more than 15 s ahead of this node's clock, or that skips steps which are not over.
     TooFarInTheFuture,
-    /// More than two heights ahead: not kept. A hint that this node is behind, not an offence by itself.
+    /// More than two heights ahead, or of a term beyond those of this height: not kept. A hint that this node is behind, not an offence by itself.
     TooFarAhead,
 }
 

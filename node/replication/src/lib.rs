@@ -14,11 +14,13 @@ pub mod compact;
 pub mod gossip;
 pub mod import;
 mod pool_report;
+mod start_log;
 pub mod sync;
 pub mod throttle;
 
 pub use abstention::{Abstention, LostVotes};
 pub use pool_report::{PoolReport, PoolState, WAITING_REPORTED};
+pub use start_log::StartLog;
 
 /// The longest message that a link between peers carries (spec/ledger.md 6).
 pub const MESSAGE_LIMIT_BYTES: usize = 8 << 20;

@@ -1,6 +1,6 @@
 //! Starts and restarts a core as the node's consensus thread does, when the node's own rules ask for it (spec/ledger.md 3).
 
-use althing_consensus::{Input, PersistId, Record, Start};
+use althing_consensus::{Input, PersistId, Start};
 use althing_replication::sync::SyncEvent;
 
 use crate::cluster::Cluster;
@@ -20,7 +20,7 @@ impl Cluster {
         }
         let is_writing = !node.decided.is_empty();
         if let Some(through) = self.with_machines(n, |it, _| it.abstention.determined(through, is_writing)) {
-            self.start_core(n, Vec::new(), Some(through));
+            self.start_core(n, Some(through));
         }
     }
 
@@ -35,13 +35,14 @@ impl Cluster {
             return false;
         };
         self.oracle.found_votes_lost(n, lost.height, has_lost);
-        self.start_core(n, Vec::new(), Some(u64::MAX));
+        self.start_core(n, Some(u64::MAX));
         self.sync_step(n, SyncEvent::VotesLost);
         true
     }
 
-    /// Starts the core from the ledger. As in the node, only the first start of a process gets the log.
-    pub(crate) fn start_core(&mut self, n: usize, log: Vec<Record>, abstain_through: Option<u64>) {
+    /// Starts the core from the ledger.
+    pub(crate) fn start_core(&mut self, n: usize, abstain_through: Option<u64>) {
+        let log = self.with_machines(n, |it, _| it.start_log.next_start());
         let node = &mut self.nodes[n];
         node.log.sync(PersistId(u64::MAX));
         // Persist ids restart with the core, so pending events of the old one must be invalidated.
@@ -49,13 +50,12 @@ impl Cluster {
         node.saved = None;
         node.withheld.clear();
         node.timers.clear();
-        let lasting = node.log.lasting(self.plan.protocol);
         let head = node.ledger.head();
         let start = Start {
             head,
             head_view: node.ledger.block(head.height).map_or(0, |it| it.certificate.view),
             sealers: self.plan.sealers(node.ledger.epoch()),
-            log: log.into_iter().chain(lasting).collect(),
+            log,
             abstain_through,
             recovered: None,
         };

@@ -103,6 +103,19 @@ impl Cluster {
         }
     }
 
+    /// How long an event has to wait, if it is a job of an executor that hangs.
+    pub(crate) fn stalled_ms(&self, event: &Event) -> Option<u64> {
+        let (Event::Build { node, .. }
+        | Event::Executed { node, .. }
+        | Event::Import { node, .. }
+        | Event::Written { node, .. }) = event
+        else {
+            return None;
+        };
+        let ((identity, during), now_ms) = (self.plan.stall.as_ref()?, self.clock.now_ms());
+        (self.nodes[*node].identity == *identity && during.contains(&now_ms)).then(|| during.end - now_ms)
+    }
+
     /// Updates all connections to match the network's reachability.
     pub(crate) fn links(&mut self) {
         for a in 0..self.nodes.len() {
@@ -120,8 +133,8 @@ impl Cluster {
         node.up = true;
         let log = node.log.read(self.plan.protocol);
         node.voted = log.iter().any(Record::is_signed);
-        self.machines[n] = Some(Machines::new(own, fault_model, &log, node.ledger.head().height));
         let abstain_through = Abstention::is_open(&log).then_some(u64::MAX);
-        self.start_core(n, log, abstain_through);
+        self.machines[n] = Some(Machines::new(own, fault_model, log, node.ledger.head().height));
+        self.start_core(n, abstain_through);
     }
 }

@@ -148,6 +148,9 @@ impl Cluster {
     }
 
     pub(crate) fn handle(&mut self, event: Event) {
+        if let Some(ms) = self.stalled_ms(&event) {
+            return self.clock.after(ms, event);
+        }
         self.trace.event(self.clock.now_ms(), &event);
         match event {
             Event::Packet { from, to, packet } => self.arrive(from, to, packet),
@@ -275,7 +278,7 @@ fn new_node(identity: usize, plan: &Plan, random: &mut Random, options: &Options
     let core = plan.protocol.create(key.clone(), hash, genesis, settings);
     let core = crate::planted::plant(options.planted, core, key, hash, genesis);
     let mut node = Node::new(identity, core, hash);
-    node.log.forgets_locks = options.planted == Some(PlantedBug::LockNotPersisted);
+    node.log.forgets_locks = (options.planted == Some(PlantedBug::LockNotPersisted)).then(|| plan.protocol.kind());
     match plan.faults.get(identity) {
         Some(NodeFault::Liar(kind)) => {
             node.faulty = true;

@@ -7,6 +7,7 @@ use althing_consensus::pbft::SignedRecord;
 use althing_consensus::{Head, PersistId, Protocol, Record};
 use althing_crypto::HashFn;
 use althing_types::CommitCertificate;
+use althing_types::genesis::ConsensusKind;
 
 use crate::block::Block;
 use crate::random::Random;
@@ -15,15 +16,15 @@ use crate::transaction;
 #[derive(Debug, Default)]
 pub struct VoteLog {
     durable: Vec<(u64, Bytes)>,
-    unsynced: Vec<(PersistId, u64, Bytes)>,
-    /// An injected bug: locks are reported durable but never written.
-    pub forgets_locks: bool,
+    unsynced: Vec<(PersistId, u64, Bytes, bool)>,
+    /// An injected bug: the locks of this protocol are reported durable but never written.
+    pub forgets_locks: Option<ConsensusKind>,
 }
 
 impl VoteLog {
-    /// Appends a record, not yet durable.
-    pub fn append(&mut self, id: PersistId, height: u64, record: Bytes) {
-        self.unsynced.push((id, height, record));
+    /// Appends a record, not yet durable. One that `supersedes` takes the place of the earlier ones of its height.
+    pub fn append(&mut self, id: PersistId, height: u64, record: Bytes, supersedes: bool) {
+        self.unsynced.push((id, height, record, supersedes));
     }
 
     /// Records that there is no abstention, as in a group that has already begun.
@@ -35,16 +36,21 @@ impl VoteLog {
     /// Makes this record and everything before it durable.
     pub fn sync(&mut self, id: PersistId) {
         let later = self.unsynced.partition_point(|(unsynced, ..)| *unsynced <= id);
-        let synced: Vec<_> = self
-            .unsynced
-            .drain(..later)
-            .map(|(_, height, record)| (height, record))
-            .collect();
-        let kept = |record: &Bytes| {
-            !self.forgets_locks || !matches!(SignedRecord::decode(record), Ok(SignedRecord::Commit { .. }))
-        };
-        self.durable
-            .extend(synced.into_iter().filter(|(_, record)| kept(record)));
+        for (_, height, record, supersedes) in self.unsynced.drain(..later) {
+            if supersedes {
+                self.durable.retain(|(of, _)| *of != height);
+            }
+            let is_forgotten = self.forgets_locks.is_some_and(|kind| match kind {
+                // An acknowledged block is its only record of one height.
+                ConsensusKind::Raft => height < Record::LASTING,
+                ConsensusKind::Pbft | ConsensusKind::Aura => {
+                    matches!(SignedRecord::decode(&record), Ok(SignedRecord::Commit { .. }))
+                }
+            });
+            if !is_forgotten {
+                self.durable.push((height, record));
+            }
+        }
     }
 
     /// Drops the records up to `height`.
@@ -67,12 +73,6 @@ impl VoteLog {
     pub fn lose(&mut self) {
         self.durable.clear();
         self.unsynced.clear();
-    }
-
-    /// The newest record that binds at all heights.
-    pub fn lasting(&self, protocol: &dyn Protocol) -> Option<Record> {
-        let (_, record) = self.durable.iter().rfind(|(height, _)| *height == Record::LASTING)?;
-        protocol.decode_record(record).ok()
     }
 
     /// The durable records, as read at start-up.

@@ -7,7 +7,7 @@ use althing_consensus::Record;
 use althing_replication::compact::{Offers, Rebuilds};
 use althing_replication::gossip::{Carried, Gossip, GossipHost};
 use althing_replication::sync::{BlockSync, Local, SyncHost, SyncedBlock};
-use althing_replication::{Abstention, PoolReport};
+use althing_replication::{Abstention, PoolReport, StartLog};
 use althing_types::{FaultModel, NodeId, SealerSet};
 
 use crate::block;
@@ -26,19 +26,21 @@ pub(crate) struct Machines {
     pub(crate) offers: Offers,
     pub(crate) rebuilds: Rebuilds,
     pub(crate) abstention: Abstention,
+    pub(crate) start_log: StartLog,
     pub(crate) pool_report: PoolReport,
     /// The time of the next [`Event::Wake`].
     pub(crate) wake_ms: Option<u64>,
 }
 
 impl Machines {
-    pub(crate) fn new(own: NodeId, fault_model: FaultModel, log: &[Record], height: u64) -> Self {
+    pub(crate) fn new(own: NodeId, fault_model: FaultModel, log: Vec<Record>, height: u64) -> Self {
         Self {
-            sync: BlockSync::new(own, fault_model, Abstention::is_open(log)),
+            sync: BlockSync::new(own, fault_model, Abstention::is_open(&log)),
             gossip: Gossip::new(own),
             offers: Offers::default(),
             rebuilds: Rebuilds::default(),
-            abstention: Abstention::new(log, height),
+            abstention: Abstention::new(&log, height),
+            start_log: StartLog::new(log),
             pool_report: PoolReport::default(),
             wake_ms: None,
         }

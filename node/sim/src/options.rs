@@ -2,6 +2,7 @@
 
 use althing_consensus::Protocol;
 use althing_consensus::pbft::PbftProtocol;
+use althing_types::genesis::ConsensusKind;
 
 use crate::suite::Crypto;
 
@@ -10,7 +11,7 @@ use crate::suite::Crypto;
 pub enum PlantedBug {
     /// The quorum is one too small.
     QuorumTooSmall,
-    /// Locks never reach the disk.
+    /// Locks never reach the disk; in Raft, acknowledged blocks.
     LockNotPersisted,
     /// Every signature is accepted.
     SignatureUnchecked,
@@ -37,6 +38,11 @@ impl PlantedBug {
         Self::BodyUnchecked,
         Self::SecondVoteInTerm,
     ];
+
+    /// Whether it has an effect in this protocol. Most alter PBFT's messages or need a liar, and Raft has neither.
+    pub fn fits(self, kind: ConsensusKind) -> bool {
+        self == Self::LockNotPersisted || (self == Self::SecondVoteInTerm) == (kind == ConsensusKind::Raft)
+    }
 }
 
 #[derive(Clone, Debug)]

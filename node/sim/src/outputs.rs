@@ -80,10 +80,12 @@ impl Cluster {
 
     fn persist(&mut self, n: usize, id: PersistId, height: u64, record: Bytes) {
         let after = self.disk_ms(3, 400);
-        let is_vote = self.with_machines(n, |it, _| it.abstention.persisted(height));
+        let (is_vote, supersedes) = self.with_machines(n, |it, _| {
+            (it.abstention.persisted(height), it.start_log.persisted(height, &record))
+        });
         let Some(node) = self.nodes.get_mut(n) else { return };
         node.voted |= is_vote;
-        node.log.append(id, height, record);
+        node.log.append(id, height, record, supersedes);
         let life = node.life;
         self.clock.after(after, Event::Saved { node: n, life, id });
         self.perhaps_crash(n);

@@ -1,5 +1,7 @@
 //! The plan of a run: all parameters drawn from the seed before it starts.
 
+use std::ops::Range;
+
 use althing_consensus::Protocol;
 use althing_types::codec::BLOCK_CONTENT_BYTES_MAX;
 use althing_types::genesis::ConsensusKind;
@@ -50,6 +52,8 @@ pub struct Plan {
     pub crashes: Vec<(u64, usize, u64)>,
     /// The maximum duration of an occasional slow execution.
     pub slow_execution_ms: u64,
+    /// An identity whose executor answers nothing, and the milliseconds in which it does not.
+    pub stall: Option<(usize, Range<u64>)>,
     /// How far each identity's wall clock is off, in milliseconds.
     pub skews_ms: Vec<i64>,
     /// The line of each identity during the fault phase.
@@ -111,6 +115,11 @@ impl Plan {
             crashes: draw_crashes(random, chaos_ms, &faults),
             slow_execution_ms: random.between(1, 4_000),
             skews_ms: (0..count).map(|_| random.below(4_000).cast_signed()).collect(),
+            // In the other protocols the round timer replaces such a leader like a silent one.
+            stall: (protocol.kind() == ConsensusKind::Raft && random.per_mille(500)).then(|| {
+                let from_ms = random.below(chaos_ms);
+                (random.index(count), from_ms..from_ms + random.between(5_000, 30_000))
+            }),
             protocol,
             ids,
             faults,
@@ -135,6 +144,7 @@ impl Plan {
             splits: Vec::new(),
             crashes: Vec::new(),
             slow_execution_ms: 1,
+            stall: None,
             skews_ms: vec![0; ids.len()],
             lines: vec![Line::FAST; ids.len()],
             apart: apart.to_vec(),

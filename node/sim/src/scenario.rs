@@ -1,10 +1,11 @@
 //! A run that follows a script instead of a seed: nothing fails unless the script says so. Nodes are numbered in the order of their
 //! nodeIDs, so node `h mod n` leads height `h`.
 
-use alloy_primitives::B256;
+use alloy_primitives::{B256, Bytes};
 use althing_consensus::{ConsensusStatus, Protocol};
 use althing_replication::gossip::{ClientBatch, Frame, Wanted};
 use althing_replication::sync::live;
+use althing_types::{NodeId, SealerSet};
 
 use crate::byzantine::Liar;
 use crate::cluster::Cluster;
@@ -77,6 +78,34 @@ impl Scenario {
     /// Loses all packets between two nodes. Their connection seems to stay.
     pub fn cut(&mut self, a: usize, b: usize) {
         self.0.network.hide(a, b);
+    }
+
+    /// Lets a node's executor answer nothing for so long. One executor hangs at a time.
+    pub fn stall(&mut self, node: usize, ms: u64) {
+        let now_ms = self.0.clock.now_ms();
+        self.0.plan.stall = Some((node, now_ms..now_ms + ms));
+    }
+
+    pub fn set_clock_off(&mut self, node: usize, ms: i64) {
+        self.0.plan.skews_ms[node] = ms;
+    }
+
+    /// The milliseconds by which a node's clock is ahead of the time of its last block.
+    pub fn head_age_ms(&self, node: usize) -> i64 {
+        self.0.unix_ms(node).cast_signed() - self.0.nodes[node].ledger.head().unix_ms.cast_signed()
+    }
+
+    /// Takes a sealer out with the next block that changes the members (see [`Plan::epoch_after`]), and returns its nodeID.
+    pub fn vote_out(&mut self, node: usize) -> NodeId {
+        let (id, sealers) = (self.0.id(node), self.status(node).sealers);
+        let others = sealers.as_slice().iter().copied().filter(|it| *it != id);
+        self.0.plan.sets.push(SealerSet::new(others.collect()));
+        id
+    }
+
+    /// Hands a node a consensus message that no core has made.
+    pub fn tell(&mut self, node: usize, message: &Bytes) {
+        self.0.consensus_message(node, message);
     }
 
     pub fn status(&self, node: usize) -> ConsensusStatus {

@@ -52,7 +52,7 @@ impl Cluster {
                 machines.abstention.written(is_writing)
             });
             if restart.is_some() {
-                self.start_core(n, Vec::new(), restart);
+                self.start_core(n, restart);
             }
             self.sync_step(n, SyncEvent::Committed);
             self.pool_changed(n);

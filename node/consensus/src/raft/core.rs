@@ -16,6 +16,9 @@ use crate::{
     To, WorkReason,
 };
 
+/// Enough for an election every second for half a year without a block, and for 2⁴⁰ heights.
+const TERMS_PER_HEIGHT: u64 = 1 << 24;
+
 #[derive(Debug, Default)]
 pub(super) enum Role {
     /// Knows no leader, and waits for one or for its own turn.
@@ -33,9 +36,9 @@ pub(super) enum Role {
     Candidate {
         votes: BTreeSet<NodeId>,
     },
-    /// `heard` has the sealers that answered since the last check of the quorum.
+    /// `heard` has the sealers that answered since the last check of the quorum, and the milliseconds by which their clocks were ahead.
     Leader {
-        heard: BTreeSet<NodeId>,
+        heard: BTreeMap<NodeId, u64>,
     },
 }
 
@@ -73,6 +76,8 @@ pub(super) struct Height {
     pub(super) acks: BTreeMap<NodeId, (Entry, [u8; 64])>,
     pub(super) fetched: bool,
     pub(super) build: Build,
+    /// Since when the leader has needed its executor: for a block, or to catch up with a follower that has decided this height.
+    pub(super) waiting_since_ms: Option<u64>,
     /// When the leader last sent its proposal again to each sealer, and how often.
     pub(super) resent: BTreeMap<NodeId, (u64, u64)>,
 }
@@ -106,6 +111,8 @@ pub(super) struct Raft {
     pub(super) work: BTreeSet<WorkReason>,
     /// The earliest time for the next block (ADR 0040).
     pub(super) pause_end_ms: u64,
+    /// After it has resigned as unfit, this node lets the others stand first until then.
+    pub(super) aside_until_ms: u64,
     pub(super) deadlines: BTreeMap<Timer, u64>,
     /// Every message waits for this record.
     pub(super) last_record: Option<PersistId>,
@@ -136,6 +143,7 @@ impl Raft {
             connected: BTreeSet::new(),
             work: BTreeSet::new(),
             pause_end_ms: 0,
+            aside_until_ms: 0,
             deadlines: BTreeMap::new(),
             last_record: None,
             out: Vec::new(),
@@ -184,11 +192,20 @@ impl Raft {
         if is_current && parent != self.head.hash {
             return self.refuse(sender, Refusal::WrongParent);
         }
+        // Leader and followers are often a block apart.
+        let is_of_any_height = matches!(message.body, Body::Heartbeat | Body::Follow { .. });
         match message.body {
-            // Leader and followers are often a block apart.
+            _ if !is_current && !is_of_any_height => self.keep_early(message),
+            _ if term > self.term_max() => self.refuse(sender, Refusal::TooFarAhead),
+            // A node that is behind may have its term from a former sealer, which could raise it again and again.
+            _ if height < self.next_height() && term > self.term.current => {}
             Body::Heartbeat => self.on_heartbeat(sender, term),
-            Body::Follow { proposed } => self.on_follow(sender, term, is_current && proposed < term),
-            _ if !is_current => self.keep_early(message),
+            Body::Follow { proposed, unix_ms } => {
+                if height > self.next_height() {
+                    self.height.waiting_since_ms.get_or_insert(self.now.monotonic_ms);
+                }
+                self.on_follow(sender, term, unix_ms, is_current && proposed < term);
+            }
             Body::Canvass { acknowledged } => self.on_canvass(sender, term, acknowledged),
             Body::Support => self.on_support(sender, term),
             Body::Stand { acknowledged } => self.on_stand(sender, term, acknowledged),
@@ -217,7 +234,7 @@ impl Raft {
         self.early.push(message);
     }
 
-    /// The leader answers for all transactions, so the waiting ones do not matter.
+    /// The leader answers for all transactions and resigns if it cannot build, so the waiting ones do not matter.
     fn on_work(&mut self, reason: WorkReason, on: bool) {
         if !on || matches!(reason, WorkReason::Waiting(_)) {
             self.work.remove(&reason);
@@ -243,6 +260,14 @@ impl Raft {
 
     pub(super) const fn next_height(&self) -> u64 {
         self.head.height.saturating_add(1)
+    }
+
+    /// The highest term that a message may have. A node that is behind believes the sealers of its old height, but they cannot use up the
+    /// terms of a later one, or those of a recovery. A bound by the head's term would not do: it need not have grown since.
+    fn term_max(&self) -> u64 {
+        let is_recovered = self.domains.recovery_of(self.next_height()).is_some();
+        let of_heights = self.next_height().saturating_mul(TERMS_PER_HEIGHT);
+        of_heights.saturating_add(if is_recovered { TERMS_PER_HEIGHT / 2 } else { 0 })
     }
 
     pub(super) fn quorum(&self) -> usize {

@@ -1,6 +1,6 @@
 //! Pre-votes, votes, and the leader's hold on its followers.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use althing_types::NodeId;
 
@@ -30,15 +30,17 @@ impl Raft {
             && self.may_vote()
             && (self.term.current > 0 || self.has_work());
         if is_due {
-            self.set_timer(Timer::Round, self.turn_ms());
+            let aside_ms = self.aside_until_ms.saturating_sub(self.now.monotonic_ms);
+            self.set_timer(Timer::Round, aside_ms + self.turn_ms());
         }
         is_due
     }
 
     /// Check-quorum for a leader, and the election timeout for all others.
     pub(super) fn on_round_timer(&mut self) {
-        let (quorum, may_vote) = (self.quorum(), self.may_vote());
+        let (quorum, may_vote, is_unfit) = (self.quorum(), self.may_vote(), self.is_unfit());
         match &mut self.role {
+            Role::Leader { .. } if is_unfit => self.step_aside(),
             Role::Leader { heard } if heard.len() + 1 >= quorum => {
                 heard.clear();
                 self.set_timer(Timer::Round, 2 * self.patience_ms());
@@ -133,8 +135,9 @@ impl Raft {
         if term != self.term.current || !votes.insert(sender) || votes.len() < quorum {
             return;
         }
-        self.role = Role::Leader { heard: BTreeSet::new() };
+        self.role = Role::Leader { heard: BTreeMap::new() };
         self.height.build = Build::Open;
+        self.height.waiting_since_ms = None;
         self.height.resent.clear();
         self.set_timer(Timer::Round, 2 * self.patience_ms());
         self.beat();
@@ -170,18 +173,20 @@ impl Raft {
         }
         // The answer's term also deposes an old leader.
         let proposed = self.height.proposal.map_or(0, |(entry, _)| entry.term);
-        self.send(To::One(leader), Body::Follow { proposed });
+        let unix_ms = self.now.unix_ms;
+        self.send(To::One(leader), Body::Follow { proposed, unix_ms });
         if follows {
             self.repeat_ack(leader);
         }
     }
 
-    pub(super) fn on_follow(&mut self, sender: NodeId, term: u64, lacks_proposal: bool) {
+    pub(super) fn on_follow(&mut self, sender: NodeId, term: u64, unix_ms: u64, lacks_proposal: bool) {
         self.enter_term(term);
         if let Role::Leader { heard } = &mut self.role
             && term == self.term.current
         {
-            heard.insert(sender);
+            // A delay only makes a clock seem less far ahead.
+            heard.insert(sender, unix_ms.saturating_sub(self.now.unix_ms));
             if lacks_proposal {
                 self.repeat_proposal(sender);
             }

@@ -54,9 +54,10 @@ pub enum Body {
         candidate: NodeId,
     },
     Heartbeat,
-    /// Answers a heartbeat. `proposed` is the last term whose proposal the sender has at this height, or 0.
+    /// Answers a heartbeat. `proposed` is the last term whose proposal the sender has at this height, or 0. `unix_ms` is its clock.
     Follow {
         proposed: u64,
+        unix_ms: u64,
     },
     Propose(Candidate),
     Ack {
@@ -106,7 +107,7 @@ impl Message {
             Body::Stand { acknowledged } => (STAND, *acknowledged, none, empty),
             Body::Vote { candidate } => (VOTE, 0, none, copy(candidate.as_bytes())),
             Body::Heartbeat => (HEARTBEAT, 0, none, empty),
-            Body::Follow { proposed } => (FOLLOW, *proposed, none, empty),
+            Body::Follow { proposed, unix_ms } => (FOLLOW, *proposed, none, alloy_rlp::encode(unix_ms).into()),
             Body::Propose(candidate) => (PROPOSE, 0, candidate.hash, candidate.bytes.clone()),
             Body::Ack { block, signature } => (ACK, 0, *block, copy(signature)),
         };
@@ -167,7 +168,10 @@ impl Wire {
                 candidate: NodeId::new(sixty_four()?),
             },
             HEARTBEAT => Body::Heartbeat,
-            FOLLOW => Body::Follow { proposed: earlier_term },
+            FOLLOW => Body::Follow {
+                proposed: earlier_term,
+                unix_ms: alloy_rlp::decode_exact(&payload).map_err(malformed)?,
+            },
             PROPOSE => Candidate::describe(payload, blocks)
                 .filter(|it| (it.height, it.parent, it.hash) == (height, parent, block))
                 .map(Body::Propose)

@@ -13,6 +13,7 @@
 
 mod core;
 mod election;
+mod fitness;
 mod heights;
 mod message;
 mod protocol;

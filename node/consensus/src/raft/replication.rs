@@ -46,6 +46,7 @@ impl Raft {
             return false;
         }
         self.height.build = Build::Running;
+        self.height.waiting_since_ms.get_or_insert(self.now.monotonic_ms);
         self.begin_pause();
         self.out.push(Output::Build {
             slot: self.slot(self.term.current),
@@ -62,6 +63,9 @@ impl Raft {
 
     pub(super) fn on_built(&mut self, slot: Slot, built: Option<BuiltBlock>) {
         let is_awaited = self.is_leader() && slot == self.slot(self.term.current) && self.proposal().is_none();
+        if is_awaited {
+            self.height.waiting_since_ms = None;
+        }
         match built {
             Some(BuiltBlock {
                 candidate,

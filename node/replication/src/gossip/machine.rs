@@ -204,7 +204,8 @@ impl Gossip {
     }
 
     /// While blocks are made, waiting means a backlog that all have, and telling all would cost each line more than the transactions do.
-    /// One sealer at a time is enough then, because each leads in its turn.
+    /// One sealer at a time is enough then, because the turns reach the leader, or a sealer that will lead. A Raft leader that this node
+    /// cannot reach learns of the transactions later, when a sealer announces those of its peers.
     fn sole_recipient(&mut self, host: &dyn GossipHost) -> Option<NodeId> {
         let (before, turn) = self.announced;
         self.announced = (host.height(), turn.wrapping_add(1));

@@ -9,7 +9,8 @@ use std::time::Instant;
 
 use althing_consensus::{PROTOCOLS, Protocol};
 use althing_sim::{Counts, Options, PlantedBug, Report, run};
-use clap::{Parser, ValueEnum};
+use clap::error::ErrorKind;
+use clap::{CommandFactory, Parser, ValueEnum};
 
 /// Runs the consensus with seeded faults and Byzantine nodes, and checks its invariants.
 #[derive(Debug, Parser)]
@@ -79,8 +80,27 @@ fn range(text: &str) -> Result<std::ops::Range<u64>, String> {
         .ok_or_else(|| format!("a range of seeds is FROM..TO with FROM below TO, as in 0..20000; found {text:?}"))
 }
 
+/// A bug without an effect would end in "no violation", as if the simulator had missed it.
+fn check_planted(arguments: &Arguments) -> Result<(), String> {
+    let fits = |bug: &BugName| PlantedBug::from(*bug).fits(arguments.protocol.kind());
+    if arguments.planted.as_ref().is_none_or(fits) {
+        return Ok(());
+    }
+    let fitting = BugName::value_variants().iter().filter(|bug| fits(bug));
+    let names: Vec<String> = fitting
+        .filter_map(|bug| Some(bug.to_possible_value()?.get_name().to_owned()))
+        .collect();
+    let (protocol, names) = (name_of(arguments.protocol), names.join(", "));
+    Err(format!(
+        "this --planted has no effect in {protocol}; accepted are {names}"
+    ))
+}
+
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
+    if let Err(why) = check_planted(&arguments) {
+        Arguments::command().error(ErrorKind::ArgumentConflict, why).exit();
+    }
     let options = Options {
         protocol: arguments.protocol,
         planted: arguments.planted.map(Into::into),

@@ -3,8 +3,10 @@
 use alloy_primitives::B256;
 use althing_consensus::raft::{Body, Message, RaftProtocol, decode_message};
 use althing_consensus::{
-    Consensus, Head, Input, Limits, MessageRefusal, Now, Outcome, Output, Protocol, Record, Settings, Start,
+    Consensus, Head, Input, Limits, MessageRefusal, Now, Outcome, Output, Protocol, Record, RecoveredHeight, Settings,
+    Start, Timer, WorkReason, open_envelope,
 };
+use althing_replication::StartLog;
 use althing_sim::Crypto;
 use althing_sim::block::{Block, Reader};
 use althing_types::{NodeId, SealerSet};
@@ -48,30 +50,67 @@ fn verified(message: &Message) -> Result<Input, MessageRefusal> {
 struct Node {
     core: Box<dyn Consensus>,
     log: Vec<Record>,
+    start_log: StartLog,
+    now: Now,
 }
 
 impl Node {
     fn start(node: usize, log: Vec<Record>) -> Self {
+        Self::start_at(HEAD, node, log)
+    }
+
+    fn start_at(head: Head, node: usize, log: Vec<Record>) -> Self {
         let Crypto { suite, keys } = Crypto::toy();
-        let core = RaftProtocol.create(keys[node].clone(), suite.hash_fn(), B256::ZERO, Settings::default());
-        let mut started = Self { core, log: log.clone() };
-        started.step(Input::Start(Start {
-            head: HEAD,
+        let mut started = Self {
+            core: RaftProtocol.create(keys[node].clone(), suite.hash_fn(), B256::ZERO, Settings::default()),
+            start_log: StartLog::new(log.clone()),
+            log,
+            now: Now::default(),
+        };
+        started.start_core(head, None);
+        started
+    }
+
+    fn start_core(&mut self, head: Head, recovered: Option<RecoveredHeight>) {
+        let log = self.start_log.next_start();
+        self.step(Input::Start(Start {
+            head,
             head_view: HEAD_TERM,
             sealers: sealers(),
             log,
             abstain_through: None,
-            recovered: None,
+            recovered,
         }));
-        started
     }
 
-    /// The messages that it sends. Disk and execution take no time.
+    /// Node 0, elected in the term after the head's.
+    fn leader() -> Self {
+        let mut node = Self::start(0, vec![]);
+        node.times_out(1_000);
+        node.hears(&message(1, HEAD_TERM + 1, Body::Support));
+        node.hears(&message(1, HEAD_TERM + 1, Body::Vote { candidate: id(0) }));
+        assert!(node.leads());
+        node
+    }
+
+    fn leads(&self) -> bool {
+        self.core.status().leader == Some(id(0))
+    }
+
+    fn times_out(&mut self, after_ms: u64) -> Vec<Message> {
+        self.now.monotonic_ms += after_ms;
+        self.step(Input::Wake(Timer::Round))
+    }
+
+    /// The messages that it sends. Disk and execution take no time, and a build never ends.
     fn step(&mut self, input: Input) -> Vec<Message> {
         let mut sent = Vec::new();
-        for output in self.core.step(Now::default(), input) {
+        for output in self.core.step(self.now, input) {
             sent.extend(match output {
-                Output::Persist { id, record, .. } => {
+                Output::Persist { id, height, record } => {
+                    if self.start_log.persisted(height, &record) {
+                        self.log.retain(|it| it.height() != height);
+                    }
                     self.log.push(RaftProtocol.decode_record(&record).unwrap());
                     self.step(Input::Persisted(id))
                 }
@@ -81,7 +120,9 @@ impl Node {
                         next_sealers: sealers(),
                     },
                 }),
-                Output::Send { message, .. } => vec![decode_message(&message, LIMITS, &reader()).unwrap()],
+                Output::Send { message, .. } => {
+                    vec![decode_message(&open_envelope(&message).1, LIMITS, &reader()).unwrap()]
+                }
                 _ => Vec::new(),
             });
         }
@@ -93,9 +134,11 @@ impl Node {
     }
 
     fn votes(&mut self, candidate: usize, term: u64, acknowledged: u64) -> bool {
-        !self
-            .hears(&message(candidate, term, Body::Stand { acknowledged }))
-            .is_empty()
+        let stand = Message {
+            height: self.core.status().height,
+            ..message(candidate, term, Body::Stand { acknowledged })
+        };
+        !self.hears(&stand).is_empty()
     }
 
     fn acknowledges(&mut self, term: u64) -> Option<Message> {
@@ -131,6 +174,74 @@ fn vote_and_acknowledged_block_bind_after_a_restart() {
         [node.votes(2, 7, 5), node.votes(2, 8, 4), node.votes(2, 9, 5)],
         [false, false, true]
     );
+}
+
+#[test]
+fn term_and_vote_outlive_the_pruning_and_every_restart() {
+    let mut node = Node::start(0, vec![]);
+    assert!(node.votes(1, 6, 0) && node.votes(1, 7, 0));
+    // Later blocks of an older term, whose certificates do not tell of the vote.
+    let head = Head {
+        height: HEAD.height + 5,
+        ..HEAD
+    };
+    node.log.retain(|it| it.height() > head.height);
+    let mut new_process = Node::start_at(head, 0, node.log.clone());
+    for node in [&mut new_process, &mut node] {
+        node.start_core(head, None);
+        assert_eq!(node.core.status().view, 7);
+        assert_eq!([node.votes(2, 7, 0), node.votes(2, 8, 0)], [false, true]);
+    }
+}
+
+#[test]
+fn each_height_and_each_recovery_has_terms_of_its_own() {
+    let (mut node, last) = (Node::start(0, vec![]), (HEAD.height + 1) << 24);
+    assert_eq!(
+        [u64::MAX, last, last + 1].map(|term| node.votes(1, term, 0)),
+        [false, true, false]
+    );
+    let (height, digest) = (HEAD.height + 1, B256::repeat_byte(1));
+    node.start_core(HEAD, Some(RecoveredHeight { height, digest }));
+    assert!(node.votes(1, last + 1, 0));
+    node.start_core(Head { height, ..HEAD }, None);
+    assert!(node.votes(1, last + (1 << 24), 0));
+}
+
+/// An answer to a heartbeat.
+fn follow(height: u64, term: u64) -> Message {
+    let (proposed, unix_ms) = (0, 0);
+    Message {
+        height,
+        ..message(1, term, Body::Follow { proposed, unix_ms })
+    }
+}
+
+#[test]
+fn follower_that_is_behind_deposes_no_leader() {
+    let mut node = Node::leader();
+    node.hears(&follow(HEAD.height, 99));
+    assert!(node.leads());
+    node.hears(&follow(HEAD.height + 1, 99));
+    assert!(!node.leads());
+}
+
+#[test]
+fn overdue_leader_resigns_and_stands_after_the_others() {
+    // It builds in vain, or cannot catch up, or has nothing to do.
+    for (on, ahead, stays) in [(true, 0, false), (false, 1, false), (false, 0, true)] {
+        let (mut node, reason) = (Node::leader(), WorkReason::Pool);
+        node.step(Input::Work { reason, on });
+        let leads = [(); 5].map(|()| {
+            node.hears(&follow(HEAD.height + 1 + ahead, HEAD_TERM + 1));
+            node.times_out(2_000);
+            node.leads()
+        });
+        assert_eq!(leads, [true, true, true, true, stays]);
+        if !stays {
+            assert_eq!([3_000, 3_000].map(|ms| node.times_out(ms).len()), [0, 1]);
+        }
+    }
 }
 
 #[test]

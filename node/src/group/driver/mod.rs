@@ -21,7 +21,7 @@ use althing_consensus::{Consensus, Domains, Head, Input, Now, Record, RecoveredH
 use althing_ledger::VoteLog;
 use althing_network::Inbox;
 use althing_replication::compact::{Offers, Rebuilds};
-use althing_replication::{Abstention, LostVotes, PoolReport, PoolState, WAITING_REPORTED};
+use althing_replication::{Abstention, LostVotes, PoolReport, PoolState, StartLog, WAITING_REPORTED};
 use althing_types::NodeId;
 use crossbeam_channel::{Receiver, RecvTimeoutError};
 use tracing::{error, info, warn};
@@ -56,10 +56,7 @@ pub(super) struct Driver {
     recovery: RecoveryState,
     timers: Timers,
     heartbeat: Heartbeat,
-    /// The records of the vote log that a restart of the consensus begins from.
-    records: Vec<Record>,
-    /// The newest record that binds at all heights, which every restart of the consensus needs.
-    lasting: Option<Record>,
+    start_log: StartLog,
     peers: BTreeSet<NodeId>,
     pool_report: PoolReport,
     /// The last height that was decided; the executor may still be writing it.
@@ -93,11 +90,7 @@ impl Driver {
             vote_log,
             timers: Timers::default(),
             heartbeat: Heartbeat::default(),
-            lasting: records
-                .iter()
-                .rfind(|record| record.height() == Record::LASTING)
-                .cloned(),
-            records,
+            start_log: StartLog::new(records),
             peers: BTreeSet::new(),
             pool_report: PoolReport::default(),
             decided: 0,
@@ -185,9 +178,6 @@ impl Driver {
         let recovered = self.recovered()?;
         self.set_domains(recovered);
         let certificate = self.context.ledger.certificate(head.height)?;
-        let log = std::mem::take(&mut self.records)
-            .into_iter()
-            .chain(self.lasting.clone());
         let start = Start {
             head: Head {
                 height: head.height,
@@ -196,7 +186,7 @@ impl Driver {
             },
             head_view: certificate.map_or(0, |it| it.view),
             sealers: self.next_sealers(),
-            log: log.collect(),
+            log: self.start_log.next_start(),
             abstain_through,
             recovered,
         };

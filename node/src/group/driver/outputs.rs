@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use althing_consensus::{Input, Output, PersistId, Record, To};
+use althing_consensus::{Input, Output, PersistId, To};
 use althing_types::{Bytes, HaltCause};
 use tracing::{debug, error};
 
@@ -20,9 +20,8 @@ impl Driver {
         for output in outputs {
             match output {
                 Output::Persist { id, height, record } => {
-                    if height == Record::LASTING {
+                    if self.start_log.persisted(height, &record) {
                         self.vote_log.supersede(height, &record)?;
-                        self.lasting = Some(Record::Signed { height, bytes: record });
                     } else {
                         self.vote_log.append(height, &record)?;
                     }
