@@ -21,6 +21,7 @@
 #   scripts/setup.sh npm       of the clients, only the npm packages: the contract of the benchmarks, and anvil
 #   scripts/setup.sh solc      of the clients, only FISCO's compilers
 #   scripts/setup.sh java      every SDK in e2e/clients/java/sdks
+#   scripts/setup.sh caliper   Caliper with its adapter for FISCO
 #   scripts/setup.sh zk        circom, snarkjs and solc, for the zero-knowledge example
 #   scripts/setup.sh poco      iExec's contracts, for the home chain
 #   scripts/setup.sh peers     the peer of the benchmarks
@@ -302,6 +303,7 @@ for part in "$@"; do
     npm) npm_only ;;
     solc) fisco_compilers ;;
     java) java_sdks ;;
+    caliper) step 'npm packages (Caliper)' npm_packages caliper ;;
     zk) step 'npm packages (circom, snarkjs, solc)' npm_packages zk ;;
     poco) step "iExec's PoCo" poco ;;
     checks) checks ;;
@@ -318,7 +320,7 @@ for part in "$@"; do
     conformance) conformance ;;
     *)
       echo "setup.sh: unknown part '$part'; accepted are packages, build, clients, checks, cluster, kube-checks, sm-peers, helm4, helm3," \
-        'images, gitops, scale, npm, solc, java, zk, poco, book, peers, conformance or none' >&2 && exit 2
+        'images, gitops, scale, npm, solc, java, caliper, zk, poco, book, peers, conformance or none' >&2 && exit 2
       ;;
   esac
 done

@@ -9,6 +9,8 @@ use anyhow::Context;
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
+use crate::chain::Chain;
+use crate::channel;
 use crate::token::Signed;
 
 /// Transactions that may be sent and not included yet; a pool holds far more.
@@ -23,13 +25,28 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// A batch as it goes over the wire.
 #[derive(Debug)]
 pub(crate) struct Body {
-    bytes: Vec<u8>,
-    transactions: u64,
+    pub(crate) bytes: Vec<u8>,
+    pub(crate) transactions: u64,
 }
 
 /// Cuts transactions, in sending order, into a queue of batches for each node. An account's transactions all go to one
 /// node, so that they arrive in the order of their nonces.
 pub(crate) fn bodies(signed: &[Signed], accounts: usize, nodes: usize, batch: usize) -> Vec<Vec<Body>> {
+    bodies_as(json_batch, signed, accounts, nodes, batch)
+}
+
+/// The same with another encoding of a batch.
+pub(crate) fn bodies_as(
+    encode: fn(&[&Signed]) -> Vec<u8>,
+    signed: &[Signed],
+    accounts: usize,
+    nodes: usize,
+    batch: usize,
+) -> Vec<Vec<Body>> {
+    let body = |batch: &[&Signed]| Body {
+        bytes: encode(batch),
+        transactions: batch.len() as u64,
+    };
     let of_node = |node: usize| -> Vec<&Signed> {
         signed
             .iter()
@@ -43,15 +60,11 @@ pub(crate) fn bodies(signed: &[Signed], accounts: usize, nodes: usize, batch: us
         .collect()
 }
 
-fn body(batch: &[&Signed]) -> Body {
+fn json_batch(batch: &[&Signed]) -> Vec<u8> {
     let calls = batch.iter().enumerate().map(
         |(id, signed)| json!({"jsonrpc": "2.0", "id": id, "method": "eth_sendRawTransaction", "params": [signed.raw]}),
     );
-    let bytes = Value::Array(calls.collect()).to_string().into_bytes();
-    Body {
-        bytes,
-        transactions: batch.len() as u64,
-    }
+    Value::Array(calls.collect()).to_string().into_bytes()
 }
 
 /// Counts the transactions in a chain's blocks as they come.
@@ -144,6 +157,22 @@ impl Senders {
                 refused: Arc::clone(&refused),
                 sent: Arc::clone(&sent),
                 included: Arc::clone(&counter.included),
+            };
+            tasks.push(tokio::spawn(sender.run(queue)));
+        }
+        Ok(Self { stop, refused, tasks })
+    }
+
+    /// The same over the channel, for bodies of [`channel::frames`].
+    pub(crate) async fn start_on_channel(queues: Vec<Vec<Body>>, chain: &Chain) -> anyhow::Result<Self> {
+        let (stop, refused) = (Arc::<AtomicBool>::default(), Arc::<AtomicU64>::default());
+        let mut tasks = Vec::new();
+        for (queue, node) in queues.into_iter().zip(&chain.members) {
+            let sender = channel::Sender {
+                stream: channel::connect(&chain.consortium, node).await?,
+                under_way_max: UNDER_WAY_MAX / chain.members.len() as u64,
+                stop: Arc::clone(&stop),
+                refused: Arc::clone(&refused),
             };
             tasks.push(tokio::spawn(sender.run(queue)));
         }

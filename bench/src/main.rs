@@ -19,6 +19,7 @@
 
 mod attacks;
 mod chain;
+mod channel;
 mod crypto;
 mod gas;
 mod idle;

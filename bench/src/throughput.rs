@@ -8,7 +8,8 @@ use anyhow::{Context, ensure};
 use clap::{Args, ValueEnum};
 
 use crate::chain::{Chain, SEALERS};
-use crate::load::{self, Counter, Senders, WARM_UP, bodies};
+use crate::channel;
+use crate::load::{self, Counter, Senders, WARM_UP, bodies, bodies_as};
 use crate::options::Options;
 use crate::report::{self, Figures};
 use crate::token;
@@ -26,6 +27,9 @@ pub(crate) struct Settings {
     /// The number of its sealers
     #[arg(long, default_value_t = SEALERS, value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(1..=16))]
     sealers: usize,
+    /// Sends over FISCO's channel in place of HTTP, and reads every pushed receipt
+    #[arg(long)]
+    channel: bool,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -50,7 +54,8 @@ impl Settings {
 
     fn arguments(self) -> String {
         let consensus = format!("{:?}", self.consensus).to_lowercase();
-        format!("--consensus {consensus} --sealers {}", self.sealers)
+        let channel = if self.channel { " --channel" } else { "" };
+        format!("--consensus {consensus} --sealers {}{channel}", self.sealers)
     }
 }
 
@@ -70,6 +75,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<Figures> {
     let settings = Settings {
         consensus: Consensus::Pbft,
         sealers: SEALERS,
+        channel: false,
     };
     run_with(options, settings).await
 }
@@ -117,11 +123,20 @@ async fn measure(options: &Options, settings: Settings) -> anyhow::Result<Run> {
     } else {
         token::sign_all(&chain.accounts, 0, options.transfers_per_account(), chain.token)
     };
-    let queues = bodies(&signed, options.accounts, chain.clients.len(), options.batch);
+    let (accounts, nodes) = (options.accounts, chain.clients.len());
+    let queues = if settings.channel {
+        bodies_as(channel::frames, &signed, accounts, nodes, options.batch)
+    } else {
+        bodies(&signed, accounts, nodes, options.batch)
+    };
     drop(signed);
     let reader = chain.clients.first().context("a node")?.clone();
     let counter = Counter::start(reader).await?;
-    let senders = Senders::start(queues, &chain.clients, &counter)?;
+    let senders = if settings.channel {
+        Senders::start_on_channel(queues, &chain).await?
+    } else {
+        Senders::start(queues, &chain.clients, &counter)?
+    };
     load::until(Instant::now() + WARM_UP).await;
 
     let before = Snapshot::take(&chain.members, &counter).await?;

@@ -1,12 +1,14 @@
 //! Runs the scenarios of `e2e/clients/java` with one of FISCO's Java SDKs.
 
 use std::path::{Path, PathBuf};
+use std::process::Stdio;
 use std::time::Duration;
 
-use anyhow::ensure;
+use anyhow::{Context, bail, ensure};
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::process::Command;
 
-use crate::{Consortium, Member, cache, repository, run};
+use crate::{Consortium, Member, cache, patience, repository, run};
 
 /// For compiling a scenario, and for running it.
 const BOUND: Duration = Duration::from_secs(300);
@@ -16,9 +18,9 @@ const BOUND: Duration = Duration::from_secs(300);
 pub struct SdkFolder(pub PathBuf);
 
 impl SdkFolder {
-    /// Writes the folder of an agency's application that connects to one of the agency's nodes.
+    /// Writes the folder of an agency's application that connects to one node.
     pub async fn write(consortium: &Consortium, agency: &str, node: &Member) -> anyhow::Result<Self> {
-        let folder = consortium.scratch().join(format!("sdk-{}", node.name));
+        let folder = consortium.scratch().join(format!("sdk-{agency}-{}", node.name));
         let peer = format!("127.0.0.1:{}", node.channel_port);
         let mut althing = consortium.althing()?;
         run(
@@ -27,6 +29,11 @@ impl SdkFolder {
         )
         .await?;
         Ok(Self(folder))
+    }
+
+    /// The path that `BcosSDK.build` takes.
+    pub fn config(&self) -> String {
+        self.0.join("config.toml").display().to_string()
     }
 }
 
@@ -39,15 +46,48 @@ impl JavaSdk {
 
     /// Runs `scenarios/<scenario>.java` in the folder, and returns its output. It fails unless the scenario reaches its end.
     pub async fn run(self, scenario: &str, folder: &SdkFolder, arguments: &[&str]) -> anyhow::Result<String> {
-        let said = run(self.command(scenario, folder).await?.args(arguments), BOUND).await?;
+        let refuse = async |action: &str| bail!("{scenario} asks to {action}, which this case cannot do");
+        self.run_with(scenario, folder, arguments, refuse).await
+    }
+
+    /// The same for a scenario that has the case act on the nodes, by `Scenario.ask`.
+    pub async fn run_with(
+        self,
+        scenario: &str,
+        folder: &SdkFolder,
+        arguments: &[&str],
+        act: impl AsyncFn(&str) -> anyhow::Result<()>,
+    ) -> anyhow::Result<String> {
+        let mut command = self.command(scenario, folder).await?;
+        let errors = folder.0.join(format!("{}-{scenario}.log", self.0));
+        command.args(arguments).kill_on_drop(true);
+        command.stdin(Stdio::piped()).stdout(Stdio::piped());
+        let mut java = command.stderr(std::fs::File::create(&errors)?).spawn()?;
+        let mut input = java.stdin.take().context("its input")?;
+        let mut lines = BufReader::new(java.stdout.take().context("its output")?).lines();
+        let mut said = String::new();
+        let dialogue = async {
+            while let Some(line) = lines.next_line().await? {
+                said.extend([line.as_str(), "\n"]);
+                if let Some(action) = line.strip_prefix("ask: ") {
+                    act(action).await?;
+                    input.write_all(b"\n").await?;
+                }
+            }
+            anyhow::Ok(())
+        };
+        let ended = tokio::time::timeout(patience(BOUND), dialogue).await;
+        ended.with_context(|| format!("{scenario} still runs with {}:\n{said}", self.0))??;
         ensure!(
             said.contains(&format!("{scenario}: passed")),
-            "{scenario} ended early:\n{said}"
+            "{scenario} failed with {}:\n{said}{}",
+            self.0,
+            std::fs::read_to_string(&errors)?
         );
         Ok(said)
     }
 
-    /// Compiles a scenario and returns its command, for a case that acts while it runs.
+    /// Compiles a scenario and returns its command.
     pub async fn command(self, scenario: &str, SdkFolder(folder): &SdkFolder) -> anyhow::Result<Command> {
         let (sources, jars) = (
             repository().join("e2e/clients/java"),

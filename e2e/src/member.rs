@@ -65,7 +65,7 @@ pub struct Member {
     pub pid: u32,
     /// The folder it runs in.
     pub folder: PathBuf,
-    pub(crate) rpc_port: u16,
+    pub rpc_port: u16,
     /// The port for FISCO's SDKs.
     pub channel_port: u16,
     pub metrics_port: u16,

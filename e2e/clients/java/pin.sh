@@ -2,6 +2,7 @@
 # pin.sh NAME GROUP:ARTIFACT:VERSION writes sdks/NAME.txt: the jars that Maven resolves for an SDK, without those that no scenario loads.
 set -euo pipefail
 unused='^org.projectlombok:|^io.netty:netty-(codec-|handler-|resolver-|transport-(classes|rxtx|sctp|udt|native-(epoll|kqueue)))'
+unused+='|^(com.alibaba:druid|com.github.(jnr|stefanbirkner)|junit|net.bytebuddy|org.(hamcrest|mockito|objenesis|ow2.asm)):'
 IFS=: read -r group artifact version <<<"$2"
 folder=$(mktemp -d)
 trap 'rm -r "$folder"' EXIT

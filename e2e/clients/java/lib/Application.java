@@ -1,11 +1,16 @@
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import java.math.BigInteger;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Callable;
+import java.util.concurrent.LinkedBlockingQueue;
 import org.fisco.bcos.sdk.BcosSDK;
 import org.fisco.bcos.sdk.abi.ABICodec;
 import org.fisco.bcos.sdk.client.Client;
+import org.fisco.bcos.sdk.client.exceptions.ClientException;
 import org.fisco.bcos.sdk.crypto.keypair.CryptoKeyPair;
+import org.fisco.bcos.sdk.eventsub.EventLogParams;
 import org.fisco.bcos.sdk.model.CryptoType;
 import org.fisco.bcos.sdk.model.TransactionReceipt;
 import org.fisco.bcos.sdk.model.callback.TransactionCallback;
@@ -57,6 +62,30 @@ public final class Application {
         return new Contract(receipt.getContractAddress(), compiled.get("abi").asText());
     }
 
+    /** The heights of the blocks that the SDK is notified of from now on. */
+    public BlockingQueue<BigInteger> blocks() {
+        BlockingQueue<BigInteger> heights = new LinkedBlockingQueue<>();
+        sdk.getGroupManagerService().registerBlockNotifyCallback((node, block) -> heights.add(new BigInteger(block.getBlockNumber())));
+        return heights;
+    }
+
+    /** The code of a query's JSON-RPC error, or 0. */
+    public static int error(Callable<?> query) throws Exception {
+        try {
+            query.call();
+            return 0;
+        } catch (ClientException refused) {
+            return refused.getErrorCode();
+        }
+    }
+
+    public static BigInteger number(String hex) {
+        return new BigInteger(hex.substring(2), 16);
+    }
+
+    /** The status of each callback of a filter, and the transaction of each event. */
+    public record Subscription(BlockingQueue<Integer> statuses, BlockingQueue<String> transactions) {}
+
     public final class Contract {
         public final String address;
         public final String abi;
@@ -68,6 +97,28 @@ public final class Application {
 
         public String encode(String method, Object... arguments) throws Exception {
             return codec.encodeMethod(abi, method, List.of(arguments));
+        }
+
+        /** Subscribes to the contract's events from a block on. */
+        public Subscription events(String fromBlock) {
+            EventLogParams filter = new EventLogParams();
+            filter.setFromBlock(fromBlock);
+            filter.setToBlock("latest");
+            filter.setAddresses(List.of(address));
+            filter.setTopics(List.of());
+            Subscription subscription = new Subscription(new LinkedBlockingQueue<>(), new LinkedBlockingQueue<>());
+            sdk.getEventSubscribe(client.getGroupId()).subscribeEvent(filter, (status, logs) -> {
+                subscription.statuses.add(status);
+                if (logs != null) {
+                    logs.forEach(log -> subscription.transactions.add(log.getTransactionHash()));
+                }
+            });
+            return subscription;
+        }
+
+        /** The same contract for another application. */
+        public Contract of(Application other) {
+            return other.new Contract(address, abi);
         }
 
         public TransactionReceipt send(String method, Object... arguments) throws Exception {

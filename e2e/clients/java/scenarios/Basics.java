@@ -59,6 +59,6 @@ public final class Basics {
     }
 
     private static BigInteger height(TransactionReceipt receipt) {
-        return new BigInteger(receipt.getBlockNumber().substring(2), 16);
+        return Application.number(receipt.getBlockNumber());
     }
 }
