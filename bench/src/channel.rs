@@ -73,7 +73,7 @@ pub(crate) async fn connect(consortium: &Consortium, node: &Member) -> anyhow::R
     let socket = TcpStream::connect(("127.0.0.1", node.channel_port)).await?;
     socket.set_nodelay(true)?;
     let mut stream = TlsConnector::from(Arc::new(config))
-        .connect("127.0.0.1".try_into()?, socket)
+        .connect(node.name.clone().try_into()?, socket)
         .await?;
     let offer = r#"{"minimumSupport":1,"maximumSupport":3,"clientType":"java-sdk"}"#;
     stream.write_all(&frame(HANDSHAKE, [b'1'; 32], offer)).await?;

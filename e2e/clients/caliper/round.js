@@ -41,14 +41,18 @@ const launch = [require.resolve('@hyperledger/caliper-cli/caliper.js'), 'launch'
 
 async function runRound() {
   const env = { ...process.env, NODE_OPTIONS: '--tls-max-v1.2' };
-  const manager = spawn(process.execPath, launch, { env, stdio: ['ignore', 'pipe', 'inherit'], timeout: PATIENCE_MS });
+  const manager = spawn(process.execPath, launch, { env, stdio: ['ignore', 'pipe', 'inherit'], detached: true });
+  // The adapter polls the height for ever, so neither the manager nor its worker ends by itself.
+  const stop = () => process.kill(-manager.pid);
+  const deadline = setTimeout(stop, PATIENCE_MS);
   let report = '';
   for await (const text of manager.stdout) {
     process.stdout.write(text);
     report += text;
-    // The adapter polls the height for ever, so the manager never ends by itself.
-    if (report.includes('Benchmark successfully finished')) manager.kill();
+    if (report.includes('Benchmark successfully finished')) break;
   }
+  clearTimeout(deadline);
+  stop();
   // Caliper reports success even if every transaction fails. The columns are the successes and the failures.
   assert.match(report, new RegExp(`\\| add +\\| ${TRANSACTIONS} +\\| 0 +\\|`));
 

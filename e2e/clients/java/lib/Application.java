@@ -107,7 +107,10 @@ public final class Application {
             filter.setAddresses(List.of(address));
             filter.setTopics(List.of());
             Subscription subscription = new Subscription(new LinkedBlockingQueue<>(), new LinkedBlockingQueue<>());
-            sdk.getEventSubscribe(client.getGroupId()).subscribeEvent(filter, (status, logs) -> {
+            var events = sdk.getEventSubscribe(client.getGroupId());
+            // Without this, the SDK does not renew the filter after a lost connection.
+            events.start();
+            events.subscribeEvent(filter, (status, logs) -> {
                 subscription.statuses.add(status);
                 if (logs != null) {
                     logs.forEach(log -> subscription.transactions.add(log.getTransactionHash()));
