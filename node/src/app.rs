@@ -9,7 +9,7 @@ use althing_ledger::Engines;
 use althing_network::{Network, NetworkHandle, StartError, TlsEdition};
 use althing_rpc::{AdminToken, ChannelConfig, Limits as RpcLimits, ListenerTls, Origins, ServeConfig};
 use althing_types::NodeId;
-use althing_types::config::{NodeConfig, RpcConfig};
+use althing_types::config::NodeConfig;
 use althing_types::genesis::Cryptography;
 use anyhow::Context;
 use parking_lot::Mutex;
@@ -115,8 +115,7 @@ impl Node {
         });
         let tls = rpc_tls(&files, &config)?;
         let channel_tls = channel_tls::load(&files, &config, &mut registry)?;
-        let mut serve = serve_config(&config.rpc, tls.clone(), channel_tls.clone(), connections);
-        serve.limits.requests_per_second = config.flow.requests_per_second;
+        let serve = serve_config(&config, tls.clone(), channel_tls.clone(), connections);
         if tls.is_none() {
             token_file::publish(&serve.token, &files.data_folder(&config));
         }
@@ -248,7 +247,7 @@ fn rpc_tls(files: &NodeFiles, config: &NodeConfig) -> anyhow::Result<Option<Arc<
 }
 
 fn serve_config(
-    rpc: &RpcConfig,
+    NodeConfig { rpc, flow, .. }: &NodeConfig,
     tls: Option<Arc<RpcListenerTls>>,
     channel_tls: Option<Arc<RpcListenerTls>>,
     connections: usize,
@@ -265,6 +264,7 @@ fn serve_config(
         trace_bytes: rpc.max_trace_bytes.unwrap_or(rpc.max_response_bytes),
         connections,
         subscriptions_per_connection: rpc.max_subscriptions,
+        requests_per_second: flow.requests_per_second,
         ..RpcLimits::default()
     };
     let listen = SocketAddr::new(rpc.listen_ip, rpc.listen_port);

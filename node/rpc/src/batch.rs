@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use jsonrpsee::core::middleware::{Batch, BatchEntry, BatchEntryErr, RpcServiceT};
+use jsonrpsee::core::middleware::{BatchEntry, BatchEntryErr};
 use jsonrpsee::server::{BatchResponseBuilder, MethodResponse};
 use jsonrpsee::types::{ErrorObjectOwned, Id, Request};
 use tokio::time::Instant;
 
-use crate::dispatch::{answer, authorized_method, no_session, observe, params_of, response, session_of};
+use crate::dispatch::{Subscriptions, admit, execute, observe, params_of, response};
 use crate::error::{RpcError, UNAVAILABLE};
 use crate::limits::Limits;
-use crate::methods::method;
+use crate::methods::Method;
 use crate::permits::{Permit, PermitPool};
 use crate::session::{Answer, Session};
 use crate::work::{Params, Work};
@@ -24,78 +24,78 @@ pub(crate) fn memory_pool(limits: &Limits) -> PermitPool {
     PermitPool::new(3 * limits.response_bytes as usize / PERMIT_BYTES)
 }
 
-type Entry<'a> = Result<BatchEntry<'a>, BatchEntryErr<'a>>;
+pub(crate) type Entry<'a> = Result<BatchEntry<'a>, BatchEntryErr<'a>>;
+
+/// An entry after its admission.
+enum Step<'a> {
+    Call(Method, Request<'a>),
+    Refused(MethodResponse),
+    Notification,
+}
 
 /// Returns the answers in the order of the batch, but computes them in another: [`Work::Batched`], the waits of [`Work::ReadAfter`], all other
 /// calls, and last the reads of [`Work::ReadAfter`].
 ///
 /// So a receipt is never older than a block number of the same batch: a client that reads "no receipt" beside a block
 /// number and waits for a higher one cannot miss its block.
-pub(crate) async fn answer_batch<S>(inner: Arc<S>, batch: Batch<'_>) -> MethodResponse
-where
-    S: RpcServiceT<MethodResponse = MethodResponse> + Send + Sync + 'static,
-{
-    let entries: Vec<Entry<'_>> = batch.into_iter().collect();
-    let session = entries.iter().find_map(|entry| match entry {
-        Ok(BatchEntry::Call(request)) => session_of(request),
-        _ => None,
-    });
-    let Some(session) = session else {
-        return without_session(entries);
-    };
-    let _in_flight = session.flow.begin_request();
+pub(crate) async fn answer_batch(
+    session: &Arc<Session>,
+    entries: Vec<Entry<'_>>,
+    subscriptions: Option<&dyn Subscriptions>,
+) -> MethodResponse {
     let deadline = Instant::now() + session.limits().request_timeout;
     let limit = session.limits().response_bytes as usize;
-    let mut batched = run_batch_handlers(&session, group_by_method(&session, &entries), deadline).await;
+    let steps: Vec<_> = entries.into_iter().map(|entry| step(session, entry)).collect();
+    let mut batched = run_batch_handlers(session, group_by_method(&steps), deadline).await;
     let mut answers = Answers::new(limit);
     let mut deferred = Vec::new();
-    for entry in entries {
-        if !answers.may_grow(&session) {
+    for step in steps {
+        if !answers.may_grow(session) {
             break;
         }
-        match entry {
-            Ok(BatchEntry::Call(request)) if is_deferred(&request) => deferred.push((answers.reserve(), request)),
-            Ok(BatchEntry::Call(request)) => {
-                let slot = answers.reserve();
-                let response = match batched.get_mut(&*request.method).and_then(VecDeque::pop_front) {
+        match step {
+            Step::Call(method, request) if matches!(method.work, Work::ReadAfter(..)) => {
+                deferred.push((answers.reserve(), method, request));
+            }
+            Step::Call(method, request) => {
+                answers.push(match batched.get_mut(method.name).and_then(VecDeque::pop_front) {
                     Some(result) => response(request, result, limit),
-                    None => answer(&*inner, &session, request, deadline).await,
-                };
-                answers.put(slot, response);
+                    None => execute(session, method, request, subscriptions, deadline).await,
+                })
             }
-            Ok(BatchEntry::Notification(_)) => answers.notified = true,
-            Err(error) => {
-                let slot = answers.reserve();
-                answers.put(slot, malformed(error));
-            }
+            Step::Refused(response) => answers.push(response),
+            Step::Notification => answers.notified = true,
         }
     }
-    for (slot, request) in deferred {
-        if !answers.may_grow(&session) {
+    for (slot, method, request) in deferred {
+        if !answers.may_grow(session) {
             break;
         }
-        let response = answer(&*inner, &session, request, deadline).await;
-        answers.put(slot, response);
+        answers.put(slot, execute(session, method, request, subscriptions, deadline).await);
     }
     let response = answers.finish();
     session.flow.unread.add(response.as_json().get().len());
     response
 }
 
-/// Only malformed entries and notifications: nothing to ask a session for.
-fn without_session(entries: Vec<Entry<'_>>) -> MethodResponse {
+fn step<'a>(session: &Session, entry: Entry<'a>) -> Step<'a> {
+    match entry {
+        Ok(BatchEntry::Call(request)) => match admit(session, &request) {
+            Ok(method) => Step::Call(method, request),
+            Err(refusal) => Step::Refused(MethodResponse::error(request.id, refusal)),
+        },
+        Ok(BatchEntry::Notification(_)) => Step::Notification,
+        Err(error) => Step::Refused(malformed(error)),
+    }
+}
+
+/// Answers a batch of malformed entries and notifications, which needs no session.
+pub(crate) fn answer_without_calls(entries: Vec<Entry<'_>>) -> MethodResponse {
     let mut answers = Answers::new(usize::MAX);
     for entry in entries {
         match entry {
-            Ok(BatchEntry::Notification(_)) => answers.notified = true,
-            Ok(BatchEntry::Call(request)) => {
-                let slot = answers.reserve();
-                answers.put(slot, no_session(request));
-            }
-            Err(error) => {
-                let slot = answers.reserve();
-                answers.put(slot, malformed(error));
-            }
+            Ok(_) => answers.notified = true,
+            Err(error) => answers.push(malformed(error)),
         }
     }
     answers.finish()
@@ -106,15 +106,13 @@ fn malformed(error: BatchEntryErr<'_>) -> MethodResponse {
     MethodResponse::error(id, error)
 }
 
-/// The authorized calls of a batch, by the name of their method.
+/// The admitted calls of a batch, by the name of their method.
 type Calls<'a> = BTreeMap<&'static str, (Work, Vec<Params<'a>>)>;
 
-fn group_by_method<'a>(session: &Session, entries: &'a [Entry<'_>]) -> Calls<'a> {
+fn group_by_method<'a>(steps: &'a [Step<'_>]) -> Calls<'a> {
     let mut calls = Calls::new();
-    for entry in entries {
-        if let Ok(BatchEntry::Call(request)) = entry
-            && let Some(method) = authorized_method(session, request)
-        {
+    for step in steps {
+        if let Step::Call(method, request) = step {
             let (_, params) = calls.entry(method.name).or_insert_with(|| (method.work, Vec::new()));
             params.push(params_of(request));
         }
@@ -133,13 +131,7 @@ async fn run_batch_handlers(
     for (name, (work, params)) in &calls {
         if let Work::Batched(handler) = work {
             let began = Instant::now();
-            // The calls from the first one over `limit_req` on are left to `answer`, like any other.
-            let counted = params
-                .iter()
-                .copied()
-                .take_while(|it| session.count_request(name, *it).is_ok());
-            let params: Vec<_> = counted.collect();
-            let answers = handler(session, &params, &methods, deadline).await;
+            let answers = handler(session, params, &methods, deadline).await;
             for answer in &answers {
                 observe(session, name, answer, began.elapsed());
             }
@@ -153,10 +145,6 @@ async fn run_batch_handlers(
         }
     }
     batched
-}
-
-fn is_deferred(request: &Request<'_>) -> bool {
-    method(&request.method).is_some_and(|method| matches!(method.work, Work::ReadAfter(..)))
 }
 
 /// The answers of a batch, each in its slot, bounded together.
@@ -186,6 +174,11 @@ impl Answers {
     fn reserve(&mut self) -> usize {
         self.slots.push(None);
         self.slots.len() - 1
+    }
+
+    fn push(&mut self, response: MethodResponse) {
+        let slot = self.reserve();
+        self.put(slot, response);
     }
 
     fn put(&mut self, slot: usize, response: MethodResponse) {

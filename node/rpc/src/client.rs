@@ -91,7 +91,7 @@ impl Access {
     }
 
     /// Whether a group with these readers answers it. Administrators can read the node's disk, and the operator needs the state to vote.
-    pub(crate) fn may_read(&self, readers: &Grantees) -> bool {
+    fn may_read(&self, readers: &Grantees) -> bool {
         let is_named =
             || matches!(self, Self::Authenticated(client) if readers.name_client(&client.agency, &client.name));
         readers.is_open() || is_named() || self.is_administrator()
@@ -105,16 +105,18 @@ impl Access {
         }
     }
 
-    /// Applies a group's `sdk_allowlist`. Administrators always pass: the operator is one.
-    pub(crate) fn check_allowlist(&self, group: &dyn GroupBackend) -> Result<(), GroupUnavailable> {
+    /// Applies a group's `sdk_allowlist` and its permission read. Administrators always pass: the operator is one.
+    pub(crate) fn authorize(&self, group: &dyn GroupBackend) -> Result<(), GroupUnavailable> {
         let public_key = match self {
             Self::Authenticated(client) => client.public_key.as_ref(),
             _ => None,
         };
-        if self.is_administrator() || group.allows(public_key) {
-            Ok(())
-        } else {
+        if !self.is_administrator() && !group.allows(public_key) {
             Err(GroupUnavailable::NotOnAllowlist(group.info().group))
+        } else if !self.may_read(&group.readers()) {
+            Err(GroupUnavailable::NotPermitted(group.info().group))
+        } else {
+            Ok(())
         }
     }
 

@@ -35,6 +35,8 @@ use crate::websocket::WholeMessages;
 
 /// Bytes of a request's head at most; every connection may hold an unfinished one.
 const HEAD_BYTES: usize = 32 << 10;
+/// Bytes that are read from a WebSocket beyond what is being answered; a longer message is read whole.
+const READ_AHEAD_BYTES: usize = 256 << 10;
 
 /// Closes a connection whose client read nothing of its answers for a whole `period`: they count against the backlog of others at the same address.
 pub(crate) async fn close_when_unread(flow: Weak<FlowControl>, period: Duration) {
@@ -175,7 +177,8 @@ impl Connection {
             Arc::clone(&self.flow),
             self.client_id(),
         );
-        let stream = FlowControlled::new(stream, Arc::clone(&self.flow));
+        let stream = FlowControlled::new(stream, Arc::clone(&self.flow))
+            .pausing_at(self.context.limits.requests_in_flight, READ_AHEAD_BYTES);
         let service = tower::ServiceBuilder::new().layer(cors).service(self);
         let service = service.map_request(|request: http::Request<hyper::body::Incoming>| request.map(HttpBody::new));
         let connection = http1::Builder::new()

@@ -1,18 +1,16 @@
-//! From a parsed request to its answer: table look-up, where it runs, its deadline, its count.
+//! From a parsed request to its answer: table look-up, admission, where it runs, its deadline, its count.
 
 use std::borrow::Cow;
-use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jsonrpsee::core::middleware::{Batch, Notification, RpcServiceT};
+use futures::future::BoxFuture;
 use jsonrpsee::server::{MethodResponse, ResponsePayload};
 use jsonrpsee::types::{ErrorObjectOwned, Request};
 use serde_json::value::RawValue;
 use tokio::time::Instant;
 
 use crate::backend::Cancel;
-use crate::batch::answer_batch;
 use crate::blocking;
 use crate::error::{INTERNAL, METHOD_NOT_FOUND, RpcError};
 use crate::methods::{Method, method};
@@ -25,108 +23,55 @@ use crate::work::{Handler, Params, Work};
 /// Bytes of a response beside its result: version, id, braces.
 const ENVELOPE_BYTES: usize = 256;
 
-/// Answers requests from the table and leaves subscriptions to the transport.
-pub(crate) struct Dispatch<S> {
-    inner: Arc<S>,
+/// A transport's own service for the methods of [`Work::Transport`].
+pub(crate) trait Subscriptions: Sync {
+    fn serve<'a>(&'a self, request: Request<'a>) -> BoxFuture<'a, MethodResponse>;
 }
 
-impl<S> Dispatch<S> {
-    /// Before the transport's own service.
-    pub(crate) fn new(inner: S) -> Self {
-        Self { inner: Arc::new(inner) }
-    }
-}
-
-impl<S> RpcServiceT for Dispatch<S>
-where
-    S: RpcServiceT<
-            MethodResponse = MethodResponse,
-            BatchResponse = MethodResponse,
-            NotificationResponse = MethodResponse,
-        > + Send
-        + Sync
-        + 'static,
-{
-    type MethodResponse = MethodResponse;
-    type NotificationResponse = MethodResponse;
-    type BatchResponse = MethodResponse;
-
-    fn call<'a>(&self, request: Request<'a>) -> impl Future<Output = MethodResponse> + Send + 'a {
-        let inner = Arc::clone(&self.inner);
-        async move {
-            let Some(session) = session_of(&request) else {
-                return no_session(request);
-            };
-            let _in_flight = session.flow.begin_request();
-            let deadline = Instant::now() + session.limits().request_timeout;
-            if let Some(Method {
-                work: Work::ReadAfter(wait, _),
-                ..
-            }) = authorized_method(&session, &request)
-            {
-                wait(&session, &[params_of(&request)], deadline).await;
+/// Answers one request, and charges the answer to the client's backlog.
+pub(crate) async fn answer(
+    session: &Arc<Session>,
+    request: Request<'_>,
+    subscriptions: Option<&dyn Subscriptions>,
+) -> MethodResponse {
+    let deadline = Instant::now() + session.limits().request_timeout;
+    let response = match admit(session, &request) {
+        Ok(method) => {
+            if let Work::ReadAfter(wait, _) = method.work {
+                wait(session, &[params_of(&request)], deadline).await;
             }
-            let response = answer(&*inner, &session, request, deadline).await;
-            session.flow.unread.add(response.as_json().get().len());
-            response
+            execute(session, method, request, subscriptions, deadline).await
         }
-    }
-
-    fn batch<'a>(&self, batch: Batch<'a>) -> impl Future<Output = MethodResponse> + Send + 'a {
-        answer_batch(Arc::clone(&self.inner), batch)
-    }
-
-    fn notification<'a>(&self, notification: Notification<'a>) -> impl Future<Output = MethodResponse> + Send + 'a {
-        let inner = Arc::clone(&self.inner);
-        async move { inner.notification(notification).await }
-    }
-}
-
-/// The connection of a request.
-pub(crate) fn session_of(request: &Request<'_>) -> Option<Arc<Session>> {
-    request.extensions().get::<Arc<Session>>().cloned()
-}
-
-/// The error for a request to which the listener attached no session.
-pub(crate) fn no_session(request: Request<'_>) -> MethodResponse {
-    MethodResponse::error(
-        request.id,
-        ErrorObjectOwned::from(RpcError::new(INTERNAL, "the request has no session")),
-    )
+        Err(refusal) => MethodResponse::error(request.id, refusal),
+    };
+    session.flow.unread.add(response.as_json().get().len());
+    response
 }
 
 pub(crate) fn params_of<'a>(request: &'a Request<'_>) -> Params<'a> {
     request.params.as_deref().map(RawValue::get)
 }
 
-/// The method of a request, if it exists and the client may call it. [`answer`] reports the other cases.
-pub(crate) fn authorized_method(session: &Session, request: &Request<'_>) -> Option<Method> {
-    method(&request.method).filter(|method| method.authorize(session).is_ok())
+/// The method of a request, if it exists and the client may call it now. To be asked once for each request, since it counts.
+pub(crate) fn admit(session: &Session, request: &Request<'_>) -> Result<Method, RpcError> {
+    let (name, admitted) = match method(&request.method) {
+        Some(method) => (method.name, method.admit(session, params_of(request)).map(|()| method)),
+        None => (OTHER, Err(RpcError::no_method(&request.method))),
+    };
+    let metrics = &session.context.metrics;
+    admitted.inspect_err(|_| metrics.observe(name, RequestOutcome::Error, Duration::ZERO))
 }
 
-/// Answers one request from the table. The wait of [`Work::ReadAfter`] is left to the caller.
-pub(crate) async fn answer<'a, S>(
-    inner: &S,
+/// Answers an admitted request. The wait of [`Work::ReadAfter`] is left to the caller.
+pub(crate) async fn execute(
     session: &Arc<Session>,
-    request: Request<'a>,
+    Method { name, work, .. }: Method,
+    request: Request<'_>,
+    subscriptions: Option<&dyn Subscriptions>,
     deadline: Instant,
-) -> MethodResponse
-where
-    S: RpcServiceT<MethodResponse = MethodResponse>,
-{
+) -> MethodResponse {
     let began = Instant::now();
     let limit = session.limits().response_bytes as usize;
-    let Some(method @ Method { name, work, .. }) = method(&request.method) else {
-        let result = Err(RpcError::no_method(&request.method));
-        observe(session, OTHER, &result, began.elapsed());
-        return response(request, result, limit);
-    };
-    let counted = session.count_request(name, params_of(&request));
-    if let Err(refused) = counted.and_then(|()| method.authorize(session)) {
-        let result = Err(refused);
-        observe(session, name, &result, began.elapsed());
-        return response(request, result, limit);
-    }
     let params = params_of(&request);
     let result = match work {
         Work::Now(handler) => match tokio::time::timeout_at(deadline, session.flow.unread.wait_for_capacity()).await {
@@ -143,17 +88,10 @@ where
             let answer = handler(session, &[params], &[name], deadline).await.pop();
             answer.unwrap_or_else(|| Err(RpcError::new(INTERNAL, "the handler gave no answer")))
         }
-        Work::Transport => match transport_refusal(session, params) {
-            Some(error) => Err(error),
-            None => {
-                // Waits until every subscription whose id was sent is registered.
-                if tokio::time::timeout_at(deadline, session.accepting.lock())
-                    .await
-                    .is_err()
-                {
-                    return response(request, Err(session.timed_out()), limit);
-                }
-                let response = inner.call(request).await;
+        Work::Transport => match ready_service(session, subscriptions, params, deadline).await {
+            Err(error) => Err(error),
+            Ok(service) => {
+                let response = service.serve(request).await;
                 let outcome = if response.is_success() {
                     RequestOutcome::Ok
                 } else {
@@ -168,15 +106,20 @@ where
     response(request, result, limit)
 }
 
-/// Why the transport need not be asked: no notifications over plain HTTP, parameters too deep.
-fn transport_refusal(session: &Session, params: Params<'_>) -> Option<RpcError> {
-    if !session.websocket {
-        return Some(RpcError::new(
-            METHOD_NOT_FOUND,
-            "notifications not supported: subscribe over WebSocket",
-        ));
-    }
-    check_shape(params?, session.limits()).err()
+/// The service, once every subscription whose id was sent is registered. Fails without WebSocket, or if the parameters are too deep.
+async fn ready_service<'a>(
+    session: &Session,
+    subscriptions: Option<&'a dyn Subscriptions>,
+    params: Params<'_>,
+    deadline: Instant,
+) -> Result<&'a dyn Subscriptions, RpcError> {
+    let Some((service, websocket)) = subscriptions.zip(session.websocket()) else {
+        let message = "notifications not supported: subscribe over WebSocket";
+        return Err(RpcError::new(METHOD_NOT_FOUND, message));
+    };
+    check_shape(params.unwrap_or_default(), session.limits())?;
+    let accepted = tokio::time::timeout_at(deadline, websocket.accepting.lock()).await;
+    accepted.map(|_| service).map_err(|_| session.timed_out())
 }
 
 /// Runs a handler on a blocking thread, until the deadline.

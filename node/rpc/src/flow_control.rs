@@ -16,13 +16,11 @@ use crate::unread::ConnectionBacklog;
 use crate::websocket::{Closing, Handshake};
 
 /// The requests and responses in flight on one connection.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct FlowControl {
     requests: AtomicUsize,
-    requests_limit: usize,
     /// Bytes read since nothing was on its way.
     bytes: AtomicUsize,
-    bytes_limit: usize,
     /// The client does not take what is written.
     stalled: AtomicBool,
     /// Nothing goes through any more.
@@ -38,24 +36,6 @@ pub(crate) struct FlowControl {
 }
 
 impl FlowControl {
-    /// Pauses reading at so many requests, or at so many bytes of them.
-    pub(crate) fn new(requests_limit: usize, bytes_limit: usize) -> Self {
-        Self {
-            requests: AtomicUsize::new(0),
-            requests_limit: requests_limit.max(1),
-            bytes: AtomicUsize::new(0),
-            bytes_limit,
-            stalled: AtomicBool::new(false),
-            aborted: AtomicBool::new(false),
-            reader: AtomicWaker::new(),
-            writer: AtomicWaker::new(),
-            unread: ConnectionBacklog::default(),
-            handshake: Handshake::default(),
-            closing: Closing::default(),
-            memory: Mutex::default(),
-        }
-    }
-
     /// Counts a request until the guard is dropped.
     pub(crate) fn begin_request(self: &Arc<Self>) -> RequestGuard {
         self.requests.fetch_add(1, Ordering::AcqRel);
@@ -110,13 +90,6 @@ impl FlowControl {
         }
     }
 
-    fn is_paused(&self) -> bool {
-        let requests = self.requests.load(Ordering::Acquire);
-        self.stalled.load(Ordering::Acquire)
-            || requests >= self.requests_limit
-            || (requests > 0 && self.bytes.load(Ordering::Acquire) > self.bytes_limit)
-    }
-
     fn set_stalled(&self, stalled: bool) {
         if self.stalled.swap(stalled, Ordering::AcqRel) && !stalled {
             self.reader.wake();
@@ -142,11 +115,29 @@ impl Drop for RequestGuard {
 pub(crate) struct FlowControlled<S> {
     stream: S,
     flow: Arc<FlowControl>,
+    /// The requests in flight, and their bytes, at which reading pauses.
+    limits: Option<(usize, usize)>,
 }
 
 impl<S> FlowControlled<S> {
     pub(crate) fn new(stream: S, flow: Arc<FlowControl>) -> Self {
-        Self { stream, flow }
+        Self {
+            stream,
+            flow,
+            limits: None,
+        }
+    }
+
+    /// Pauses reading at so many requests, or at so many bytes of them.
+    pub(crate) fn pausing_at(self, requests: usize, bytes: usize) -> Self {
+        let limits = Some((requests, bytes));
+        Self { limits, ..self }
+    }
+
+    fn is_paused(&self) -> bool {
+        let requests = self.flow.requests.load(Ordering::Acquire);
+        let is_reached = |(count, bytes)| requests >= count || self.flow.bytes.load(Ordering::Acquire) > bytes;
+        self.flow.stalled.load(Ordering::Acquire) || (requests > 0 && self.limits.is_some_and(is_reached))
     }
 }
 
@@ -158,7 +149,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for FlowControlled<S> {
         if self.flow.closing.has_begun() {
             return Poll::Ready(Ok(()));
         }
-        if self.flow.is_paused() {
+        if self.is_paused() {
             return Poll::Pending;
         }
         let before = buffer.filled().len();
@@ -235,8 +226,8 @@ mod tests {
     async fn reading_pauses_when_request_limit_is_reached() {
         let (mut client, server) = tokio::io::duplex(64);
         client.write_all(b"abc").await.unwrap();
-        let flow = Arc::new(FlowControl::new(2, 1000));
-        let mut stream = FlowControlled::new(server, Arc::clone(&flow));
+        let flow = Arc::new(FlowControl::default());
+        let mut stream = FlowControlled::new(server, Arc::clone(&flow)).pausing_at(2, 1000);
         let first = flow.begin_request();
         assert!(is_readable(&mut stream).await);
         let _second = flow.begin_request();
@@ -249,8 +240,8 @@ mod tests {
     async fn reading_pauses_when_byte_limit_is_reached() {
         let (mut client, server) = tokio::io::duplex(64);
         client.write_all(b"abcd").await.unwrap();
-        let flow = Arc::new(FlowControl::new(9, 1));
-        let mut stream = FlowControlled::new(server, Arc::clone(&flow));
+        let flow = Arc::new(FlowControl::default());
+        let mut stream = FlowControlled::new(server, Arc::clone(&flow)).pausing_at(9, 1);
         let request = flow.begin_request();
         assert!(is_readable(&mut stream).await);
         assert!(is_readable(&mut stream).await);
@@ -262,7 +253,7 @@ mod tests {
     #[tokio::test]
     async fn abort_ends_a_write_that_waits() {
         let (_client, server) = tokio::io::duplex(4);
-        let flow = Arc::new(FlowControl::new(9, 1000));
+        let flow = Arc::new(FlowControl::default());
         let mut stream = FlowControlled::new(server, Arc::clone(&flow));
         let waiting = tokio::spawn(async move { stream.write_all(b"12345678").await.map_err(|e| e.kind()) });
         tokio::task::yield_now().await;
@@ -274,7 +265,7 @@ mod tests {
     #[tokio::test]
     async fn abort_ends_a_read_that_waits() {
         let (_client, server) = tokio::io::duplex(4);
-        let flow = Arc::new(FlowControl::new(9, 1000));
+        let flow = Arc::new(FlowControl::default());
         let mut stream = FlowControlled::new(server, Arc::clone(&flow));
         let waiting = tokio::spawn(async move { stream.read_u8().await.map_err(|e| e.kind()) });
         tokio::task::yield_now().await;
@@ -286,7 +277,7 @@ mod tests {
     async fn nothing_is_read_from_a_client_that_takes_no_answers() {
         let (mut client, server) = tokio::io::duplex(4);
         client.write_all(b"ab").await.unwrap();
-        let mut stream = FlowControlled::new(server, Arc::new(FlowControl::new(9, 1000)));
+        let mut stream = FlowControlled::new(server, Arc::new(FlowControl::default()));
         let stuck = futures::future::poll_immediate(stream.write_all(b"12345678")).await;
         assert!(stuck.is_none());
         assert!(!is_readable(&mut stream).await);

@@ -3,7 +3,7 @@
 //! ```text
 //! TCP ─▶ TLS? ─▶ server: connections, paths, CORS ─▶ transport: HTTP bodies, WebSocket messages, batches
 //!                                                         │
-//!                             batch ─▶ dispatch: table, deadline, where it runs, count
+//!                             batch ─▶ dispatch: table, admission, deadline, where it runs
 //!                                       │                                    │
 //!                    eth, fisco, administration: handlers              subscriptions
 //!                                       └────────┬───────────────────────────┘
@@ -12,13 +12,14 @@
 //!
 //! - `/group/<id>` is that group as an Ethereum chain, `/` the node's default group. FISCO's methods, which name their
 //!   group in their parameters, are served at every path.
-//! - A second port speaks FISCO's channel protocol (`channel`). It shares the methods, the limits and each client's share of them.
+//! - A second port serves FISCO's channel protocol (`channel`). It shares the methods, the limits and each client's share of them.
 //! - Administrative methods need the admin certificate of the node's own agency, or on a plain loopback port the [`AdminToken`].
 //! - Invariant: nothing a client sends panics or grows without a bound; every bound is in [`Limits`].
 //! - Invariant: a transaction, a receipt, code or events are read in `blocking` only, because a client chooses their size.
 //! - Invariant: answers are never cut. An oversized answer becomes an error that states the limit.
 
 mod administration;
+mod admission;
 pub mod amop;
 pub mod backend;
 mod batch;
@@ -44,11 +45,11 @@ mod path;
 mod permits;
 mod request;
 mod request_limit;
-mod request_rates;
 mod result_buffer;
 mod server;
 mod session;
 mod token;
+mod transport;
 mod types;
 mod unread;
 mod websocket;

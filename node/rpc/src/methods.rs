@@ -6,24 +6,38 @@ use std::sync::LazyLock;
 use crate::error::{OVERSIZED, RpcError};
 use crate::session::{Answer, Call, Session};
 use crate::websocket::OVER_LONG;
-use crate::work::Work;
+use crate::work::{Params, Work};
+use crate::{administration, eth, fisco};
 
 #[derive(Clone, Copy)]
 pub(crate) struct Method {
     /// Its name, also the metric's label.
     pub(crate) name: &'static str,
     pub(crate) work: Work,
-    /// Whether it is for administrators only.
-    administrative: bool,
+    scope: Scope,
+}
+
+/// The subject of a method, which decides whose lists and whose `limit_req` apply.
+#[derive(Clone, Copy)]
+enum Scope {
+    /// The node, whatever group the parameters name.
+    Node,
+    /// The group of the URL's path.
+    Path,
+    /// The group in the first parameter.
+    FirstParameter,
+    /// The node, for its administrators only.
+    Administration,
 }
 
 impl Method {
-    /// Fails if the method is administrative and the client is no administrator, or if the client may read no group.
-    pub(crate) fn authorize(&self, session: &Session) -> Result<(), RpcError> {
-        if self.administrative {
-            session.access.authorize_admin(self.name)
-        } else {
-            session.authorize_node()
+    /// [`Session::admit`] for one call of this method.
+    pub(crate) fn admit(&self, session: &Session, params: Params<'_>) -> Result<(), RpcError> {
+        match self.scope {
+            Scope::Node => session.admit(None),
+            Scope::Path => session.admit(session.group_id().ok()),
+            Scope::FirstParameter => session.admit(fisco::named_group(params)),
+            Scope::Administration => session.access.authorize_admin(self.name),
         }
     }
 }
@@ -42,20 +56,18 @@ fn refuse_over_long(call: &Call<'_>) -> Answer {
 static TABLE: LazyLock<HashMap<&'static str, Method>> = LazyLock::new(|| rows().collect());
 
 fn rows() -> impl Iterator<Item = (&'static str, Method)> {
-    let open = crate::eth::METHODS.iter().chain(crate::fisco::METHODS);
-    let open = open.chain(GENERATED).map(|row| (row, false));
-    let closed = crate::administration::METHODS
-        .iter()
-        .chain(crate::fisco::ADMINISTRATIVE);
-    let all = open.chain(closed.map(|row| (row, true)));
-    all.map(|((name, work), administrative)| {
-        let work = *work;
-        let method = Method {
-            name,
-            work,
-            administrative,
-        };
-        (*name, method)
+    let tables = [
+        (eth::OF_NODE, Scope::Node),
+        (eth::OF_GROUP, Scope::Path),
+        (fisco::OF_NODE, Scope::Node),
+        (fisco::OF_GROUP, Scope::FirstParameter),
+        (GENERATED, Scope::Node),
+        (administration::METHODS, Scope::Administration),
+        (fisco::ADMINISTRATIVE, Scope::Administration),
+    ];
+    tables.into_iter().flat_map(|(rows, scope)| {
+        rows.iter()
+            .map(move |&(name, work)| (name, Method { name, work, scope }))
     })
 }
 

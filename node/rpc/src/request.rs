@@ -12,6 +12,7 @@ use crate::eth::{MissedHeads, may_cache};
 use crate::http_error::refusal;
 use crate::path::Path;
 use crate::session::Session;
+use crate::transport::{Transport, WebSocket};
 
 /// Finds the group of the path and completes the request, or says why it cannot be served.
 pub(crate) fn prepare(
@@ -71,17 +72,21 @@ pub(crate) fn prepare(
         .flow
         .unread
         .bind_client(&client_id, &connection.context.unread);
+    let transport = Transport {
+        path,
+        may_cache: may_cache(request.headers()),
+        websocket: websocket.then(|| WebSocket {
+            missed_heads: MissedHeads::new(connection.context.limits.follow_up),
+            accepting: tokio::sync::Mutex::default(),
+        }),
+    };
     let session = Session {
         context: Arc::clone(&connection.context),
-        path,
         connection: connection.number,
-        websocket,
-        may_cache: may_cache(request.headers()),
         client_id,
         access: connection.access.of(request.headers(), &connection.context.token),
         flow: Arc::clone(&connection.flow),
-        accepting: tokio::sync::Mutex::default(),
-        missed_heads: MissedHeads::new(connection.context.limits.follow_up),
+        transport: Some(transport),
     };
     request.extensions_mut().insert(Arc::new(session));
     Ok(request)

@@ -24,10 +24,8 @@ use crate::channel::{ChannelConfig, ChannelListener};
 use crate::client::{Access, ListenerTls, LiveClients};
 use crate::connection::{Connection, ConnectionPermit, TransportService};
 use crate::decode_queue::DecodeQueues;
-use crate::dispatch::Dispatch;
 use crate::error::{RpcError, UNAVAILABLE};
 use crate::eth::{FilterStore, HexIds, NonceQueries, ReceiptWaits, subscriptions};
-use crate::flow_control::FlowControl;
 use crate::http_error::refuse_connection;
 use crate::limits::Limits;
 use crate::metrics::{ConnectionRefusal, Metrics};
@@ -36,6 +34,7 @@ use crate::permits::{ClientId, PermitPool};
 use crate::result_buffer::ResultBuffers;
 use crate::session::ListenerContext;
 use crate::token::AdminToken;
+use crate::transport::Dispatch;
 use crate::unread::ClientBacklogs;
 
 /// One listener.
@@ -281,10 +280,7 @@ impl Acceptor {
             shutdown: self.shutdown.clone(),
             number,
             access: self.plain.clone(),
-            flow: Arc::new(FlowControl::new(
-                self.context.limits.requests_in_flight,
-                READ_AHEAD_BYTES,
-            )),
+            flow: Arc::default(),
             permit: Arc::new(permit),
             client_id,
         };
@@ -319,9 +315,6 @@ impl Acceptor {
         tower::util::BoxCloneSyncService::new(service)
     }
 }
-
-/// Bytes that are read from a WebSocket beyond what is being answered; a longer message is read whole.
-const READ_AHEAD_BYTES: usize = 256 << 10;
 
 /// How many clients at once receive a 503; the others only see the connection close.
 const CONCURRENT_REJECTIONS: usize = 64;

@@ -7,20 +7,21 @@ use althing_types::GroupId;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use crate::backend::{Cancel, GroupBackend, GroupUnavailable, HOW_TO_READ, NodeBackend};
+use crate::backend::{Cancel, GroupBackend, GroupUnavailable, NodeBackend};
 use crate::client::Access;
 use crate::decode_queue::DecodeQueues;
-use crate::error::{INTERNAL, NOT_FOUND, RpcError, UNAUTHORIZED, UNAVAILABLE};
-use crate::eth::{FilterStore, MissedHeads, NonceQueries, ReceiptWaits};
+use crate::error::{INTERNAL, NOT_FOUND, RpcError, UNAVAILABLE};
+use crate::eth::{FilterStore, NonceQueries, ReceiptWaits};
 use crate::fisco::proof_trees::ProofTrees;
 use crate::flow_control::FlowControl;
 use crate::limits::Limits;
 use crate::metrics::Metrics;
 use crate::origins::Origins;
 use crate::permits::{ClientId, PermitPool};
-use crate::request_rates::RequestRates;
+use crate::request_limit::RequestRates;
 use crate::result_buffer::ResultBuffers;
 use crate::token::AdminToken;
+use crate::transport::{Transport, WebSocket};
 use crate::types::{Arguments, check_shape};
 use crate::unread::ClientBacklogs;
 
@@ -71,27 +72,18 @@ pub(crate) struct ListenerContext {
     pub(crate) metrics: Metrics,
 }
 
-/// One connection with the path it asked for.
+/// One client on one connection.
 pub(crate) struct Session {
     pub(crate) context: Arc<ListenerContext>,
-    /// The group of the path; none for `/`.
-    pub(crate) path: Option<GroupId>,
     /// The number of the connection.
     pub(crate) connection: u64,
-    /// Whether notifications can be sent.
-    pub(crate) websocket: bool,
-    /// Whether the client may be ethers, by its headers.
-    pub(crate) may_cache: bool,
     /// The client whose share is charged.
     pub(crate) client_id: ClientId,
     pub(crate) access: Access,
-    /// Limits this connection's requests in flight.
+    /// The connection's backlog, and the means to end it.
     pub(crate) flow: Arc<FlowControl>,
-    /// Blocks that came while it waited for receipts.
-    pub(crate) missed_heads: MissedHeads,
-    /// Held while a subscription is accepted. The transport sends the id before it registers it, and would not find it for a quick
-    /// `eth_unsubscribe`.
-    pub(crate) accepting: tokio::sync::Mutex<()>,
+    /// None on the channel.
+    pub(crate) transport: Option<Transport>,
 }
 
 impl Session {
@@ -104,10 +96,7 @@ impl Session {
     /// from them that its node has left.
     pub(crate) fn group_of(&self, id: GroupId) -> Result<Arc<dyn GroupBackend>, GroupUnavailable> {
         let group = self.context.node.group(id)?;
-        self.access.check_allowlist(&*group)?;
-        if !self.access.may_read(&group.readers()) {
-            return Err(GroupUnavailable::NotPermitted(id));
-        }
+        self.access.authorize(&*group)?;
         if group.is_member() || self.access.is_administrator() {
             Ok(group)
         } else {
@@ -115,32 +104,21 @@ impl Session {
         }
     }
 
-    /// Whether the permission read of a group admits this client; none if the group does not run.
-    pub(crate) fn may_read(&self, id: GroupId) -> Option<bool> {
-        let group = self.context.node.group(id).ok()?;
-        Some(self.access.may_read(&group.readers()))
-    }
-
-    /// Fails if groups run here and this client may read none of them. It then learns nothing about the node either, such as its peers.
-    pub(crate) fn authorize_node(&self) -> Result<(), RpcError> {
-        let mut verdicts = self
-            .context
-            .node
-            .groups()
-            .into_iter()
-            .filter_map(|id| self.may_read(id));
-        if verdicts.next() != Some(false) || verdicts.any(|may| may) {
-            return Ok(());
-        }
-        let message = format!("permission read admits this client to no group of this node; {HOW_TO_READ}");
-        Err(RpcError::new(UNAUTHORIZED, message))
-    }
-
-    /// The id of that group.
+    /// The id of the group that Ethereum's methods mean.
     pub(crate) fn group_id(&self) -> Result<GroupId, RpcError> {
-        self.path
-            .or_else(|| self.context.node.default_group())
+        let path = self.transport.as_ref().and_then(|transport| transport.path);
+        path.or_else(|| self.context.node.default_group())
             .ok_or_else(|| RpcError::new(NOT_FOUND, "this node has no default group; ask at /group/<id>"))
+    }
+
+    /// Whether the client may be ethers, by its headers.
+    pub(crate) fn may_cache(&self) -> bool {
+        self.transport.as_ref().is_some_and(|transport| transport.may_cache)
+    }
+
+    /// None where the client cannot subscribe.
+    pub(crate) fn websocket(&self) -> Option<&WebSocket> {
+        self.transport.as_ref()?.websocket.as_ref()
     }
 
     /// The number of the client, which stays the same while the listener lives.

@@ -73,7 +73,7 @@ impl Fixture {
         Self::of(&genesis())
     }
 
-    fn of(genesis: &Genesis) -> Self {
+    pub(super) fn of(genesis: &Genesis) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let ledger = open(&folder, genesis);
         let assembler = patient_assembler(&ledger);

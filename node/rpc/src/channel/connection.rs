@@ -58,6 +58,10 @@ struct Connection {
     filters: Filters,
     blocks: Blocks,
     messages: Messages,
+    /// As the client last sent them.
+    topics: Topics,
+    /// Whether AMOP has those topics. It has none of a client that all groups refuse.
+    is_subscriber: bool,
 }
 
 impl Connection {
@@ -69,13 +73,21 @@ impl Connection {
             filters: Filters::new(link),
             blocks: Blocks::new(link),
             messages: Messages::new(link),
+            topics: Topics::new(),
+            is_subscriber: false,
         }
     }
 
     async fn read(&mut self, mut reader: Reader<'_, impl AsyncRead + Unpin>) -> Result<(), End> {
         loop {
             match reader.next().await? {
-                Arrival::Whole(frame, _) if frame.kind == kind::HEARTBEAT => self.heartbeat(frame.seq),
+                Arrival::Whole(frame, _) if frame.kind == kind::HEARTBEAT => {
+                    // An SDK sends its topics only when they change, and its rights may change before that.
+                    if !self.topics.is_empty() && self.is_subscriber != self.link.session.authorize_node().is_ok() {
+                        self.subscribe();
+                    }
+                    self.heartbeat(frame.seq);
+                }
                 Arrival::Whole(frame, memory) => {
                     let in_flight = self.admit(frame.body.len(), memory).await;
                     self.handle(frame, in_flight).await?;
@@ -105,7 +117,7 @@ impl Connection {
                 self.link.set_dialect(dialect);
                 self.link.push(Frame::new(kind::HANDSHAKE, frame.seq, dialect.answer()));
             }
-            kind::TOPICS => self.set_topics(&topics::parse(&frame.body)?),
+            kind::TOPICS => self.set_topics(topics::parse(&frame.body)?),
             kind::REGISTER_FILTER => self.filters.register(&frame),
             kind::UNREGISTER_FILTER => self.filters.unregister(&frame),
             amop if kind::AMOP.contains(&amop) => self.messages.receive(frame),
@@ -116,9 +128,17 @@ impl Connection {
     }
 
     /// Replaces the connection's topics. Every change comes through here, the empty set at the connection's end too.
-    fn set_topics(&mut self, topics: &Topics) {
-        self.blocks.follow(topics);
-        self.messages.subscribe(topics);
+    fn set_topics(&mut self, topics: Topics) {
+        self.blocks.follow(&topics);
+        self.topics = topics;
+        self.subscribe();
+    }
+
+    fn subscribe(&mut self) {
+        self.is_subscriber = self.link.session.authorize_node().is_ok();
+        let none = Topics::new();
+        self.messages
+            .subscribe(if self.is_subscriber { &self.topics } else { &none });
     }
 
     fn heartbeat(&self, seq: Seq) {
@@ -150,7 +170,7 @@ impl Connection {
 
 impl Drop for Connection {
     fn drop(&mut self) {
-        self.set_topics(&Topics::new());
+        self.set_topics(Topics::new());
         self.link.ended.cancel();
     }
 }

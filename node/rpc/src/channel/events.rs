@@ -98,7 +98,11 @@ impl Filters {
         let session = &self.link.session;
         let mut asked = Registration::parse(body, session.limits())?;
         match session.group_of(asked.group) {
-            Ok(group) => asked.from = asked.from.or_else(|| Some(group.head().height)),
+            Ok(group) => {
+                let admitted = session.admit(Some(asked.group));
+                admitted.map_err(|refusal| (refusal.code, refusal.message))?;
+                asked.from = asked.from.or_else(|| Some(group.head().height));
+            }
             // An SDK registers again as soon as a node has restarted, and gives a filter up for good when it is refused.
             Err(GroupUnavailable::NotReady(_)) => {}
             Err(why @ (GroupUnavailable::Missing(_) | GroupUnavailable::NotMember(_))) => {
@@ -215,7 +219,7 @@ impl Registration {
         // Unlike Ethereum's, an open position also matches an event that has no topic there.
         while topics.pop_if(|position| position.is_empty()).is_some() {}
         let Decimal(number) = asked.group;
-        let group = u32::try_from(number).ok().and_then(|id| GroupId::try_from(id).ok());
+        let group = asked.group.group();
         let height = |bound| match bound {
             Some(Bound::Height(Decimal(height))) => Some(height),
             Some(Bound::Latest) | None => None,

@@ -32,7 +32,7 @@ impl Dialect {
         reorders: false,
     };
 
-    /// The highest version that both sides speak.
+    /// The highest version that both sides support.
     pub(super) fn negotiate(body: &[u8]) -> Result<Self, String> {
         let offer: Offer = serde_json::from_slice(body).map_err(|error| format!("the handshake: {error}"))?;
         let (least, most) = (offer.minimum_support, offer.maximum_support);

@@ -13,7 +13,6 @@ use super::connection;
 use super::reader::End;
 use crate::client::{Access, ClientRegistration, ListenerTls, LiveClients};
 use crate::connection::close_when_unread;
-use crate::eth::MissedHeads;
 use crate::flow_control::FlowControl;
 use crate::metrics::ConnectionRefusal;
 use crate::permits::ClientId;
@@ -92,23 +91,18 @@ impl ChannelListener {
         let stream = stream.map_err(|_| "the TLS handshake took too long")?;
         let stream = stream.map_err(|error| format!("TLS: {error}"))?;
         let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
-        // The connection counts its requests in flight itself, so that it can read heartbeats while they wait.
-        let flow = Arc::new(FlowControl::new(usize::MAX, usize::MAX));
+        let flow = Arc::new(FlowControl::default());
         // Register before verifying: a revocation in between is then caught either here or by `LiveClients::recheck`.
         let registration = self.clients.register(number, chain.to_vec(), Arc::clone(&flow));
         let client = self.tls.client(chain)?;
         let client_id = ClientId::Certificate(client.agency.clone(), client.name.clone());
         flow.unread.bind_client(&client_id, &context.unread);
         let session = Session {
-            path: None,
             connection: number,
-            websocket: false,
-            may_cache: false,
             client_id,
             access: Access::Authenticated(Arc::new(client)),
             flow,
-            missed_heads: MissedHeads::new(context.limits.follow_up),
-            accepting: tokio::sync::Mutex::default(),
+            transport: None,
             context,
         };
         Ok((Box::new(stream), session, registration))

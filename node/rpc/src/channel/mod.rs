@@ -1,4 +1,4 @@
-//! FISCO's channel protocol: frames over TLS with client certificates, as its SDKs speak it (spec/channel.md).
+//! FISCO's channel protocol: frames over TLS with client certificates, as its SDKs use it (spec/channel.md).
 //!
 //! ```text
 //! TLS ─▶ reader ─▶ connection ─┬─ heartbeat, handshake ──────────────────────────────┐

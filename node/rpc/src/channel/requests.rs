@@ -1,10 +1,9 @@
 //! JSON-RPC in frames. The dispatcher answers as on the other transports; only a transaction takes its own way, for its receipt.
 
 use std::borrow::Cow;
-use std::future::ready;
 use std::sync::Arc;
 
-use jsonrpsee::core::middleware::{Batch, BatchEntry, BatchEntryErr, Notification, RpcServiceT};
+use jsonrpsee::core::middleware::{BatchEntry, BatchEntryErr};
 use jsonrpsee::core::server::helpers::prepare_error;
 use jsonrpsee::server::MethodResponse;
 use jsonrpsee::types::error::reject_too_big_batch_request;
@@ -14,8 +13,9 @@ use serde_json::value::RawValue;
 use super::frame::{Frame, Seq, kind};
 use super::link::Link;
 use super::transactions::{InFlight, Transactions};
+use crate::batch::answer_batch;
 use crate::body::check_commas;
-use crate::dispatch::Dispatch;
+use crate::dispatch::answer;
 use crate::error::RpcError;
 use crate::limits::Limits;
 
@@ -44,10 +44,7 @@ impl Requests {
     /// Begins to answer a frame.
     pub(super) fn answer(&mut self, frame: &Frame, in_flight: InFlight) {
         let (link, seq) = (Arc::clone(&self.link), frame.seq);
-        let with_session = |mut request: Request<'static>| {
-            request.extensions_mut().insert(Arc::clone(&link.session));
-            request
-        };
+        let session = Arc::clone(&link.session);
         let answering: futures::future::BoxFuture<'static, _> = match parse(&frame.body, link.session.limits()) {
             Parsed::Single(Err((id, error))) => {
                 return link.push(Frame::json(
@@ -58,18 +55,15 @@ impl Requests {
             }
             Parsed::Single(Ok(request)) => match Transactions::method(&request) {
                 Some(method) => return self.transactions.submit(seq, method, request, in_flight),
-                None => {
-                    let request = with_session(request);
-                    Box::pin(async move { Dispatch::new(NoSubscriptions).call(request).await })
-                }
+                None => Box::pin(async move { answer(&session, request, None).await }),
             },
             Parsed::Batch(entries) => {
                 let entry = |entry: Entry| match entry {
-                    Ok(request) => Ok(BatchEntry::Call(with_session(request))),
+                    Ok(request) => Ok(BatchEntry::Call(request)),
                     Err((id, error)) => Err(BatchEntryErr::new(id, error)),
                 };
-                let batch = Batch::from(entries.into_iter().map(entry).collect());
-                Box::pin(async move { Dispatch::new(NoSubscriptions).batch(batch).await })
+                let entries = entries.into_iter().map(entry).collect();
+                Box::pin(async move { answer_batch(&session, entries, None).await })
             }
         };
         self.link.spawn(async move {
@@ -84,7 +78,7 @@ pub(super) fn refusal(seq: Seq, error: RpcError) -> Frame {
     Frame::json(kind::RPC, seq, MethodResponse::error(Id::Null, error).into_json())
 }
 
-/// Reads a request or a batch. Every frame is answered, so a request needs an id. A batch that is returned has a valid request.
+/// Reads a request or a batch. Every frame is answered, so a request needs an id.
 pub(super) fn parse(body: &[u8], limits: &Limits) -> Parsed {
     if !body.trim_ascii_start().starts_with(b"[") {
         return Parsed::Single(entry(body));
@@ -101,13 +95,7 @@ pub(super) fn parse(body: &[u8], limits: &Limits) -> Parsed {
     }
     let part =
         |part: &&RawValue| entry(part.get().as_bytes()).map_err(|(id, _)| (id, ErrorCode::InvalidRequest.into()));
-    let entries: Vec<Entry> = parts.iter().map(part).collect();
-    // The dispatcher finds the session, which it charges for the answer, in a request.
-    if entries.iter().any(Result::is_ok) {
-        Parsed::Batch(entries)
-    } else {
-        refused(ErrorCode::InvalidRequest.into())
-    }
+    Parsed::Batch(parts.iter().map(part).collect())
 }
 
 fn entry(json: &[u8]) -> Entry {
@@ -122,25 +110,4 @@ fn entry(json: &[u8]) -> Entry {
         params: request.params.map(|params| Cow::Owned(params.into_owned())),
         extensions: request.extensions,
     })
-}
-
-/// Stands for the transport behind the dispatcher, which serves only Ethereum's subscriptions. The dispatcher refuses those without WebSocket.
-struct NoSubscriptions;
-
-impl RpcServiceT for NoSubscriptions {
-    type MethodResponse = MethodResponse;
-    type NotificationResponse = MethodResponse;
-    type BatchResponse = MethodResponse;
-
-    fn call<'a>(&self, request: Request<'a>) -> impl Future<Output = MethodResponse> + Send + 'a {
-        ready(MethodResponse::error(request.id, ErrorCode::MethodNotFound))
-    }
-
-    fn batch<'a>(&self, _: Batch<'a>) -> impl Future<Output = MethodResponse> + Send + 'a {
-        ready(MethodResponse::error(Id::Null, ErrorCode::MethodNotFound))
-    }
-
-    fn notification<'a>(&self, _: Notification<'a>) -> impl Future<Output = MethodResponse> + Send + 'a {
-        ready(MethodResponse::notification())
-    }
 }

@@ -92,8 +92,8 @@ impl Transactions {
         in_flight: InFlight,
     ) {
         let (session, params) = (&self.link.session, params_of(&request));
-        let counted = session.count_request(method, params);
-        let call = counted.and_then(|()| Call::new(session, params, Cancel::default()));
+        let admitted = session.admit(fisco::named_group(params));
+        let call = admitted.and_then(|()| Call::new(session, params, Cancel::default()));
         let parsed = call.and_then(|call| Ok((fisco::group(&call)?.info().group, call.arguments.required(1, "rlp")?)));
         request.params = None;
         let asked = Asked {

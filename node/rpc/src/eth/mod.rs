@@ -30,12 +30,16 @@ pub(crate) use subscribe::{HexIds, subscriptions};
 
 use crate::work::Work::{self, Batched, Compute, Now, Read, ReadAfter, Trace, Transport};
 
-/// The methods and how each is answered.
-pub(crate) static METHODS: &[(&str, Work)] = &[
+/// The methods about the node, and how each is answered.
+pub(crate) static OF_NODE: &[(&str, Work)] = &[
     ("web3_clientVersion", Now(node::client_version)),
     ("web3_sha3", Now(node::sha3)),
-    ("net_version", Now(node::net_version)),
     ("net_listening", Now(node::listening)),
+];
+
+/// The methods about the group of the path.
+pub(crate) static OF_GROUP: &[(&str, Work)] = &[
+    ("net_version", Now(node::net_version)),
     ("net_peerCount", Now(node::peer_count)),
     ("eth_chainId", Now(node::chain_id)),
     ("eth_protocolVersion", Now(node::protocol_version)),

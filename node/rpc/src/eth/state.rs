@@ -32,7 +32,7 @@ pub(super) fn balance(call: &Call<'_>) -> Answer {
 pub(super) fn transaction_count(call: &Call<'_>) -> Answer {
     let address: Address = call.arguments.required(0, "address")?;
     let group = call.group()?;
-    if call.session.may_cache {
+    if call.session.may_cache() {
         let queries = &call.session.context.nonce_queries;
         queries.record(group.info().group, address, Instant::now());
     }

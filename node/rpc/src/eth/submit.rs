@@ -59,7 +59,7 @@ async fn pool_answers(
         Ok(results) => results,
         Err(error) => return vec![Err(error); count],
     };
-    if is_ethers || session.may_cache {
+    if is_ethers || session.may_cache() {
         let mut held: Vec<_> = results.iter().flatten().copied().collect();
         if !is_ethers {
             ethers::retain_queried(session, &*group, &mut held, arrived);

@@ -91,9 +91,10 @@ fn begin(session: &Session, params: Option<&str>) -> Result<SubscriptionStart, R
         permits.ok_or_else(|| RpcError::limit("this client has its share of the node's subscriptions; end one"))?;
     let group = session.group()?;
     let events = group.events();
-    let next = match topic {
-        Topic::Heads => session.missed_heads.first(group.head().height + 1, Instant::now()),
-        Topic::Logs(_) | Topic::Pending { .. } => group.head().height + 1,
+    let next = group.head().height + 1;
+    let next = match (&topic, session.websocket()) {
+        (Topic::Heads, Some(websocket)) => websocket.missed_heads.first(next, Instant::now()),
+        _ => next,
     };
     Ok((topic, group, events, next, permits))
 }
@@ -103,7 +104,8 @@ async fn run(pending: PendingSubscriptionSink, start: Result<(Arc<Session>, Subs
         Ok(start) => start,
         Err(error) => return pending.reject(ErrorObjectOwned::from(error)).await,
     };
-    let accepting = session.accepting.lock().await;
+    let Some(websocket) = session.websocket() else { return };
+    let accepting = websocket.accepting.lock().await;
     let Ok(sink) = pending.accept().await else { return };
     drop(accepting);
     let subscription = Subscription {

@@ -105,11 +105,11 @@ async fn wait_for_commits(session: &Session, hashes: Vec<B256>, deadline: Instan
         .receipt_waits
         .wait_until_committed(&*group, hashes, deadline)
         .await;
-    if waited && session.websocket {
+    if waited && let Some(websocket) = session.websocket() {
         for hash in &asked {
             // A transaction that is still pending may end up in any block from `next` on.
             let first = group.height_of_transaction(hash).ok().flatten().unwrap_or(next);
-            session.missed_heads.record(first, Instant::now());
+            websocket.missed_heads.record(first, Instant::now());
         }
     }
 }

@@ -50,7 +50,7 @@ pub(crate) fn group(error: GroupUnavailable) -> RpcError {
     RpcError::new(code, error.to_string())
 }
 
-pub(super) fn no_group(found: i64) -> RpcError {
+pub(super) fn no_group(found: u64) -> RpcError {
     RpcError::new(
         GROUP_MISSING,
         format!("GroupID does not exist: a group id is 1 to 32767, found {found}"),

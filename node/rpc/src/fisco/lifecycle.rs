@@ -39,9 +39,8 @@ fn lifecycle<'a>(call: &'a Call<'_>) -> Result<&'a dyn GroupLifecycle, RpcError>
 
 /// The group that the first parameter names; else the answer to it.
 fn group(call: &Call<'_>) -> Result<Result<GroupId, LifecycleAnswer>, RpcError> {
-    let Decimal(number) = call.arguments.required(0, "groupID")?;
-    let id = u32::try_from(number).ok().and_then(|id| GroupId::try_from(id).ok());
-    Ok(id.ok_or_else(|| {
+    let asked @ Decimal(number) = call.arguments.required(0, "groupID")?;
+    Ok(asked.group().ok_or_else(|| {
         let message = format!("groupID is {number}; accepted is 1 to 32767");
         LifecycleAnswer::new(LifecycleCode::Parameters, message)
     }))
@@ -82,7 +81,7 @@ pub(super) fn recover(call: &Call<'_>) -> Answer {
     change(call, |lifecycle, group| lifecycle.recover(group))
 }
 
-/// `queryGroupStatus`, which is open to every client. The reason can name files of the node, so only administrators get it.
+/// `queryGroupStatus`, which needs no administrator. The reason can name files of the node, so only administrators get it.
 pub(super) fn status(call: &Call<'_>) -> Answer {
     let lifecycle = lifecycle(call)?;
     let group = match group(call)? {

@@ -22,8 +22,8 @@ pub(crate) use pushed::Submitted;
 
 use crate::work::Work::{self, Async, Compute, Now, Read};
 
-/// The methods and how each is answered.
-pub(crate) static METHODS: &[(&str, Work)] = &[
+/// The methods about the node, and how each is answered.
+pub(crate) static OF_NODE: &[(&str, Work)] = &[
     ("getClientVersion", Now(node::client_version)),
     ("getGroupList", Now(node::group_list)),
     ("getNodeIDList", Now(node::node_ids)),
@@ -32,6 +32,10 @@ pub(crate) static METHODS: &[(&str, Work)] = &[
     ("queryPeers", Now(node::configured_peers)),
     ("addPeers", Now(node::change_peers)),
     ("erasePeers", Now(node::change_peers)),
+];
+
+/// The methods about the group in the first parameter.
+pub(crate) static OF_GROUP: &[(&str, Work)] = &[
     ("getGroupPeers", Now(node::group_peers)),
     ("getSealerList", Now(node::sealers)),
     ("getEpochSealersList", Now(node::sealers)),

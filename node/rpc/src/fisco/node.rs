@@ -48,11 +48,11 @@ pub(super) fn client_version(call: &Call<'_>) -> Answer {
     })
 }
 
-/// `getGroupList`, without the groups that the client may not read.
+/// `getGroupList`, without the groups that refuse the client.
 pub(super) fn group_list(call: &Call<'_>) -> Answer {
-    let mut groups = call.session.context.node.groups();
-    groups.retain(|id| call.session.may_read(*id) != Some(false));
-    call.answer(&groups)
+    let verdicts = call.session.verdicts();
+    let admitting = verdicts.filter_map(|(id, verdict)| verdict.is_ok().then_some(id));
+    call.answer(&admitting.collect::<Vec<_>>())
 }
 
 /// `getNodeIDList`: this node and its peers. The group that it names does not matter.

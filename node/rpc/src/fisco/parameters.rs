@@ -15,20 +15,16 @@ use crate::types::Quantity;
 
 /// The group that the first parameter names.
 pub(crate) fn group(call: &Call<'_>) -> Result<Arc<dyn GroupBackend>, RpcError> {
-    let Decimal(number) = call.arguments.required(0, "groupID")?;
-    let found = i64::try_from(number).unwrap_or(i64::MAX);
-    let id = u32::try_from(number)
-        .ok()
-        .and_then(|id| GroupId::try_from(id).ok())
-        .ok_or_else(|| error::no_group(found))?;
+    let number: Decimal = call.arguments.required(0, "groupID")?;
+    let id = number.group().ok_or_else(|| error::no_group(number.0))?;
     call.session.group_of(id).map_err(error::group)
 }
 
 /// The id in the first parameter, if it is one. It reads no further, and accepts what [`group`] accepts.
 pub(crate) fn named_group(params: Option<&str>) -> Option<GroupId> {
     let first = params?.trim_start().strip_prefix('[')?;
-    let Decimal(number) = Decimal::deserialize(&mut serde_json::Deserializer::from_str(first)).ok()?;
-    GroupId::try_from(u32::try_from(number).ok()?).ok()
+    let number = Decimal::deserialize(&mut serde_json::Deserializer::from_str(first));
+    number.ok()?.group()
 }
 
 /// The height that a parameter names.
@@ -84,6 +80,13 @@ pub(super) fn mined_receipt(call: &Call<'_>, group: &dyn GroupBackend) -> Result
 /// A number: JSON, decimal text, or hex text with `0x`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Decimal(pub(crate) u64);
+
+impl Decimal {
+    /// The group with this number, if there can be one.
+    pub(crate) fn group(self) -> Option<GroupId> {
+        GroupId::try_from(u32::try_from(self.0).ok()?).ok()
+    }
+}
 
 struct DecimalVisitor;
 

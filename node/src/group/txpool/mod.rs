@@ -12,6 +12,7 @@
 mod account;
 mod admission;
 mod cost;
+mod exemption;
 mod limits;
 mod offer;
 mod pool;

@@ -10,6 +10,7 @@ use rayon::prelude::*;
 
 use super::admission::{Admission, PoolError};
 use super::cost::Cost;
+use super::exemption::{Allowances, has_form_of_a_node};
 use super::limits::PoolLimits;
 use super::offer::Offer;
 use super::pool::{Pool, PoolSize};
@@ -26,6 +27,8 @@ pub type OnEntered = Box<dyn Fn(&[RecoveredTransaction], Origin) + Send + Sync>;
 pub struct TxPool {
     admission: Admission,
     pool: Mutex<Pool>,
+    /// Locked only under the lock of `pool`.
+    allowances: Mutex<Allowances>,
     clock: Clock,
     metrics: Metrics,
     on_entered: OnEntered,
@@ -51,6 +54,7 @@ impl TxPool {
         Self {
             admission,
             pool: Mutex::new(Pool::new(limits)),
+            allowances: Mutex::default(),
             clock,
             metrics,
             on_entered,
@@ -77,15 +81,22 @@ impl TxPool {
         let mut pool = self.lock();
         let state = ledger.state_latest();
         let permission = SendPermission::of(&state);
-        let from_node = origin == Origin::OWN || !origin.is_ours();
         let answers = admitted
             .into_iter()
             .map(|admitted| {
                 let recovered = admitted?;
                 let hash = recovered.transaction.hash();
-                let denied = permission.clone().and_then(|it| it.check(&recovered, from_node));
-                if let Some(reason) = denied.map_err(|error| PoolError::State(error.to_string()))? {
-                    return Err(reason.into());
+                let denied = |from_node| {
+                    let denied = permission.clone().and_then(|it| it.check(&recovered, from_node));
+                    denied.map_err(|error| PoolError::State(error.to_string()))
+                };
+                // A copy of one that waits already costs no allowance.
+                if let Some(reason) = denied(false)? {
+                    let is_of_a_node = has_form_of_a_node(&recovered.transaction) && denied(true)?.is_none();
+                    let is_allowed = || self.allowances.lock().take(origin, &ledger.head().next_sealers, now_ms);
+                    if !(is_of_a_node && (pool.contains(&hash) || is_allowed())) {
+                        return Err(reason.into());
+                    }
                 }
                 self.admission.used.check_id(&recovered)?;
                 self.admission

@@ -1,6 +1,6 @@
 //! A small chain in memory: real blocks, transactions and receipts, and answers instead of an EVM.
 
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, RwLock};
 use std::time::Duration;
 
@@ -56,6 +56,9 @@ pub(crate) struct MemoryGroup {
     /// How often all receipts of a block were read.
     pub(crate) receipt_reads: AtomicUsize,
     pub(crate) readers: RwLock<Grantees>,
+    /// Whether it has an allowlist, which lacks every client.
+    pub(crate) has_allowlist: AtomicBool,
+    pub(crate) requests_per_second: RwLock<Option<u32>>,
 }
 
 impl MemoryGroup {
@@ -91,6 +94,8 @@ impl MemoryGroup {
             peer_lag: AtomicU64::new(0),
             receipt_reads: AtomicUsize::new(0),
             readers: RwLock::default(),
+            has_allowlist: AtomicBool::new(false),
+            requests_per_second: RwLock::default(),
         }
     }
 
@@ -214,6 +219,14 @@ impl GroupBackend for MemoryGroup {
 
     fn hash_fn(&self) -> HashFn {
         suite().hash_fn()
+    }
+
+    fn allows(&self, _: Option<&NodeId>) -> bool {
+        !self.has_allowlist.load(Ordering::Relaxed)
+    }
+
+    fn requests_per_second(&self) -> Option<u32> {
+        *self.requests_per_second.read().unwrap()
     }
 
     fn readers(&self) -> Grantees {

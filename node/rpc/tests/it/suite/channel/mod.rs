@@ -1,5 +1,6 @@
 //! The channel port, with a client that writes frames by hand.
 
+mod admission;
 mod events;
 mod hostile;
 mod requests;
@@ -15,7 +16,8 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-use super::server::{TestServer, config, soon, try_start};
+use super::chain::MemoryGroup;
+use super::server::{TestServer, config, node, soon, start_with};
 use super::transport::tls;
 
 const RPC: u16 = 0x12;
@@ -51,6 +53,7 @@ impl ListenerTls for OneClient {
 
 struct Channel {
     server: TestServer,
+    groups: Vec<Arc<MemoryGroup>>,
     tls: Arc<OneClient>,
     connector: TlsConnector,
 }
@@ -66,14 +69,20 @@ impl Channel {
             listen: "127.0.0.1:0".parse().unwrap(),
             tls: Arc::clone(&tls) as _,
         });
-        let server = try_start(ServeConfig {
+        let (first, node) = node();
+        let groups = node.groups.values().cloned().collect();
+        let config = ServeConfig {
             channel,
             ..config(limits)
-        })
-        .await
-        .unwrap();
+        };
+        let server = start_with(config, first, node).await.unwrap();
         let connector = TlsConnector::from(Arc::new(client));
-        Self { server, tls, connector }
+        Self {
+            server,
+            groups,
+            tls,
+            connector,
+        }
     }
 
     /// An application that has agreed on this version; at 1 it has sent nothing.

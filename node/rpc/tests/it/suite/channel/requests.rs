@@ -5,7 +5,8 @@ use althing_types::{FiscoRequest, RecoveredTransaction};
 use serde_json::json;
 
 use super::super::chain::{NEVER_ENDS, RICH};
-use super::super::transactions::{fisco, fisco_request};
+use super::super::transactions::{fisco, fisco_request, suite};
+use super::super::verifier::{receipts_root, transactions_root};
 use super::{Application, Channel, HANDSHAKE, HEARTBEAT, RPC, TOPICS, request};
 
 const RECEIPT: u16 = 0x1000;
@@ -56,6 +57,7 @@ async fn methods_and_batches_are_answered_as_over_http() {
         request("eth_subscribe", json!(["newHeads"])),
         "{".into(),
         "[]".into(),
+        "[5]".into(),
     ] {
         let (_, over_http) = channel.server.post("/", body.clone()).await;
         assert_eq!(application.ask(RPC, &body).await.json(), over_http, "{body}");
@@ -76,6 +78,31 @@ async fn receipt_is_pushed_with_the_seq_of_its_request() {
     assert_eq!(
         pushed.json(),
         channel.server.result("getTransactionReceipt", asked).await
+    );
+}
+
+#[tokio::test]
+async fn pushed_receipt_has_the_proofs_that_were_asked_for() {
+    let (channel, hash) = (Channel::start(Limits::default()).await, suite().hash_fn());
+    let (mut application, sent) = (channel.connect(3).await, fisco(fisco_request(2)));
+    let asked = request("sendRawTransactionAndGetProof", json!([1, sent.transaction.raw()]));
+    let answer = application.ask(RPC, asked).await.json();
+    let head = channel.server.group.commit(vec![fisco(fisco_request(3)), sent]);
+    let receipt = application.next().await.json();
+    let block = channel
+        .server
+        .result("getBlockByHash", json!([1, head.hash, false]))
+        .await;
+    let root = transactions_root(
+        &receipt["transactionIndex"],
+        &answer["result"],
+        &receipt["txProof"],
+        hash,
+    );
+    assert_eq!(block["transactionsRoot"], root);
+    assert_eq!(
+        block["receiptsRoot"],
+        receipts_root(&receipt, &receipt["receiptProof"], hash)
     );
 }
 
