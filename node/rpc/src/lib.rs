@@ -18,6 +18,7 @@
 //! - Invariant: a transaction, a receipt, code or events are read in `blocking` only, because a client chooses their size.
 //! - Invariant: answers are never cut. An oversized answer becomes an error that states the limit.
 
+mod adapter;
 mod administration;
 mod admission;
 pub mod amop;

@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tower_http::cors::{AllowOrigin, Any, CorsLayer};
 
+use crate::adapter::Dispatch;
 use crate::backend::NodeBackend;
 use crate::body::BODY_PERMITS;
 use crate::channel::{ChannelConfig, ChannelListener};
@@ -34,7 +35,6 @@ use crate::permits::{ClientId, PermitPool};
 use crate::result_buffer::ResultBuffers;
 use crate::session::ListenerContext;
 use crate::token::AdminToken;
-use crate::transport::Dispatch;
 use crate::unread::ClientBacklogs;
 
 /// One listener.

@@ -82,7 +82,7 @@ async fn subscriptions_and_filters_end_with_the_permission() {
             other => assert!(other.is_ping(), "{other}"),
         }
     };
-    assert!(frame.reason.contains("permission read"), "{frame}");
+    assert!(frame.reason.contains("may no longer read"), "{frame}");
     let changes = ask(&server, &request("eth_getFilterChanges", &json!([filter]))).await;
     assert_eq!(changes["error"]["code"], 4100, "{changes}");
 }
