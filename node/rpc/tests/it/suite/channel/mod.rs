@@ -3,6 +3,7 @@
 mod admission;
 mod events;
 mod hostile;
+mod readers;
 mod requests;
 
 use std::sync::Arc;
