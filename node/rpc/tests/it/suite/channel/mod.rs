@@ -1,5 +1,6 @@
 //! The channel port, with a client that writes frames by hand.
 
+mod admission;
 mod events;
 mod hostile;
 mod readers;
@@ -17,7 +18,6 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 use super::chain::MemoryGroup;
-use super::node::MemoryNode;
 use super::server::{TestServer, config, node, soon, start_with};
 use super::transport::tls;
 
@@ -54,17 +54,13 @@ impl ListenerTls for OneClient {
 
 struct Channel {
     server: TestServer,
+    groups: Vec<Arc<MemoryGroup>>,
     tls: Arc<OneClient>,
     connector: TlsConnector,
 }
 
 impl Channel {
     async fn start(limits: Limits) -> Self {
-        let (first, node) = node();
-        Self::start_on(limits, first, node).await
-    }
-
-    async fn start_on(limits: Limits, first: Arc<MemoryGroup>, node: MemoryNode) -> Self {
         let (server, client) = tls(&[&rustls::version::TLS12]);
         let tls = Arc::new(OneClient {
             config: Arc::new(server),
@@ -74,13 +70,20 @@ impl Channel {
             listen: "127.0.0.1:0".parse().unwrap(),
             tls: Arc::clone(&tls) as _,
         });
+        let (first, node) = node();
+        let groups = node.groups.values().cloned().collect();
         let config = ServeConfig {
             channel,
             ..config(limits)
         };
         let server = start_with(config, first, node).await.unwrap();
         let connector = TlsConnector::from(Arc::new(client));
-        Self { server, tls, connector }
+        Self {
+            server,
+            groups,
+            tls,
+            connector,
+        }
     }
 
     /// An application that has agreed on this version; at 1 it has sent nothing.

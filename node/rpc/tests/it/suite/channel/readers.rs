@@ -1,23 +1,18 @@
 //! The permission read on the channel, for an application whose certificate is valid and has no entry.
 
-use std::sync::Arc;
-
 use althing_rpc::{Limits, method_names};
 use althing_types::permissions::Grantees;
 use serde_json::json;
 
-use super::super::server::node;
 use super::{Channel, RPC, TOPICS, events, request};
 
 #[tokio::test]
 async fn closed_groups_give_no_answer_event_or_block() {
-    let (first, node) = node();
-    let groups: Vec<_> = node.groups.values().map(Arc::clone).collect();
-    let channel = Channel::start_on(Limits::default(), first, node).await;
+    let channel = Channel::start(Limits::default()).await;
     let mut application = channel.connect(3).await;
     application.send(TOPICS, 1, r#"["_block_notify_1"]"#).await;
     application.is_served().await;
-    for group in &groups {
+    for group in &channel.groups {
         *group.readers.write().unwrap() = Grantees::new([]).unwrap();
     }
     channel.server.group.commit(vec![]);
