@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use althing_governance::{GovernanceRefusal, check_setting};
 use althing_types::config::{ChainConfig, ChainSettings, GroupConfig, NodeConfig, render_group_config};
 use althing_types::{Genesis, GroupId};
 use anyhow::{Context, bail, ensure};
@@ -9,8 +10,6 @@ use anyhow::{Context, bail, ensure};
 use super::scan::{Found, Identity, NodeFolder};
 use super::settings::{Converted, entries};
 
-/// A Group's least `gasLimit`, which votes need. FISCO accepts less.
-const GAS_LIMIT_MIN: u64 = 10_000_000;
 /// Characters that are kept of an agency's name, which leaves room for a prefix and a number.
 const NAME_CHARACTERS: usize = 28;
 
@@ -36,6 +35,8 @@ pub(super) struct Node<'a> {
 #[derive(Debug)]
 pub(super) struct Group {
     pub(super) genesis: Genesis,
+    /// None if the default replaces that of the genesis.
+    pub(super) gas_limit: Option<u64>,
     pub(super) sealers: Vec<String>,
     /// The agencies of the sealers.
     pub(super) seats: Vec<String>,
@@ -85,6 +86,12 @@ impl<'a> Chain<'a> {
                     .push((folder, genesis, config));
             }
         }
+        if let Some(folder) = found.nodes.iter().find(|it| !it.config.value.whitelist.is_empty()) {
+            chain.warnings.push(format!(
+                "{}: certificate_whitelist is dropped on all nodes, so each admits every node of the consortium; list the new nodeIDs in spec.p2p.allow",
+                folder.config.file
+            ));
+        }
         ensure!(
             !groups.is_empty(),
             "neither {} nor another node has a conf/group.N.genesis; copy it from the node",
@@ -117,10 +124,10 @@ impl<'a> Chain<'a> {
 
     fn group(&mut self, members: &[Member<'_>], certificates: &'a [Identity]) -> anyhow::Result<Group> {
         let (_, first, _) = members.first().context("a group has no node")?;
-        let (mut genesis, file, mut lost) = (first.value.clone(), &first.file, first.lost.clone());
+        let (genesis, file, mut lost) = (first.value.clone(), &first.file, first.lost.clone());
         if let Some((_, other, _)) = members.iter().find(|(_, other, _)| other.value != genesis) {
             bail!(
-                "{file} and {} differ, so these nodes are not in one group; copy the right file over the other",
+                "{file} and {} differ, so these nodes are not in one group; import each chain separately, from a folder of its own",
                 other.file
             );
         }
@@ -155,14 +162,24 @@ impl<'a> Chain<'a> {
         let mut seats: Vec<_> = sealers.iter().map(|node| node.agency.clone()).collect();
         seats.sort();
         seats.dedup();
-        if genesis.gas_limit < GAS_LIMIT_MIN {
+        // FISCO accepts less gas than votes need.
+        let unfit = check_setting("tx_gas_limit", &genesis.gas_limit.to_string()).err();
+        if let Some(GovernanceRefusal::Config { value, accepted, .. }) = &unfit {
             lost.push(format!(
-                "tx.gas_limit={}: votes need {GAS_LIMIT_MIN}",
-                genesis.gas_limit
+                "tx.gas_limit={value}: accepted is {accepted}, so the default applies"
             ));
-            genesis.gas_limit = GAS_LIMIT_MIN;
+        }
+        if members
+            .iter()
+            .any(|(_, _, config)| !config.value.sdk_allowlist.is_empty())
+        {
+            self.warnings.push(format!(
+                "group {} has an sdk_allowlist, so it refuses all applications until groups.yaml lists their new keys, which althing sdk prints",
+                genesis.group_id
+            ));
         }
         Ok(Group {
+            gas_limit: unfit.is_none().then_some(genesis.gas_limit),
             settings: local_settings(&genesis, members, &mut lost),
             sealers: sealers.iter().map(|node| node.name.clone()).collect(),
             observers: others

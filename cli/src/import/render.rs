@@ -2,20 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use althing_operator::controller::node::is_setting;
 use althing_operator::manifest::SourceFile;
-use althing_types::config::{NodeConfig, render_node_config};
+use althing_types::config::{GroupConfig, NodeConfig, render_node_config};
 use althing_types::genesis::{ConsensusKind, StateKind};
 
 use super::NOT_CONVERTED;
 use super::chain::{Chain, Group, Node};
 use super::settings::entries;
 
-/// The keys of FISCO's `config.ini` that a Node's `spec.settings` takes.
-const NODE_SETTINGS: &[&str] = &[
-    "flow_control.",
-    "network_security.check_cert_issuer",
-    "p2p.max_nodes_limit",
-];
+const PAUSE: &str = "consensus.min_block_generation_time";
 
 /// `name` is that of the consortium and of its namespace.
 pub(super) fn files(chain: &Chain<'_>, name: &str) -> Vec<SourceFile> {
@@ -63,6 +59,7 @@ fn consortium(chain: &Chain<'_>, name: &str) -> String {
 # {NOT_CONVERTED}
 # This namespace holds the keys of all agencies. docs/operations/start.md gives each its own.
 {head}  # With the old id, anybody can send the old ledger's transactions again here. Choose another, or give the applications new accounts.
+  # It cannot change after the first start.
   chainId: {id}
   cryptography: {edition}
   registrar:
@@ -98,8 +95,12 @@ fn node(node: &Node<'_>, namespace: &str) -> String {
     };
     let written = |config: &NodeConfig| entries(&render_node_config(config).unwrap_or_default());
     let (mut settings, defaults) = (written(config), written(&NodeConfig::default()));
-    settings
-        .retain(|key, value| NODE_SETTINGS.iter().any(|it| key.starts_with(it)) && defaults.get(key) != Some(value));
+    settings.retain(|name, value| {
+        let is_taken = name
+            .split_once('.')
+            .is_some_and(|(section, key)| is_setting(section, key));
+        is_taken && defaults.get(name) != Some(value)
+    });
     let (level, megabytes) = (config.log.level, config.log.max_file_mb);
     format!("{text}  log:\n    level: {level:?}\n    maxFileSizeMb: {megabytes}\n")
         + &map("  settings:\n", "    ", &settings)
@@ -114,13 +115,15 @@ fn group(chain: &Chain<'_>, group: &Group, name: &str) -> String {
     let sealers = group.sealers.join(", ");
     let kind = match genesis.consensus.kind {
         ConsensusKind::Raft => "Raft",
-        _ => "PBFT",
+        ConsensusKind::Pbft => "PBFT",
+        ConsensusKind::Aura => "Aura",
     };
-    let (transactions, timeout_ms, gas) = (
-        genesis.consensus.max_transactions,
-        genesis.consensus.timeout_ms,
-        genesis.gas_limit,
-    );
+    let (transactions, timeout_ms) = (genesis.consensus.max_transactions, genesis.consensus.timeout_ms);
+    let step = genesis.consensus.step_ms;
+    let step = step.map_or_else(String::new, |ms| format!("      stepDuration: {ms}ms\n"));
+    let gas = group
+        .gas_limit
+        .map_or_else(String::new, |gas| format!("    gasLimit: {gas}\n"));
     let state = match genesis.state {
         StateKind::Storage => "Storage",
         StateKind::Mpt => "MPT",
@@ -147,9 +150,8 @@ fn group(chain: &Chain<'_>, group: &Group, name: &str) -> String {
       type: {kind}
       maxTransactions: {transactions}
       timeout: {timeout_ms}ms
-    state: {state}
-    gasLimit: {gas}
-    # The agencies of the sealers vote on members and limits. FISCO begins without a committee, so that any account may change them.
+{step}    state: {state}
+{gas}    # The agencies of the sealers vote on members and limits. FISCO begins without a committee, so that any account may change them.
     committee:
       seats:
 {seats}      threshold: 50
@@ -169,6 +171,12 @@ fn group(chain: &Chain<'_>, group: &Group, name: &str) -> String {
                 .observers
                 .iter()
                 .map(|node| format!("      - {{node: {node}, role: Observer, change: 1}}\n")),
+        );
+    }
+    if let Some(pause) = group.settings.get(PAUSE) {
+        let default = GroupConfig::default().min_block_generation_ms;
+        text += &format!(
+            "  # {PAUSE} is {pause} ms, as on the old chain. Remove it for the default, {default} ms between blocks.\n"
         );
     }
     text + &map("  local:\n    settings:\n", "      ", &group.settings)

@@ -11,6 +11,7 @@ use althing_types::{Genesis, NodeId};
 use anyhow::{Context, anyhow, bail, ensure};
 use x509_parser::pem::parse_x509_pem;
 
+use super::render::printable;
 use super::settings::{self, Converted};
 
 /// Enough for agency, tool, package, host and node.
@@ -51,8 +52,12 @@ pub(super) fn scan(folder: &Path) -> anyhow::Result<Found> {
     ensure!(
         !found.nodes.is_empty(),
         "{} has no folder of a node, with config.ini and conf; name the folder that build_chain.sh wrote (nodes), or one with the \
-         packages of the generator's --build_install_package",
-        folder.display()
+         packages of the generator's --build_install_package{}",
+        folder.display(),
+        found
+            .warnings
+            .first()
+            .map_or_else(String::new, |warning| format!(". {}", printable(warning)))
     );
     Ok(found)
 }
@@ -80,7 +85,12 @@ impl Found {
                 folder.display()
             );
             // A link may lead to a node twice, or in a circle.
-            if path.is_dir() && !path.is_symlink() && !name.starts_with('.') && depth < DEPTH_MAX {
+            if path.is_dir() && path.is_symlink() {
+                let link = path.display();
+                self.warnings.push(format!(
+                    "{link} is a link and is not followed; copy its folder there if it has nodes"
+                ));
+            } else if path.is_dir() && !name.starts_with('.') && depth < DEPTH_MAX {
                 self.visit(&path, depth + 1)?;
             } else if name.trim_start_matches("gm").starts_with("cert_") && name.ends_with(".crt") {
                 self.certificates.push(read_identity(&path, &path)?);

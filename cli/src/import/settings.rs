@@ -4,9 +4,10 @@
 
 use std::collections::BTreeMap;
 
+use althing_operator::controller::node::is_setting;
 use althing_types::Genesis;
 use althing_types::config::{
-    ConfigError, GroupConfig, NodeConfig, group_settings, parse_group_config, parse_node_config,
+    ConfigError, GroupConfig, NodeConfig, Setting, group_settings, parse_group_config, parse_node_config,
 };
 use althing_types::genesis::{GenesisError, parse_genesis};
 use althing_types::ini_file::{IniError, IniFile};
@@ -29,11 +30,9 @@ type Reason<'a> = &'a dyn Fn(&str, &str) -> Option<&'static str>;
 
 pub(super) fn node(file: &str, text: &str) -> anyhow::Result<Converted<NodeConfig>> {
     convert(file, text, parse_node_config, &|section, key| match (section, key) {
-        ("chain", "id" | "sm_crypto")
-        | ("flow_control", "limit_req" | "outgoing_bandwidth_limit")
-        | ("log", "level" | "max_log_file_size")
-        | ("p2p", "max_nodes_limit")
-        | ("network_security" | "secure", "check_cert_issuer") => None,
+        ("chain", "id" | "sm_crypto") | ("log", "level" | "max_log_file_size") => None,
+        ("secure", _) if is_setting("network_security", key) => None,
+        _ if is_setting(section, key) => None,
         ("chain", "sm_crypto_channel" | "rsa_crypto_channel") => {
             Some("the channel has standard TLS in both editions; althing sdk writes the certificates")
         }
@@ -53,6 +52,7 @@ pub(super) fn node(file: &str, text: &str) -> anyhow::Result<Converted<NodeConfi
 pub(super) fn genesis(file: &str, text: &str) -> anyhow::Result<Converted<Genesis>> {
     convert(file, text, parse_genesis, &|section, key| match (section, key) {
         ("consensus", "consensus_type" | "max_trans_num" | "block_tx_count_limit" | "consensus_timeout" | "node.N")
+        | ("consensus", "step_duration")
         | ("state", "type")
         | ("tx", "gas_limit")
         | ("group", "id" | "timestamp") => None,
@@ -67,12 +67,17 @@ pub(super) fn genesis(file: &str, text: &str) -> anyhow::Result<Converted<Genesi
 
 pub(super) fn group(file: &str, text: &str) -> anyhow::Result<Converted<GroupConfig>> {
     let mut known = group_settings();
-    known.retain(|setting| !["", "Ignored."].contains(&setting.meaning));
+    known.retain(has_effect);
     convert(file, text, parse_group_config, &|section, key| {
         let section = if section == "txpool" { "tx_pool" } else { section };
         let is_known = known.iter().any(|it| it.section == section && it.key == key);
         (!is_known).then_some(UNKNOWN)
     })
+}
+
+/// The node also accepts keys of FISCO's that it keeps nowhere. Those have no default, and of the others only limits and lists lack one.
+fn has_effect(setting: &Setting) -> bool {
+    setting.default.is_some() || ["flow_control", "sdk_allowlist"].contains(&setting.section)
 }
 
 /// The entries of a file that the node's writer made, by `section.key`.
@@ -189,4 +194,17 @@ fn lost(file: &IniFile, unfit: &BTreeMap<usize, String>, reason: Reason<'_>) -> 
 fn listed(key: &str) -> String {
     let prefix = key.rsplit_once('.').filter(|(_, index)| index.parse::<u32>().is_ok());
     prefix.map_or_else(|| key.to_owned(), |(prefix, _)| format!("{prefix}.N"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn keys_with_an_effect_are_those_that_the_reference_explains() {
+        for setting in group_settings() {
+            let is_explained = !["", "Ignored."].contains(&setting.meaning);
+            assert_eq!(has_effect(&setting), is_explained, "{setting:?}");
+        }
+    }
 }

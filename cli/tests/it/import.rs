@@ -61,7 +61,8 @@ fn settings_of_build_chain_are_carried_over_or_named() {
         "#   plugin.motto=a\\u{2028}kind: Secret: ",
     ];
     let text = imported(folder.path(), &words);
-    assert!(!text.contains("hush") && !text.contains("warning"), "{text}");
+    assert!(!text.contains("hush") && text.matches("warning").count() == 1, "{text}");
+    assert!(text.contains("warning: group 2 has an sdk_allowlist"), "{text}");
     assert_eq!(text.matches("p2p.node.N").count(), 1);
 }
 
@@ -75,6 +76,43 @@ fn rpbft_becomes_pbft_with_a_line() {
             "consensus_type=rpbft: there is no rPBFT",
             "[node-2]\n    consensus:\n      type: PBFT",
         ],
+    );
+}
+
+#[test]
+fn aura_stays_and_too_little_gas_becomes_the_default() {
+    let folder = tempfile::tempdir().unwrap();
+    build_chain(&folder.path().join("old"), "aura\nstep_duration=2");
+    let conf = folder.path().join("old/10.0.0.2/node0/conf");
+    replace(&conf.join("group.2.genesis"), "300000000", "100000");
+    write(
+        &conf.join("group.2.ini"),
+        "[consensus]\nmin_block_generation_time=500\n",
+    );
+    let words = [
+        "type: Aura",
+        "stepDuration: 2000ms",
+        "10000000 gas",
+        "is 500 ms, as on the old chain",
+    ];
+    let text = imported(folder.path(), &words);
+    assert_eq!(text.matches("gasLimit").count(), 1, "{text}");
+}
+
+#[test]
+fn dropped_whitelist_and_skipped_link_are_warned_of() {
+    let folder = tempfile::tempdir().unwrap();
+    let old = folder.path().join("old");
+    fs::create_dir(&old).unwrap();
+    std::os::unix::fs::symlink(folder.path(), old.join("host")).unwrap();
+    assert!(import(folder.path()).err.contains("host is a link"));
+    build_chain(&old, "pbft");
+    let list = format!("[certificate_whitelist]\ncal.0={}\n[log]", "ab".repeat(64));
+    replace(&folder.path().join(NODE).join("config.ini"), "[log]", &list);
+    let err = import(folder.path()).err;
+    assert!(
+        err.contains("host is a link") && err.contains("certificate_whitelist is dropped"),
+        "{err}"
     );
 }
 
@@ -114,12 +152,7 @@ fn bad_folder_is_refused_with_its_file_and_a_remedy() {
         ),
         ("config.ini", "[log]", "[log", "accepted are [section]"),
         ("conf/node.crt", "MII", "!", "copy the file from the node again"),
-        (
-            "conf/group.1.genesis",
-            "=500",
-            "=501",
-            "copy the right file over the other",
-        ),
+        ("conf/group.1.genesis", "=500", "=501", "import each chain separately"),
         ("conf/group.1.genesis", "node.1=", "node.1=x", "accepted is a nodeID"),
         ("conf/group.1.genesis", "pbft", "pow", "accepted is pbft"),
     ] {

@@ -8,4 +8,5 @@ pub mod validate;
 
 pub use external::{Acceptance, accept};
 pub use plan::{Listener, NodeFacts, OwnNode, identity, plan};
+pub use settings::is_setting;
 pub use validate::{NodeForm, OwnNodeSpec, ValidatedNode, external_id, validate};

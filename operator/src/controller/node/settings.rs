@@ -20,20 +20,26 @@ static KEYS: LazyLock<Vec<Setting>> = LazyLock::new(|| {
     node_settings().into_iter().filter(is_limit).collect()
 });
 
+fn setting(section: &str, key: &str) -> Option<&'static Setting> {
+    let is_named = |known: &str| {
+        known
+            .strip_suffix('N')
+            .map_or(known == key, |list| key.starts_with(list))
+    };
+    KEYS.iter().find(|it| it.section == section && is_named(&it.key))
+}
+
+/// Whether a Node's `spec.settings` takes this key of `config.ini`.
+pub fn is_setting(section: &str, key: &str) -> bool {
+    setting(section, key).is_some()
+}
+
 /// The node's defaults with these settings, as the node's own reader understands them.
 pub(super) fn node_config(settings: &BTreeMap<String, String>) -> Outcome<NodeConfig> {
     if settings.is_empty() {
         return Ok(NodeConfig::default());
     }
-    let section_of = |section: &str, key: &str| {
-        let is_named = |known: &str| {
-            known
-                .strip_suffix('N')
-                .map_or(known == key, |list| key.starts_with(list))
-        };
-        let found = KEYS.iter().find(|it| it.section == section && is_named(&it.key));
-        found.map(|it| it.section)
-    };
+    let section_of = |section: &str, key: &str| setting(section, key).map(|it| it.section);
     let refuse = |field: &str| {
         let keys: Vec<_> = KEYS.iter().map(|it| format!("{}.{}", it.section, it.key)).collect();
         let accepted = format!(
