@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use serde_json::json;
 
 use crate::name::AgencyName;
+use crate::plan::FileDigest;
 
 /// The settings of java-sdk.
 pub const CONFIG: &str = "config.toml";
@@ -27,8 +28,22 @@ pub fn heading(agency: &AgencyName) -> String {
 /// The `config.toml` of a folder at the absolute path `folder`. java-sdk connects to every one of `peers`, which [`peer`] formats.
 pub fn config(agency: &AgencyName, folder: &str, peers: &[String]) -> String {
     // JSON's strings and lists are TOML's too.
-    let (heading, folder, peers) = (heading(agency), json!(folder), json!(peers));
-    format!("{heading}\n[cryptoMaterial]\ncertPath = {folder}\n\n[network]\n{PEERS}{peers}\n")
+    let (folder, peers) = (json!(folder), json!(peers));
+    let settings = format!("\n[cryptoMaterial]\ncertPath = {folder}\n\n[network]\n{PEERS}{peers}\n");
+    format!("{}{}\n{settings}", heading(agency), checksum(&settings))
+}
+
+/// Whether a text is as [`config`] wrote it, for whichever folder and peers.
+pub fn is_unedited(agency: &AgencyName, config: &str) -> bool {
+    let parts = config.strip_prefix(&heading(agency));
+    let parts = parts.and_then(|rest| rest.split_once('\n'));
+    parts.is_some_and(|(line, settings)| line == checksum(settings))
+}
+
+/// Other values cannot tell an edit: addresses change, and folders move.
+fn checksum(settings: &str) -> String {
+    let digits: String = FileDigest::of(settings).0.to_string().chars().take(18).collect();
+    format!("# Checksum of the lines below, which tells an edit: {digits}")
 }
 
 /// The peers of a text that [`config`] wrote; none if it cannot be read.

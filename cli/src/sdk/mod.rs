@@ -95,9 +95,9 @@ impl SdkFolder {
             self.agency
         );
         let mut files = self.credentials.clone();
-        if config.is_some_and(|text| *text != sdk::config(&self.agency, path, &sdk::peers(text))) {
+        if config.is_some_and(|text| !sdk::is_unedited(&self.agency, text)) {
             output::line_to_stderr(&format!(
-                "althing: {} was edited and stays as it is; it needs certPath = {} and peers = {}",
+                "althing: {} was edited and stays as it is; a new one would have certPath = {} and peers = {}",
                 sdk::CONFIG,
                 json!(path),
                 json!(self.peers)
@@ -145,10 +145,13 @@ impl SdkFolder {
                  nodes       {}\n\
                  valid until {}; run this command again before then\n\
                  public key  {public_key} (for sdk_allowlist)\n\n\
-                 {steps}In Java: BcosSDK.build({}).getClient(GROUP_NUMBER)\n",
+                 {steps}A new application in Java: BcosSDK.build({}).getClient(GROUP_NUMBER)\n\
+                 An existing one keeps its own config.toml, because this one has no [account], [[amop]] or [threadPool].\n\
+                 Give it ca.crt, sdk.crt and sdk.key in place of its old ones, and set peers = {}\n",
                 peers.join(", "),
                 not_after.strftime("%Y-%m-%d"),
-                json!(config)
+                json!(config),
+                json!(peers)
             )),
         }
     }
@@ -207,6 +210,16 @@ mod tests {
         let found = read(&out).unwrap();
         assert_eq!((&*found[sdk::CONFIG], &*found[sdk::CERTIFICATE]), (&*edited, "third"));
         assert_eq!(fs::read_dir(&out).unwrap().count(), FILES.len());
+    }
+
+    #[test]
+    fn edited_peers_stay_and_a_moved_folder_gets_its_new_path() {
+        let first = folder("a", "first").changes("", "/old", &Files::new()).unwrap();
+        let moved = folder("a", "second").changes("", "/new", &first).unwrap();
+        assert!(moved[sdk::CONFIG].contains("certPath = \"/new\""));
+        let edited = Files::from([(sdk::CONFIG.to_owned(), first[sdk::CONFIG].replace("first", "mine"))]);
+        let renewed = folder("a", "second").changes("", "/old", &edited).unwrap();
+        assert!(!renewed.contains_key(sdk::CONFIG) && renewed.contains_key(sdk::KEY));
     }
 
     #[test]
