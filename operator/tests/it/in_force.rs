@@ -77,6 +77,18 @@ fn last_good_spec_stays_in_force_when_manifest_turns_invalid() {
     });
 }
 
+#[test]
+fn chain_id_can_change_only_until_a_genesis_has_it() {
+    let edit = |namespace: &mut NamespaceManifests| namespace.consortiums.get_mut("trade").unwrap().spec.chain_id = 7;
+    let (all, mut edge) = running_in_cluster();
+    assert_stays_in_force(&all, &mut edge, "Consortium/trade", edit);
+
+    let (bare, mut edge) = (changed(&all, "trade", |it| it.groups.clear()), MemoryEdge::default());
+    edge.converge(&bare, "trade", now());
+    let plan = edge.plan(&changed(&bare, "trade", edit), "trade", now());
+    assert!(status(&plan, "Consortium/trade").is(ConditionType::Ready));
+}
+
 fn set_limit(namespace: &mut NamespaceManifests, key: &str, value: &str) {
     let settings = &mut namespace.nodes.get_mut("node-0").unwrap().spec.settings;
     settings.insert(key.to_owned(), value.to_owned());

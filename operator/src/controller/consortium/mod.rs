@@ -1,5 +1,6 @@
 //! Consortium: the chain certificates, their rollover, and revocations.
 
+mod chain_id;
 pub mod plan;
 mod rollover;
 pub mod validate;

@@ -37,6 +37,7 @@ pub fn plan(
     keys: &mut Vec<KeyOrder>,
     certificates: &mut Vec<CertificateOrder>,
 ) -> Outcome<ChainFacts> {
+    super::chain_id::check(ctx, &consortium)?;
     let mut waiting = vec![];
     let mut own = vec![];
     for (identity, certificate) in own_certificates(ctx, &consortium, keys, certificates) {
