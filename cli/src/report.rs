@@ -267,7 +267,11 @@ async fn fetch_node(node: LocalNode) -> anyhow::Result<NodeReport> {
         groups.push(member);
     }
     let not_ready = match node.state {
-        ProcessState::Running => client.readiness().await.ok().map(|(_, text)| text.trim().to_owned()),
+        ProcessState::Running => {
+            // It may have become ready since its state was taken.
+            let answer = client.readiness().await.ok().filter(|(is_ready, _)| !is_ready);
+            answer.map(|(_, text)| text.trim().to_owned())
+        }
         ProcessState::Ready | ProcessState::Stopped => None,
     };
     Ok(NodeReport {

@@ -249,7 +249,7 @@ fn initial_permissions(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outco
         let grantees = permissions::resolve(permission, entries, inputs.accounts).map_err(|error| {
             let text = format!("spec.genesis.permissions.{permission}: {error}");
             match error {
-                EntryError::UnknownAgency(_) => Hold::pending(Reason::DependencyNotReady, text),
+                EntryError::UnknownAgency { .. } => Hold::pending(Reason::DependencyNotReady, text),
                 EntryError::Invalid(_) => Hold::stalled(Reason::InvalidSpec, text),
             }
         })?;

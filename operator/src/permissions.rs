@@ -2,7 +2,7 @@
 //!
 //! They differ in one thing. For send and deploy, `agency/NAME` stands for the agency's governance account as an administrator.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::{GenesisPermissions, PermissionName, PermissionStatus};
 use althing_governance::{Governance, Subject};
@@ -10,6 +10,10 @@ use althing_types::Address;
 use althing_types::permissions::{Grantee, Grantees, Permission, PermissionError};
 
 use crate::name::AgencyName;
+use crate::status::abridge_list;
+
+/// The field with which each message about a declared permission begins.
+pub const AGREED_FIELD: &str = "spec.agreed.permissions";
 
 /// The governance accounts of the namespace's Agencies.
 type Accounts = BTreeMap<AgencyName, Address>;
@@ -17,8 +21,8 @@ type Accounts = BTreeMap<AgencyName, Address>;
 /// Why entries cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EntryError {
-    #[error("the governance account of Agency {0} is not known yet")]
-    UnknownAgency(String),
+    #[error("the governance account of Agency {agency} is not known yet; known agencies: {known}")]
+    UnknownAgency { agency: String, known: String },
     #[error(transparent)]
     Invalid(#[from] PermissionError),
 }
@@ -32,11 +36,43 @@ pub fn resolve(
         None => Ok(Grantee::parse(permission, entry)?),
         Some(agency) => {
             let account = accounts.get(agency).copied().map(Grantee::Administrator);
-            account.ok_or_else(|| EntryError::UnknownAgency(agency.to_owned()))
+            account.ok_or_else(|| EntryError::UnknownAgency {
+                agency: agency.to_owned(),
+                known: list(accounts),
+            })
         }
     };
     let entries = entries.iter().map(|entry| grantee(entry.as_ref()));
     Ok(Grantees::new(entries.collect::<Result<Vec<_>, _>>()?)?)
+}
+
+fn list<T>(agencies: &BTreeMap<AgencyName, T>) -> String {
+    abridge_list(agencies.keys()).join(", ")
+}
+
+/// A note on the entries of read that look misspelt. It is no refusal: an agency of another operator may be unknown here, and an agency
+/// can issue certificates of its own.
+pub fn unknown_readers<T>(entries: &[impl AsRef<str>], agencies: &BTreeMap<AgencyName, T>) -> Option<String> {
+    let is_unknown = |grantee: &Grantee| match grantee {
+        Grantee::Agency(agency) => !agencies.contains_key(agency.as_str()),
+        Grantee::Certificate { agency, name } => {
+            let role = name.strip_prefix(agency.as_str());
+            !agencies.contains_key(agency.as_str()) || !matches!(role, Some("-sdk" | "-admin"))
+        }
+        _ => false,
+    };
+    let parsed = entries
+        .iter()
+        .flat_map(|entry| Grantee::parse(Permission::Read, entry.as_ref()));
+    let unknown: BTreeSet<_> = parsed.filter(is_unknown).collect();
+    (!unknown.is_empty()).then(|| {
+        format!(
+            "permission read names {}, which is not known here; if that is a mistake, a vote corrects it. Known agencies: {}; the \
+             certificate of their applications is certificate/AGENCY/AGENCY-sdk",
+            abridge_list(unknown.iter()).join(", "),
+            list(agencies)
+        )
+    })
 }
 
 /// The entries that a genesis gives.
@@ -91,7 +127,10 @@ mod tests {
         let administrator = Grantee::Administrator(Address::repeat_byte(1));
         assert_eq!(text(Permission::Send, "agency/bank"), Ok(administrator.to_string()));
         assert_eq!(describe(&administrator, &accounts), "agency/bank");
-        let unknown = EntryError::UnknownAgency("shop".to_owned());
-        assert_eq!(text(Permission::Deploy, "agency/shop"), Err(unknown));
+        let unknown = text(Permission::Deploy, "agency/shop").unwrap_err().to_string();
+        assert!(
+            unknown.ends_with("shop is not known yet; known agencies: bank"),
+            "{unknown}"
+        );
     }
 }

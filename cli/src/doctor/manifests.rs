@@ -3,6 +3,7 @@
 
 use althing_operator::edge::local::LocalView;
 use althing_operator::governance::Stage;
+use althing_operator::permissions::AGREED_FIELD;
 use althing_operator::status::{ConditionType, ObjectStatus, Reason};
 
 use super::finding::Finding;
@@ -30,6 +31,7 @@ pub(super) fn examine(view: &LocalView) -> anyhow::Result<Vec<Finding>> {
                     "use the group for tests only, or move the coins; a committee, if it has one, can freeze the accounts";
                 Finding::warning(&status.object, "it has a well-known key", &found.message, advice)
             }));
+            findings.extend(missing_permission(&status));
             let in_sync = status.condition(ConditionType::InSync);
             if let Some(missing) = in_sync.filter(|it| it.reason == Reason::RecoveryMissing) {
                 findings.push(Finding::problem(
@@ -42,6 +44,19 @@ pub(super) fn examine(view: &LocalView) -> anyhow::Result<Vec<Finding>> {
         }
     }
     Ok(findings)
+}
+
+/// Its owner believes that the group is closed, or that somebody has a right.
+fn missing_permission(status: &ObjectStatus) -> Option<Finding> {
+    let found = status.condition(ConditionType::InSync)?;
+    (found.reason == Reason::ChainDiffers && found.message.contains(AGREED_FIELD)).then(|| {
+        Finding::warning(
+            &status.object,
+            "a declared permission was not in force at the last althing up",
+            &found.message,
+            "correct the entry, or get the missing votes; then althing up",
+        )
+    })
 }
 
 /// A node whose admission to a group is declared or voted on.
@@ -75,9 +90,27 @@ fn admitted(group: &ObjectStatus) -> impl Iterator<Item = &str> {
 
 #[cfg(test)]
 mod tests {
+    use althing_operator::status::{ConditionStatus, ConditionUpdate, conditions};
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn permission_that_is_not_in_force_is_a_warning() {
+        for (field, is_found) in [("permissions[send]", true), ("members[node-4]", false)] {
+            let mut status: ObjectStatus =
+                serde_json::from_value(json!({"object": {"group": "group-1"}, "conditions": [], "facts": {}})).unwrap();
+            let text = format!("spec.agreed.{field}: it is not known yet");
+            let found = ConditionUpdate::new(
+                ConditionType::InSync,
+                ConditionStatus::False,
+                Reason::ChainDiffers,
+                text,
+            );
+            status.conditions = conditions(&[found], &[], None, jiff::Timestamp::UNIX_EPOCH);
+            assert_eq!(missing_permission(&status).is_some(), is_found);
+        }
+    }
 
     #[test]
     fn only_an_open_change_from_free_is_an_admission() {

@@ -5,6 +5,8 @@ use std::fmt;
 use althing_governance::{Role, Value};
 use serde::{Deserialize, Serialize};
 
+/// Entries of a permission that a sentence spells out.
+const ENTRIES_SHOWN: usize = 8;
 /// Letters of a value that a status holds.
 const VALUE_LETTERS: usize = 64;
 
@@ -83,9 +85,35 @@ pub fn value_text(value: &Value) -> String {
         Value::Text(text) => text.clone(),
         Value::Flag(true) => "Yes".to_owned(),
         Value::Flag(false) => "No".to_owned(),
-        Value::Grantees(grantees) => match grantees.to_string() {
-            text if text.len() <= VALUE_LETTERS => text,
-            _ => format!("{} entries", grantees.entries().len()),
+        Value::Grantees(grantees) => match grantees.entries().len() {
+            0..=ENTRIES_SHOWN => grantees.to_string(),
+            count => format!("{count} entries"),
         },
+    }
+}
+
+/// A value as it fits into a [`Change`].
+pub(super) fn status_text(value: &Value) -> String {
+    match (value, value_text(value)) {
+        (Value::Grantees(grantees), text) if text.len() > VALUE_LETTERS => {
+            format!("{} entries", grantees.entries().len())
+        }
+        (_, text) => text,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_types::Address;
+    use althing_types::permissions::{Grantee, Grantees};
+
+    use super::*;
+
+    #[test]
+    fn voters_read_the_entries_and_a_status_their_number() {
+        let entries = [1, 2].map(|byte| Grantee::Account(Address::repeat_byte(byte)));
+        let value = Value::Grantees(Grantees::new(entries.clone()).unwrap());
+        assert_eq!(value_text(&value), format!("{},{}", entries[0], entries[1]));
+        assert_eq!(status_text(&value), "2 entries");
     }
 }

@@ -7,7 +7,7 @@ use althing_governance::{Ballot, ChangeRequest, Governance, Role};
 use althing_types::{Address, NodeId};
 
 use crate::name::{AgencyName, NodeName};
-use crate::permissions::{of_name, resolve};
+use crate::permissions::{AGREED_FIELD, of_name, resolve};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
@@ -91,7 +91,7 @@ pub fn entries(
     });
     let permissions = agreed.permissions.iter().map(|declared| {
         let permission = of_name(declared.permission);
-        let field = format!("spec.agreed.permissions[{permission}]");
+        let field = format!("{AGREED_FIELD}[{permission}]");
         let grantees = resolve(permission, &declared.allow, accounts).map_err(|error| format!("{field}: {error}"))?;
         entry(
             field,

@@ -8,6 +8,7 @@ use althing_governance::{
 };
 use althing_types::Address;
 
+use super::change::status_text;
 use super::{Act, Call, ChainView, Change, Entry, Names, Stage, short, value_text};
 use crate::name::{AgencyName, GroupName};
 use crate::status::abridge_list;
@@ -137,8 +138,8 @@ impl Comparison<'_> {
         let (subject, to) = (request.subject(), request.to());
         Change {
             id: id.to_string(),
-            from: value_text(&self.state().value(&subject)),
-            to: value_text(&to),
+            from: status_text(&self.state().value(&subject)),
+            to: status_text(&to),
             votes: self.state().tally(&subject, &to, force).0,
             needed: self.state().required_weight(),
             subject: self.context.names.subject(&subject),

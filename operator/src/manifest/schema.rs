@@ -20,6 +20,13 @@ pub struct FieldError {
 /// Characters of a found value that an error repeats.
 const SHOWN_CHARACTERS_MAX: usize = 60;
 
+const ENTRY: &str = "everybody, agency/NAME, certificate/AGENCY/NAME, account/0x…, administrator/0x… or factory/0x…";
+/// Words for the patterns that people do not read, each by a part of its own.
+const FORMS: [(&str, &str); 2] = [
+    ("^(everybody|", ENTRY),
+    ("(ms|s|m|h|d)", "a duration with its unit, such as 2s, 500ms or 24h"),
+];
+
 /// Every field of `value` that the schema refuses.
 pub(super) fn check(value: &Value, schema: &Value) -> Vec<FieldError> {
     let mut validator = SchemaValidator::default();
@@ -47,7 +54,18 @@ impl SchemaValidator {
             return;
         }
         if value.is_null() {
-            if schema.get("nullable") != Some(&Value::Bool(true)) {
+            // A blank permission looks empty, and would admit everybody as a missing one does.
+            if schema
+                .get("items")
+                .and_then(form)
+                .is_some_and(|(_, words)| words == ENTRY)
+            {
+                self.refuse(
+                    field,
+                    "nothing",
+                    "a list of entries; write [] for nobody, or [everybody]",
+                );
+            } else if schema.get("nullable") != Some(&Value::Bool(true)) {
                 self.refuse(field, "nothing", describe_type(schema));
             }
             return;
@@ -57,6 +75,11 @@ impl SchemaValidator {
                 self.refuse(field, show(value), "a whole number or a text");
             }
             return;
+        }
+        if let Some((pattern, words)) = form(schema)
+            && !value.as_str().is_some_and(|text| self.matches(pattern, text))
+        {
+            return self.refuse(field, show(value), words);
         }
         match (schema.get("type").and_then(Value::as_str), value) {
             (Some("object"), Value::Object(_)) => self.object(field, value, schema),
@@ -235,6 +258,13 @@ impl SchemaValidator {
             self.refuse(field, show(value), accepted);
         }
     }
+}
+
+/// The pattern of a text and its words, if it has any.
+fn form(schema: &Value) -> Option<(&str, &'static str)> {
+    let pattern = schema.get("pattern")?.as_str()?;
+    let (_, words) = FORMS.into_iter().find(|(part, _)| pattern.contains(part))?;
+    Some((pattern, words))
 }
 
 fn bound(schema: &Value, name: &str) -> Option<usize> {

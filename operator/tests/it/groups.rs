@@ -538,3 +538,18 @@ fn manifest_is_refused_when_its_gas_is_too_little_for_votes() {
     let error = read(9_999_999).unwrap_err()[0].to_string();
     assert!(error.contains("spec.genesis.gasLimit"), "{error}");
 }
+
+#[test]
+fn misspelt_readers_get_a_note_with_the_known_names() {
+    let right = ["agency/agency-a", "certificate/agency-b/agency-b-sdk"];
+    let wrong = ["agency/agenzy-a", "certificate/agency-b/sdk"];
+    let all = changed(&sample(), "trade", |namespace| {
+        let genesis = &mut namespace.groups.get_mut("group-1").unwrap().spec.genesis;
+        genesis.permissions = serde_json::from_value(json!({"read": ([right, wrong].concat())})).unwrap();
+    });
+    let (_, plan) = MemoryEdge::default().converge(&all, "trade", now());
+    let notes: Vec<_> = plan.statuses.iter().filter_map(ObjectStatus::notes).collect();
+    let [note] = notes[..] else { panic!("{notes:?}") };
+    assert!(note.contains(&format!("names {}, which", wrong.join(", "))), "{note}");
+    assert!(note.contains("agency-a, agency-b, agency-c, agency-d"), "{note}");
+}

@@ -125,6 +125,28 @@ fn a_text_that_yaml_reads_as_a_number_asks_for_quotation_marks() {
 }
 
 #[test]
+fn blank_permission_is_refused_with_both_of_its_meanings() {
+    for blank in [
+        "    permissions:\n      read:\n      # - agency/a\n",
+        "  agreed:\n    permissions:\n    - permission: read\n      change: 1\n      allow:\n",
+    ] {
+        check(&format!("{GROUP}{blank}"), &["write [] for nobody, or [everybody]"]);
+    }
+}
+
+#[test]
+fn entries_and_durations_are_explained_in_words() {
+    for entry in ["bank-a", "0x70997970c51812dc3a010c7d01b50e0d17dc79c8"] {
+        let text = format!("{GROUP}    permissions: {{send: [{entry}]}}\n");
+        check(&text, &["send[0]", "accepted: everybody, agency/NAME"]);
+    }
+    for step in ["2", "'2'"] {
+        let text = format!("{GROUP}    consensus: {{type: Aura, stepDuration: {step}}}\n");
+        check(&text, &["stepDuration", "with its unit, such as 2s"]);
+    }
+}
+
+#[test]
 fn the_rules_of_the_definitions_hold_without_an_api_server() {
     check(
         &format!("{GROUP}    consensus: {{type: Aura}}\n"),

@@ -9,6 +9,7 @@
 //! ```
 
 mod accounts;
+mod admitted;
 mod contracts;
 mod group;
 mod membership;

@@ -1,17 +1,20 @@
 //! The permissions read, send and deploy: votes on their entries, and the lists of administrators.
 
+use std::collections::BTreeMap;
+
 use alloy_sol_types::SolCall;
 use althing_governance::abi::Lists::{addAccountsCall, listAccountsCall, removeAccountsCall};
 use althing_governance::fisco_abi::PERMISSION;
-use althing_governance::{Ballot, ChangeRequest, abi};
+use althing_governance::{Ballot, ChangeRequest, Governance, Subject, Value, abi};
 use althing_operator::governance::ChainView;
-use althing_operator::permissions::{in_force, of_name, resolve};
+use althing_operator::permissions::{in_force, of_name, resolve, unknown_readers};
 use althing_types::Address;
-use althing_types::permissions::{Grantees, Permission};
+use althing_types::permissions::{Grantee, Grantees, Permission};
 use anyhow::{Context, anyhow};
 use serde_json::json;
 
 use super::Session;
+use super::admitted::Admissions;
 use crate::console::answer::{Answer, Reply};
 use crate::console::argument::{Argument, texts};
 use crate::console::backend::{ConsoleBackend, RunningNode};
@@ -46,10 +49,12 @@ impl<P: ConsoleBackend> Session<P> {
             }
             PermissionAction::List => self.list_permissions().await?,
             PermissionAction::AddAccounts => self.change_list(permission, &accounts, true).await?,
-            PermissionAction::RemoveAccounts => self.change_list(permission, &accounts, false).await?,
+            PermissionAction::RemoveAccounts => return self.remove_accounts(permission, &accounts).await,
             PermissionAction::ListAccounts => {
                 let administrator = accounts.first().context("name the administrator")?;
-                self.read_list(permission, *administrator).await?
+                let list = self.read_list(permission, *administrator).await?;
+                let list: Vec<_> = list.iter().map(|account| format!("{account:#x}")).collect();
+                Answer::Text(list.join("\n"), json!(list))
             }
         };
         Ok(answer.into())
@@ -88,6 +93,23 @@ impl<P: ConsoleBackend> Session<P> {
         let (before, given) = (view.governance.permissions().get(permission).entries(), given.entries());
         let after = if is_grant { before | given } else { before - given };
         let after = Grantees::new(after).map_err(|error| Refusal::usage(error.into()))?;
+        let mut notes = vec![];
+        if is_grant {
+            // Unknown agencies of send and deploy were refused above.
+            notes.extend(unknown_readers(entries, self.names().accounts));
+        } else {
+            let absent = given.difference(before);
+            notes.extend(absent.map(|entry| format!("{entry} is no entry of {permission} (see listPermissions)")));
+            let accounts = given.iter().filter_map(|entry| match entry {
+                Grantee::Account(account) | Grantee::Administrator(account) => Some(*account),
+                _ => None,
+            });
+            let accounts: Vec<_> = accounts.collect();
+            notes.extend(
+                self.still_admitted(&view.governance, permission, &after, &accounts)
+                    .await,
+            );
+        }
         let stays_open = after.is_open();
         let request = ChangeRequest::Permission(permission, after);
         let ballot = Ballot {
@@ -99,7 +121,7 @@ impl<P: ConsoleBackend> Session<P> {
         let trial = view.governance.vote(view.now, signer.address, &ballot, view.now.height);
         trial.map_err(|refusal| Refusal::Node {
             code: refusal.code().into(),
-            message: refusal.to_string(),
+            message: [&[refusal.to_string()], notes.as_slice()].concat().join("; "),
         })?;
         let input = abi::vote(&ballot, view.now.height);
         let outcome = self.transact(&node, abi::ADDRESS.into(), input, &signer).await?;
@@ -110,11 +132,57 @@ impl<P: ConsoleBackend> Session<P> {
         let hash = outcome.hash.unwrap_or_default().to_string();
         let mut reply = self.sent(&node, command, hash, code, Some(&ballot.request)).await?;
         if stays_open {
-            reply.note = Some(format!(
+            notes.push(format!(
                 "everybody may {permission} until a vote for revokePermission {permission} everybody"
             ));
         }
+        reply.note = (!notes.is_empty()).then(|| notes.join("; "));
         Ok(reply)
+    }
+
+    async fn remove_accounts(&self, permission: Permission, accounts: &[Address]) -> Result<Reply, Refusal> {
+        let (_, view) = self.any_view().await?;
+        let mut reply = Reply::from(self.change_list(permission, accounts, false).await?);
+        let grantees = view.governance.permissions().get(permission);
+        let notes = self
+            .still_admitted(&view.governance, permission, grantees, accounts)
+            .await;
+        reply.note = (!notes.is_empty()).then(|| notes.join("; "));
+        Ok(reply)
+    }
+
+    /// Notes on those of `accounts` that have the permission under these entries. A list that cannot be read stops no command.
+    async fn still_admitted(
+        &self,
+        governance: &Governance,
+        permission: Permission,
+        grantees: &Grantees,
+        accounts: &[Address],
+    ) -> Vec<String> {
+        let (mut lists, mut unread) = (BTreeMap::new(), None);
+        for entry in grantees.entries().iter().filter(|_| !accounts.is_empty()) {
+            let Grantee::Administrator(administrator) = entry else {
+                continue;
+            };
+            match self.read_list(permission, *administrator).await {
+                Ok(list) => drop(lists.insert(*administrator, list)),
+                Err(why) => {
+                    unread = Some(format!(
+                        "the list of {} was not read: {why}",
+                        self.names().agency(administrator)
+                    ))
+                }
+            }
+        }
+        let is_operator = |account: &Address| governance.value(&Subject::Operator(*account)) == Value::Flag(true);
+        let admissions = Admissions {
+            permission,
+            grantees,
+            lists,
+            operators: accounts.iter().copied().filter(is_operator).collect(),
+            names: self.names(),
+        };
+        admissions.describe(accounts).into_iter().chain(unread).collect()
     }
 
     async fn change_list(
@@ -138,16 +206,16 @@ impl<P: ConsoleBackend> Session<P> {
         Ok(Answer::Text(text, json!({done: changed})))
     }
 
-    async fn read_list(&self, permission: Permission, administrator: Address) -> Result<Answer, Refusal> {
+    async fn read_list(&self, permission: Permission, administrator: Address) -> Result<Vec<Address>, Refusal> {
         let mut accounts = vec![];
         loop {
             let call = listAccountsCall::new((permission.to_string(), administrator, accounts.len() as u64));
             let call = Call::new(PERMISSION, call.abi_encode());
             let (_, outcome) = self.simulate(&call, Address::ZERO).await?;
             let page = listAccountsCall::abi_decode_returns(outcome.checked()?).context("read the list")?;
-            accounts.extend(page.iter().map(|account| format!("{account:#x}")));
+            accounts.extend_from_slice(&page);
             if (page.len() as u64) < abi::LISTED_MAX {
-                return Ok(Answer::Text(accounts.join("\n"), json!(accounts)));
+                return Ok(accounts);
             }
         }
     }

@@ -176,17 +176,19 @@ impl Kind {
             code,
             accepted: self.accepts().to_owned(),
         };
-        let address = || word.starts_with("0x").then(|| word.parse().ok()).flatten();
+        let address = |word: &str| word.starts_with("0x").then(|| word.parse().ok()).flatten();
         let read = match self {
             Self::NodeId => return node(word, names),
             Self::Account => {
-                let named = names.accounts.iter().find(|(name, _)| name.as_str() == word);
-                named
-                    .map(|(_, account)| *account)
-                    .or_else(address)
-                    .map(Argument::Address)
+                // Also as the entries of a permission are written.
+                let agency = word.strip_prefix("agency/").unwrap_or(word);
+                let bare = word
+                    .strip_prefix("account/")
+                    .or_else(|| word.strip_prefix("administrator/"));
+                let named = names.accounts.get(agency).copied();
+                named.or_else(|| address(bare.unwrap_or(word))).map(Argument::Address)
             }
-            Self::Contract => address().map(Argument::Address),
+            Self::Contract => address(word).map(Argument::Address),
             Self::Hash => {
                 let hash = word.starts_with("0x").then(|| word.parse().ok()).flatten();
                 hash.map(Argument::Hash)
@@ -215,7 +217,7 @@ impl Kind {
             Self::Timestamp => decimal(word).map(Argument::Number),
             Self::EndPoint => Some(Argument::EndPoint(word.to_owned())),
             Self::Deployed if word == "latest" => Some(Argument::Latest),
-            Self::Deployed => address().map(Argument::Address),
+            Self::Deployed => address(word).map(Argument::Address),
             Self::KeyFile => word.ends_with(".pem").then(|| Argument::Text(word.to_owned())),
             Self::Permission => word
                 .parse::<Permission>()
@@ -306,6 +308,16 @@ mod tests {
             (Kind::NodeId, "node-0", Argument::Node(NodeId::new([7; 64]))),
             (Kind::NodeId, &"AB".repeat(64), Argument::Node(NodeId::new([0xab; 64]))),
             (Kind::Account, "agency-a", Argument::Address(Address::repeat_byte(9))),
+            (
+                Kind::Account,
+                "agency/agency-a",
+                Argument::Address(Address::repeat_byte(9)),
+            ),
+            (
+                Kind::Account,
+                &format!("account/{}", Address::ZERO),
+                Argument::Address(Address::ZERO),
+            ),
             (
                 Kind::Contract,
                 &("0x".to_owned() + &"22".repeat(20)),

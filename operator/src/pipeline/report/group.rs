@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
 
+use althing_crds::v1alpha1::PermissionName;
+
 use super::{StatusContext, voted_out};
 use crate::accounts::key_warning;
 use crate::controller::group::GroupFacts;
@@ -13,7 +15,7 @@ use crate::plan::ProcessState;
 use crate::plan::disruption::{GroupSnapshot, NonParticipants, Sealer};
 use crate::recovery;
 use crate::status::{
-    ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Obstacle, Progress, Reason,
+    ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Obstacle, Progress, Reason, StatusFacts,
     progress_conditions,
 };
 
@@ -80,7 +82,26 @@ impl StatusContext<'_> {
             facts.voted_out_by = self.voted_out_by(name, &facts.voted_out);
             found.extend(voted_out::condition(&facts.voted_out, &facts.voted_out_by));
         }
-        self.status(object, found, facts)
+        let note = self.unknown_readers(name, &facts);
+        let mut status = self.status(object, found, facts);
+        note.iter().for_each(|note| status.add_note(note));
+        status
+    }
+
+    /// Looks at the declared entries and those in force. A genesis keeps a mistake that a vote has corrected, so it counts only until the
+    /// chain is known.
+    fn unknown_readers(&self, name: &GroupName, facts: &StatusFacts) -> Option<String> {
+        let spec = &self.ctx.manifests.groups.get(name)?.spec;
+        let on_chain = facts
+            .permissions
+            .iter()
+            .find(|it| it.permission == PermissionName::Read);
+        let initial = || spec.genesis.permissions.as_ref()?.read.as_ref();
+        let in_force = on_chain.map(|it| &it.allow).or_else(initial);
+        let declared = spec.agreed.iter().flat_map(|agreed| &agreed.permissions);
+        let declared = declared.filter(|it| it.permission == PermissionName::Read);
+        let entries: Vec<_> = declared.map(|it| &it.allow).chain(in_force).flatten().collect();
+        crate::permissions::unknown_readers(&entries, &self.ctx.manifests.agencies)
     }
 
     fn quorum_at_risk(&self, object: &ObjectRef, snapshot: &GroupSnapshot) -> ConditionUpdate {

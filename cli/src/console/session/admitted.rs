@@ -1,0 +1,84 @@
+//! The ways in which an account keeps a permission after one entry or list has lost it. Pure.
+
+use std::collections::BTreeMap;
+
+use althing_operator::governance::Names;
+use althing_operator::status::abridge_list;
+use althing_types::Address;
+use althing_types::permissions::{Grantee, Grantees, Permission};
+
+/// Everything that gives send or deploy to accounts.
+pub(super) struct Admissions<'a> {
+    pub permission: Permission,
+    pub grantees: &'a Grantees,
+    /// The lists of the administrators among them.
+    pub lists: BTreeMap<Address, Vec<Address>>,
+    /// Voted operators, who may always deploy.
+    pub operators: Vec<Address>,
+    pub names: Names<'a>,
+}
+
+impl Admissions<'_> {
+    /// A sentence for each of these accounts that has the permission, with the commands that end it.
+    pub(super) fn describe(&self, accounts: &[Address]) -> Vec<String> {
+        let sentences: Vec<_> = accounts.iter().filter_map(|account| self.of(*account)).collect();
+        abridge_list(sentences.iter())
+    }
+
+    fn of(&self, account: Address) -> Option<String> {
+        let permission = self.permission;
+        let entries = [
+            Grantee::Everybody,
+            Grantee::Account(account),
+            Grantee::Administrator(account),
+        ];
+        let entries = entries
+            .into_iter()
+            .filter(|entry| self.grantees.entries().contains(entry));
+        let by_entries =
+            entries.map(|entry| format!("by the entry {entry} (vote: revokePermission {permission} {entry})"));
+        let lists = self.lists.iter().filter(|(_, list)| list.contains(&account));
+        let by_lists = lists.map(|(administrator, _)| {
+            let keeper = self.names.agency(administrator);
+            format!(
+                "by the list of {keeper} ({keeper} runs: removePermittedAccounts {permission} {account:#x}, or the committee votes: freezeAccount {account:#x})"
+            )
+        });
+        let is_operator = permission == Permission::Deploy && self.operators.contains(&account);
+        let as_operator = is_operator.then(|| format!("as an operator (vote: revokeOperator {account:#x})"));
+        let ways: Vec<_> = by_entries.chain(by_lists).chain(as_operator).collect();
+        (!ways.is_empty()).then(|| format!("{account:#x} may still {permission}, {}", ways.join(" and ")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_operator::name::AgencyName;
+
+    use super::*;
+
+    #[test]
+    fn each_remaining_admission_is_named_with_its_remedy() {
+        let [bank, listed, entry, operator, stranger] = [1, 2, 3, 4, 5].map(Address::repeat_byte);
+        let admissions = Admissions {
+            permission: Permission::Deploy,
+            grantees: &Grantees::new([Grantee::Administrator(bank), Grantee::Account(entry)]).unwrap(),
+            lists: [(bank, vec![listed])].into(),
+            operators: vec![operator],
+            names: Names {
+                nodes: &BTreeMap::new(),
+                accounts: &[(AgencyName::new("bank-b").unwrap(), bank)].into(),
+            },
+        };
+        let found = admissions.describe(&[stranger, listed, entry, operator]);
+        let remedies = [
+            "bank-b runs: removePermittedAccounts deploy 0x02",
+            "revokePermission deploy account/0x03",
+            "revokeOperator 0x04",
+        ];
+        assert_eq!(found.len(), remedies.len());
+        for (sentence, remedy) in found.iter().zip(remedies) {
+            assert!(sentence.contains(remedy), "{sentence}");
+        }
+    }
+}
