@@ -75,6 +75,7 @@ impl Node {
         let settings = files.network_settings(&config)?;
         let mut registry = Registry::default();
         let metrics = NodeMetrics::register(&mut registry);
+        watcher.register(&mut registry);
         let clock = Clock::start();
 
         let connections = descriptors::reserve_for_clients(config.rpc.max_connections as usize);

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use althing_crypto::{StandardSuite, Suite};
-use althing_network::{Refusal, RefusalReason, not_after};
+use althing_network::{Refusal, RefusalReason};
 use althing_types::config::{ClientAuth, NodeConfig, RpcTls};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -18,7 +18,7 @@ use rustls::crypto::ring::{default_provider, kx_group};
 use rustls::crypto::{CryptoProvider, SupportedKxGroup};
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
-use rustls::{CipherSuite, NamedGroup, ServerConfig};
+use rustls::{CipherSuite, NamedGroup};
 use tracing::warn;
 
 use crate::files::NodeFiles;
@@ -89,19 +89,23 @@ impl Port for ChannelPort {
         config.security.checks_issuer_on_channel()
     }
 
-    fn adapt(&self, files: &NodeFiles, config: &mut ServerConfig) -> Result<Option<u64>, RpcTlsError> {
-        let secp256k1 = self
-            .secp256k1
-            .as_ref()
-            .map(|(certificate, key)| certified(files, certificate, key));
-        let secp256k1 = secp256k1.transpose()?.map(Arc::new);
-        let end = secp256k1.as_ref().and_then(|it| it.cert.first()).map(not_after);
-        config.cert_resolver = Arc::new(ByCurve {
-            usual: Arc::clone(&config.cert_resolver),
+    fn second_pair(&self, files: &NodeFiles) -> Result<Option<Arc<CertifiedKey>>, RpcTlsError> {
+        let named = self.secp256k1.as_ref();
+        named
+            .map(|(certificate, key)| certified(files, certificate, key).map(Arc::new))
+            .transpose()
+    }
+
+    fn resolver(
+        &self,
+        usual: Arc<dyn ResolvesServerCert>,
+        secp256k1: Option<Arc<CertifiedKey>>,
+    ) -> Arc<dyn ResolvesServerCert> {
+        Arc::new(ByCurve {
+            usual,
             secp256k1,
             refusals: self.refusals.clone(),
-        });
-        Ok(end)
+        })
     }
 
     fn refused(&self, refusal: &Refusal) {

@@ -15,7 +15,8 @@ use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{PrivateKeyDer, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
+use rustls::server::{NoServerSessionStorage, ResolvesServerCert, WebPkiClientVerifier};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{
     CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore, ServerConfig, SignatureScheme,
 };
@@ -48,9 +49,18 @@ pub(crate) trait Port: std::fmt::Debug + Send + Sync {
         config.security.checks_issuer_on_http()
     }
 
-    /// Completes a configuration that was just read. Returns the last second (since 1970) of a certificate that it adds.
-    fn adapt(&self, _: &NodeFiles, _: &mut ServerConfig) -> Result<Option<u64>, RpcTlsError> {
+    /// Reads the port's second certificate and its key, if it has them.
+    fn second_pair(&self, _: &NodeFiles) -> Result<Option<Arc<CertifiedKey>>, RpcTlsError> {
         Ok(None)
+    }
+
+    /// Chooses the certificate that a client is shown.
+    fn resolver(
+        &self,
+        usual: Arc<dyn ResolvesServerCert>,
+        _: Option<Arc<CertifiedKey>>,
+    ) -> Arc<dyn ResolvesServerCert> {
+        usual
     }
 
     /// Reports a certificate that was refused in a handshake.
@@ -65,14 +75,13 @@ pub(crate) struct JsonRpc;
 
 impl Port for JsonRpc {}
 
-/// One snapshot of the files.
-struct PemFiles {
-    certificate: PemText,
-    key: PemText,
-    client_ca: Option<PemText>,
+/// The node's side of a listener. Each part is replaced by itself, and only by a usable one.
+#[derive(Debug)]
+struct Shown {
+    usual: Arc<CertifiedKey>,
+    second: Option<Arc<CertifiedKey>>,
     /// The node's certificate for peer connections.
-    own: PemText,
-    own_agency_only: bool,
+    own: Vec<CertificateDer<'static>>,
 }
 
 /// Identifies clients from one snapshot of the node's files.
@@ -123,7 +132,7 @@ impl ClientPolicy {
 struct LoadedTls {
     config: Arc<ServerConfig>,
     policy: Option<Arc<ClientPolicy>>,
-    not_after: u64,
+    shown: Shown,
 }
 
 /// The listener's last valid TLS configuration.
@@ -143,21 +152,68 @@ impl RpcListenerTls {
         names: RpcTls,
         port: Arc<dyn Port>,
     ) -> Result<Self, RpcTlsError> {
-        let current = ArcSwap::from_pointee(LoadedTls::load(files, config, &names, &port)?);
+        let shown = Shown {
+            usual: usual_pair(files, &names, &*port)?,
+            second: port.second_pair(files)?,
+            own: own_chain(files, config)?,
+        };
+        let current = ArcSwap::from_pointee(LoadedTls::load(files, config, &names, &port, shown)?);
         Ok(Self { current, names, port })
     }
 
-    /// Keeps the current configuration on an error.
-    pub(crate) fn reload(&self, files: &NodeFiles, config: &NodeConfig) -> Result<(), RpcTlsError> {
-        self.current
-            .store(Arc::new(LoadedTls::load(files, config, &self.names, &self.port)?));
-        Ok(())
+    /// Returns the faults. An unusable certificate or key leaves its pair as it was, and holds back no revocation. The same goes for the
+    /// node's own certificate unless the network has accepted it. Any other fault keeps the whole configuration.
+    pub(crate) fn reload(&self, files: &NodeFiles, config: &NodeConfig, is_own_accepted: bool) -> Vec<RpcTlsError> {
+        let current = self.current.load_full();
+        let (old, mut faults) = (&current.shown, Vec::new());
+        let mut shown = Shown {
+            usual: or_keep(usual_pair(files, &self.names, &*self.port), &old.usual, &mut faults),
+            second: or_keep(self.port.second_pair(files), &old.second, &mut faults),
+            own: or_keep(own_chain(files, config), &old.own, &mut faults),
+        };
+        if !is_own_accepted {
+            if shown.usual.cert == shown.own {
+                shown.usual = Arc::clone(&old.usual);
+            }
+            shown.own.clone_from(&old.own);
+        }
+        match LoadedTls::load(files, config, &self.names, &self.port, shown) {
+            Ok(loaded) => self.current.store(Arc::new(loaded)),
+            Err(fault) => faults.push(fault),
+        }
+        faults
     }
 
     /// The last second (since 1970) of the listener's certificate that ends first.
     pub(crate) fn not_after(&self) -> u64 {
-        self.current.load().not_after
+        let current = self.current.load();
+        let pairs = current.shown.second.iter().chain([&current.shown.usual]);
+        pairs
+            .filter_map(|pair| pair.cert.first())
+            .map(not_after)
+            .min()
+            .unwrap_or(0)
     }
+}
+
+fn or_keep<T: Clone>(read: Result<T, RpcTlsError>, old: &T, faults: &mut Vec<RpcTlsError>) -> T {
+    read.unwrap_or_else(|fault| {
+        faults.push(fault);
+        old.clone()
+    })
+}
+
+fn usual_pair(files: &NodeFiles, tls: &RpcTls, port: &dyn Port) -> Result<Arc<CertifiedKey>, RpcTlsError> {
+    let (certificate, key) = (files.pem(&tls.certificate)?, files.pem(&tls.key)?);
+    let chain = certificates(&certificate)?;
+    let unreadable = |e| content(&key, format!("{e}; accepted is one private key in PEM, unencrypted"));
+    let secret = PrivateKeyDer::from_pem_slice(key.bytes()).map_err(unreadable)?;
+    let pair = CertifiedKey::from_der(chain, secret, &port.provider());
+    pair.map(Arc::new).map_err(|e| content(&certificate, e))
+}
+
+fn own_chain(files: &NodeFiles, config: &NodeConfig) -> Result<Vec<CertificateDer<'static>>, RpcTlsError> {
+    certificates(&files.own_certificate(config)?)
 }
 
 impl ListenerTls for RpcListenerTls {
@@ -175,80 +231,65 @@ impl ListenerTls for RpcListenerTls {
 }
 
 impl LoadedTls {
-    fn load(files: &NodeFiles, config: &NodeConfig, tls: &RpcTls, port: &Arc<dyn Port>) -> Result<Self, RpcTlsError> {
-        let material = PemFiles {
-            certificate: files.pem(&tls.certificate)?,
-            key: files.pem(&tls.key)?,
-            client_ca: tls.client_ca.as_ref().map(|file| files.pem(file)).transpose()?,
-            own: files.own_certificate(config)?,
-            own_agency_only: port.checks_issuer(config),
-        };
-        let mut loaded = material.check(files.blacklist(config)?, tls.client_auth, port)?;
-        let added = port.adapt(files, Arc::make_mut(&mut loaded.config))?;
-        loaded.not_after = loaded.not_after.min(added.unwrap_or(u64::MAX));
-        Ok(loaded)
-    }
-}
-
-impl PemFiles {
-    fn check(self, blacklist: Blacklist, auth: ClientAuth, port: &Arc<dyn Port>) -> Result<LoadedTls, RpcTlsError> {
-        let chain = certificates(&self.certificate)?;
-        let key = PrivateKeyDer::from_pem_slice(self.key.bytes()).map_err(|e| {
-            content(
-                &self.key,
-                format!("{e}; accepted is one private key in PEM, unencrypted"),
-            )
-        })?;
+    /// Reads whom the listener trusts and refuses.
+    fn load(
+        files: &NodeFiles,
+        node: &NodeConfig,
+        tls: &RpcTls,
+        port: &Arc<dyn Port>,
+        shown: Shown,
+    ) -> Result<Self, RpcTlsError> {
         let provider = Arc::new(port.provider());
         let builder = ServerConfig::builder_with_provider(Arc::clone(&provider))
             .with_safe_default_protocol_versions()
-            .map_err(|e| content(&self.certificate, e))?;
-        let not_after = chain.first().map_or(0, not_after);
-        let (builder, policy) = match &self.client_ca {
+            .map_err(|e| RpcTlsError::Content {
+                file: tls.certificate.clone(),
+                what: e.to_string(),
+            })?;
+        let (builder, policy) = match &tls.client_ca {
             None => (builder.with_no_client_auth(), None),
             Some(file) => {
-                let policy = Arc::new(self.policy(file, &chain, blacklist)?);
-                let verifier = ClientVerifier::new(file, Arc::clone(&policy), auth, provider, Arc::clone(port))?;
+                let file = files.pem(file)?;
+                let policy = Arc::new(shown.policy(&file, files.blacklist(node)?, port.checks_issuer(node))?);
+                let verifier =
+                    ClientVerifier::new(&file, Arc::clone(&policy), tls.client_auth, provider, Arc::clone(port))?;
                 (builder.with_client_cert_verifier(Arc::new(verifier)), Some(policy))
             }
         };
-        let mut config = builder
-            .with_single_cert(chain, key)
-            .map_err(|e| content(&self.certificate, e))?;
+        let usual = Arc::new(SingleCertAndKey::from(Arc::clone(&shown.usual)));
+        let mut config = builder.with_cert_resolver(port.resolver(usual, shown.second.clone()));
         // A resumed session presents no certificate, so it would bypass the lists.
         config.session_storage = Arc::new(NoServerSessionStorage {});
         config.send_tls13_tickets = 0;
-        Ok(LoadedTls {
+        Ok(Self {
             config: Arc::new(config),
             policy,
-            not_after,
+            shown,
         })
     }
+}
 
+impl Shown {
     /// The node's agency is the issuer of its listener certificate or its peer certificate, whichever verify under the clients' roots. In
     /// the SM edition that is the listener certificate. If a third party issues the listener certificate, it is the peer certificate.
     fn policy(
         &self,
         client_ca: &PemText,
-        listener: &[CertificateDer<'static>],
         blacklist: Blacklist,
+        own_agency_only: bool,
     ) -> Result<ClientPolicy, RpcTlsError> {
         let roots = TrustSet::from_pem(std::slice::from_ref(client_ca), &TlsEdition::standard())
             .map_err(|e| content(client_ca, e))?;
         let (mut own_issuers, mut own_chain) = (Vec::new(), Vec::new());
-        for (file, shown) in [
-            (&self.certificate, listener.to_vec()),
-            (&self.own, certificates(&self.own)?),
-        ] {
-            match verify_client(&shown, &roots, &Blacklist::default(), unix_seconds()) {
+        for (whose, shown) in [("listener", &self.usual.cert), ("node", &self.own)] {
+            match verify_client(shown, &roots, &Blacklist::default(), unix_seconds()) {
                 Ok(own) => {
                     own_issuers.push(own.issuer_key);
-                    let above = shown.into_iter().skip(1).filter(|it| !own_chain.contains(it));
+                    let above = shown.iter().skip(1).filter(|it| !own_chain.contains(*it)).cloned();
                     own_chain.extend(above.collect::<Vec<_>>());
                 }
                 Err(refusal) => tracing::debug!(
-                    "{} does not identify an agency that administers this node: {refusal}",
-                    file.file()
+                    "the {whose}'s certificate does not identify an agency that administers this node: {refusal}"
                 ),
             }
         }
@@ -257,7 +298,7 @@ impl PemFiles {
             blacklist,
             own_issuers,
             own_chain,
-            own_agency_only: self.own_agency_only,
+            own_agency_only,
         })
     }
 }

@@ -11,6 +11,7 @@ use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::AgencyName;
 use althing_operator::plan::Identity;
 use althing_operator::sdk;
+use althing_types::config::Blacklist;
 use anyhow::{anyhow, ensure};
 use clap::{ArgGroup, Args};
 use k8s_openapi::ByteString;
@@ -54,13 +55,12 @@ pub(crate) async fn run(target: &Target, options: &Options, format: Format) -> a
         "no agency {agency} has its keys in namespace {here}; there are: {}",
         own.join(", ")
     );
-    let files = secrets::texts(
-        &backend
-            .secret(&names::key_secret(&Identity::Sdk(agency.clone())))
-            .await?,
-    );
+    let secret = names::key_secret(&Identity::Sdk(agency.clone()));
+    let files = secrets::texts(&backend.secret(&secret).await?);
     let peers = files.get(sdk::CONFIG).map(|text| sdk::peers(text)).unwrap_or_default();
     let folder = SdkFolder::new(&options.sdk, files, peers)?;
+    let replace = format!("run kubectl -n {here} delete secret {secret}");
+    let folder = folder.unless_revoked(&revoked(backend.manifests(), agency), &replace)?;
     if let Some(out) = &options.out {
         folder.write(out, format)?;
         if options.sdk.peers.is_empty() {
@@ -82,7 +82,7 @@ pub(crate) async fn run(target: &Target, options: &Options, format: Format) -> a
         if there != here && !admits(backend.manifests(), agency, there) {
             output::line_to_stderr(&format!(
                 "althing: no node of {agency} admits namespace {there} yet; add it to spec.rpc.clientNamespaces of the Nodes, or to \
-                 spec.local.service.clientNamespaces of a Group"
+                 spec.local.service.clientNamespaces of one of their Groups"
             ));
         }
     }
@@ -120,17 +120,76 @@ async fn copy(
     written.map(drop).map_err(failed)
 }
 
+/// The revocations of the agency's consortium.
+fn revoked(manifests: &NamespaceManifests, agency: &AgencyName) -> Blacklist {
+    let agency = manifests.agencies.get(agency);
+    let consortium = agency.and_then(|it| manifests.consortiums.get(it.spec.consortium.as_str()));
+    let list = consortium.and_then(|it| it.spec.revocations.as_ref());
+    list.map_or_else(Blacklist::default, |list| Blacklist {
+        node_ids: list.node_ids.iter().filter_map(|id| id.parse().ok()).collect(),
+        agencies: list.agencies.iter().cloned().collect(),
+        serials: list
+            .serials
+            .iter()
+            .map(|it| it.trim_start_matches('0').to_owned())
+            .collect(),
+    })
+}
+
 /// Whether a NetworkPolicy may let pods of `namespace` reach a node of the agency.
 fn admits(manifests: &NamespaceManifests, agency: &AgencyName, namespace: &str) -> bool {
     let own = manifests
         .nodes
         .values()
         .filter(|node| node.spec.agency == agency.as_str());
+    let joined = own
+        .clone()
+        .flat_map(|node| &node.status)
+        .flat_map(|status| &status.groups);
+    let groups = joined.filter_map(|name| manifests.groups.get(name.as_str()));
     let by_nodes = own
         .flat_map(|node| &node.spec.rpc)
         .flat_map(|rpc| &rpc.client_namespaces);
-    let services = manifests.groups.values().filter_map(|group| group.spec.service());
+    let services = groups.filter_map(|group| group.spec.service());
     by_nodes
         .chain(services.flat_map(|service| &service.client_namespaces))
         .any(|admitted| admitted == namespace)
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_crds::examples;
+    use althing_operator::name::{ConsortiumName, GroupName, Namespace, NodeName};
+    use serde_json::{from_value, json};
+
+    use super::*;
+
+    #[test]
+    fn group_admits_only_to_the_agencies_of_its_nodes() {
+        let (mut node, mut group) = (examples::node(), examples::group());
+        let agency = AgencyName::new(&node.spec.agency).unwrap();
+        group.spec.local = from_value(json!({"service": {"clientNamespaces": ["far"]}})).unwrap();
+        let mut manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());
+        manifests.groups.insert(GroupName::new("one").unwrap(), group);
+        for (joined, is_admitted) in [("two", false), ("one", true)] {
+            node.status = from_value(json!({"groups": [joined]})).unwrap();
+            manifests.nodes.insert(NodeName::new("node").unwrap(), node.clone());
+            assert_eq!(admits(&manifests, &agency, "far"), is_admitted);
+        }
+    }
+
+    #[test]
+    fn revocations_are_read_as_nodes_read_them() {
+        let (mut consortium, agency) = (examples::consortium(), examples::agency());
+        let list = json!({"sequence": 1, "nodeIds": ["ab".repeat(64)], "serials": ["0a"]});
+        consortium.spec.revocations = from_value(list).unwrap();
+        let mut manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());
+        manifests
+            .consortiums
+            .insert(ConsortiumName::new(&agency.spec.consortium).unwrap(), consortium);
+        let name = AgencyName::new("a").unwrap();
+        manifests.agencies.insert(name.clone(), agency);
+        let found = revoked(&manifests, &name);
+        assert!(found.node_ids.len() == 1 && found.serials.contains("a"), "{found:?}");
+    }
 }

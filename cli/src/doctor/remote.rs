@@ -8,7 +8,7 @@ use crate::metrics::{Sample, named};
 /// The free part of a volume below which `AlthingDiskFilling` fires.
 const FREE_MIN: f64 = 0.15;
 
-/// Examines the `metrics` of a node for forks, refused peers, a wrong clock and a filling volume. Lines of its `log` name the peers.
+/// Examines the `metrics` of a node for forks, refused peers, a wrong clock, a filling volume and a failed reload. Lines of its `log` name the peers.
 pub fn examine_remote(node: &str, metrics: &[Sample], log: &str) -> Vec<Finding> {
     let last_line = |fields: &[(&str, &str)]| {
         let line = log.lines().rfind(|line| has_fields(line, fields));
@@ -19,7 +19,19 @@ pub fn examine_remote(node: &str, metrics: &[Sample], log: &str) -> Vec<Finding>
     findings.extend(group::forks(node, metrics));
     findings.extend(group::clock_skew(node, metrics));
     findings.extend(volume_filling(node, metrics));
+    findings.extend(reload_failed(node, metrics));
     findings
+}
+
+fn reload_failed(node: &str, metrics: &[Sample]) -> Option<Finding> {
+    named(metrics, "althing_reload_failed").any(|sample| sample.value > 0.0).then(|| {
+        Finding::problem(
+            node,
+            "its changed files are not all applied",
+            "it goes on with earlier certificates, lists or peers",
+            "correct the file that its log names with the alarm reload_failed; a new key and its certificate may reach a pod two minutes apart",
+        )
+    })
 }
 
 fn volume_filling(node: &str, metrics: &[Sample]) -> Option<Finding> {
@@ -80,5 +92,11 @@ mod tests {
         };
         assert_eq!(examine(&metrics(15, 5_000), ""), []);
         assert_eq!(examine(&metrics(14, 5_001), "").len(), 2);
+    }
+
+    #[test]
+    fn failed_reload_is_reported_while_it_lasts() {
+        assert_eq!(examine("althing_reload_failed 0", ""), []);
+        assert_eq!(examine("althing_reload_failed 1", "").len(), 1);
     }
 }

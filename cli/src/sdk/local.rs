@@ -67,7 +67,12 @@ pub(crate) fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool
     ];
     let files = files.map(|(file, text)| (file.to_owned(), text)).into();
     let peers = own.iter().map(|(_, config)| sdk::peer(channel(config))).collect();
-    SdkFolder::new(&options.sdk, files, peers)?.write(&options.out, global.output)?;
+    let replace = format!(
+        "delete {} and run althing up",
+        layout.key(&namespace, &identity).display()
+    );
+    let folder = SdkFolder::new(&options.sdk, files, peers)?.unless_revoked(&config.blacklist, &replace)?;
+    folder.write(&options.out, global.output)?;
     Ok(true)
 }
 

@@ -1,6 +1,7 @@
 //! `sdk`: hands out the folder that an agency's applications connect with. Both programs gather its files, and the rest is here.
 
 pub(crate) mod local;
+mod revoked;
 
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder};
@@ -71,7 +72,7 @@ impl SdkFolder {
         };
         ensure!(
             !peers.is_empty(),
-            "{agency} has no node here; declare one, or name an address with --peer"
+            "{agency} has no node in a group here; declare one, or name an address with --peer"
         );
         Ok(Self {
             agency,

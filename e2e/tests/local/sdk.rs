@@ -1,8 +1,10 @@
 //! The folder that `althing sdk` writes, with clients that know only secp256k1 (ADR 0072).
 
+use std::path::Path;
 use std::time::Duration;
 
 use althing_e2e::{Consortium, Edition, Manifests, Member, SdkFolder, repository, run, until, until_some};
+use althing_operator::pki::inspect;
 use tokio::process::Command;
 
 use crate::room;
@@ -78,4 +80,53 @@ async fn running_node_takes_up_a_new_secp256k1_key() {
     });
     renewed.await.unwrap();
     assert_eq!(consortium.member(0).unwrap().pid, node.pid);
+}
+
+/// Replaces a file in one step, so that a node never reads half of it.
+fn put(file: &Path, text: &str) {
+    let next = file.with_extension("next");
+    std::fs::write(&next, text).unwrap();
+    std::fs::rename(next, file).unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn stolen_key_is_revoked_even_beside_a_wrong_channel_key() {
+    let _room = room::enter().await;
+    let (standard, sm) = tokio::join!(start(Edition::Standard), start(Edition::Sm));
+    let read = |file: &Path| std::fs::read_to_string(file).unwrap();
+    let keys = [&sm, &standard].map(|(_, node, _)| read(&node.folder.join("conf/channel.key")));
+    for ((consortium, node, stolen), wrong) in [&standard, &sm].into_iter().zip(keys) {
+        let is_served = async |folder| ask("python3", "ask.py", folder, node).await.is_ok();
+        let has_failed = |value| async move { node.metric("althing_reload_failed").await == Some(value) };
+        let key = inspect::first(&read(&stolen.0.join("sdk.crt")))
+            .unwrap()
+            .public_key
+            .unwrap();
+
+        put(&node.folder.join("conf/channel.key"), &wrong);
+        until("the fault", BOUND, || has_failed(1.0)).await.unwrap();
+        assert!(is_served(stolen).await);
+        let (config, list) = (node.folder.join("config.ini"), "[certificate_blacklist]\n");
+        put(&config, &read(&config).replace(list, &format!("{list}crl.0={key}\n")));
+        until("the refusal", BOUND, || async { !is_served(stolen).await })
+            .await
+            .unwrap();
+
+        // The steps of docs/operations/applications.md. `up` also writes both files again.
+        let manifest = consortium.manifests().join("consortium.yaml");
+        let revoked = format!("  revocations: {{sequence: 1, nodeIds: [\"{key}\"]}}\n  registrar:");
+        put(&manifest, &read(&manifest).replacen("  registrar:", &revoked, 1));
+        consortium.up().await.unwrap();
+        until("the repair", BOUND, || has_failed(0.0)).await.unwrap();
+        let refusal = SdkFolder::write(consortium, "agency-a", node)
+            .await
+            .unwrap_err()
+            .to_string();
+        let file = refusal.split_once("For a new key, delete ").expect(&refusal).1;
+        std::fs::remove_file(file.split_once(" and run althing up").unwrap().0).unwrap();
+        consortium.up().await.unwrap();
+        assert!(!is_served(stolen).await);
+        let renewed = SdkFolder::write(consortium, "agency-a", node).await.unwrap();
+        ask("python3", "ask.py", &renewed, node).await.unwrap();
+    }
 }

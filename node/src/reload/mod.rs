@@ -1,5 +1,5 @@
 //! Reloads certificates, lists, peers and groups without a restart. The files are polled every second, and changes are validated and
-//! applied. An invalid change has no effect and is logged once.
+//! applied. An invalid change has no effect and is logged once. The network and the two ports of clients each take what they can.
 //!
 //! The files may be symbolic links that are swapped together, as in Kubernetes mounts. Each poll follows the links again.
 //!
@@ -19,6 +19,8 @@ use std::time::Duration;
 use althing_network::NetworkHandle;
 use althing_rpc::ServerHandle;
 use althing_types::config::NodeConfig;
+use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::registry::Registry;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
@@ -51,6 +53,7 @@ pub(crate) struct Watcher {
     space: SpaceWatcher,
     /// The active `config.ini`, without the reloadable settings.
     static_config: NodeConfig,
+    failed: Gauge,
 }
 
 impl Watcher {
@@ -62,7 +65,13 @@ impl Watcher {
             groups: GroupWatcher::new(files, config),
             space: SpaceWatcher::default(),
             static_config: static_config(config),
+            failed: Gauge::default(),
         }
+    }
+
+    pub(crate) fn register(&self, registry: &mut Registry) {
+        let help = "1 while the node's changed certificates, lists or peers are not all applied";
+        registry.register("althing_reload_failed", help, self.failed.clone());
     }
 
     /// Watches until `stop`.
@@ -99,9 +108,11 @@ impl Watcher {
         let now = stamps(self.files.watched(&reloaded.starter.config));
         if now != self.seen {
             self.seen = now;
-            if let Err(why) = self.reload(reloaded) {
+            let outcome = self.reload(reloaded);
+            self.failed.set(i64::from(outcome.is_err()));
+            if let Err(why) = outcome {
                 let why = one_line(&why);
-                error!(alarm = "reload_failed", "the changed files are not applied: {why}");
+                error!(alarm = "reload_failed", "the changed files are not all applied: {why}");
             }
         }
         self.groups.poll(&reloaded.starter);
@@ -110,21 +121,23 @@ impl Watcher {
 
     fn reload(&mut self, to: &ReloadContext) -> anyhow::Result<()> {
         let config = self.files.config()?;
-        let settings = self.files.network_settings(&config)?;
         let static_config = static_config(&config);
         if static_config != self.static_config {
             warn!("config.ini has changed settings that cannot be reloaded: they apply at the next restart");
             self.static_config = static_config;
         }
-        if let Some(tls) = &to.rpc_tls {
-            tls.reload(&self.files, &config)?;
-        }
-        let network = to.network.reload(settings)?;
-        let closed: Vec<String> = network.closed.iter().map(althing_types::NodeId::short).collect();
-        // The channel may show the node's own certificate, which the network has to accept first.
-        let channel = to.channel_tls.as_ref().map(|tls| tls.reload(&self.files, &config));
+        // A listener may show the node's own certificate, which the network has to accept first.
+        let settings = self.files.network_settings(&config).map_err(anyhow::Error::new);
+        let network = settings.and_then(|settings| Ok(to.network.reload(settings)?));
+        let listeners = to.rpc_tls.iter().chain(&to.channel_tls);
+        let faults = listeners.flat_map(|tls| tls.reload(&self.files, &config, network.is_ok()));
+        let mut faults: Vec<_> = faults.map(|fault| one_line(&fault.into())).collect();
         let clients = to.rpc.recheck_clients();
-        channel.transpose()?;
+        let network = network?;
+        let closed: Vec<String> = network.closed.iter().map(althing_types::NodeId::short).collect();
+        // Both ports may use the same files.
+        faults.dedup();
+        anyhow::ensure!(faults.is_empty(), "{}", faults.join("; "));
         info!(
             ?closed,
             ?clients,

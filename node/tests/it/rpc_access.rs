@@ -379,6 +379,43 @@ fn blacklist_applies_under_client_authority() {
 }
 
 #[test]
+fn unusable_pair_stays_as_it_was_and_the_blacklist_applies() {
+    // The listener's pair, and the node's own, which the network refuses.
+    for file in ["conf/origin_cert/node.key", "conf/node.key"] {
+        let apart = Apart::new("optional");
+        let mut running = start(&apart.folder);
+        let (good, bad) = (Person::of(&apart.authority, "sdk"), Person::of(&apart.authority, "sdk"));
+        let mut goes = apart.client(&bad);
+        assert_eq!(goes.ask("getBlockNumber", json!([1])).unwrap()["result"], "0x0");
+        let put = |file: &str, text: &str| {
+            apart.folder.write("conf/next", text);
+            fs::rename(apart.folder.file("conf/next"), apart.folder.file(file)).unwrap();
+        };
+        let read = |file: &str| fs::read_to_string(apart.folder.file(file)).unwrap();
+        let first = read(file);
+        put(file, &key().serialize_pem());
+        running.until_said("are not all applied");
+        let listed = format!("[certificate_blacklist]\ncrl.0={}\n", node_id(&bad.key));
+        put(
+            "config.ini",
+            &read("config.ini").replace("[certificate_blacklist]\n", &listed),
+        );
+        running.until_said("are not all applied");
+        assert!(goes.ask("getBlockNumber", json!([1])).is_err());
+        assert!(apart.client(&bad).ask("getBlockNumber", json!([1])).is_err());
+        assert_eq!(
+            apart.client(&good).ask("getBlockNumber", json!([1])).unwrap()["result"],
+            "0x0"
+        );
+        assert!(running.page("/metrics").contains("\nalthing_reload_failed 1\n"));
+        put(file, &first);
+        running.until("the end of the fault", |running| {
+            running.page("/metrics").contains("\nalthing_reload_failed 0\n")
+        });
+    }
+}
+
+#[test]
 fn admins_follow_node_issuer_when_listener_issuer_differs() {
     let apart = Apart::new("optional");
     apart.folder.write("conf/origin_cert/ca.crt", apart.folder.chain.pem());

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use althing_kubernetes::names::{self, annotation, label};
-use althing_kubernetes::secrets::key_locations;
+use althing_kubernetes::secrets::{key_locations, private_key};
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::plan::Identity;
 use anyhow::{anyhow, ensure};
@@ -64,6 +64,17 @@ impl Item {
         self.metadata.labels.contains_key(label::KEEP) || self.data.contains_key(names::PROVIDED_KEY_FILE)
     }
 
+    /// The reason why this Secret gives `identity` no key. A Secret of another object is not judged: the two only share a name.
+    fn damage(&self, identity: &Identity) -> Option<String> {
+        let owner = names::owner_of(identity);
+        let has = |label, value: &str| self.metadata.labels.get(label).is_some_and(|found| found == value);
+        if !has(label::KIND, owner.kind()) || !has(label::OWNER, owner.name()) {
+            return None;
+        }
+        let secret = serde_json::to_value(self).and_then(serde_json::from_value);
+        private_key(identity, &secret.unwrap_or_default()).err()
+    }
+
     /// Other ConfigMaps follow from manifests.
     fn is_kept(&self) -> bool {
         let is_record = [names::GENESIS_FILE, names::ATTESTATIONS_FILE]
@@ -77,14 +88,29 @@ impl Item {
 
 impl Archive {
     /// Records and certificates come first and the keys of authorities last, so that a running operator never finds a reason to make a key
-    /// in the middle of a restore.
-    pub(super) fn of(manifests: &NamespaceManifests, mut items: Vec<Item>) -> anyhow::Result<Self> {
+    /// in the middle of a restore. Also returns a warning for each Secret that is left out.
+    pub(super) fn of(manifests: &NamespaceManifests, mut items: Vec<Item>) -> anyhow::Result<(Self, Vec<String>)> {
         items.retain(Item::is_kept);
-        let mut ranks = BTreeMap::new();
+        let (mut ranks, mut warnings) = (BTreeMap::new(), Vec::new());
         for (identity, place) in key_locations(manifests) {
-            let exists = items
-                .iter()
-                .any(|item| item.kind == Kind::Secret && item.metadata.name == place.secret);
+            let is_it = |item: &Item| item.kind == Kind::Secret && item.metadata.name == place.secret;
+            let found = items.iter().find(|item| is_it(item));
+            let exists = found.is_some();
+            if let Some(why) = found.and_then(|item| item.damage(&identity)) {
+                let fault = format!(
+                    "the key of {identity} in Secret {} cannot be read ({why})",
+                    place.secret
+                );
+                ensure!(
+                    identity.kind().is_replaceable(),
+                    "{fault}, so the backup would be incomplete; put it back from an earlier one"
+                );
+                // A client's key must not cost the backup of all others, and restoring its Secret would bring the fault back.
+                items.retain(|item| !is_it(item));
+                warnings.push(format!(
+                    "{fault}, so the backup lacks it; delete the Secret, then restore an earlier backup or let the key be made again"
+                ));
+            }
             // A mistyped Node or Agency never gets a key.
             let is_new = place.recorded.is_none() && !matches!(identity, Identity::ChainCa(_));
             ensure!(
@@ -102,11 +128,12 @@ impl Archive {
         for item in &mut items {
             item.metadata.annotations.remove(annotation::ALLOW_DELETE);
         }
-        Ok(Self {
+        let archive = Self {
             api_version: "v1".to_owned(),
             kind: "List".to_owned(),
             items,
-        })
+        };
+        Ok((archive, warnings))
     }
 
     /// Whether a namespace has keys, and none of them is in this backup.
@@ -140,6 +167,7 @@ fn is_retired(manifests: &NamespaceManifests, identity: &Identity) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use althing_operator::name::{AgencyName, Namespace};
     use serde_json::json;
 
     use super::*;
@@ -175,5 +203,24 @@ mod tests {
         };
         assert!(pair("a", "1").conflicts_with(&pair("b", "1")));
         assert!(!pair("a", "1").conflicts_with(&pair("a", "2")));
+    }
+
+    #[test]
+    fn unreadable_key_fails_the_backup_unless_it_is_replaceable() {
+        let mut manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());
+        manifests
+            .agencies
+            .insert(AgencyName::new("a").unwrap(), althing_crds::examples::agency());
+        let without_key = |name: &str, owner: &str| {
+            let metadata = json!({"name": name, "labels": {label::KIND: "Agency", label::OWNER: owner}});
+            let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata});
+            let made = Archive::of(&manifests, vec![serde_json::from_value(secret).unwrap()]);
+            made.map(|(archive, warnings)| (archive.items.len(), warnings.concat()))
+        };
+        let (count, warning) = without_key("a-sdk-key", "a").unwrap();
+        assert!(count == 0 && warning.contains("a-sdk-key cannot be read"), "{warning}");
+        let refusal = without_key("a-ca-key", "a").unwrap_err().to_string();
+        assert!(refusal.contains("a-ca-key cannot be read"), "{refusal}");
+        assert_eq!(without_key("a-ca-key", "other").unwrap(), (1, String::new()));
     }
 }

@@ -50,7 +50,10 @@ pub(crate) async fn backup(target: &Target, options: &BackupArgs, format: Format
         .with_context(|| format!("no consortium, agency, group or node in {scope}"))?
         .manifests;
     let items = store.all().await?;
-    let archive = Archive::of(&manifests, items)?;
+    let (archive, warnings) = Archive::of(&manifests, items)?;
+    for warning in warnings {
+        output::line_to_stderr(&format!("althing: {warning}"));
+    }
     let encrypted = age::encrypt(&serde_json::to_vec(&archive)?, &options.recipients)?;
     let name = options.file.display();
     let written =

@@ -126,7 +126,8 @@ fn of(reason: Reason) -> Advice {
             User,
         ),
         Reason::KeyUnreadable => (
-            "correct the Secret as the message says, or put it back from a backup",
+            "correct the Secret as the message says, or put it back from a backup; if it has lost the key of applications, administrators or a \
+             channel, delete the Secret, then restore it or let it be made again",
             User,
         ),
         Reason::KeyMissing | Reason::KeyMismatch => ("put the Secret with the first key back from a backup", User),
@@ -263,5 +264,14 @@ mod tests {
             assert!(found.unblock.len() > 10, "{reason:?}");
         }
         assert_eq!(advice("SomethingNew").unblock, "the message says what is missing");
+    }
+
+    #[test]
+    fn damaged_replaceable_key_is_deleted_before_a_restore() {
+        assert!(
+            advice("KeyUnreadable")
+                .unblock
+                .contains("delete the Secret, then restore")
+        );
     }
 }

@@ -2,6 +2,7 @@
 
 use althing_e2e::cluster::{Case, lookup_pod};
 use althing_e2e::{JavaSdk, SdkFolder, cache, repository};
+use althing_operator::pki::inspect;
 use althing_operator::sdk;
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
@@ -54,7 +55,43 @@ pub(crate) async fn java_in_another_namespace_needs_only_the_secret(case: Case) 
     }
     let secrets = shop.kubectl(&["get", "secrets", "--output=name"]).await?;
     ensure!(secrets.trim() == format!("secret/{COPY}"), "{secrets}");
+    replaces_keys(&case, &plugin, &copy).await?;
     running.ends_well().await
+}
+
+/// A running pod takes up a new key of its channel, and a revoked key of applications is handed out no more.
+async fn replaces_keys(case: &Case, plugin: &Plugin, copy: &[&str]) -> anyhow::Result<()> {
+    let pod = uid(case, "pod/node-0-0").await?;
+    let certificate = || text(case, "node-0-channel", "node.crt");
+    let first = certificate().await?;
+    case.kubectl(&["delete", "secret", "node-0-channel-key"]).await?;
+    case.eventually("a certificate over the new key", CONVERGENCE, || async {
+        ensure!(certificate().await? != first);
+        Ok(())
+    })
+    .await?;
+    let log = || case.kubectl(&["logs", "node-0-0"]);
+    let before = log().await?.lines().count();
+    let key = inspect::first(&text(case, OWN, sdk::CERTIFICATE).await?)?.public_key;
+    let list = json!({"sequence": 1, "nodeIds": [key.context("no public key")?.to_string()]});
+    case.patch("consortium/trade", &json!({"spec": {"revocations": list}}))
+        .await?;
+    let refused = plugin.run(copy).await?;
+    ensure!(
+        refused.code == Some(1) && refused.err.contains(&format!("delete secret {OWN}")),
+        "{}",
+        refused.err
+    );
+    // With the old key beside the new certificate, every reload from here on would fail.
+    case.eventually("a whole reload", CONVERGENCE, || async {
+        let log = log().await?;
+        let last = log.lines().skip(before).filter(|line| line.contains("reload")).last();
+        ensure!(last.is_some_and(|line| line.contains("were reloaded")), "{last:?}");
+        Ok(())
+    })
+    .await?;
+    ensure!(uid(case, "pod/node-0-0").await? == pod, "the node was restarted");
+    Ok(())
 }
 
 /// Waits until the agency's Secret names the present cluster IP of its node.

@@ -112,11 +112,9 @@ impl StepExecutor<'_> {
             why,
         })?;
         let builder = self.builder(&names::owner_of(&order.identity))?;
-        // The other files of the SDK's folder are written beside the key of applications (ADR 0072).
-        let is_immutable = !matches!(order.identity, Identity::Sdk(_));
         let content = Map::from_iter([
             ("type".to_owned(), json!("Opaque")),
-            ("immutable".to_owned(), json!(is_immutable)),
+            ("immutable".to_owned(), json!(is_immutable(&order.identity))),
             (
                 "data".to_owned(),
                 json!({ names::key_file(&order.identity): STANDARD.encode(pem.as_bytes()) }),
@@ -210,6 +208,12 @@ impl StepExecutor<'_> {
     }
 }
 
+/// A kubelet never reads an immutable Secret again, so a running pod would keep the old key beside the new certificate. A listener's key
+/// is made again when its certificate is deleted too. The Secret of applications also takes the other files of their folder (ADR 0072).
+const fn is_immutable(identity: &Identity) -> bool {
+    !identity.kind().is_replaceable() && !matches!(identity, Identity::Listener(_))
+}
+
 /// The object of a step that is written by itself.
 pub fn object_of(step: &Step) -> Option<ObjectRef> {
     match step {
@@ -243,4 +247,24 @@ pub(crate) async fn adopt_key(
     writer
         .merge(namespace, &Target::of(Kind::Secret), &entry.name, &patch)
         .await
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_types::genesis::Cryptography;
+
+    use super::*;
+    use crate::names::MountedIdentity;
+    use crate::testing::{Fixture, node};
+
+    #[test]
+    fn of_the_keys_in_a_pod_only_that_of_the_node_is_immutable() {
+        let mounted = MountedIdentity::of_node(&Fixture::in_edition(Cryptography::Sm).manifests, &node("node-0"));
+        let immutable: Vec<_> = mounted
+            .iter()
+            .map(|it| &it.identity)
+            .filter(|it| is_immutable(it))
+            .collect();
+        assert_eq!((mounted.len(), immutable), (3, vec![&Identity::Node(node("node-0"))]));
+    }
 }

@@ -167,6 +167,11 @@ mod tests {
             assign(&mut fixture, [("node-0", "10.0.0.2"), ("node-5", "10.0.0.5")]);
             assert_eq!(outdated(&fixture, Some(&found)), [sdk::CONFIG]);
             assert_eq!(outdated(&fixture, None), [""; 0], "an immutable Secret");
+            for process in &mut fixture.plan.as_mut().unwrap().desired.processes {
+                process.groups.clear();
+            }
+            let files = BTreeMap::from(fixture.lowering().sdk_files(&agency).unwrap());
+            assert_eq!(sdk::peers(&files[sdk::CONFIG]), [""; 0], "a node in no group");
         }
     }
 

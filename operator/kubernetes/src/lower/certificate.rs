@@ -102,6 +102,9 @@ impl LoweringContext<'_> {
         // Each node's own Service, because that of a group may lead to a node of another agency, which refuses this certificate.
         let nodes = self.manifests.nodes.iter();
         let own = nodes.filter(|(_, node)| node.spec.agency == agency.as_str());
+        // A node without a process in the plan is only held up, and may well be serving.
+        let processes = &self.desired.processes;
+        let own = own.filter(|(name, _)| !processes.iter().any(|it| it.node == **name && it.groups.is_empty()));
         let addresses = own.filter_map(|(name, _)| self.live.channels.get(name).copied());
         let peers: Vec<_> = addresses.map(sdk::peer).collect();
         Some([
