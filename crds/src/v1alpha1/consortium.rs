@@ -174,7 +174,7 @@ pub struct Revocations {
     /// The version of the list. Increase it with every change.
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub sequence: i64,
-    /// Revoked nodeIDs, 128 hex digits each.
+    /// Revoked nodeIDs or public keys of clients, 128 hex digits each.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 1024), inner(length(equal = 128), regex(pattern = "^[0-9a-f]{128}$")))]
     pub node_ids: Vec<String>,
