@@ -89,7 +89,7 @@ pub enum SendOutcome {
     NotConnected,
     /// It is longer than the module's limit: it was not sent.
     TooLong,
-    /// It is a bulk frame of no group, and the node is above its `outgoing_bandwidth_limit`: it was not sent.
+    /// It is a message of applications, and the node is above its `outgoing_bandwidth_limit`: it was not sent.
     OverBandwidth,
 }
 

@@ -190,12 +190,7 @@ impl NetworkHandle {
         let connection = self.context.table.connection(peer, Lane::Bulk);
         connection.map_or(SendOutcome::NotConnected, |connection| {
             let now = self.context.now();
-            if !self
-                .context
-                .outgoing
-                .lock()
-                .admit(Lane::Bulk, CONTROL_GROUP, payload.len(), now)
-            {
+            if !self.context.outgoing.lock().admit_amop(payload.len(), now) {
                 return SendOutcome::OverBandwidth;
             }
             connection.queue.push_amop(payload)
@@ -284,14 +279,8 @@ impl NetworkHandle {
     }
 
     fn push(&self, connection: &Connection, group: GroupId, module: u16, payload: Bytes) -> SendOutcome {
-        let (context, lane) = (&self.context, connection.lane);
-        if !context
-            .outgoing
-            .lock()
-            .admit(lane, group.get(), payload.len(), context.now())
-        {
-            return SendOutcome::OverBandwidth;
-        }
+        let now = self.context.now();
+        self.context.outgoing.lock().charge(group.get(), payload.len(), now);
         let pushed = connection.queue.push(group.get(), module, payload);
         if pushed.lost > 0 {
             self.context
@@ -315,7 +304,7 @@ impl NetworkHandle {
         connection.map_or(0, |connection| connection.queue.bytes())
     }
 
-    /// Sets the outgoing bandwidth of a group that starts, also if it has no limit: from then on its frames are never refused for bandwidth.
+    /// Sets the outgoing bandwidth of a group that starts.
     pub fn set_bandwidth(&self, group: GroupId, bytes_per_second: Option<u64>) {
         let context = &self.context;
         context
@@ -324,7 +313,7 @@ impl NetworkHandle {
             .set_group(group.get(), bytes_per_second, context.now());
     }
 
-    /// How long until the node and this group are within their outgoing bandwidth again.
+    /// How long until the node and this group are within their outgoing bandwidth again. AMOP does not count.
     pub fn bandwidth_debt(&self, group: GroupId) -> Duration {
         self.context.outgoing.lock().debt(group.get(), self.context.now())
     }

@@ -36,18 +36,26 @@ use crate::websocket::WholeMessages;
 /// Bytes of a request's head at most; every connection may hold an unfinished one.
 const HEAD_BYTES: usize = 32 << 10;
 
-/// Closes a connection whose client read nothing of its answers for a whole `period`: they count against the backlog of others at the same address.
+/// The time for which a connection may read nothing while its client's other connections wait for it.
+const IN_THE_WAY_FOR: Duration = Duration::from_secs(1);
+
+/// Closes a connection whose client read nothing of its answers for a whole `period`, or sooner if others of that client wait for its room.
 pub(crate) async fn close_when_unread(flow: Weak<FlowControl>, period: Duration) {
-    let mut before = None;
+    let step = period.min(IN_THE_WAY_FOR);
+    let (mut before, mut stalled) = (None, Duration::ZERO);
     loop {
-        tokio::time::sleep(period).await;
+        tokio::time::sleep(step).await;
         let Some(flow) = flow.upgrade() else { return };
         flow.release_idle_memory();
         let now = flow.unread.progress();
-        if now.is_some() && now == before {
+        if now.is_none() || now != before {
+            (before, stalled) = (now, Duration::ZERO);
+            continue;
+        }
+        stalled += step;
+        if stalled >= period || flow.unread.is_in_the_way() {
             return flow.abort();
         }
-        before = now;
     }
 }
 

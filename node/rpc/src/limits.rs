@@ -52,7 +52,7 @@ pub struct Limits {
     pub request_timeout: Duration,
     /// Time for a TLS handshake, and for a body or a long WebSocket message to arrive. Default 10 seconds.
     pub arrival_timeout: Duration,
-    /// A connection is closed when its client has read nothing of its answers for one to two times this. Default 5 seconds.
+    /// A connection is closed when its client has read nothing of its answers for this long. Default 5 seconds.
     pub unread_timeout: Duration,
     /// Time until an idle HTTP connection is closed. Default 2 minutes.
     pub idle_timeout: Duration,

@@ -1,4 +1,6 @@
 //! Answers that a client has not taken yet. They lie in this node's memory, so that a client with many of them waits for the next.
+//!
+//! AMOP messages have an account of their own: others choose them, so they must not use up the room for answers.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -11,6 +13,11 @@ use crate::permits::{ClientId, PerClient};
 const CONNECTION_BYTES_MAX: usize = 4 << 20;
 /// The same for all connections of one client together.
 const CLIENT_BYTES_MAX: usize = 64 << 20;
+/// The same two limits for AMOP messages. The first has room for the longest message behind shorter ones.
+const CONNECTION_MESSAGE_BYTES_MAX: usize = 6 << 20;
+const CLIENT_MESSAGE_BYTES_MAX: usize = 32 << 20;
+/// A connection may always have so many bytes of messages, whatever the others of its client leave unread.
+const OWN_MESSAGE_BYTES: usize = 16 << 10;
 /// Bytes that the transport puts around answers at most.
 const FRAMING: usize = 16 << 10;
 
@@ -21,6 +28,7 @@ pub(crate) struct ClientBacklogs(PerClient<ClientBacklog>);
 #[derive(Debug, Default)]
 struct ClientBacklog {
     bytes: AtomicUsize,
+    message_bytes: AtomicUsize,
     taken: Notify,
 }
 
@@ -28,6 +36,7 @@ struct ClientBacklog {
 #[derive(Debug, Default)]
 pub(crate) struct ConnectionBacklog {
     bytes: AtomicUsize,
+    message_bytes: AtomicUsize,
     /// All that was ever taken.
     taken: AtomicUsize,
     client: OnceLock<Arc<ClientBacklog>>,
@@ -46,7 +55,7 @@ impl ConnectionBacklog {
 
     /// How much was ever taken, while something waits.
     pub(crate) fn progress(&self) -> Option<usize> {
-        let waits = self.bytes.load(Ordering::Acquire) > 0;
+        let waits = self.bytes.load(Ordering::Acquire) > 0 || self.message_bytes.load(Ordering::Acquire) > 0;
         waits.then(|| self.taken.load(Ordering::Acquire))
     }
 
@@ -80,16 +89,42 @@ impl ConnectionBacklog {
         self.client().taken.notify_waiters();
     }
 
-    /// Whether the client may be given another answer now.
+    /// Whether the client may be given another answer now. Half of its budget is kept for connections that have read everything.
     pub(crate) fn has_capacity(&self) -> bool {
-        self.bytes.load(Ordering::Acquire) <= CONNECTION_BYTES_MAX
-            && self.client().bytes.load(Ordering::Acquire) <= CLIENT_BYTES_MAX
+        let own = self.bytes.load(Ordering::Acquire);
+        let budget = if own == 0 {
+            CLIENT_BYTES_MAX
+        } else {
+            CLIENT_BYTES_MAX / 2
+        };
+        own <= CONNECTION_BYTES_MAX && self.client().bytes.load(Ordering::Acquire) <= budget
     }
 
-    /// Whether the client may be given what it did not ask for.
-    pub(crate) fn is_half_empty(&self) -> bool {
-        self.bytes.load(Ordering::Acquire) <= CONNECTION_BYTES_MAX / 2
-            && self.client().bytes.load(Ordering::Acquire) <= CLIENT_BYTES_MAX / 2
+    /// Whether its answers are among those for which even the client's connections without a backlog wait.
+    pub(crate) fn is_in_the_way(&self) -> bool {
+        self.bytes.load(Ordering::Acquire) > FRAMING && self.client().bytes.load(Ordering::Acquire) > CLIENT_BYTES_MAX
+    }
+
+    /// Counts an AMOP message, or returns false if it does not fit. One that the connection asked for has twice the room.
+    pub(crate) fn add_message(&self, bytes: usize, is_answer: bool) -> bool {
+        let share = if is_answer { 2 } else { 1 };
+        let counts = [&self.message_bytes, &self.client().message_bytes];
+        let [own, all] = counts.map(|count| count.load(Ordering::Acquire) + bytes);
+        let fits = own <= OWN_MESSAGE_BYTES
+            || (own <= share * CONNECTION_MESSAGE_BYTES_MAX && all <= share * CLIENT_MESSAGE_BYTES_MAX);
+        if fits {
+            for count in counts {
+                count.fetch_add(bytes, Ordering::AcqRel);
+            }
+        }
+        fits
+    }
+
+    /// The client took so many bytes of those that `add_message` counted.
+    pub(crate) fn release_message(&self, bytes: usize) {
+        self.message_bytes.fetch_sub(bytes, Ordering::AcqRel);
+        self.client().message_bytes.fetch_sub(bytes, Ordering::AcqRel);
+        self.taken.fetch_add(bytes, Ordering::AcqRel);
     }
 
     /// Waits until the client may be given another answer.
@@ -129,6 +164,7 @@ impl Drop for BacklogReservation<'_> {
 impl Drop for ConnectionBacklog {
     fn drop(&mut self) {
         self.release(usize::MAX);
+        self.release_message(self.message_bytes.load(Ordering::Acquire));
     }
 }
 
@@ -169,5 +205,33 @@ mod tests {
         );
         drop(held);
         assert!(poll_immediate(next.wait_for_capacity()).await.is_some());
+    }
+
+    #[test]
+    fn connections_with_a_backlog_leave_room_for_those_without() {
+        let answers = ClientBacklogs::default();
+        let deaf: Vec<ConnectionBacklog> = (0..20).map(|_| of(&answers, "10.0.0.1")).collect();
+        for connection in &deaf {
+            while connection.has_capacity() {
+                connection.add(1 << 20);
+            }
+        }
+        assert!(of(&answers, "10.0.0.1").has_capacity());
+    }
+
+    #[test]
+    fn messages_are_bounded_and_take_no_room_from_answers() {
+        let answers = ClientBacklogs::default();
+        let all: Vec<ConnectionBacklog> = (0..10).map(|_| of(&answers, "10.0.0.1")).collect();
+        let added = |it: &ConnectionBacklog| (0..9).filter(|_| it.add_message(4 << 20, false)).count();
+        assert_eq!(
+            all.iter().map(added).collect::<Vec<_>>(),
+            [1, 1, 1, 1, 1, 1, 1, 1, 0, 0]
+        );
+        assert!(all.iter().all(ConnectionBacklog::has_capacity));
+        assert!(all[0].progress().is_some());
+        assert!(all[0].add_message(4 << 20, true) && all[9].add_message(100, false));
+        drop(all);
+        assert_eq!(added(&of(&answers, "10.0.0.1")), 1);
     }
 }

@@ -17,6 +17,8 @@ const CONFIRM_EVERY: Duration = Duration::from_secs(3);
 const PAUSE_PER_BYTE: Duration = Duration::from_micros(4);
 /// Names that `getPeers` gives for one node.
 const LISTED_MAX: usize = 1_024;
+/// Their bytes as JSON, in which a control character takes six.
+const LISTED_BYTES_MAX: usize = 64 << 10;
 
 /// The numbers of one node's subscribers, by topic.
 #[derive(Debug, Default)]
@@ -29,7 +31,12 @@ struct Topics {
 
 impl Topics {
     fn list(&mut self) {
-        self.listed = self.numbers.keys().take(LISTED_MAX).cloned().collect();
+        let mut bytes = 0;
+        let fits = |name: &&String| {
+            bytes += serde_json::to_string(name).map_or(LISTED_BYTES_MAX, |json| json.len() + 1);
+            bytes <= LISTED_BYTES_MAX
+        };
+        self.listed = self.numbers.keys().take(LISTED_MAX).take_while(fits).cloned().collect();
     }
 }
 
@@ -126,6 +133,11 @@ impl Directory {
     /// A subscription at this node.
     pub(super) fn subscription(&self, number: u64) -> Option<&Subscription> {
         self.subscriptions.get(&number)
+    }
+
+    pub(super) fn subscribes(&self, connection: Connection, topic: &str) -> bool {
+        let topics = self.by_connection.get(&connection);
+        topics.is_some_and(|topics| topics.contains_key(topic))
     }
 
     pub(super) fn subscription_count(&self) -> usize {

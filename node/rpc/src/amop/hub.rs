@@ -143,7 +143,7 @@ impl Amop {
         });
     }
 
-    /// The first 1,024 topics of this node or of a peer, sorted.
+    /// The first topics of this node or of a peer, sorted: up to 1,024, and 64 KiB as JSON.
     pub fn topics_of(&self, node: &NodeId) -> Arc<[String]> {
         self.with(|router, _, _| router.directory.listed(node))
     }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use super::topic::Body;
 
 /// The id that an application gives a frame, and that its answer repeats.
-pub(super) type Seq = [u8; 32];
+pub(crate) type Seq = [u8; 32];
 
 /// FISCO's results.
 pub(crate) mod code {

@@ -11,6 +11,7 @@
 //!
 //! Only `hub` has a lock or a clock. Nothing waits: a message that finds no room is refused.
 
+mod commitments;
 mod directory;
 mod hub;
 mod message;
@@ -26,7 +27,8 @@ mod wire;
 pub(crate) use hub::Application;
 pub use hub::{Amop, TICK};
 pub use message::Sent;
-pub(crate) use message::{FromApplication, ToApplication, code};
+pub(crate) use message::{FromApplication, Seq, ToApplication, code};
+pub(crate) use topic::{BLOCKS, TOPIC_BYTES_MAX, split_topic, with_topic};
 
 /// Decodes the message of a peer, which must encode to the same bytes.
 #[cfg(feature = "fuzzing")]

@@ -115,6 +115,10 @@ impl Publications {
         }
     }
 
+    pub(super) fn publishes(&self, publisher: Connection, topic: &str) -> bool {
+        self.all.contains_key(&(publisher, topic.to_owned()))
+    }
+
     pub(super) fn due_checks(&mut self, directory: &Directory, now: Duration) -> Vec<Check> {
         let after = self.visited.take().map_or(Unbounded, Excluded);
         let mut checks = Vec::new();

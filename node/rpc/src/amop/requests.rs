@@ -33,6 +33,8 @@ impl Request {
 pub(super) enum Attempt {
     Application(Connection, Seq),
     Peer(NodeId, u64),
+    /// A challenge that waits to be revealed, under a random number.
+    Announced(u64),
 }
 
 /// Each with its deadline.
@@ -52,7 +54,9 @@ impl Requests {
         self.0.insert(attempt, (request, deadline));
     }
 
-    pub(super) fn take(&mut self, attempt: &Attempt) -> Option<Request> {
+    /// `None` from the deadline on, however late the next tick is: the proof of a key rests on that.
+    pub(super) fn take(&mut self, attempt: &Attempt, now: Duration) -> Option<Request> {
+        self.0.get(attempt).filter(|(_, deadline)| now < *deadline)?;
         self.0.remove(attempt).map(|(request, _)| request)
     }
 

@@ -9,6 +9,7 @@ use rand::rngs::StdRng;
 use rand::seq::SliceRandom as _;
 use rand::{Rng as _, SeedableRng as _};
 
+use super::commitments::{ANSWER_WITHIN, Commitments, REVEAL_AFTER, commitment};
 use super::directory::Directory;
 use super::message::{Connection, Event, FromApplication, Outlet, Sent, Seq, ToApplication, code};
 use super::private::Publications;
@@ -26,6 +27,8 @@ const ATTEMPTS_MAX: usize = 6;
 const COPIES_PER_MESSAGE: usize = 16;
 /// Bytes of a peer's list of topics that cost as one message.
 const LIST_BYTES_PER_MESSAGE: usize = 64;
+/// An answer up to this length, such as a signature, is paid for by its request.
+const FREE_ANSWER_BYTES: usize = 512;
 
 #[derive(Debug)]
 pub(super) struct Router {
@@ -33,6 +36,7 @@ pub(super) struct Router {
     random: StdRng,
     pub(super) directory: Directory,
     publications: Publications,
+    commitments: Commitments,
     pub(super) requests: Requests,
     pub(super) quotas: Quotas,
     /// The topics that each connection's quota is charged for.
@@ -47,6 +51,7 @@ impl Router {
             directory: Directory::new(own, random.next_u64()),
             random,
             publications: Publications::default(),
+            commitments: Commitments::default(),
             requests: Requests::default(),
             quotas: Quotas::default(),
             topic_counts: BTreeMap::new(),
@@ -99,7 +104,7 @@ impl Router {
                 out.push(from, answer);
             }
             FromApplication::Answer { seq, result, body } => {
-                self.on_answer(Attempt::Application(from, seq), result, body, now, out);
+                self.on_answer(sender, Attempt::Application(from, seq), result, body, now, out);
             }
             FromApplication::Verdict {
                 topic,
@@ -137,7 +142,8 @@ impl Router {
                 body,
             }) => {
                 let untried = match body.challenged() {
-                    Some(challenged) => Vec::from_iter(Some(challenged).filter(|it| it.node == self.own)),
+                    Some(it) if it.node == self.own && self.commitments.permit(node, &body, now) => vec![it],
+                    Some(_) => Vec::new(),
                     None => self.own_subscribers(body.topic(), &[subscriber]),
                 };
                 let request = Request {
@@ -151,11 +157,16 @@ impl Router {
                 self.start(request, now, out);
             }
             Some(PeerMessage::Answer { id, result, body }) => {
-                self.on_answer(Attempt::Peer(node, id), result, body, now, out)
+                self.on_answer(sender, Attempt::Peer(node, id), result, body, now, out)
             }
             Some(PeerMessage::Multicast { seq, subscribers, body }) => {
                 let subscribers = self.own_subscribers(body.topic(), &subscribers);
                 self.multicast(sender, seq, &body, &subscribers, now, out);
+            }
+            Some(PeerMessage::Commit(commitment)) => {
+                if !self.commitments.add((node, commitment), sender, now, &mut self.quotas) {
+                    out.count(Event::Refused);
+                }
             }
         }
     }
@@ -196,10 +207,11 @@ impl Router {
             };
             out.push(check.publisher, message);
         }
+        self.commitments.forget_old(now, &mut self.quotas);
         self.quotas.forget_idle(now);
     }
 
-    /// False if the list is over a quota. The connection then has no topics: what it gave up must not reach it any more.
+    /// False if the list is over a quota. The connection then keeps those of its topics that it had before.
     fn set_topics(&mut self, connection: Connection, names: &[String]) -> bool {
         let (mut subscribed, mut published, mut challenges) = (BTreeMap::new(), BTreeSet::new(), BTreeMap::new());
         for name in names {
@@ -222,11 +234,15 @@ impl Router {
         self.quotas
             .release(sender, Held::topics(self.topic_counts.remove(&connection).unwrap_or(0)));
         let fits = self.quotas.hold(sender, Held::topics(count));
-        if fits && count > 0 {
-            self.topic_counts.insert(connection, count);
-        } else {
-            subscribed.clear();
-            published.clear();
+        if !fits {
+            subscribed.retain(|topic, _| self.directory.subscribes(connection, topic));
+            published.retain(|topic| self.publications.publishes(connection, topic));
+            // No more than was just released, so it fits.
+            self.quotas
+                .hold(sender, Held::topics(subscribed.len() + published.len()));
+        }
+        if let held @ 1.. = subscribed.len() + published.len() {
+            self.topic_counts.insert(connection, held);
         }
         self.directory.subscribe(connection, subscribed);
         self.publications.publish(connection, &published);
@@ -311,7 +327,23 @@ impl Router {
         }
         let (chosen, _) = request.untried.partial_shuffle(&mut self.random, ATTEMPTS_MAX);
         request.untried = chosen.to_vec();
-        self.try_next(request, now, out);
+        match (sender, request.body.challenged()) {
+            (Sender::Application(_), Some(subscriber)) => self.announce(request, subscriber.node, now, out),
+            _ => self.try_next(request, now, out),
+        }
+    }
+
+    /// Holds a challenge back, also from a subscriber at this node. The tick that ends the wait sends it.
+    fn announce(&mut self, request: Request, to: NodeId, now: Duration, out: &mut impl Outlet) {
+        if to != self.own {
+            match out.send(&to, PeerMessage::Commit(commitment(&request.body)).encode()) {
+                Sent::Queued => {}
+                Sent::Refused => return self.finish(&request, code::REFUSED, Bytes::new(), Event::Refused, out),
+                Sent::Gone => return self.finish(&request, code::NO_NODE, Bytes::new(), Event::NoSubscriber, out),
+            }
+        }
+        let attempt = Attempt::Announced(self.random.next_u64());
+        self.requests.insert(attempt, request, now + REVEAL_AFTER);
     }
 
     fn try_next_if(&mut self, failed: impl Fn(&Attempt, Duration) -> bool, now: Duration, out: &mut impl Outlet) {
@@ -331,6 +363,7 @@ impl Router {
                     .map(|it| (it, NODE_TIMEOUT))
             };
             if let Some((attempt, timeout)) = attempt {
+                let timeout = request.body.challenged().map_or(timeout, |_| ANSWER_WITHIN);
                 return self.requests.insert(attempt, request, now + timeout);
             }
         }
@@ -352,7 +385,7 @@ impl Router {
         // Applications see the seq as the message's id, so it stays if it can. An SDK takes its own seq for the answer.
         let taken = request.sender == Sender::Application(connection)
             || self.requests.contains(&Attempt::Application(connection, request.seq));
-        let seq = if taken { self.new_seq() } else { request.seq };
+        let seq = if taken { self.new_seq() } else { self.shown_seq(request) };
         let body = body.bytes().clone();
         out.push(connection, ToApplication::Request { seq, body })
             .then_some(Attempt::Application(connection, seq))
@@ -363,7 +396,7 @@ impl Router {
         let message = PeerMessage::Request {
             id,
             subscriber: to.number,
-            seq: request.seq,
+            seq: self.shown_seq(request),
             body: request.body.clone(),
         };
         let sent = out.send(&to.node, message.encode());
@@ -375,11 +408,25 @@ impl Router {
         (sent == Sent::Queued).then_some(Attempt::Peer(to.node, id))
     }
 
-    fn on_answer(&mut self, attempt: Attempt, result: i32, body: Bytes, now: Duration, out: &mut impl Outlet) {
-        let Some(mut request) = self.requests.take(&attempt) else {
+    /// A challenge's own seq stays secret, or a late signature could reach the publisher as another message with that seq.
+    fn shown_seq(&mut self, request: &Request) -> Seq {
+        request.body.challenged().map_or(request.seq, |_| self.new_seq())
+    }
+
+    fn on_answer(
+        &mut self,
+        from: Sender,
+        attempt: Attempt,
+        result: i32,
+        body: Bytes,
+        now: Duration,
+        out: &mut impl Outlet,
+    ) {
+        let Some(mut request) = self.requests.take(&attempt, now) else {
             return;
         };
-        if body.len() > BODY_BYTES_MAX {
+        let bytes = body.len();
+        if bytes > BODY_BYTES_MAX || (bytes > FREE_ANSWER_BYTES && !self.quotas.spend(from, 0, bytes, now)) {
             self.finish(&request, code::REFUSED, Bytes::new(), Event::Refused, out);
         } else if [code::REFUSED, code::NO_APPLICATION].contains(&result) {
             request.failure = result;

@@ -6,12 +6,13 @@ use bytes::Bytes;
 /// The longest message with its topic.
 pub(super) const BODY_BYTES_MAX: usize = 4 << 20;
 /// One byte holds the length of a topic and counts itself.
-const TOPIC_BYTES_MAX: usize = 254;
+pub(crate) const TOPIC_BYTES_MAX: usize = 254;
 
 const PRIVATE: &str = "#!$TopicNeedVerify_";
 const CHALLENGES: &str = "#!$VerifyChannel_";
 const PUBLISHER: &str = "#!$PushChannel_";
-const BLOCKS: &str = "_block_notify_";
+/// Followed by a group, the topic of its block notifications.
+pub(crate) const BLOCKS: &str = "_block_notify_";
 /// An underscore and 32 random characters end the topic on which a subscriber takes challenges.
 const RANDOM_SUFFIX_BYTES: usize = 33;
 /// SDKs send 32 hex digits.
@@ -79,33 +80,39 @@ impl Subscriber {
     }
 }
 
-/// A message as the channel carries it: the topic's length plus one, the topic, the content.
+/// A body as the channel carries it: the topic's length plus one, the topic of at most [`TOPIC_BYTES_MAX`], the content.
+pub(crate) fn with_topic(topic: &str, content: &[u8]) -> Vec<u8> {
+    let length = u8::try_from(topic.len() + 1).unwrap_or(u8::MAX);
+    [&[length], topic.as_bytes(), content].concat()
+}
+
+/// The topic and the content of such a body.
+pub(crate) fn split_topic(body: &[u8]) -> Option<(&str, &[u8])> {
+    let (length, rest) = body.split_first()?;
+    let (topic, content) = rest.split_at_checked(usize::from(length.checked_sub(1)?))?;
+    Some((str::from_utf8(topic).ok()?, content))
+}
+
+/// Such a body, within the limit of a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Body(Bytes);
 
 impl Body {
     pub(super) fn parse(bytes: Bytes) -> Option<Self> {
-        let topic = bytes.get(1..usize::from(*bytes.first()?))?;
-        (bytes.len() <= BODY_BYTES_MAX && str::from_utf8(topic).is_ok()).then_some(Self(bytes))
+        (bytes.len() <= BODY_BYTES_MAX && split_topic(&bytes).is_some()).then_some(Self(bytes))
     }
 
     /// The topic must be of a [`Kind`] that bounds its length.
     pub(super) fn new(topic: &str, content: &[u8]) -> Self {
-        let length = u8::try_from(topic.len() + 1).unwrap_or(u8::MAX);
-        Self([&[length], topic.as_bytes(), content].concat().into())
-    }
-
-    fn split(&self) -> (&[u8], &[u8]) {
-        let length = self.0.first().map_or(0, |length| usize::from(*length));
-        self.0.split_at_checked(length).unwrap_or_default()
+        Self(with_topic(topic, content).into())
     }
 
     pub(super) fn topic(&self) -> &str {
-        str::from_utf8(self.split().0.get(1..).unwrap_or_default()).unwrap_or_default()
+        split_topic(&self.0).unwrap_or_default().0
     }
 
     pub(super) fn content(&self) -> &[u8] {
-        self.split().1
+        split_topic(&self.0).unwrap_or_default().1
     }
 
     pub(super) const fn bytes(&self) -> &Bytes {

@@ -2,6 +2,7 @@
 
 use bytes::{Buf as _, BufMut as _, Bytes};
 
+use super::commitments::Commitment;
 use super::message::Seq;
 use super::topic::{BODY_BYTES_MAX, Body, Kind};
 
@@ -15,6 +16,7 @@ const TOPICS: u8 = 1;
 const REQUEST: u8 = 2;
 const ANSWER: u8 = 3;
 const MULTICAST: u8 = 4;
+const COMMIT: u8 = 5;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum PeerMessage {
@@ -44,6 +46,8 @@ pub(super) enum PeerMessage {
         subscribers: Vec<u64>,
         body: Body,
     },
+    /// Announces a challenge.
+    Commit(Commitment),
 }
 
 impl PeerMessage {
@@ -93,6 +97,10 @@ impl PeerMessage {
                 subscribers.iter().for_each(|number| out.put_u64(*number));
                 out.put_slice(body.bytes());
             }
+            Self::Commit(commitment) => {
+                out.put_u8(COMMIT);
+                out.put_slice(commitment);
+            }
         }
         out.into()
     }
@@ -124,6 +132,7 @@ impl PeerMessage {
                 subscribers: subscribers(&mut bytes)?,
                 body: Body::parse(bytes)?,
             }),
+            COMMIT => bytes[..].try_into().ok().map(Self::Commit),
             _ => None,
         }
     }

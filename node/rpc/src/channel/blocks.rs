@@ -11,8 +11,8 @@ use super::commits::{Commits, RETRY};
 use super::frame::{Frame, NO_SEQ, kind, with_topic};
 use super::link::Link;
 use super::topics::Topics;
+use crate::amop::BLOCKS;
 
-const TOPIC: &str = "_block_notify_";
 /// The heights that are announced at once at most: the latest ones.
 const HEIGHTS_MAX: u64 = 256;
 
@@ -33,7 +33,7 @@ impl Blocks {
 
     /// Announces the blocks of the groups that the topics name, and no others. A group that stays misses no block.
     pub(super) fn follow(&mut self, topics: &Topics) {
-        let id = |topic: &String| GroupId::try_from(topic.strip_prefix(TOPIC)?.parse::<u32>().ok()?).ok();
+        let id = |topic: &String| GroupId::try_from(topic.strip_prefix(BLOCKS)?.parse::<u32>().ok()?).ok();
         let height = |id| (id, self.link.session.group_of(id).ok().map(|group| group.head().height));
         let wanted: Wanted = topics.iter().filter_map(id).map(height).collect();
         if let Some(sender) = &self.wanted {
@@ -88,7 +88,7 @@ impl Subscription {
         let first = self.announced.replace(head).map_or(head, |last| last + 1);
         for height in first.max((head + 1).saturating_sub(HEIGHTS_MAX))..=head {
             let content = link.dialect().block(id, height);
-            let body = with_topic(&format!("{TOPIC}{}", id.get()), content.as_bytes());
+            let body = with_topic(&format!("{BLOCKS}{}", id.get()), content.as_bytes());
             link.push(Frame::new(kind::BLOCK, NO_SEQ, body));
         }
     }

@@ -18,7 +18,6 @@ use super::requests::{self, Requests};
 use super::topics::{self, Topics};
 use super::transactions::InFlight;
 use crate::body::SHORT_BODY_BYTES;
-use crate::flow_control::FlowControlled;
 use crate::metrics::ChannelFault;
 use crate::permits::Permit;
 use crate::session::Session;
@@ -34,7 +33,6 @@ const REQUEST_BYTES: usize = 1 << 10;
 pub(super) async fn serve(session: Session, stream: impl AsyncRead + AsyncWrite) -> Result<(), End> {
     let (link, outbox) = Link::new(session);
     let (read, write) = tokio::io::split(stream);
-    let write = FlowControlled::new(write, Arc::clone(&link.session.flow));
     let mut connection = Connection::new(&link);
     let serving = async {
         tokio::select! {

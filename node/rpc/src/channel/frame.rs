@@ -2,6 +2,8 @@
 
 use bytes::{Buf, BufMut, Bytes};
 
+pub(crate) use crate::amop::{Seq, split_topic, with_topic};
+
 pub(crate) const HEADER_BYTES: usize = 42;
 /// FISCO's limit. A greater length shows that the bytes are no frames.
 const FRAME_BYTES_MAX: usize = 100 << 20;
@@ -25,8 +27,6 @@ pub(crate) mod kind {
     pub(crate) const EVENTS: u16 = 0x1002;
 }
 
-/// Chosen by the sender of a request, and repeated in its answers.
-pub(crate) type Seq = [u8; 32];
 /// The seq of a frame that answers no request.
 pub(crate) const NO_SEQ: Seq = [b'0'; 32];
 
@@ -107,18 +107,6 @@ impl Frame {
     }
 }
 
-/// A body that begins with a topic of at most 254 bytes. The first byte is the topic's length plus one.
-pub(crate) fn with_topic(topic: &str, content: &[u8]) -> Vec<u8> {
-    let length = u8::try_from(topic.len() + 1).unwrap_or(u8::MAX);
-    [&[length], topic.as_bytes(), content].concat()
-}
-
-/// The topic and the content of such a body.
-pub(crate) fn split_topic(body: &[u8]) -> Option<(&[u8], &[u8])> {
-    let (length, rest) = body.split_first()?;
-    rest.split_at_checked(usize::from(length.checked_sub(1)?))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -135,7 +123,7 @@ mod tests {
         assert_eq!(bytes, expected.concat());
         let (head, body) = bytes.split_first_chunk().unwrap();
         assert_eq!(Header::parse(head).unwrap().with_body(body.to_vec().into()), frame);
-        assert_eq!(split_topic(body), Some((&b"ab"[..], &b"c"[..])));
+        assert_eq!(split_topic(body), Some(("ab", &b"c"[..])));
     }
 
     #[test]

@@ -5,18 +5,28 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
+use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::frame::{Frame, HEADER_BYTES};
+use super::frame::{Frame, HEADER_BYTES, kind};
 use super::handshake::Dialect;
+use crate::flow_control::FlowControlled;
 use crate::session::Session;
 
 /// Frames that may wait ahead of the queue. More are dropped: their client reads nothing.
 const AHEAD_MAX: usize = 16;
 /// Frames are joined into one write up to this length, which is a TLS record's.
 const WRITE_BYTES: usize = 16 << 10;
+
+/// Keeps the kernel from taking megabytes that it cannot send yet. No answer could overtake those.
+pub(super) fn limit_unsent(stream: &TcpStream) {
+    #[cfg(target_os = "linux")]
+    if let Err(error) = socket2::SockRef::from(stream).set_tcp_notsent_lowat(128 << 10) {
+        tracing::debug!(%error, "set TCP_NOTSENT_LOWAT");
+    }
+}
 
 /// One connection, for those who send to it.
 pub(crate) struct Link {
@@ -27,6 +37,7 @@ pub(crate) struct Link {
     dialect: Mutex<Dialect>,
     queue: mpsc::UnboundedSender<Frame>,
     ahead: mpsc::Sender<Frame>,
+    messages: mpsc::UnboundedSender<Frame>,
     last_written: Mutex<Instant>,
 }
 
@@ -34,21 +45,24 @@ pub(crate) struct Link {
 pub(super) struct Outbox {
     queue: mpsc::UnboundedReceiver<Frame>,
     ahead: mpsc::Receiver<Frame>,
+    messages: mpsc::UnboundedReceiver<Frame>,
 }
 
 impl Link {
     pub(super) fn new(session: Session) -> (Arc<Self>, Outbox) {
         let (queue, ahead) = (mpsc::unbounded_channel(), mpsc::channel(AHEAD_MAX));
+        let messages = mpsc::unbounded_channel();
         let link = Self {
             session: Arc::new(session),
             ended: CancellationToken::new(),
             dialect: Mutex::new(Dialect::FIRST),
             queue: queue.0,
             ahead: ahead.0,
+            messages: messages.0,
             last_written: Mutex::new(Instant::now()),
         };
-        let (queue, ahead) = (queue.1, ahead.1);
-        (Arc::new(link), Outbox { queue, ahead })
+        let (queue, ahead, messages) = (queue.1, ahead.1, messages.1);
+        (Arc::new(link), Outbox { queue, ahead, messages })
     }
 
     pub(crate) fn dialect(&self) -> Dialect {
@@ -81,6 +95,12 @@ impl Link {
         }
     }
 
+    /// Queues an AMOP message behind all other frames. False if the client has too many of them unread.
+    pub(super) fn push_message(&self, frame: Frame) -> bool {
+        let is_answer = frame.kind == kind::AMOP_ANSWER;
+        self.session.flow.unread.add_message(frame.bytes(), is_answer) && self.messages.send(frame).is_ok()
+    }
+
     /// Runs a task that ends with the connection at the latest.
     pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) -> tokio::task::JoinHandle<Option<()>> {
         tokio::spawn(self.ended.clone().run_until_cancelled_owned(task))
@@ -95,22 +115,39 @@ impl Outbox {
     /// Writes frames until the stream fails.
     pub(super) async fn write(mut self, link: &Link, mut stream: impl AsyncWrite + Unpin) -> io::Result<()> {
         loop {
-            let first = tokio::select! {
+            let (first, is_message) = tokio::select! {
                 biased;
-                Some(frame) = self.ahead.recv() => frame,
-                Some(frame) = self.queue.recv() => frame,
+                Some(frame) = self.ahead.recv() => (frame, false),
+                Some(frame) = self.queue.recv() => (frame, false),
+                Some(frame) = self.messages.recv() => (frame, true),
                 else => return Ok(()),
+            };
+            let more = if is_message {
+                &mut self.messages
+            } else {
+                &mut self.queue
             };
             let mut bytes = Vec::new();
             first.encode(&mut bytes);
             // Caliper, which stays at version 1, reads only the first frame of a TLS record.
             while link.dialect().version > 1
                 && bytes.len() < WRITE_BYTES
-                && let Ok(next) = self.queue.try_recv()
+                && let Ok(next) = more.try_recv()
             {
                 next.encode(&mut bytes);
             }
-            stream.write_all(&bytes).await?;
+            let flow = &link.session.flow;
+            if is_message {
+                // In pieces, so that a slow reader of a long message shows progress.
+                for piece in bytes.chunks(4 * WRITE_BYTES) {
+                    stream.write_all(piece).await?;
+                    flow.unread.release_message(piece.len());
+                }
+            } else {
+                FlowControlled::new(&mut stream, Arc::clone(flow))
+                    .write_all(&bytes)
+                    .await?;
+            }
             stream.flush().await?;
             *link.last_written.lock() = Instant::now();
         }

@@ -58,6 +58,7 @@ impl ChannelListener {
         shutdown: CancellationToken,
     ) {
         let (metrics, peer) = (context.metrics.clone(), stream.peer_addr().ok());
+        super::link::limit_unsent(&stream);
         // Boxed, so that a connection does not keep the memory of its handshake.
         let accepting = Box::pin(self.accept(context, stream, number));
         let (stream, session, _registration) = match shutdown.run_until_cancelled(accepting).await {

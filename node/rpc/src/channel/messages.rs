@@ -95,19 +95,18 @@ pub(super) fn parse_verdict(body: &[u8]) -> Option<FromApplication> {
     })
 }
 
-/// False if the connection has too much unread. Others choose what it is sent, so they must leave room for its own answers and receipts.
+/// False if the connection has too many messages unread.
 fn push(link: &Link, message: ToApplication) -> bool {
-    let unread = &link.session.flow.unread;
-    let has_room = match &message {
+    match &message {
         // One for each of its own requests, which were read only while it had room.
-        ToApplication::Answer { body, .. } => body.len() <= SHORT_ANSWER_BYTES || unread.has_capacity(),
+        ToApplication::Answer { body, .. } if body.len() <= SHORT_ANSWER_BYTES => {
+            link.push(frame(message));
+            true
+        }
+        ToApplication::Answer { .. } => link.push_message(frame(message)),
         // A client that may read no group of this node gets no messages either, whenever it lost the right.
-        _ => unread.is_half_empty() && link.session.authorize_node().is_ok(),
-    };
-    if has_room {
-        link.push(frame(message));
+        _ => link.session.authorize_node().is_ok() && link.push_message(frame(message)),
     }
-    has_room
 }
 
 fn frame(message: ToApplication) -> Frame {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::reader::End;
+use crate::amop::TOPIC_BYTES_MAX;
 use crate::metrics::ChannelFault;
 
 pub(crate) type Topics = BTreeSet<String>;
@@ -10,8 +11,6 @@ pub(crate) type Topics = BTreeSet<String>;
 const TOPICS_MAX: usize = 1024;
 /// Bytes of the whole list, as JSON.
 const LIST_BYTES_MAX: usize = 64 << 10;
-/// A message states the length of its topic in one byte, plus one.
-const TOPIC_BYTES_MAX: usize = 254;
 
 /// Reads a JSON array of texts. The protocol has no refusal for it, so a bad one ends the connection.
 pub(super) fn parse(body: &[u8]) -> Result<Topics, End> {

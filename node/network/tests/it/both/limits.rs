@@ -117,19 +117,19 @@ async fn a_slow_reader_of_one_group_does_not_block_another() {
 }
 
 #[tokio::test]
-async fn bandwidth_limit_refuses_only_frames_of_no_group() {
+async fn bandwidth_limit_refuses_only_amop() {
     let (root, a, b) = parties();
     let mut config = config();
     config.limits.outgoing_bytes_per_second = Some(1_000);
     let node = start_with(config, settings(&a, &root, &[])).await;
-    node.set_bandwidth(group(1), None);
     let _peer = Dial::new(&b).greeted(node.local_address(), b.node_id, Lane::Bulk).await;
     until("it is connected", || node.connections() == [0, 1]).await;
-    let send = |number| node.send(&b.node_id, Lane::Bulk, group(number), 7, vec![0; 500_000].into());
-    assert_eq!(
-        [2, 2, 1].map(send),
-        [SendOutcome::Queued, SendOutcome::OverBandwidth, SendOutcome::Queued]
-    );
+    let long = Bytes::from(vec![0; 500_000]);
+    let outcomes = [(); 2].map(|()| node.send_amop(&b.node_id, long.clone()));
+    assert_eq!(outcomes, [SendOutcome::Queued, SendOutcome::OverBandwidth]);
+    assert_eq!(node.bandwidth_debt(group(1)), Duration::ZERO);
+    assert!(node.send(&b.node_id, Lane::Bulk, group(1), 7, long).is_queued());
+    assert!(node.bandwidth_debt(group(1)) > Duration::ZERO);
 }
 
 #[tokio::test]

@@ -58,13 +58,52 @@ fn oversized_and_malformed_bodies_are_answered() {
 }
 
 #[test]
-fn connection_with_too_many_topics_has_none() {
+fn connection_with_too_many_topics_keeps_those_it_had() {
     let mut nodes = Nodes::new();
-    for (count, held) in [(1_024, 1_024), (1_025, 0)] {
-        nodes.send(0, FromApplication::Topics(names(count)));
+    // The second list gives up one topic and adds two.
+    for (list, held) in [
+        (&names(1_024)[..], 1_024),
+        (&names(1_026)[1..], 1_023),
+        (&names(1_024)[..], 1_024),
+    ] {
+        nodes.send(0, FromApplication::Topics(list.to_vec()));
         assert_eq!(nodes.routers[0].directory.subscription_count(), held);
     }
     assert_eq!(nodes.lines.events, [Event::TopicsRefused]);
+}
+
+#[test]
+fn listed_topics_are_bounded_as_json() {
+    let mut nodes = Nodes::new();
+    let long = names(100).into_iter().map(|name| name + &"\u{1}".repeat(250));
+    nodes.send(0, FromApplication::Topics(long.collect()));
+    nodes.pass(200);
+    let json = serde_json::to_string(&nodes.routers[1].directory.listed(&node(0))[..]).unwrap();
+    assert!((60 << 10..=64 << 10).contains(&json.len()), "{}", json.len());
+}
+
+#[test]
+fn long_answers_are_charged_to_the_answering_connection() {
+    let mut nodes = Nodes::new();
+    nodes.subscribe(100, &["t"]);
+    let results = [3 << 20, 3 << 20, 3 << 20, 3 << 20, 100].map(|bytes| {
+        nodes.request(0, "t");
+        nodes.answer_last(100, vec![0; bytes].into());
+        nodes.results(0)
+    });
+    assert_eq!(results.concat(), [0, 0, 0, 103, 0]);
+}
+
+#[test]
+fn commitments_of_a_peer_are_bounded_and_given_back() {
+    let mut nodes = Nodes::new();
+    for number in 0..=4_096_u16 {
+        let commit = PeerMessage::Commit(alloy_primitives::keccak256(number.to_be_bytes()).0);
+        nodes.at(0, |router, now, out| router.on_peer(node(1), commit.encode(), now, out));
+    }
+    assert_eq!(nodes.lines.events, [Event::Refused]);
+    nodes.pass(5_000);
+    assert!(nodes.routers[0].quotas.is_empty());
 }
 
 #[test]
@@ -163,6 +202,7 @@ fn decoder_refuses_what_no_honest_node_sends() {
         topics("#!$PushChannel_t", 0),
         list(TOPICS_MAX + 1),
         vec![5].into(),
+        vec![6].into(),
     ];
     for bytes in cut.chain(wrong) {
         assert_eq!(PeerMessage::decode(bytes), None);

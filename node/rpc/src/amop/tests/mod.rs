@@ -152,6 +152,23 @@ impl Nodes {
         self.lines.pushed.remove(&application).unwrap_or_default()
     }
 
+    /// Answers the last request that the application got.
+    fn answer_last(&mut self, application: u64, body: Bytes) {
+        let Some(ToApplication::Request { seq, .. }) = self.take(application).pop() else {
+            panic!("{application} got no request")
+        };
+        self.send(application, FromApplication::Answer { seq, result: 0, body });
+    }
+
+    /// The results of the answers that the application got.
+    fn results(&mut self, application: u64) -> Vec<i32> {
+        let result = |message| match message {
+            ToApplication::Answer { result, .. } => Some(result),
+            _ => None,
+        };
+        self.take(application).into_iter().filter_map(result).collect()
+    }
+
     /// The applications that got something since the last look, one entry for each message.
     fn reached(&mut self) -> Vec<u64> {
         let pushed = std::mem::take(&mut self.lines.pushed).into_iter();

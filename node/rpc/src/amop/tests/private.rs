@@ -1,4 +1,6 @@
 use super::*;
+use crate::amop::commitments::commitment;
+use crate::amop::wire::PeerMessage;
 
 const N: &str = "#!$TopicNeedVerify_t";
 
@@ -100,9 +102,15 @@ fn challenge_reaches_only_the_checked_connection() {
     // An SDK sends the challenge through any of its nodes.
     for sender in [0, 102, 200] {
         nodes.request(sender, &topic);
+        nodes.pass(2_500);
         let got = nodes.take(101);
-        assert!(matches!(&got[..], [ToApplication::Request { body: it, .. }] if *it == body(&challenges('a'), "ping")));
+        let [ToApplication::Request { seq, body: got }] = &got[..] else {
+            panic!("{got:?}")
+        };
+        assert_eq!(*got, body(&challenges('a'), "ping"));
+        assert_ne!(*seq, SEQ);
     }
+    nodes.reached();
     nodes.request(0, &challenges('a'));
     nodes.send(
         0,
@@ -159,4 +167,79 @@ fn silent_subscribers_delay_only_the_checks_of_their_node() {
     assert_eq!(nodes.checks(0).len(), 4);
     nodes.pass(4_000);
     assert_eq!(nodes.checks(0).len(), 4 + 1, "the second round");
+}
+
+/// The address of the application's subscription, which any publisher learns.
+fn address(nodes: &mut Nodes, application: u64) -> String {
+    nodes.subscribe(application, &[N, &challenges('a')]);
+    nodes.checks(0).remove(0).0
+}
+
+#[test]
+fn challenge_that_is_passed_on_is_signed_too_late() {
+    for (holder, intruder) in [(100, 200), (100, 101), (1, 200), (100, 2), (1, 2)] {
+        let mut nodes = Nodes::new();
+        nodes.publish(0);
+        let [of_holder, of_intruder] = [holder, intruder].map(|it| address(&mut nodes, it));
+        nodes.request(0, &of_intruder);
+        nodes.pass(2_500);
+        let accomplice = intruder + 10;
+        nodes.request(accomplice, &of_holder);
+        nodes.pass(2_400);
+        assert!(nodes.take(holder).is_empty());
+        nodes.pass(100);
+        nodes.answer_last(holder, "signature".into());
+        assert_eq!(nodes.results(accomplice), [0]);
+        nodes.answer_last(intruder, "signature".into());
+        assert!(matches!(nodes.results(0)[..], [100 | 104]));
+    }
+}
+
+#[test]
+fn hostile_node_cannot_get_a_signature_in_time() {
+    let mut nodes = Nodes::new();
+    nodes.publish(0);
+    let [of_holder, of_intruder] = [100, 200].map(|it| address(&mut nodes, it));
+    let from_hostile = |nodes: &mut Nodes, message: PeerMessage| {
+        nodes.at(1, |router, now, out| {
+            router.on_peer(node(2), message.encode(), now, out)
+        });
+    };
+    let [seen, wanted] = [&of_intruder, &of_holder].map(|topic| Body::new(topic, b"ping"));
+    nodes.request(0, &of_intruder);
+    // It passes on the commitment that it got, and makes its own as soon as it has the text.
+    from_hostile(&mut nodes, PeerMessage::Commit(commitment(&seen)));
+    nodes.pass(2_500);
+    from_hostile(&mut nodes, PeerMessage::Commit(commitment(&wanted)));
+    let delivered = [0, 1_999, 1].map(|milliseconds| {
+        // No tick comes to end the attempt.
+        nodes.now += Duration::from_millis(milliseconds);
+        let (id, subscriber, seq, body) = (1, 0, SEQ, wanted.clone());
+        from_hostile(
+            &mut nodes,
+            PeerMessage::Request {
+                id,
+                subscriber,
+                seq,
+                body,
+            },
+        );
+        nodes.take(100).len()
+    });
+    assert_eq!(delivered, [0, 0, 1]);
+    // Its own clock is as slow as it likes.
+    let Some(ToApplication::Request { seq, .. }) = nodes.take(200).pop() else {
+        panic!("no challenge")
+    };
+    nodes.at(2, |router, _, out| {
+        let (result, body) = (0, "signature".into());
+        router.on_application(
+            connection(200),
+            FromApplication::Answer { seq, result, body },
+            Duration::ZERO,
+            out,
+        );
+    });
+    nodes.pass(100);
+    assert_eq!(nodes.results(0), [100]);
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use althing_rpc::Limits;
 use serde_json::json;
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::super::chain::access_list;
 use super::{Channel, HANDSHAKE, RPC, TOPICS, header, request};
@@ -109,6 +109,51 @@ async fn application_that_never_reads_loses_only_its_connection() {
     channel.until_closed("aborted", 1).await;
     channel.server.until("althing_rpc_channel_filters", 0).await;
     channel.connect(3).await.is_served().await;
+}
+
+#[tokio::test]
+async fn deaf_connections_make_room_for_others_of_their_certificate() {
+    let channel = Channel::start(Limits {
+        unread_timeout: Duration::from_secs(3_600),
+        ..Limits::default()
+    })
+    .await;
+    let body = json!({"jsonrpc": "2.0", "id": "i".repeat(4_900_000), "method": "getGroupList"}).to_string();
+    let mut deaf = Vec::new();
+    // More than the certificate's budget. The header shows that the answer is counted.
+    for _ in 0..17 {
+        let mut application = channel.connect(1).await;
+        application.send(RPC, 1, &body).await;
+        super::soon(application.0.read_exact(&mut [0; 42])).await.unwrap();
+        deaf.push(application);
+    }
+    channel.connect(3).await.is_served().await;
+}
+
+#[tokio::test]
+async fn answer_overtakes_the_messages_that_wait() {
+    const MULTICAST: u16 = 0x35;
+    let channel = Channel::start(Limits::default()).await;
+    let (mut subscriber, mut sender) = (channel.connect(3).await, channel.connect(3).await);
+    subscriber.send(TOPICS, 1, r#"["flood"]"#).await;
+    subscriber.is_served().await;
+    let message = [&b"\x06flood"[..], &vec![0; 100_000]].concat();
+    for seq in 0..50 {
+        sender.send(MULTICAST, seq, &message).await;
+        sender.next().await;
+    }
+    // The sender's copy shows that the node has read the request before it.
+    sender.send(TOPICS, 1, r#"["read"]"#).await;
+    sender.is_served().await;
+    subscriber.send(RPC, 1, "no request").await;
+    subscriber.send(MULTICAST, 2, b"\x05read").await;
+    sender.next().await;
+    let mut kinds = Vec::new();
+    for _ in 0..52 {
+        kinds.push(subscriber.next().await.kind);
+    }
+    assert_eq!(kinds.iter().filter(|kind| **kind == MULTICAST).count(), 50);
+    assert!(kinds[..25].contains(&RPC), "{kinds:?}");
 }
 
 #[tokio::test]
