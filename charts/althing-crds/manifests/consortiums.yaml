@@ -167,7 +167,7 @@ spec:
                       For emergencies only.
                     type: boolean
                   nodeIds:
-                    description: Revoked nodeIDs, 128 hex digits each.
+                    description: Revoked nodeIDs or public keys of clients, 128 hex digits each.
                     items:
                       maxLength: 128
                       minLength: 128
@@ -464,7 +464,7 @@ spec:
                       For emergencies only.
                     type: boolean
                   nodeIds:
-                    description: Revoked nodeIDs, 128 hex digits each.
+                    description: Revoked nodeIDs or public keys of clients, 128 hex digits each.
                     items:
                       maxLength: 128
                       minLength: 128
