@@ -16,9 +16,10 @@ const ASKING: [&str; 8] = [
 ];
 
 /// Where an edition is what a file is about, and why.
-const ABOUT_EDITIONS: [(&str, &str); 10] = [
+const ABOUT_EDITIONS: [(&str, &str); 11] = [
     ("src/app.rs", "chooses"),
     ("src/rpc_tls.rs", "TLS of clients is of the standard kind in both"),
+    ("src/channel_tls.rs", "reads a key on secp256k1 in both"),
     ("crypto/src/", "is the two suites"),
     ("network/src/edition.rs", "is what they bring to TLS"),
     (
