@@ -35,7 +35,8 @@ public final class Readers {
         Scenario.expect("the status of a transaction", "4100", counter.of(stranger).send("add", BigInteger.TEN).getStatus());
         Scenario.expect("the result of a filter", -41006, Scenario.next("the filter's result", counter.of(stranger).events("1").statuses()));
         Scenario.expect("the result of its message", 103, Sender.send(eavesdropper.amop, Sender.open("own", "closed")).getErrorCode());
-        Scenario.expect("the result of a message to it", 104, Sender.send(listener.amop, Sender.open("other", "closed")).getErrorCode());
+        // Its topics end with its next heartbeat. Until then a request finds it and is refused, with another result.
+        Scenario.until("the end of its topics", () -> Sender.send(listener.amop, Sender.open("other", "closed")).getErrorCode() == 100);
 
         TransactionReceipt closed = counter.send("add", BigInteger.ONE);
         BigInteger height = Application.number(closed.getBlockNumber());
@@ -50,6 +51,8 @@ public final class Readers {
         // This answer follows every frame that the node has pushed to the stranger.
         Scenario.fails("the receipt", REFUSAL, () -> stranger.client.getTransactionReceipt(closed.getTransactionHash()));
         Scenario.expect("the stranger knows the block", false, strangersBlocks.contains(height));
+        // The SDK's thread that renews filters can register a new one a second time, so an earlier event may come twice.
+        strangersEvents.removeIf(open.getTransactionHash()::equals);
         Scenario.expect("the stranger's events", List.of(), List.copyOf(strangersEvents));
         Scenario.expect("the stranger's messages", List.of(), List.copyOf(eavesdropper.received));
     }
