@@ -238,7 +238,7 @@ static PARTICULAR: LazyLock<Option<Regex>> = LazyLock::new(|| {
 
 /// Said of a node until it is restarted, for whatever reason.
 static ENDED: LazyLock<Option<Regex>> =
-    LazyLock::new(|| Regex::new("; it runs Group [^ ]+, which has ended here, until its next restart").ok());
+    LazyLock::new(|| Regex::new("(; )?it runs Group [^ ]+, which has ended here, until its next restart").ok());
 
 /// A text without what is another in every run. Its parts are sorted, because lists of nodes are sorted by their nodeIDs.
 fn general_text(text: &str, namespace: &str) -> String {
@@ -246,9 +246,13 @@ fn general_text(text: &str, namespace: &str) -> String {
         "" => text.to_owned(),
         name => text.replace(name, "(namespace)"),
     };
-    let text = ENDED
-        .as_ref()
-        .map_or_else(|| text.clone(), |ended| ended.replace_all(&text, "").into_owned());
+    let rest = ENDED.as_ref().map(|ended| ended.replace_all(&text, "").into_owned());
+    // A ready node's first note replaces its usual message and reason. Any other note still differs by the message.
+    let text = match rest.as_deref().unwrap_or(&text) {
+        "" if !text.is_empty() => "this namespace's part is done".to_owned(),
+        "PartlyApplied" => "Done".to_owned(),
+        rest => rest.to_owned(),
+    };
     let text = match PARTICULAR.as_ref() {
         Some(particular) => particular
             .replace_all(&text, |_: &Captures<'_>| "(particular)")

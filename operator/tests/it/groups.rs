@@ -407,6 +407,18 @@ fn joining_and_removed_nodes_are_not_shown_as_observers() {
     }
 }
 
+#[test]
+fn a_node_stops_joining_when_the_wish_is_taken_back() {
+    let (all, mut edge) = running_in_cluster();
+    let mut joining = edge.group_report("node-2", 1).clone();
+    joining.role = Some(GroupRole::Joining);
+    let report = edge.observed.reports.get_mut(&node("node-5")).unwrap();
+    assert!(report.groups.insert(GroupId::try_from(1).unwrap(), joining).is_none());
+    let plan = edge.plan(&all, "trade", now());
+    let in_sync = condition(&plan, "Node/node-5", ConditionType::InSync);
+    assert_eq!(in_sync.status, ConditionStatus::True, "{in_sync:?}");
+}
+
 fn recovery(group: u32) -> String {
     render_recovery(&Recovery {
         genesis: B256::repeat_byte(1),

@@ -208,7 +208,15 @@ impl StatusContext<'_> {
             );
         }
         let group_as = |role| self.groups_reported(name).find(|(_, it)| it.role == Some(role));
-        if let Some((group, _)) = group_as(GroupRole::Joining) {
+        // A node runs a group until its next restart, also after the wish to join has been taken back.
+        let is_withdrawn = |id: &GroupId| {
+            let mut groups = self.ctx.manifests.groups.iter();
+            groups.any(|(group, object)| {
+                inventory::id_of(object) == Some(*id) && !self.outcomes.node_takes_part(self.ctx, name, group, object)
+            })
+        };
+        let mut reported = self.groups_reported(name);
+        if let Some((group, _)) = reported.find(|(id, it)| it.role == Some(GroupRole::Joining) && !is_withdrawn(id)) {
             let text = format!("it is joining group {group}, and is neither sealer nor observer yet");
             return in_sync(ConditionStatus::False, Reason::Joining, &text);
         }
