@@ -1,0 +1,1 @@
+//! The token bridge: its contracts on two chains, and the agent that each agency runs.
