@@ -1,1 +1,30 @@
-//! The files and reports that the operator, the agent of a token bridge and the command line share.
+//! The files and reports that the operator, the agent of a token bridge and the command line share (spec/bridge.md).
+
+mod config;
+pub mod metrics;
+mod problem;
+mod status;
+
+use std::net::SocketAddr;
+
+pub use config::{Chain, ClientTls, Config, ConfigError, Endpoints, Finality, Limits, Settings, Signer, Timing};
+pub use problem::{Cause, Problem};
+pub use status::{ChainStatus, Change, Side, Sides, Stage, Status, Sums, Token, Transfer};
+
+/// The agent's program.
+pub const PROGRAM: &str = "althing-bridge";
+/// The name of the file with a [`Config`].
+pub const CONFIG_FILE: &str = "agent.json";
+/// The agent's port in a pod. It serves `/livez`, `/metrics` and [`STATUS_PATH`] over plain HTTP.
+pub const PORT: u16 = 9100;
+/// Answers `GET` with a [`Status`].
+pub const STATUS_PATH: &str = "/status";
+/// No [`Status`] is longer, as JSON.
+pub const STATUS_BYTES_MAX: usize = 1 << 20;
+
+/// The arguments of [`PROGRAM`]. It logs to standard error, writes no file, and ends on SIGTERM.
+pub fn arguments(config_file: &str, listen: SocketAddr) -> Vec<String> {
+    ["--config", config_file, "--listen", &listen.to_string()]
+        .map(str::to_owned)
+        .into()
+}
