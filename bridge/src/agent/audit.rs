@@ -1,0 +1,205 @@
+//! The reasons to stop: a deficit, and the signs that a chain has lost blocks (spec/bridge.md 3 and 5, ADR 0086).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use alloy_primitives::{Address, B256, U256};
+use althing_bridge_types::{Cause, Config, Problem, Side, Sides, Sums};
+
+use super::board::{Board, Subject};
+use super::history::View;
+use super::reading::BlockId;
+
+/// A message names at most so many transfers.
+const NAMED_MAX: usize = 3;
+
+#[derive(Debug, Default)]
+pub(super) struct Audit {
+    /// A block that was final and is gone, and the era of that time.
+    pub lost: Sides<Option<(BlockId, u64)>>,
+    /// Since when each delivered message has been unknown to its origin.
+    unknown: BTreeMap<B256, u64>,
+}
+
+#[derive(Debug)]
+pub(super) struct Verdict {
+    pub sums: Sums,
+    pub problems: Vec<Problem>,
+    /// The side whose Safe is to begin the declared era now.
+    pub era_due: Option<Side>,
+}
+
+/// The signs of lost blocks, each with the era in which it appeared.
+type Signs = Vec<(u64, String)>;
+
+impl Audit {
+    pub(super) fn check(&mut self, view: View<'_>, board: &Board, config: &Config, own: Address, now_ms: u64) -> Verdict {
+        let is_old = |since_ms: u64| now_ms.saturating_sub(since_ms) >= config.timing.patience_ms;
+        let under_way = Side::BOTH.into_iter().flat_map(|origin| view.under_way(origin));
+        let sums = Sums {
+            locked: view.snapshots.foreign.held,
+            supply: view.snapshots.home.held,
+            under_way: under_way.fold(U256::ZERO, |sum, sent| sum.saturating_add(sent.message.amount)),
+        };
+        let mut signs = self.lost_blocks(view);
+        signs.extend(self.unknown_deliveries(view, now_ms, is_old));
+        let (mut problems, is_own_unknown) = false_signatures(view, board, config, own, is_old, &mut signs);
+
+        let (eras, declared) = (view.eras(), config.reconciled);
+        let needed = signs.iter().map(|sign| sign.0.saturating_add(1)).max().unwrap_or(0);
+        let era_due = if declared > eras.home.max(eras.foreign) {
+            Some(Side::Home)
+        } else {
+            (declared == eras.home && declared > eras.foreign && declared >= needed).then_some(Side::Foreign)
+        };
+        let is_final = |side: Side| view.histories[side].era_began() <= Some(view.histories[side].final_height());
+        let is_changing = eras.home != eras.foreign || declared > eras.home || !Side::BOTH.into_iter().all(is_final);
+        if !signs.is_empty() || is_changing {
+            problems.push(unreconciled(&signs, sums, declared, needed.max(eras.home)));
+        } else if !self.unknown.is_empty() || is_own_unknown {
+            problems.push(Problem {
+                cause: Cause::CatchingUp,
+                message: "one chain shows a transfer that the other does not show yet".to_owned(),
+                remedy: "wait".to_owned(),
+            });
+        }
+        // The amount of an unknown delivery is on one side of the sums only, so a lagging endpoint would look like a theft.
+        if self.unknown.is_empty() && !sums.deficit().is_zero() {
+            problems.push(deficit(sums));
+        }
+        Verdict {
+            sums,
+            problems,
+            era_due,
+        }
+    }
+
+    fn lost_blocks(&mut self, view: View<'_>) -> Signs {
+        let (mut signs, eras) = (Signs::new(), view.eras());
+        for side in Side::BOTH {
+            self.lost[side].take_if(|(_, era)| *era < eras.home.min(eras.foreign));
+            if let Some((block, era)) = self.lost[side] {
+                signs.push((era, format!("{side} has taken back its final block {}", block.number)));
+            }
+            if let Some(block) = view.histories[side].recovery() {
+                signs.push((eras[side], format!("{side} was recovered in block {block}")));
+            }
+        }
+        // The group begins an era first, and nothing is signed in it until the foreign chain has followed.
+        let home = &view.histories.home;
+        if eras.foreign > eras.home {
+            signs.push((eras.foreign, "the group has lost the last reconciliation".to_owned()));
+        } else if eras.foreign < eras.home && home.delivered.values().any(|block| home.is_in_era(*block)) {
+            signs.push((eras.home, "the foreign chain has lost the last reconciliation".to_owned()));
+        }
+        signs
+    }
+
+    fn unknown_deliveries(&mut self, view: View<'_>, now_ms: u64, is_old: impl Fn(u64) -> bool) -> Signs {
+        let (mut signs, before) = (Signs::new(), std::mem::take(&mut self.unknown));
+        for origin in Side::BOTH {
+            let known: BTreeSet<B256> = view.histories[origin].open.values().map(|sent| sent.id).collect();
+            let (destination, mut old) = (&view.histories[origin.other()], Vec::new());
+            for (id, block) in &destination.delivered {
+                if !known.contains(id) && destination.is_in_era(*block) {
+                    let since_ms = before.get(id).copied().unwrap_or(now_ms);
+                    self.unknown.insert(*id, since_ms);
+                    old.extend(is_old(since_ms).then(|| format!("{id} in block {block}")));
+                }
+            }
+            if !old.is_empty() {
+                let (count, named) = (old.len(), old[..old.len().min(NAMED_MAX)].join(", "));
+                let sign = format!(
+                    "{} has delivered transfers that {origin} does not have, {count} in all ({named})",
+                    origin.other()
+                );
+                signs.push((view.eras()[origin.other()], sign));
+            }
+        }
+        signs
+    }
+}
+
+/// Names the false signers, and tells whether the agent itself has signed an unknown message. That, or a threshold, is a sign.
+fn false_signatures(
+    view: View<'_>,
+    board: &Board,
+    config: &Config,
+    own: Address,
+    is_old: impl Fn(u64) -> bool,
+    signs: &mut Signs,
+) -> (Vec<Problem>, bool) {
+    let mut offences: BTreeMap<Address, String> = BTreeMap::new();
+    let mut counts: BTreeMap<Subject, u8> = BTreeMap::new();
+    let (mut is_own_unknown, mut sign) = (false, None);
+    for (subject, signer, since_ms) in board.unknown() {
+        is_own_unknown |= signer == own;
+        if !is_old(since_ms) {
+            continue;
+        }
+        let (origin, nonce, id) = subject;
+        let transfer = || format!("the {} {id} with nonce {nonce}, which {origin} does not have", origin.transfer());
+        let count = counts.entry(subject).or_default();
+        *count = count.saturating_add(1);
+        if signer == own {
+            sign.get_or_insert_with(|| format!("this agent has signed {}", transfer()));
+            continue;
+        }
+        if *count >= view.snapshots[origin.other()].settings.threshold {
+            sign.get_or_insert_with(|| format!("a threshold of agents has signed {}", transfer()));
+        }
+        offences
+            .entry(signer)
+            .or_insert_with(|| format!("a signature for {}", transfer()));
+    }
+    signs.extend(sign.map(|sign| (view.eras().home, sign)));
+    offences.extend(board.muted.iter().map(|(signer, why)| (*signer, (*why).to_owned())));
+    let problem = |(account, offence): (Address, String)| {
+        let signer = config.settings.signers.iter().find(|it| it.account == account);
+        let name = signer.map_or("a validator", |signer| &signer.agency);
+        Problem {
+            cause: Cause::FalseSignature,
+            message: format!("{name} ({account}) has published {offence}"),
+            remedy: "ask that agency to check its endpoints and its key; if it is dishonest, remove it from spec.signers"
+                .to_owned(),
+        }
+    };
+    (offences.into_iter().map(problem).collect(), is_own_unknown)
+}
+
+fn unreconciled(signs: &Signs, sums: Sums, declared: u64, needed: u64) -> Problem {
+    let mut facts: Vec<String> = signs.iter().map(|sign| sign.1.clone()).collect();
+    if facts.is_empty() {
+        facts.push(format!("era {} is not yet final on both sides", declared.max(needed)));
+    }
+    if !sums.deficit().is_zero() {
+        facts.push(format!("the lock lacks {} of the token's smallest unit", sums.deficit()));
+    }
+    let remedy = if declared < needed {
+        format!(
+            "unless a node or endpoint only lags, reconcile both sides (docs/operations/recovery.md) and set spec.reconciled to {needed}"
+        )
+    } else {
+        format!("wait until enough agencies have set spec.reconciled to {declared}, and that is final")
+    };
+    Problem {
+        cause: Cause::Unreconciled,
+        message: facts.join("; "),
+        remedy,
+    }
+}
+
+fn deficit(sums: Sums) -> Problem {
+    let Sums {
+        locked,
+        supply,
+        under_way,
+    } = sums;
+    Problem {
+        cause: Cause::Deficit,
+        message: format!(
+            "the lock lacks {} of the token's smallest unit: it holds {locked} for a supply of {supply} and {under_way} under way",
+            sums.deficit()
+        ),
+        remedy: "set spec.paused, find the cause, and transfer the missing amount to the lock".to_owned(),
+    }
+}

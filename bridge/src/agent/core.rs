@@ -1,0 +1,294 @@
+//! The agent's decisions: readings of both chains in, signatures and transactions out.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use alloy_primitives::{Address, B256};
+use althing_bridge_types::{Change, Config, Side, Sides, Status};
+
+use super::audit::Audit;
+use super::board::{self, Board};
+use super::history::{self, History, View};
+use super::outbox::{Job, Outbox, Purpose};
+use super::reading::Sent;
+use super::report::Report;
+use crate::abi::{Call, Hook};
+use crate::change::{SafeTransaction, next_change};
+use crate::deployment::Deployment;
+use crate::key::{Key, Signature, Unsigned};
+
+/// Signatures in one transaction: about a million gas.
+const ENTRIES_MAX: usize = 200;
+
+#[derive(Debug)]
+pub(super) struct Core {
+    pub deployment: Deployment,
+    pub key: Key,
+    pub histories: Sides<History>,
+    pub board: Board,
+    pub outboxes: Sides<Outbox>,
+    pub audit: Audit,
+    /// The higher era of the last step.
+    era: u64,
+    /// The last settled transfers, newest first.
+    settled: VecDeque<(Side, Sent)>,
+    /// Since when each transfer has been final, and each purpose has had its signatures.
+    final_ms: BTreeMap<B256, u64>,
+    ready_ms: BTreeMap<Purpose, u64>,
+    /// The time of the last failure, and the reason if a simulation gave one.
+    failures: BTreeMap<Purpose, (u64, Option<String>)>,
+}
+
+#[derive(Debug)]
+pub(super) struct Step {
+    pub status: Status,
+    pub longest_wait_ms: u64,
+    /// Each goes back to [`Outbox::submit`] with its gas, or to [`Core::refuse`].
+    pub jobs: Sides<Vec<Job>>,
+    /// To be sent as they are.
+    pub again: Sides<Vec<Unsigned>>,
+}
+
+impl Core {
+    pub(super) fn new(deployment: Deployment, key: Key) -> Self {
+        Self {
+            outboxes: Sides::from_fn(|side| Outbox::new(deployment.sides[side].chain_id, key.address())),
+            deployment,
+            key,
+            histories: Sides::default(),
+            board: Board::default(),
+            audit: Audit::default(),
+            era: 0,
+            settled: VecDeque::new(),
+            final_ms: BTreeMap::new(),
+            ready_ms: BTreeMap::new(),
+            failures: BTreeMap::new(),
+        }
+    }
+
+    /// Has both chains read again. One alone would not do, since a settled transfer is dropped from both.
+    pub(super) fn forget(&mut self) {
+        self.histories.foreign.forget();
+        self.histories.home.forget();
+        self.board = Board::default();
+        self.settled.clear();
+    }
+
+    /// A chain no longer has its anchor. The agent stops until that block is back, or a new era has begun.
+    pub(super) fn rewind(&mut self, side: Side) {
+        if let Some(anchor) = self.histories[side].anchor.take() {
+            self.audit.lost[side].get_or_insert((anchor, self.era));
+        }
+        self.forget();
+    }
+
+    /// To be called between the readings of the chains and that of the board.
+    pub(super) fn settle(&mut self) {
+        let Some(view) = View::of(&self.histories) else { return };
+        self.board.follow(view, self.key.address());
+        for origin in Side::BOTH {
+            for sent in history::settle(&mut self.histories, origin) {
+                self.settled.push_front((origin, sent));
+                self.settled.truncate(Status::TRANSFERS_MAX);
+            }
+        }
+    }
+
+    /// A job's simulation has failed. It is not tried again for a turn.
+    pub(super) fn refuse(&mut self, job: &Job, reason: &str, now_ms: u64) {
+        let failure = |purpose: &Purpose| (*purpose, (now_ms, Some(reason.to_owned())));
+        self.failures.extend(job.purposes.iter().map(failure));
+    }
+
+    /// None until both chains are read. The board must be read up to the group's tip.
+    pub(super) fn step(&mut self, config: &Config, now_ms: u64) -> Option<Step> {
+        let view = View::of(&self.histories)?;
+        let own = self.key.address();
+        self.era = view.eras().home.max(view.eras().foreign);
+        self.board.review(&self.deployment, view, now_ms);
+        let verdict = self.audit.check(view, &self.board, config, own, now_ms);
+        for side in Side::BOTH {
+            let snapshot = view.snapshots[side];
+            // If one of these is still wanted, it has failed in its block. Signatures cost nothing, and are published again at once.
+            let used = self.outboxes[side].advance(snapshot.nonce, snapshot.balance);
+            let paid = used.into_iter().filter(|it| !matches!(it, Purpose::Publish(_)));
+            self.failures.extend(paid.map(|purpose| (purpose, (now_ms, None))));
+        }
+
+        let mut plan = Plan {
+            core: self,
+            view,
+            now_ms,
+            turn_ms: config.timing.turn_ms.max(1),
+            carried: Side::BOTH.iter().flat_map(|it| self.outboxes[*it].carried()).collect(),
+            wanted: BTreeSet::new(),
+            ready_ms: BTreeMap::new(),
+            entries: Vec::new(),
+            jobs: Sides::default(),
+        };
+        let changes = Side::BOTH.map(|side| plan.change(side, config, verdict.era_due));
+        if !verdict.problems.iter().any(|problem| problem.cause.stops()) {
+            Side::BOTH.into_iter().for_each(|origin| plan.transfers(origin));
+        }
+        plan.publish();
+        let (wanted, jobs, turn_ms) = (plan.wanted, plan.jobs, plan.turn_ms);
+        self.ready_ms = plan.ready_ms;
+        self.failures.retain(|purpose, _| wanted.contains(purpose));
+        let again = Sides::from_fn(|side| self.outboxes[side].due(&wanted, now_ms, turn_ms));
+
+        let waiting = |origin| view.under_way(origin).filter(move |sent| view.is_final(origin, sent));
+        let since = |sent: &Sent| (sent.id, self.final_ms.get(&sent.id).copied().unwrap_or(now_ms));
+        self.final_ms = Side::BOTH.into_iter().flat_map(waiting).map(since).collect();
+        let report = Report {
+            config,
+            deployment: &self.deployment,
+            own,
+            view,
+            board: &self.board,
+            outboxes: &self.outboxes,
+            failures: &self.failures,
+            settled: &self.settled,
+            now_ms,
+        };
+        Some(Step {
+            status: report.status(verdict, changes.into_iter().flatten().collect()),
+            longest_wait_ms: self.final_ms.values().min().map_or(0, |it| now_ms.saturating_sub(*it)),
+            jobs,
+            again,
+        })
+    }
+}
+
+/// The work of one step.
+struct Plan<'a> {
+    core: &'a Core,
+    view: View<'a>,
+    now_ms: u64,
+    turn_ms: u64,
+    /// The purposes of the transactions that wait for a block.
+    carried: BTreeSet<Purpose>,
+    /// All that is to be done, by this agent or by another.
+    wanted: BTreeSet<Purpose>,
+    ready_ms: BTreeMap<Purpose, u64>,
+    entries: Vec<Hook::Entry>,
+    jobs: Sides<Vec<Job>>,
+}
+
+impl Plan<'_> {
+    /// Notes a purpose as wanted, and tells whether a new transaction may be sent for it.
+    fn want(&mut self, purpose: Purpose) -> bool {
+        self.wanted.insert(purpose);
+        let failure = self.core.failures.get(&purpose);
+        !self.carried.contains(&purpose) && failure.is_none_or(|it| self.now_ms.saturating_sub(it.0) >= self.turn_ms)
+    }
+
+    /// Publishes the agent's signature, unless it is among those `signed`.
+    fn sign(&mut self, signed: &[(Address, Signature)], entry: (u8, u32, B256), digest: impl FnOnce() -> B256) {
+        let ((kind, nonce, subject), key) = (entry, &self.core.key);
+        if signed.iter().all(|it| it.0 != key.address()) && self.want(Purpose::Publish(subject)) {
+            let (era, Signature { r, s, v }) = (self.view.eras().home, key.sign(digest()));
+            self.entries.push(Hook::Entry {
+                subject,
+                kind,
+                nonce,
+                era,
+                r,
+                s,
+                v,
+            });
+        }
+    }
+
+    /// Whether this agent is to send now what has its `needed` signatures.
+    ///
+    /// The turns go round among the signers, which are known to have run. All agents agree on the first `needed` of them as soon as
+    /// there are enough, so those come first, and `salt` spreads the cost among them.
+    fn has_turn(&mut self, purpose: Purpose, signed: &[(Address, Signature)], needed: u8, salt: u64) -> bool {
+        let needed = usize::from(needed).max(1);
+        if signed.len() < needed {
+            return false;
+        }
+        let since_ms = self.core.ready_ms.get(&purpose).copied().unwrap_or(self.now_ms);
+        self.ready_ms.insert(purpose, since_ms);
+        let turn = (self.now_ms.saturating_sub(since_ms) / self.turn_ms) as usize % signed.len();
+        let first = salt as usize % needed;
+        let position = if turn < needed { (first + turn) % needed } else { turn };
+        self.want(purpose) && signed[position].0 == self.core.key.address()
+    }
+
+    fn has_room(&self, side: Side) -> bool {
+        self.jobs[side].len() < self.core.outboxes[side].room()
+    }
+
+    fn push(&mut self, side: Side, purpose: Purpose, call: Option<Call>) {
+        let purposes = vec![purpose];
+        self.jobs[side].extend(call.map(|call| Job { purposes, call }));
+    }
+
+    fn change(&mut self, side: Side, config: &Config, era_due: Option<Side>) -> Option<Change> {
+        let (core, settings) = (self.core, &self.view.snapshots[side].settings);
+        let contracts = &core.deployment.sides[side];
+        let transaction = if era_due == Some(side) {
+            let era = config.reconciled;
+            let call = Call::new(contracts.hook, &Hook::setEraCall { era });
+            SafeTransaction::new(contracts, settings.safe_nonce, &[call], format!("begin era {era}"))
+        } else {
+            next_change(&core.deployment, side, settings, &config.settings).ok()??
+        };
+        let (hash, needed) = (transaction.hash, settings.owners_threshold);
+        let signed = core.board.approvals(hash, &settings.owners);
+        if settings.owners.contains(&core.key.address()) {
+            self.sign(&signed, (board::CHANGE, settings.safe_nonce as u32, hash), || hash);
+            let purpose = Purpose::Execute(hash);
+            if self.has_turn(purpose, &signed, needed, settings.safe_nonce) && self.has_room(side) {
+                let call = transaction.execution(settings, &signed.iter().copied().collect());
+                self.push(side, purpose, call);
+            }
+        }
+        Some(Change {
+            side,
+            summary: transaction.summary,
+            signers: signed.iter().map(|it| it.0).collect(),
+            needed,
+        })
+    }
+
+    fn transfers(&mut self, origin: Side) {
+        let (core, view, side) = (self.core, self.view, origin.other());
+        let (deployment, settings) = (&core.deployment, &view.snapshots[side].settings);
+        if !settings.validators.contains(&core.key.address()) {
+            return;
+        }
+        // Each delivery is simulated alone, so several could pass that together exceed the daily limit, and be paid for in vain.
+        let (mut left, mut is_first) = (view.snapshots[side].left, true);
+        for sent in view.under_way(origin).filter(|sent| view.is_final(origin, sent)) {
+            let (message, purpose) = (&sent.message, Purpose::Deliver(sent.id));
+            let signed = core.board.signatures(origin, sent, &settings.validators);
+            let entry = (board::kind(origin), message.nonce, sent.id);
+            self.sign(&signed, entry, || deployment.digest(origin, message, settings.era));
+            let is_due = !settings.paused
+                && self.has_turn(purpose, &signed, settings.threshold, message.nonce.into())
+                && self.has_room(side)
+                && (is_first || message.amount <= left);
+            if is_due {
+                let call = deployment.delivery(origin, message, settings, &signed.into_iter().collect());
+                self.push(side, purpose, call);
+            }
+            if is_due || self.carried.contains(&purpose) {
+                (left, is_first) = (left.saturating_sub(message.amount), false);
+            }
+        }
+    }
+
+    /// Signatures go before deliveries, since other agents wait for them.
+    fn publish(&mut self) {
+        let hook = self.core.deployment.sides.home.hook;
+        let job = |entries: &[Hook::Entry]| {
+            let purposes = entries.iter().map(|it| Purpose::Publish(it.subject)).collect();
+            let entries = entries.to_vec();
+            let call = Call::new(hook, &Hook::publishCall { entries });
+            Job { purposes, call }
+        };
+        self.jobs.home.splice(0..0, self.entries.chunks(ENTRIES_MAX).map(job));
+        self.jobs.home.truncate(self.core.outboxes.home.room());
+    }
+}

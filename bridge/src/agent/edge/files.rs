@@ -1,0 +1,97 @@
+//! The agent's file, and those that it names.
+
+use std::path::Path;
+
+use alloy_primitives::{B256, Keccak256};
+use althing_bridge_types::{Chain, ClientTls, Config, Endpoints as Source, Side, Sides};
+use anyhow::{Context, ensure};
+use zeroize::Zeroizing;
+
+use super::endpoints::Endpoints;
+use crate::key::Key;
+use crate::rpc::Http;
+use crate::settings::check_settings;
+
+/// Each endpoint gets every request.
+const URLS_MAX: usize = 9;
+
+#[derive(Debug)]
+pub(super) struct Files {
+    /// Of the contents of all files.
+    pub fingerprint: B256,
+    pub config: Config,
+    pub key: Key,
+    pub endpoints: Sides<Endpoints>,
+}
+
+impl Files {
+    /// None if they still have the `known` fingerprint. No error repeats the contents of a secret.
+    pub(super) fn read(file: &Path, known: Option<B256>) -> anyhow::Result<Option<Self>> {
+        let folder = file.parent().unwrap_or(file);
+        let mut hasher = Keccak256::new();
+        let mut read = |path: &Path| {
+            let text = std::fs::read_to_string(path).with_context(|| format!("read {}", path.display()))?;
+            hasher.update(&text);
+            anyhow::Ok(Zeroizing::new(text))
+        };
+        let config = Config::parse(&read(file)?).with_context(|| format!("parse {}", file.display()))?;
+        let key_file = folder.join(&config.key_file);
+        let key = read(&key_file)?;
+        let mut urls: Sides<Zeroizing<String>> = Sides::default();
+        let mut tls: Sides<Option<ClientTls>> = Sides::default();
+        for side in Side::BOTH {
+            match &config.chains[side].endpoints {
+                Source::File(path) => urls[side] = read(&folder.join(path))?,
+                Source::Nodes { urls: all, tls: files } => {
+                    urls[side] = all.join("\n").into();
+                    tls[side] = files.as_ref().map(|files| ClientTls {
+                        ca_file: folder.join(&files.ca_file),
+                        certificate_file: folder.join(&files.certificate_file),
+                        key_file: folder.join(&files.key_file),
+                    });
+                }
+            }
+            for path in tls[side].iter().flat_map(|it| [&it.ca_file, &it.certificate_file, &it.key_file]) {
+                read(path)?;
+            }
+        }
+        let fingerprint = hasher.finalize();
+        if known == Some(fingerprint) {
+            return Ok(None);
+        }
+        check_settings(&config.settings)?;
+        let connect = |side: Side| {
+            let endpoints = connect(&config.chains[side], &urls[side], tls[side].as_ref());
+            endpoints.with_context(|| format!("the endpoints of {side}"))
+        };
+        Ok(Some(Self {
+            fingerprint,
+            key: Key::parse(&key).with_context(|| format!("read {}", key_file.display()))?,
+            endpoints: Sides {
+                foreign: connect(Side::Foreign)?,
+                home: connect(Side::Home)?,
+            },
+            config,
+        }))
+    }
+}
+
+fn connect(chain: &Chain, text: &str, tls: Option<&ClientTls>) -> anyhow::Result<Endpoints> {
+    let lines = text.lines().map(str::trim);
+    let urls: Vec<&str> = lines.filter(|it| !it.is_empty() && !it.starts_with('#')).collect();
+    ensure!(!urls.is_empty(), "there is no URL");
+    let (word, needed) = match chain.endpoints {
+        Source::Nodes { .. } => ("node", 1),
+        Source::File(_) => {
+            ensure!(urls.len() <= URLS_MAX, "there are more than {URLS_MAX} URLs");
+            ("endpoint", urls.len() / 2 + 1)
+        }
+    };
+    let mut transports = Vec::new();
+    for (index, url) in urls.iter().enumerate() {
+        let name = format!("{word} {}", index + 1);
+        ensure!(!urls[..index].contains(url), "{name} is listed twice, and would have two votes");
+        transports.push(Http::new(&name, url, tls)?);
+    }
+    Ok(Endpoints::new(chain.chain_id, transports, needed))
+}

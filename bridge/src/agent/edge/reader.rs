@@ -1,0 +1,252 @@
+//! Reads one chain through one endpoint. Every request names its block, so that the answers of several can be compared.
+
+use alloy_primitives::{Address, B256, U64, U256};
+use alloy_sol_types::{SolEvent, sol};
+use althing_bridge_types::Side;
+use serde::Deserialize;
+use serde_json::json;
+
+use super::endpoints::Failure;
+use crate::abi::{Call, Erc20, Hook, Lock, Mailbox, Safe};
+use crate::agent::reading::{BlockId, Events, Reading, Sent, Snapshot};
+use crate::deployment::Deployment;
+use crate::rpc::{Block, Client, Error, Filter, Log};
+use crate::settings::OnChain;
+use crate::verify::{VerifyError, verify};
+
+/// A group's governance contract. Other chains have no events at this address.
+const GOVERNANCE: Address = alloy_primitives::address!("0000000000000000000000000000000000001100");
+/// A group's code for a search with too many results.
+const LIMIT_EXCEEDED: i64 = -32005;
+
+sol! {
+    event Recovered(bytes32 indexed id, uint64 height);
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Outcome {
+    /// The flag tells whether the contracts were checked.
+    Read(Box<Reading>, bool),
+    /// The chain no longer has the anchor.
+    Rewound,
+    /// The fault that the check of the contracts has found.
+    Wrong(String),
+}
+
+/// The blocks to read, and those that were read before.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Request<'a> {
+    pub deployment: &'a Deployment,
+    pub side: Side,
+    pub account: Address,
+    pub first_block: u64,
+    pub tip: Option<BlockId>,
+    pub anchor: Option<BlockId>,
+    /// The settings at `tip`, unless a check is due.
+    pub settings: Option<&'a OnChain>,
+    pub head: u64,
+    /// `head`, or a final block on the way there.
+    pub to: u64,
+    pub final_height: u64,
+}
+
+async fn block(client: &Client, number: u64) -> Result<BlockId, Failure> {
+    #[derive(Deserialize)]
+    struct Header {
+        hash: B256,
+    }
+    let params = json!([Block::Number(number), false]);
+    let header: Option<Header> = client.request("eth_getBlockByNumber", params).await?;
+    let hash = header.ok_or(Failure::Moved)?.hash;
+    Ok(BlockId { number, hash })
+}
+
+/// Whether a block is among those up to `head`.
+pub(super) async fn has(client: &Client, known: BlockId, head: u64) -> Result<bool, Failure> {
+    Ok(known.number <= head && block(client, known.number).await? == known)
+}
+
+/// The settings of checked contracts, or their fault.
+pub(super) async fn check(
+    client: &Client,
+    deployment: &Deployment,
+    side: Side,
+    at: u64,
+) -> Result<Result<OnChain, String>, Error> {
+    match Box::pin(verify(client, deployment, side, Block::Number(at))).await {
+        Ok(settings) => Ok(Ok(settings)),
+        Err(VerifyError::Wrong(fault)) => Ok(Err(fault)),
+        Err(VerifyError::Rpc(error)) => Err(error),
+    }
+}
+
+impl Request<'_> {
+    pub(super) async fn read(&self, client: &Client) -> Result<Outcome, Failure> {
+        let tip = block(client, self.to).await?;
+        let outcome = Box::pin(self.read_up_to(client, tip)).await;
+        // A reorganisation in between mixes two chains, and can also cause any error.
+        if block(client, self.to).await? != tip {
+            return Err(Failure::Moved);
+        }
+        outcome
+    }
+
+    async fn read_up_to(&self, client: &Client, tip: BlockId) -> Result<Outcome, Failure> {
+        let anchored = self.anchor.map_or(0, |anchor| anchor.number);
+        let is_extended = match self.tip {
+            Some(old) => old.number >= anchored && has(client, old, self.head).await?,
+            None => false,
+        };
+        if let Some(anchor) = self.anchor.filter(|_| !is_extended)
+            && !has(client, anchor, self.head).await?
+        {
+            return Ok(Outcome::Rewound);
+        }
+        let kept = |old: BlockId| if is_extended { old.number } else { old.number.min(anchored) };
+        let from = self.tip.map_or(0, |old| kept(old) + 1).max(self.first_block);
+
+        // The state comes first, since an endpoint may drop it while the events are read.
+        let (mut snapshot, mut is_checked) = (None, false);
+        if self.to == self.head {
+            let settings = match self.unchanged(client, is_extended).await {
+                Some(settings) => settings.clone(),
+                None => match check(client, self.deployment, self.side, self.to).await? {
+                    Ok(settings) => {
+                        is_checked = true;
+                        settings
+                    }
+                    Err(fault) => return Ok(Outcome::Wrong(fault)),
+                },
+            };
+            snapshot = Some(self.snapshot(client, settings).await?);
+        }
+        let has_eras = snapshot.as_ref().is_none_or(|it| it.settings.era > 0);
+        let last_final = if self.final_height < self.to {
+            block(client, self.final_height).await?
+        } else {
+            tip
+        };
+        let reading = Reading {
+            from,
+            tip,
+            last_final,
+            events: self.events(client, from, has_eras).await?,
+            snapshot,
+        };
+        Ok(Outcome::Read(Box::new(reading), is_checked))
+    }
+
+    /// Only the Safe changes anything, and each change raises its nonce.
+    async fn unchanged(&self, client: &Client, is_extended: bool) -> Option<&OnChain> {
+        let settings = self.settings.filter(|_| is_extended)?;
+        let safe = self.deployment.sides[self.side].safe;
+        let nonce = client.call(safe, &Safe::nonceCall, Block::Number(self.to)).await.ok()?;
+        (nonce == U256::from(settings.safe_nonce)).then_some(settings)
+    }
+
+    async fn snapshot(&self, client: &Client, settings: OnChain) -> Result<Snapshot, Error> {
+        let (own, at) = (&self.deployment.sides[self.side], Block::Number(self.to));
+        let held = match self.side {
+            Side::Foreign => {
+                let balance = Erc20::balanceOfCall { account: own.router };
+                let balance = client.call(self.deployment.token, &balance, at).await?;
+                balance.saturating_sub(client.call(own.router, &Lock::totalAssetsCall, at).await?)
+            }
+            Side::Home => client.call(own.router, &Erc20::totalSupplyCall, at).await?,
+        };
+        let left = match settings.limits.per_day {
+            Some(_) => client.call(own.hook, &Hook::leftCall, at).await?.toArrive,
+            None => U256::MAX,
+        };
+        Ok(Snapshot {
+            settings,
+            sent: client.call(own.mailbox, &Mailbox::nonceCall, at).await?,
+            held,
+            left,
+            balance: client.request("eth_getBalance", json!([self.account, at])).await?,
+            nonce: client.nonce(self.account, at).await?,
+        })
+    }
+
+    async fn events(&self, client: &Client, from: u64, has_eras: bool) -> Result<Events, Error> {
+        let own = &self.deployment.sides[self.side];
+        let transfers = vec![Mailbox::Dispatch::SIGNATURE_HASH, Mailbox::ProcessId::SIGNATURE_HASH];
+        let mut sources = vec![(own.mailbox, transfers), (GOVERNANCE, vec![Recovered::SIGNATURE_HASH])];
+        sources.extend(has_eras.then(|| (own.hook, vec![Hook::EraBegan::SIGNATURE_HASH])));
+        let mut events = Events::default();
+        for (address, kinds) in sources {
+            let topics = vec![kinds];
+            let (filter, mut next) = (Filter { address, topics }, from);
+            while next <= self.to {
+                let (logs, last) = client.logs(&filter, next, self.to).await?;
+                let asked = logs.iter().filter(|log| (next..=last).contains(&log.block_number.to()));
+                asked.for_each(|log| self.note(log, &mut events));
+                next = last + 1;
+            }
+        }
+        Ok(events)
+    }
+
+    /// A message that is no transfer of this bridge leaves a gap in the nonces, which stops the agent.
+    fn note(&self, log: &Log, events: &mut Events) {
+        let (own, block) = (&self.deployment.sides[self.side], log.block_number.to());
+        if let Some(event) = log.decode::<Mailbox::Dispatch>(own.mailbox) {
+            let message = self.deployment.decode(self.side, &event.message);
+            events.sent.extend(message.map(|message| Sent {
+                message,
+                id: message.id(),
+                block,
+                transaction: log.transaction_hash,
+            }));
+        } else if let Some(event) = log.decode::<Mailbox::ProcessId>(own.mailbox) {
+            events.delivered.push((block, event.messageId));
+        } else if let Some(event) = log.decode::<Hook::EraBegan>(own.hook) {
+            events.eras.push((block, event.era));
+        } else if log.decode::<Recovered>(GOVERNANCE).is_some() {
+            events.recoveries.push(block);
+        }
+    }
+}
+
+/// A stretch of the group's board.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Entries {
+    pub entries: Vec<Hook::Signed>,
+    /// The senders with more entries in one block than a node returns.
+    pub floods: Vec<Address>,
+    /// The last block that was searched.
+    pub last: u64,
+}
+
+/// The entries of `senders` in the blocks from `from` on, as far as one answer reaches.
+pub(super) async fn board(client: &Client, hook: Address, senders: &[Address], from: u64, to: u64) -> Result<Entries, Error> {
+    let search = async |senders: &[Address], to: u64| {
+        let senders = senders.iter().map(|it| it.into_word()).collect();
+        let topics = vec![vec![Hook::Signed::SIGNATURE_HASH], senders];
+        match client.logs(&Filter { address: hook, topics }, from, to).await {
+            Ok((logs, last)) => Ok(Some((logs.iter().filter_map(|it| it.decode(hook)).collect(), last))),
+            Err(Error::TooLong { .. } | Error::Refused { code: LIMIT_EXCEEDED, .. }) => Ok(None),
+            Err(error) => Err(error),
+        }
+    };
+    let mut found = Entries::default();
+    if let Some((entries, last)) = search(senders, to).await? {
+        return Ok(Entries { entries, last, ..found });
+    }
+    // The first block alone is too full. No sender may hide the others' entries that way.
+    found.last = from;
+    for sender in senders {
+        match search(&[*sender], from).await? {
+            Some((entries, _)) => found.entries.extend::<Vec<_>>(entries),
+            None => found.floods.push(*sender),
+        }
+    }
+    Ok(found)
+}
+
+/// The gas for a call, with a margin: the cost of a daily limit depends on the time of the block.
+pub(super) async fn gas(client: &Client, from: Address, call: &Call, at: Block) -> Result<u64, Error> {
+    let params = json!([{"from": from, "to": call.to, "data": call.data}, at]);
+    let estimate: u64 = client.request::<U64>("eth_estimateGas", params).await?.to();
+    Ok(estimate.saturating_add(estimate / 8 + 60_000))
+}

@@ -1,0 +1,334 @@
+//! One round of the agent: read both chains, decide, send.
+
+use std::time::Duration;
+
+use althing_bridge_types::{Cause, Endpoints as Source, Finality, Problem, Side, Sides, Status};
+use futures::future::join_all;
+use tokio::sync::watch::Sender;
+use tokio::time::Instant;
+
+use super::endpoints::Failure;
+use super::files::Files;
+use super::reader::{self, Outcome, Request};
+use super::serve::{Published, publish};
+use crate::agent::core::{Core, Step};
+use crate::agent::outbox::Job;
+use crate::deployment::Deployment;
+use crate::key::Unsigned;
+use crate::rpc::{Block, Error};
+
+/// Old blocks are read in stretches of this length, so that a failure loses little.
+const STRETCH: u64 = 50_000;
+/// Without a new block, a chain is read again after one `patience`, and its contracts are checked again after so many.
+const PATIENCES_PER_CHECK: u32 = 4;
+
+/// The reasons for which a round ends before its step.
+#[derive(Debug)]
+enum Halt {
+    Failed(Failure),
+    Wrong(String),
+    EventsMissing,
+    /// The chain's height is below that of its anchor.
+    Behind(u64, u64),
+    Rewound,
+}
+
+impl From<Failure> for Halt {
+    fn from(failure: Failure) -> Self {
+        Self::Failed(failure)
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Progress {
+    first_block: Option<u64>,
+    read: Option<Instant>,
+    checked: Option<Instant>,
+    behind: Option<Instant>,
+}
+
+#[derive(Debug)]
+pub(super) struct Agent {
+    pub files: Files,
+    core: Core,
+    begun: Instant,
+    progress: Sides<Progress>,
+    /// Since when no round has reached its step.
+    halted: Option<Instant>,
+    /// Since when the events have not added up, and whether all were read again since.
+    doubted: Option<(Instant, bool)>,
+}
+
+impl Agent {
+    /// Keeps what the `previous` one has read, unless that was another bridge or account.
+    pub(super) fn new(files: Files, previous: Option<Self>) -> Self {
+        let deployment = Deployment::of(&files.config);
+        match previous {
+            Some(it) if it.core.deployment == deployment && it.core.key.address() == files.key.address() => {
+                let progress = Sides::default();
+                Self { files, progress, ..it }
+            }
+            _ => Self {
+                core: Core::new(deployment, files.key.clone()),
+                files,
+                begun: Instant::now(),
+                progress: Sides::default(),
+                halted: None,
+                doubted: None,
+            },
+        }
+    }
+
+    pub(super) fn introduce(&self, published: &mut Published) {
+        let config = &self.files.config;
+        if self.core.histories.foreign.anchor.is_none() {
+            *published = Published::default();
+        }
+        published.status.account = self.core.key.address();
+        (published.bridge, published.agency) = (config.bridge.clone(), config.agency.clone());
+    }
+
+    fn now_ms(&self) -> u64 {
+        u64::try_from(self.begun.elapsed().as_millis()).unwrap_or(u64::MAX)
+    }
+
+    fn patience(&self) -> Duration {
+        Duration::from_millis(self.files.config.timing.patience_ms)
+    }
+
+    pub(super) async fn round(&mut self, publisher: &Sender<Published>) {
+        if let Err((side, halt)) = self.read().await {
+            tracing::debug!(side = side.name(), ?halt, "cannot read");
+            if matches!(halt, Halt::EventsMissing) {
+                self.doubt();
+            }
+            let is_lasting = self.halted.get_or_insert_with(Instant::now).elapsed() >= self.patience();
+            let problem = problem(side, &halt);
+            // Every reorganisation and every restart of a node fails a round.
+            if is_lasting || matches!(problem.cause, Cause::WrongChain | Cause::WrongContracts) {
+                publish(publisher, |it| it.interrupt(problem));
+            }
+            return;
+        }
+        self.halted = None;
+        let Some(step) = self.core.step(&self.files.config, self.now_ms()) else {
+            return;
+        };
+        let Step {
+            mut status,
+            longest_wait_ms,
+            mut jobs,
+            again,
+        } = step;
+        self.add_faults(&mut status);
+        if status.problem(Cause::Deficit).is_some() {
+            self.doubt();
+        } else {
+            self.doubted = None;
+        }
+        publish(publisher, |it| (it.status, it.longest_wait_ms) = (status, longest_wait_ms));
+        for side in [Side::Home, Side::Foreign] {
+            let new = self.price(side, std::mem::take(&mut jobs[side])).await;
+            for transaction in again[side].iter().chain(&new) {
+                self.send(side, transaction).await;
+            }
+        }
+    }
+
+    /// An endpoint behind a balancer can omit events. A missed delivery then looks like a deficit, so all is read again, once.
+    fn doubt(&mut self) {
+        let patience = self.patience();
+        let (since, is_read_again) = self.doubted.get_or_insert_with(|| (Instant::now(), false));
+        if since.elapsed() >= patience && !std::mem::replace(is_read_again, true) {
+            self.core.forget();
+        }
+    }
+
+    fn add_faults(&self, status: &mut Status) {
+        for side in Side::BOTH {
+            status.problems.extend(self.files.endpoints[side].faults().map(|fault| Problem {
+                cause: Cause::EndpointFaulty,
+                message: format!("on {side}, {fault}"),
+                remedy: "repair or replace it before another one fails".to_owned(),
+            }));
+        }
+        status.problems.sort_by_key(|problem| problem.cause);
+    }
+
+    /// The foreign chain comes first, so that the group's reading has every withdrawal that was paid.
+    async fn read(&mut self) -> Result<(), (Side, Halt)> {
+        for side in Side::BOTH {
+            Box::pin(self.read_chain(side)).await.map_err(|halt| (side, halt))?;
+        }
+        self.core.settle();
+        self.read_board().await.map_err(|it| (Side::Home, it.into()))
+    }
+
+    async fn read_chain(&mut self, side: Side) -> Result<(), Halt> {
+        let patience = self.patience();
+        let (core, endpoints, progress) = (&mut self.core, &mut self.files.endpoints[side], &mut self.progress[side]);
+        let is_within = |time: Option<Instant>, span: Duration| time.is_some_and(|it| it.elapsed() < span);
+        let (head, history) = (endpoints.height().await?, &core.histories[side]);
+        if head < history.final_height() {
+            if progress.behind.get_or_insert_with(Instant::now).elapsed() < patience {
+                return Err(Halt::Behind(head, history.final_height()));
+            }
+            core.rewind(side);
+            return Err(Halt::Rewound);
+        }
+        progress.behind = None;
+        let is_read = history.snapshot.is_some() && history.tip.is_some_and(|tip| tip.number == head);
+        if is_read && is_within(progress.read, patience) {
+            return Ok(());
+        }
+        // After a failure, the same height must not pass for a good reading.
+        progress.read = None;
+
+        let final_height = match self.files.config.chains[side].finality {
+            Finality::Depth(depth) => head.saturating_sub(depth),
+            tag => endpoints.ranked(async |it| it.final_height(tag).await, |it| *it).await?.min(head),
+        };
+        let deployment = core.deployment;
+        let first_block = match progress.first_block {
+            Some(block) => block,
+            None => {
+                let checked = endpoints.agreed(async |it| Ok(reader::check(it, &deployment, side, head).await?));
+                *progress.first_block.insert(checked.await?.map_err(Halt::Wrong)?.first_block)
+            }
+        };
+        while progress.read.is_none() {
+            let history = &core.histories[side];
+            let stretch = history.tip.map_or(first_block, |tip| tip.number).saturating_add(STRETCH);
+            let is_checked = is_within(progress.checked, patience * PATIENCES_PER_CHECK);
+            let request = Request {
+                deployment: &deployment,
+                side,
+                account: core.key.address(),
+                first_block,
+                tip: history.tip,
+                anchor: history.anchor,
+                settings: history.snapshot.as_ref().filter(|_| is_checked).map(|it| &it.settings),
+                head,
+                to: if stretch < final_height { stretch } else { head },
+                final_height,
+            };
+            match endpoints.agreed(async |it| request.read(it).await).await? {
+                Outcome::Read(reading, is_checked) => {
+                    let is_whole = reading.snapshot.is_some();
+                    core.histories[side].apply(*reading).map_err(|_| Halt::EventsMissing)?;
+                    progress.read = is_whole.then(Instant::now);
+                    progress.checked = is_checked.then(Instant::now).or(progress.checked);
+                }
+                Outcome::Rewound => {
+                    core.rewind(side);
+                    return Err(Halt::Rewound);
+                }
+                Outcome::Wrong(fault) => {
+                    progress.checked = None;
+                    return Err(Halt::Wrong(fault));
+                }
+            }
+        }
+        // A lagging or lying endpoint has then taken nothing back.
+        if let Some((lost, _)) = core.audit.lost[side]
+            && core.histories[side].final_height() >= lost.number
+            && let Some(anchor) = core.histories[side].anchor
+            && endpoints
+                .agreed(async |it| Ok(reader::has(it, lost, head).await? && reader::has(it, anchor, head).await?))
+                .await?
+        {
+            core.audit.lost[side] = None;
+        }
+        core.outboxes[side].market = endpoints.ranked(async |it| it.fees().await, |it| it.max).await?;
+        Ok(())
+    }
+
+    async fn read_board(&mut self) -> Result<(), Failure> {
+        let core = &mut self.core;
+        let (hook, head) = (core.deployment.sides.home.hook, core.histories.home.tip.map_or(0, |it| it.number));
+        while core.board.next <= head {
+            let (senders, from) = (core.board.senders(core.key.address()), core.board.next);
+            let search = async |it: &_| Ok(reader::board(it, hook, &senders, from, head).await?);
+            let found = self.files.endpoints.home.agreed(search).await?;
+            for entry in &found.entries {
+                core.board.add(&core.histories, entry);
+            }
+            let floods = found.floods.iter().map(|sender| (*sender, "a flood of signatures"));
+            core.board.muted.extend(floods);
+            core.board.next = found.last + 1;
+        }
+        Ok(())
+    }
+
+    /// Simulates the jobs, and makes transactions of those that would succeed.
+    async fn price(&mut self, side: Side, jobs: Vec<Job>) -> Vec<Unsigned> {
+        // The last block of an idle group may be days old, and the daily limit depends on the time.
+        let at = match self.files.config.chains[side].endpoints {
+            Source::Nodes { .. } => Block::Pending,
+            Source::File(_) => Block::Latest,
+        };
+        let (endpoints, account) = (&self.files.endpoints[side], self.core.key.address());
+        let simulate = async |job: &Job| endpoints.estimate(async |it| reader::gas(it, account, &job.call, at).await).await;
+        let estimates = join_all(jobs.iter().map(|job| simulate(job))).await;
+        let (mut transactions, now_ms) = (Vec::new(), self.now_ms());
+        for (job, estimate) in jobs.into_iter().zip(estimates) {
+            match estimate {
+                Ok(gas) => transactions.extend(self.core.outboxes[side].submit(job, gas, now_ms)),
+                Err(error @ (Error::Reverted(_) | Error::Refused { .. })) => {
+                    self.core.refuse(&job, &error.to_string(), now_ms);
+                }
+                Err(error) => tracing::debug!(side = side.name(), %error, "cannot simulate"),
+            }
+        }
+        transactions
+    }
+
+    async fn send(&mut self, side: Side, transaction: &Unsigned) {
+        let (hash, raw) = self.core.key.sign_transaction(transaction);
+        let refusal = self.files.endpoints[side].broadcast(&raw).await.map(|it| it.to_string());
+        tracing::debug!(side = side.name(), nonce = transaction.nonce, %hash, refusal, "has sent");
+        self.core.outboxes[side].note_answer(transaction.nonce, refusal);
+    }
+}
+
+fn problem(side: Side, halt: &Halt) -> Problem {
+    let (cause, message, remedy) = match halt {
+        Halt::Wrong(fault) => (
+            Cause::WrongContracts,
+            fault.clone(),
+            "check spec.contracts; if the contracts were changed by hand, the Safe's owners must undo that",
+        ),
+        Halt::Failed(Failure::Rpc(error @ Error::WrongChain { .. })) => (
+            Cause::WrongChain,
+            format!("on {side}, {error}"),
+            "correct the URL or spec.foreign.chainId",
+        ),
+        Halt::Failed(Failure::Rpc(error)) => (
+            Cause::Unreachable,
+            format!("on {side}, {error}"),
+            "check the endpoints, and the network between them and the agent",
+        ),
+        Halt::Failed(Failure::Disagreement) => (
+            Cause::EndpointsDisagree,
+            format!("the endpoints of {side} give different blocks, events or state"),
+            "find the one that is wrong and replace it, or add a third",
+        ),
+        Halt::EventsMissing => (
+            Cause::EndpointsDisagree,
+            format!("the events of {side} do not add up to the state of its contracts"),
+            "use endpoints that return all events since the deployment",
+        ),
+        Halt::Behind(head, anchor) => (
+            Cause::CatchingUp,
+            format!("{side} is at block {head}, and was final at {anchor}"),
+            "wait",
+        ),
+        Halt::Failed(Failure::Moved) | Halt::Rewound => (
+            Cause::CatchingUp,
+            format!("the blocks of {side} change while they are read"),
+            "wait",
+        ),
+    };
+    let remedy = remedy.to_owned();
+    Problem { cause, message, remedy }
+}

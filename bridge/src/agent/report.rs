@@ -1,0 +1,184 @@
+//! The status after a step.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use alloy_primitives::Address;
+use althing_bridge_types::{
+    Cause, ChainStatus, Change, Config, Problem, Side, Sides, Stage, Status, Transfer,
+};
+
+use super::audit::Verdict;
+use super::board::Board;
+use super::history::View;
+use super::outbox::{Outbox, Purpose};
+use super::reading::Sent;
+use crate::deployment::Deployment;
+
+pub(super) struct Report<'a> {
+    pub config: &'a Config,
+    pub deployment: &'a Deployment,
+    pub own: Address,
+    pub view: View<'a>,
+    pub board: &'a Board,
+    pub outboxes: &'a Sides<Outbox>,
+    pub failures: &'a BTreeMap<Purpose, (u64, Option<String>)>,
+    pub settled: &'a VecDeque<(Side, Sent)>,
+    pub now_ms: u64,
+}
+
+impl Report<'_> {
+    pub(super) fn status(&self, verdict: Verdict, changes: Vec<Change>) -> Status {
+        let mut problems = verdict.problems;
+        problems.extend(self.outsider());
+        problems.extend(Side::BOTH.into_iter().filter_map(|side| self.sending(side)));
+        problems.extend(self.refusals());
+        problems.sort_by_key(|problem| problem.cause);
+        Status {
+            account: self.own,
+            problems,
+            token: Some(self.view.snapshots.home.settings.token.clone()),
+            chains: Some(Sides::from_fn(|side| self.chain(side))),
+            sums: Some(verdict.sums),
+            changes,
+            transfers: self.transfers(),
+        }
+    }
+
+    fn outsider(&self) -> Option<Problem> {
+        let is_listed = |side: Side| self.view.snapshots[side].settings.validators.contains(&self.own);
+        (!Side::BOTH.into_iter().any(is_listed)).then(|| Problem {
+            cause: Cause::NotASigner,
+            message: format!("{} is no validator of the bridge", self.own),
+            remedy: "let enough of the present signers add this account to spec.signers".to_owned(),
+        })
+    }
+
+    fn sending(&self, side: Side) -> Option<Problem> {
+        let (outbox, own) = (&self.outboxes[side], self.own);
+        if let Some(needed) = outbox.lacks() {
+            let balance = self.view.snapshots[side].balance;
+            return Some(Problem {
+                cause: Cause::NoGas,
+                message: format!("{own} has {balance} wei on {side}, and a transaction needs {needed}"),
+                remedy: format!("send coins of {side} to that account"),
+            });
+        }
+        let (nonce, refusal) = outbox.stuck(self.now_ms, self.config.timing.turn_ms)?;
+        let why = refusal.map(|it| format!(": {it}")).unwrap_or_default();
+        Some(Problem {
+            cause: Cause::TransactionsStuck,
+            message: format!("{side} does not include the transaction of {own} with nonce {nonce}{why}"),
+            remedy: "check that the chain makes blocks, and lets this account send".to_owned(),
+        })
+    }
+
+    /// The first of each cause.
+    fn refusals(&self) -> impl Iterator<Item = Problem> {
+        let mut problems = BTreeMap::new();
+        for (purpose, (_, reason)) in self.failures {
+            let Some(reason) = reason else { continue };
+            let (cause, refused, remedy) = match purpose {
+                Purpose::Deliver(id) => (
+                    Cause::Undeliverable,
+                    format!("the delivery of {id}"),
+                    "none if the reason passes by itself, as a daily limit does: the agents try again",
+                ),
+                Purpose::Publish(_) => (
+                    Cause::TransactionsStuck,
+                    "the publication of signatures".to_owned(),
+                    "give the agent's account the group's permission to send",
+                ),
+                Purpose::Execute(_) => (
+                    Cause::TransactionsStuck,
+                    "the change of settings".to_owned(),
+                    "correct the Bridge",
+                ),
+            };
+            problems.entry(cause).or_insert_with(|| Problem {
+                cause,
+                message: format!("{refused} is refused: {reason}"),
+                remedy: remedy.to_owned(),
+            });
+        }
+        problems.into_values()
+    }
+
+    fn chain(&self, side: Side) -> ChainStatus {
+        let (contracts, history) = (&self.deployment.sides[side], &self.view.histories[side]);
+        let snapshot = self.view.snapshots[side];
+        let settings = &snapshot.settings;
+        ChainStatus {
+            chain_id: contracts.chain_id,
+            domain: contracts.domain,
+            router: contracts.router,
+            mailbox: contracts.mailbox,
+            hook: contracts.hook,
+            safe: contracts.safe,
+            head: history.tip.map_or(0, |tip| tip.number),
+            final_height: history.final_height(),
+            finality: self.config.chains[side].finality,
+            gas_balance: snapshot.balance,
+            validators: settings.validators.clone(),
+            threshold: settings.threshold,
+            limits: settings.limits,
+            left_today: settings.limits.per_day.map(|_| snapshot.left),
+            has_allow_list: settings.restricted,
+            paused: settings.paused,
+            era: settings.era,
+            sent: snapshot.sent.into(),
+            under_way: self.view.under_way(side).count() as u64,
+        }
+    }
+
+    fn transfers(&self) -> Vec<Transfer> {
+        let view = self.view;
+        // The directions alternate, so that a queue in one does not hide the other.
+        let mut waiting = Vec::new();
+        let mut delivered = Vec::new();
+        for origin in Side::BOTH {
+            let under_way = view.under_way(origin).take(Status::TRANSFERS_MAX);
+            waiting.extend(under_way.enumerate().map(|(rank, sent)| (rank, origin, sent)));
+            let open = view.histories[origin].open.values().rev();
+            let done = open.filter(|sent| view.is_delivered(origin, sent));
+            delivered.extend(done.take(Status::TRANSFERS_MAX).map(|sent| transfer(origin, sent)));
+        }
+        waiting.sort_by_key(|it| it.0);
+        let waiting = waiting.into_iter().map(|(_, origin, sent)| self.progress(origin, sent));
+        let settled = self.settled.iter().map(|(origin, sent)| transfer(*origin, sent));
+        let all = waiting.chain(delivered).chain(settled);
+        all.take(Status::TRANSFERS_MAX).collect()
+    }
+
+    fn progress(&self, origin: Side, sent: &Sent) -> Transfer {
+        let settings = &self.view.snapshots[origin.other()].settings;
+        let signed = self.board.signatures(origin, sent, &settings.validators);
+        let signed: BTreeMap<_, _> = signed.into_iter().collect();
+        let delivery = self.deployment.delivery(origin, &sent.message, settings, &signed);
+        let stage = match delivery {
+            Some(_) => Stage::Deliverable,
+            None if self.view.is_final(origin, sent) => Stage::Signing,
+            None => Stage::Confirming,
+        };
+        Transfer {
+            stage,
+            signers: signed.into_keys().collect(),
+            delivery: delivery.map(|call| call.data),
+            ..transfer(origin, sent)
+        }
+    }
+}
+
+fn transfer(origin: Side, sent: &Sent) -> Transfer {
+    Transfer {
+        id: sent.id,
+        origin,
+        nonce: sent.message.nonce,
+        transaction: sent.transaction,
+        block: sent.block,
+        recipient: sent.message.recipient,
+        amount: sent.message.amount,
+        stage: Stage::Delivered,
+        signers: Vec::new(),
+        delivery: None,
+    }
+}
