@@ -11,6 +11,7 @@ programs=${CARGO_TARGET_DIR:-$root/target}/debug
 venv=$cache/venv
 tools=$cache/tools
 go_clients=$cache/bin/ethclient
+bridge_contracts=$cache/bridge-contracts/hyperlane-12.1.0-safe-1.4.1
 advisories=${ALTHING_ADVISORY_DB:-$root/../shared/advisory-db}
 
 # Go compiles a package again for each set of options, its standard library too, so all programs here get the same. Nobody debugs
@@ -61,7 +62,7 @@ ended() {
   for pid in "${begun_pids[@]}"; do kill -- -"$pid" 2>/dev/null || true; done
   rm -f "${begun_logs[@]}"
   if [ "$(id -u)" -eq 0 ] && [ -n "${SUDO_UID:-}" ]; then
-    chown -R "$SUDO_UID:$SUDO_GID" "$root"/{.cargo,target,dist,e2e/clients/{js,zk,caliper}/node_modules} 2>/dev/null || true
+    chown -R "$SUDO_UID:$SUDO_GID" "$root"/{.cargo,target,dist,e2e/clients/{js,zk,caliper,hyperlane}/node_modules} 2>/dev/null || true
     # The files of a running cluster belong to its programs.
     [ -O "$HOME" ] || find "$HOME"/{.cargo,.rustup,.npm,go,.cache/go-build,.cache/pip} "$cache" -path "$cache/cluster/state/*" -prune -o \
       -user root -exec chown --no-dereference "$SUDO_UID:$SUDO_GID" {} + 2>/dev/null || true

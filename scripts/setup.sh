@@ -4,6 +4,7 @@
 #   scripts/setup.sh build     what compiling and running needs (make up)
 #   scripts/setup.sh clients   the Ethereum clients of the end-to-end suite, FISCO's compilers and Java SDK, and a clock that it moves
 #   scripts/setup.sh browser   of the clients, only Chromium, Playwright, axe-core and fonts, for the web console
+#   scripts/setup.sh bridge    of the clients, only Hyperlane's and Safe's contracts, which `althing bridge deploy` needs
 #   scripts/setup.sh checks    cargo-deny and cargo-audit
 #   scripts/setup.sh cluster   the programs of the Kubernetes cluster that the end-to-end suite starts
 #   scripts/setup.sh kube-checks  what checks charts, manifests and alert rules
@@ -27,6 +28,7 @@
 #   scripts/setup.sh caliper   Caliper with its adapter for FISCO
 #   scripts/setup.sh zk        circom, snarkjs and solc, for the zero-knowledge example
 #   scripts/setup.sh poco      iExec's contracts, for the home chain
+#   scripts/setup.sh hyperlane Hyperlane's command line, which reads a bridge
 #   scripts/setup.sh peers     the peer of the benchmarks
 #   scripts/setup.sh conformance  web3.py, and the clock that OpenZeppelin's tests move
 set -euo pipefail
@@ -120,23 +122,47 @@ npm_packages() {
   write_stamp "$stamp" "$folder/package-lock.json"
 }
 
+# npm_archive PACKAGE@VERSION SHA256 FOLDER fetches a package without its dependencies, and prints the name of its file.
+npm_archive() {
+  local archive
+  archive=$3/$(cd "$3" && npm pack --loglevel=error --ignore-scripts "$1") || return
+  if ! sha256sum --check --status <<<"$2  $archive"; then
+    say "$1 is not what scripts/setup.sh pins; check your npm registry" >&2
+    rm -r "$3"
+    return 1
+  fi
+  echo "$archive"
+}
+
 # Only the package itself, which has the bytecode: its dependencies are sources, two of them on GitHub.
 poco() {
-  local version=6.1.0 sha256=3ee5d88d5531ca9ef13f30ef434fb92b40562edcc1a23e852715dff3e655ff1a folder archive
+  local version=6.1.0 folder archive
   if [ -d "$cache/poco-$version" ]; then
     say 'already there'
     return
   fi
   mkdir -p "$cache"
   folder=$(mktemp -d -p "$cache")
-  archive=$folder/$(cd "$folder" && npm pack --loglevel=error --ignore-scripts "@iexec/poco@$version")
-  if ! sha256sum --check --status <<<"$sha256  $archive"; then
-    say "@iexec/poco@$version is not what scripts/setup.sh pins; check your npm registry" >&2
-    rm -r "$folder"
-    return 1
-  fi
+  archive=$(npm_archive "@iexec/poco@$version" 3ee5d88d5531ca9ef13f30ef434fb92b40562edcc1a23e852715dff3e655ff1a "$folder")
   tar -xzf "$archive" -C "$folder"
   mv "$folder/package" "$cache/poco-$version"
+  rm -r "$folder"
+}
+
+bridge_contracts() {
+  local folder hyperlane safe
+  if [ -d "$bridge_contracts" ]; then
+    say 'already there'
+    return
+  fi
+  toolchains npm python3
+  mkdir -p "$(dirname "$bridge_contracts")"
+  folder=$(mktemp -d -p "$cache")
+  say 'fetching 110 MB, of which 400 kB are kept'
+  hyperlane=$(npm_archive @hyperlane-xyz/core@12.1.0 db6e7cbb2b9ff1affbabbfae2b2185e887d0a56e8607f393687c8e9e21f00051 "$folder")
+  safe=$(npm_archive @safe-global/safe-contracts@1.4.1 8803f7cf26e2c58300b8136342faa7b8bce59436e300f52115fa25b095e0bf79 "$folder")
+  "$root/scripts/bridge_contracts.py" "$hyperlane" "$safe" "$folder/kept"
+  mv --no-target-directory "$folder/kept" "$bridge_contracts"
   rm -r "$folder"
 }
 
@@ -228,6 +254,7 @@ clients() {
   step 'Debian packages of the clients' debian_packages "${packages_of_clients[@]}"
   step 'tool chains of the clients' toolchains go node npm python3
   step 'npm packages (ethers, viem, web3.js, cast, forge, contracts)' npm_packages
+  step "Hyperlane's and Safe's contracts" bridge_contracts
   step 'Python packages (web3.py)' python_packages
   step "Go modules (go-ethereum's ethclient)" go_client
   fisco_compilers
@@ -322,6 +349,8 @@ for part in "$@"; do
     caliper) step 'npm packages (Caliper)' npm_packages caliper ;;
     zk) step 'npm packages (circom, snarkjs, solc)' npm_packages zk ;;
     poco) step "iExec's PoCo" poco ;;
+    bridge) step "Hyperlane's and Safe's contracts" bridge_contracts ;;
+    hyperlane) step "npm packages (Hyperlane's command line)" npm_packages hyperlane ;;
     checks) checks ;;
     cluster) cluster ;;
     kube-checks) kube_checks ;;
@@ -336,7 +365,7 @@ for part in "$@"; do
     conformance) conformance ;;
     *)
       echo "setup.sh: unknown part '$part'; accepted are packages, build, clients, browser, checks, cluster, kube-checks, sm-peers, helm4, helm3," \
-        'postgres, mongodb, images, gitops, scale, npm, solc, java, caliper, zk, poco, book, peers, conformance or none' >&2 && exit 2
+        'postgres, mongodb, images, gitops, scale, npm, solc, java, caliper, zk, poco, bridge, hyperlane, book, peers, conformance or none' >&2 && exit 2
       ;;
   esac
 done
