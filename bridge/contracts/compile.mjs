@@ -8,7 +8,7 @@ import { createRequire } from 'node:module';
 const here = (name) => new URL(name, import.meta.url);
 const solc = createRequire(here('../../e2e/clients/js/'))('solc');
 const WANTED = [['Hook.sol', 'Hook', 'bytecode'], ['Founder.sol', 'Founder', 'bytecode'], ['Founder.sol', 'Spawner', 'bytecode'],
-  ['Founder.sol', 'Trial', 'deployedBytecode']];
+  ['Founder.sol', 'Trial', 'deployedBytecode'], ['TestToken.sol', 'TestToken', 'bytecode']];
 
 const sources = Object.fromEntries(WANTED.map(([file]) => [file, { content: readFileSync(here(file), 'utf8') }]));
 // Without the hash of the source, a changed comment leaves the code, and so every deployment's proof, as it is.
@@ -18,7 +18,7 @@ const { errors = [], contracts } = JSON.parse(solc.compile(JSON.stringify({ lang
 if (errors.length > 0) throw new Error(errors.map((error) => error.formattedMessage).join(''));
 
 for (const [file, name, part] of WANTED) {
-  const [target, code] = [here(`${name}.hex`), `${contracts[file][name].evm[part].object}\n`];
+  const [target, code] = [here(`${name}.hex`), contracts[file][name].evm[part].object];
   if (process.argv[2] !== '--check') writeFileSync(target, code);
   else if (readFileSync(target, 'utf8') !== code) throw new Error(`${name}.hex is not ${file}: run node bridge/contracts/compile.mjs`);
 }

@@ -1,0 +1,184 @@
+//! The parts of the contracts' interfaces that we use. `Hook`, `Founder` and `Trial` are in `bridge/contracts`.
+
+#![allow(clippy::too_many_arguments, reason = "Safe's functions have ten")]
+
+use alloy_primitives::{Address, Bytes};
+use alloy_sol_types::{SolCall, sol};
+
+sol! {
+    #![sol(all_derives)]
+
+    interface Erc20 {
+        function name() returns (string);
+        function symbol() returns (string);
+        function decimals() returns (uint8);
+        function totalSupply() returns (uint256);
+        function balanceOf(address account) returns (uint256);
+        function allowance(address owner, address spender) returns (uint256);
+        function approve(address spender, uint256 amount) returns (bool);
+        function transfer(address to, uint256 amount) returns (bool);
+    }
+
+    interface Mailbox {
+        event Dispatch(address indexed sender, uint32 indexed destination, bytes32 indexed recipient, bytes message);
+        event ProcessId(bytes32 indexed messageId);
+
+        function initialize(address owner, address defaultIsm, address defaultHook, address requiredHook);
+        function process(bytes metadata, bytes message);
+        function delivered(bytes32 id) returns (bool);
+        function processedAt(bytes32 id) returns (uint48);
+        function nonce() returns (uint32);
+        function latestDispatchedId() returns (bytes32);
+        function deployedBlock() returns (uint256);
+        function requiredHook() returns (address);
+        function defaultHook() returns (address);
+    }
+
+    /// The lock on the foreign chain, and the twin on the group.
+    interface Router {
+        function transferRemote(uint32 destination, bytes32 recipient, uint256 amount) returns (bytes32);
+        function enrollRemoteRouter(uint32 domain, bytes32 router);
+        function domains() returns (uint32[]);
+        function routers(uint32 domain) returns (bytes32);
+        function hook() returns (address);
+        function interchainSecurityModule() returns (address);
+        function feeRecipient() returns (address);
+        function feeHook() returns (address);
+    }
+
+    interface Lock {
+        function initialize(address hook, address ism, address owner);
+        /// The tokens that others have put into the lock as a vault. They back nothing.
+        function totalAssets() returns (uint256);
+        function allowedRebalancers() returns (address[]);
+    }
+
+    interface Twin {
+        function initialize(uint256 supply, string name, string symbol, address hook, address ism, address owner);
+    }
+
+    interface Multisig {
+        function initialize(address owner, address[] validators, uint8 threshold);
+        function setValidatorsAndThreshold(address[] validators, uint8 threshold);
+        function validatorsAndThreshold(bytes message) returns (address[] validators, uint8 threshold);
+        function pendingOwner() returns (address);
+    }
+
+    interface Ownable {
+        function owner() returns (address);
+        function transferOwnership(address owner);
+    }
+
+    interface Safe {
+        function setup(address[] owners, uint256 threshold, address to, bytes data, address fallbackHandler,
+            address paymentToken, uint256 payment, address paymentReceiver);
+        function execTransaction(address to, uint256 value, bytes data, uint8 operation, uint256 safeTxGas,
+            uint256 baseGas, uint256 gasPrice, address gasToken, address refundReceiver, bytes signatures) returns (bool);
+        function nonce() returns (uint256);
+        function getOwners() returns (address[]);
+        function getThreshold() returns (uint256);
+        function getModulesPaginated(address start, uint256 pageSize) returns (address[] modules, address next);
+        function addOwnerWithThreshold(address owner, uint256 threshold);
+        function removeOwner(address previous, address owner, uint256 threshold);
+        function changeThreshold(uint256 threshold);
+        /// Of MultiSendCallOnly, whose code a Safe borrows.
+        function multiSend(bytes transactions);
+    }
+
+    /// The message that the owners of a Safe sign (EIP-712).
+    struct SafeTx {
+        address to;
+        uint256 value;
+        bytes data;
+        uint8 operation;
+        uint256 safeTxGas;
+        uint256 baseGas;
+        uint256 gasPrice;
+        address gasToken;
+        address refundReceiver;
+        uint256 nonce;
+    }
+
+    interface Hook {
+        struct Limits {
+            uint256 minimum;
+            uint256 maximum;
+            uint256 daily;
+        }
+
+        /// `kind` is 0 for a deposit, 1 for a withdrawal and 2 for a Safe's transaction; `subject` is its id or hash.
+        struct Entry {
+            bytes32 subject;
+            uint8 kind;
+            uint32 nonce;
+            uint64 era;
+            bytes32 r;
+            bytes32 s;
+            uint8 v;
+        }
+
+        event Signed(address indexed signer, bytes32 indexed subject, uint8 kind, uint32 nonce, uint64 era,
+            bytes32 r, bytes32 s, uint8 v);
+        event EraBegan(uint64 era);
+
+        function publish(Entry[] entries);
+        function configure(Limits limits, bool paused, bool restricted, address[] add, address[] remove);
+        function setEra(uint64 era);
+        /// Reverts with the reason for which this transfer would be refused now.
+        function check(bytes32 recipient, uint256 amount);
+        function limits() returns (Limits);
+        function left() returns (uint256 toLeave, uint256 toArrive);
+        function allowList() returns (bool restricted, address[] accounts);
+        function paused() returns (bool);
+        function era() returns (uint64);
+    }
+
+    interface Founder {
+        struct Step {
+            address to;
+            bytes code;
+            bytes data;
+        }
+
+        function run(bytes32 previous, Step[] steps, bool seal);
+        function creator() returns (address);
+        function deployer() returns (address);
+        function charter() returns (bytes);
+        function transcript() returns (bytes32);
+        function isSealed() returns (bool);
+        function codeHash(address made) returns (bytes32);
+    }
+
+    /// The terms on which a bridge was founded. Both founders keep them.
+    struct Charter {
+        uint64 foreignChainId;
+        uint64 homeChainId;
+        address token;
+        string name;
+        string symbol;
+        uint8 decimals;
+        address[] validators;
+        uint8 threshold;
+        Hook.Limits limits;
+        bool restricted;
+        address[] allowed;
+    }
+
+    interface Trial {
+        function move(address token, address to, uint256 amount) returns (uint256 sent, uint256 received);
+    }
+}
+
+/// A call of a contract, without coins.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Call {
+    pub to: Address,
+    pub data: Bytes,
+}
+
+impl Call {
+    pub fn new(to: Address, function: &impl SolCall) -> Self {
+        let data = function.abi_encode().into();
+        Self { to, data }
+    }
+}

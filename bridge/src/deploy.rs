@@ -1,0 +1,202 @@
+//! Deploys both sides. The chains are the only record, so the same call continues after an interruption.
+
+use alloy_primitives::{Address, B256, Bytes, TxKind, U256};
+use alloy_sol_types::{SolCall, SolValue};
+use althing_bridge_types::{Settings, Side, Sides};
+use anyhow::{Context, ensure};
+use serde_json::json;
+
+use crate::abi::{Call, Charter, Erc20, Founder, Trial};
+use crate::artifacts::{self, Artifacts};
+use crate::deployment::{Deployment, domain};
+use crate::key::Key;
+use crate::rpc::{Block, Client};
+use crate::script;
+use crate::settings::{LIST_STEP, accounts, check_settings};
+use crate::verify::verify;
+
+/// An unfinished deployment is found if it began within so many transactions of the account.
+const NONCES_SEARCHED: u64 = 32;
+const NAME_CHARACTERS_MAX: usize = 64;
+
+/// A chain, and the account that deploys there. It pays for gas, and keeps no power.
+#[derive(Clone, Copy, Debug)]
+pub struct Party<'a> {
+    pub client: &'a Client,
+    pub key: &'a Key,
+}
+
+/// Deploys a bridge, or finishes or finds one that these accounts began with these settings. `progress` gets a line before each step.
+///
+/// The account on the foreign chain must hold some of the token, for a simulated transfer. `paused`, and the allow-list beyond its
+/// first 64 accounts, are left to the agents.
+pub async fn deploy(
+    parties: Sides<Party<'_>>,
+    token: Address,
+    settings: &Settings,
+    artifacts: &Artifacts,
+    progress: &(dyn Fn(&str) + Sync),
+) -> anyhow::Result<Deployment> {
+    check_settings(settings)?;
+    let chain_ids = Sides::from_fn(|side| parties[side].client.chain_id());
+    ensure!(
+        domain(chain_ids.foreign) != domain(chain_ids.home),
+        "both sides have the number {}, so that their messages could not be told apart; a bridge needs two chains with different ids",
+        domain(chain_ids.home)
+    );
+    for side in Side::BOTH {
+        let Party { client, key } = parties[side];
+        client
+            .settle(key.address())
+            .await
+            .with_context(|| format!("read {side}"))?;
+    }
+    let charter = charter(parties.foreign.client, chain_ids, token, settings).await?;
+    let terms: Bytes = charter.abi_encode().into();
+    try_token(parties.foreign, &charter).await?;
+
+    let found = Sides {
+        foreign: parties.foreign.find(&terms).await?,
+        home: parties.home.find(&terms).await?,
+    };
+    let mut founders = usable(found, &charter, chain_ids);
+    // The group first: it costs nothing, and may refuse the account.
+    let order = [Side::Home, Side::Foreign];
+    for side in order {
+        if founders[side].is_none() {
+            progress(&format!("{side}: creating the founder"));
+            let spawned = parties[side].spawn(&terms).await;
+            founders[side] = Some((spawned.with_context(|| failure(side, parties[side]))?, B256::ZERO));
+        }
+    }
+    let founders = Sides::from_fn(|side| founders[side].unwrap_or_default());
+    let deployment = Deployment::new(token, chain_ids, Sides::from_fn(|side| founders[side].0));
+    for side in order {
+        let (Party { client, key }, (founder, done)) = (parties[side], founders[side]);
+        let batches = script::batches(&deployment, side, &charter);
+        let due = batches.iter().zip(script::transcripts(&batches)).enumerate();
+        let due: Vec<_> = due.skip_while(|(_, (_, previous))| *previous != done).collect();
+        for (index, (batch, previous)) in due {
+            progress(&format!("{side}: creating {}", batch.name));
+            let run = Founder::runCall {
+                previous,
+                steps: batch.steps(artifacts),
+                seal: index + 1 == batches.len(),
+            };
+            let sent = client.transact(key, &Call::new(founder, &run)).await;
+            sent.with_context(|| failure(side, parties[side]))?;
+        }
+        verify(client, &deployment, side, Block::Latest).await?;
+    }
+    Ok(deployment)
+}
+
+fn failure(side: Side, party: Party<'_>) -> String {
+    let account = party.key.address();
+    format!("deploy on {side} as {account} (the same command continues from here)")
+}
+
+/// A founder, and its transcript.
+type Found = Option<(Address, B256)>;
+
+/// A founder that has begun knows its second side, and is of no use with another.
+fn usable(found: Sides<Found>, charter: &Charter, chain_ids: Sides<u64>) -> Sides<Found> {
+    let founders = Sides::from_fn(|side| found[side].unwrap_or_default().0);
+    let deployment = Deployment::new(charter.token, chain_ids, founders);
+    let fits = |side| {
+        let transcripts = script::transcripts(&script::batches(&deployment, side, charter));
+        found[side].is_some_and(|(_, done)| transcripts.contains(&done))
+    };
+    let is_pair = Side::BOTH.into_iter().all(fits);
+    Sides::from_fn(|side| found[side].filter(|(_, done)| is_pair || done.is_zero()))
+}
+
+impl Party<'_> {
+    fn founder_at(&self, nonce: u64, terms: &Bytes) -> Address {
+        let deployer = self.key.address();
+        let code = script::founder_code(deployer, terms);
+        deployer.create(nonce).create2_from_code(B256::ZERO, code)
+    }
+
+    /// The account's newest founder with these terms.
+    async fn find(&self, terms: &Bytes) -> anyhow::Result<Found> {
+        let next = self.client.nonce(self.key.address(), Block::Latest).await?;
+        for nonce in (next.saturating_sub(NONCES_SEARCHED)..next).rev() {
+            let founder = self.founder_at(nonce, terms);
+            if !self.client.code(founder, Block::Latest).await?.is_empty() {
+                let transcript = self.client.call(founder, &Founder::transcriptCall, Block::Latest);
+                return Ok(Some((founder, transcript.await?)));
+            }
+        }
+        Ok(None)
+    }
+
+    async fn spawn(&self, terms: &Bytes) -> anyhow::Result<Address> {
+        let founder = script::founder_code(self.key.address(), terms);
+        let code = [&artifacts::SPAWNER[..], &(founder.clone(),).abi_encode_params()].concat();
+        let hash = self.client.send(self.key, TxKind::Create, code.into()).await?;
+        let spawner = self.client.confirm(hash).await?.contract_address;
+        let spawner = spawner.context("the receipt names no contract")?;
+        Ok(spawner.create2_from_code(B256::ZERO, founder))
+    }
+}
+
+async fn charter(
+    client: &Client,
+    chain_ids: Sides<u64>,
+    token: Address,
+    settings: &Settings,
+) -> anyhow::Result<Charter> {
+    let decimals = client.call(token, &Erc20::decimalsCall, Block::Latest).await;
+    let decimals = decimals.with_context(|| format!("spec.token {token} is no ERC-20 token of the foreign chain"))?;
+    // Both are optional, and some old tokens give them in another form.
+    let text = |answer| match answer {
+        Ok(text) => Ok(shortened(text)),
+        Err(crate::rpc::Error::Reverted(_) | crate::rpc::Error::OtherContract { .. }) => Ok("TOKEN".to_owned()),
+        Err(error) => Err(error),
+    };
+    Ok(Charter {
+        foreignChainId: chain_ids.foreign,
+        homeChainId: chain_ids.home,
+        token,
+        name: text(client.call(token, &Erc20::nameCall, Block::Latest).await)?,
+        symbol: text(client.call(token, &Erc20::symbolCall, Block::Latest).await)?,
+        decimals,
+        validators: accounts(settings),
+        threshold: settings.threshold,
+        limits: settings.limits.into(),
+        restricted: settings.allow_list.is_some(),
+        allowed: settings.allow_list.iter().flatten().take(LIST_STEP).copied().collect(),
+    })
+}
+
+fn shortened(text: String) -> String {
+    text.chars().take(NAME_CHARACTERS_MAX).collect()
+}
+
+/// Simulates a transfer. A lock that gets less than it is told would mint more than it holds.
+async fn try_token(Party { client, key }: Party<'_>, charter: &Charter) -> anyhow::Result<()> {
+    let (account, token) = (key.address(), charter.token);
+    let held: U256 = client
+        .call(token, &Erc20::balanceOfCall { account }, Block::Latest)
+        .await?;
+    ensure!(
+        !held.is_zero(),
+        "{account} holds none of the token; send it some, with which a simulated transfer shows whether the token takes a fee"
+    );
+    let amount = held.min(charter.limits.maximum);
+    let to = Address::from_word(alloy_primitives::keccak256("a stranger"));
+    let data = Bytes::from(Trial::moveCall { token, to, amount }.abi_encode());
+    let overrides = json!({account.to_string(): {"code": *artifacts::TRIAL}});
+    let params = json!([{"to": account, "data": data}, Block::Latest, overrides]);
+    let answer: anyhow::Result<Bytes> = client.request("eth_call", params).await.map_err(Into::into);
+    let moved = answer.and_then(|answer| Ok(Trial::moveCall::abi_decode_returns(&answer)?));
+    let moved = moved.context("simulate a transfer of the token, which needs an endpoint with state overrides")?;
+    ensure!(
+        (moved.sent, moved.received) == (amount, amount),
+        "a transfer of {amount} of the token takes {} and delivers {}; a token that takes a fee or changes amounts cannot be bridged",
+        moved.sent,
+        moved.received
+    );
+    Ok(())
+}

@@ -1,0 +1,70 @@
+//! The failures of a request. None holds a URL, which may contain an API key.
+
+use alloy_primitives::{Address, B256, Bytes};
+use alloy_sol_types::{Revert, SolError};
+use serde_json::Value;
+
+const TEXT_CHARACTERS_MAX: usize = 400;
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Error {
+    /// No answer in time, or one that is not JSON-RPC.
+    #[error("{endpoint} gives no answer: {why}")]
+    Unreachable { endpoint: String, why: String },
+    #[error("{endpoint} serves the chain {found} instead of {expected}")]
+    WrongChain {
+        endpoint: String,
+        found: u64,
+        expected: u64,
+    },
+    #[error("the answer of {endpoint} is too long")]
+    TooLong { endpoint: String },
+    /// An error of JSON-RPC that is no revert.
+    #[error("{endpoint} refuses: {message}")]
+    Refused {
+        endpoint: String,
+        code: i64,
+        message: String,
+    },
+    /// The result has not the shape of its method.
+    #[error("the result of {method} is malformed")]
+    Malformed { method: String },
+    /// A contract's reason.
+    #[error("{0}")]
+    Reverted(String),
+    #[error("{contract} has no function {function}")]
+    OtherContract { contract: Address, function: &'static str },
+    #[error("transaction {0} is in a block, but has failed")]
+    Failed(B256),
+    #[error("{0} still waits for a block; try again later")]
+    Waiting(String),
+}
+
+impl Error {
+    /// Reads the member `error` of an answer.
+    pub(super) fn of(endpoint: &str, error: &Value) -> Self {
+        let (code, message) = (error["code"].as_i64(), error["message"].as_str().unwrap_or_default());
+        if code == Some(3) || message.contains("execution reverted") {
+            let data = error["data"].as_str().and_then(|data| data.parse::<Bytes>().ok());
+            let revert = data.and_then(|data| Revert::abi_decode(&data).ok());
+            return Self::Reverted(printable(revert.as_ref().map_or(message, Revert::reason)));
+        }
+        Self::Refused {
+            endpoint: endpoint.to_owned(),
+            code: code.unwrap_or_default(),
+            message: printable(message),
+        }
+    }
+}
+
+/// The text of a server or a contract, fit for a log or a terminal.
+pub fn printable(text: &str) -> String {
+    let plain = |it: char| {
+        if it == ' ' || it.is_ascii_graphic() || it.is_alphanumeric() {
+            it
+        } else {
+            '?'
+        }
+    };
+    text.chars().take(TEXT_CHARACTERS_MAX).map(plain).collect()
+}

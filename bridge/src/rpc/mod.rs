@@ -1,0 +1,188 @@
+//! A client of Ethereum's JSON-RPC for one chain.
+
+mod error;
+mod http;
+mod send;
+mod values;
+
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
+
+use alloy_primitives::{Address, Bytes, U64};
+use alloy_sol_types::SolCall;
+use althing_bridge_types::Finality;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+pub use self::error::{Error, printable};
+pub use self::http::{Http, Transport};
+pub use self::values::{Block, Filter, Log, Receipt};
+
+/// It believes whichever endpoint answers, and turns to the next when one fails. To compare endpoints, make a client for each.
+pub struct Client {
+    chain_id: u64,
+    endpoints: Vec<Endpoint>,
+    /// The index of the endpoint that answered last.
+    current: AtomicUsize,
+    /// The number of blocks in the next search for events.
+    span: AtomicU64,
+}
+
+struct Endpoint {
+    transport: Box<dyn Transport>,
+    /// Whether it has shown the right chain id since it last failed.
+    is_checked: AtomicBool,
+}
+
+impl Endpoint {
+    async fn ask(&self, method: &str, params: &Value) -> Result<Value, Error> {
+        let request = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
+        let answer = self.transport.post(&request).await;
+        let mut answer = answer.inspect_err(|_| self.is_checked.store(false, Relaxed))?;
+        if let Some(error) = answer.get("error").filter(|it| !it.is_null()) {
+            return Err(Error::of(self.transport.name(), error));
+        }
+        Ok(answer.get_mut("result").map(Value::take).unwrap_or_default())
+    }
+
+    async fn request<T: DeserializeOwned>(&self, expected: u64, method: &str, params: &Value) -> Result<T, Error> {
+        if !self.is_checked.load(Relaxed) {
+            let found = shaped::<U64>("eth_chainId", self.ask("eth_chainId", &json!([])).await?)?.to();
+            if found != expected {
+                let endpoint = self.transport.name().to_owned();
+                return Err(Error::WrongChain {
+                    endpoint,
+                    found,
+                    expected,
+                });
+            }
+            self.is_checked.store(true, Relaxed);
+        }
+        shaped(method, self.ask(method, params).await?)
+    }
+}
+
+fn shaped<T: DeserializeOwned>(method: &str, result: Value) -> Result<T, Error> {
+    let method = method.to_owned();
+    serde_json::from_value(result).map_err(|_| Error::Malformed { method })
+}
+
+impl Client {
+    /// An endpoint is used only while it reports `chain_id`.
+    pub fn new(chain_id: u64, transports: Vec<Box<dyn Transport>>) -> Self {
+        let endpoint = |transport| Endpoint {
+            transport,
+            is_checked: AtomicBool::new(false),
+        };
+        Self {
+            chain_id,
+            endpoints: transports.into_iter().map(endpoint).collect(),
+            current: AtomicUsize::new(0),
+            span: AtomicU64::new(u64::MAX),
+        }
+    }
+
+    /// A client of the URLs in `text`, one on each line. Messages call them "endpoint 1" and so on.
+    pub fn of_urls(chain_id: u64, text: &str) -> anyhow::Result<Self> {
+        let urls = text
+            .lines()
+            .map(str::trim)
+            .filter(|it| !it.is_empty() && !it.starts_with('#'));
+        let mut transports: Vec<Box<dyn Transport>> = Vec::new();
+        for (position, url) in (1..).zip(urls) {
+            transports.push(Box::new(Http::new(&format!("endpoint {position}"), url, None)?));
+        }
+        Ok(Self::new(chain_id, transports))
+    }
+
+    pub const fn chain_id(&self) -> u64 {
+        self.chain_id
+    }
+
+    /// If all endpoints fail, the error is the first refusal, or else the first failure.
+    pub async fn request<T: DeserializeOwned>(&self, method: &str, params: Value) -> Result<T, Error> {
+        let (first, count) = (self.current.load(Relaxed), self.endpoints.len());
+        let mut errors = Vec::new();
+        for index in (first..count).chain(0..first) {
+            match self.endpoints[index].request(self.chain_id, method, &params).await {
+                Err(error) if !matches!(error, Error::Reverted(_)) => errors.push(error),
+                answer => {
+                    self.current.store(index, Relaxed);
+                    return answer;
+                }
+            }
+        }
+        let telling = errors
+            .into_iter()
+            .min_by_key(|it| !matches!(it, Error::Refused { .. } | Error::TooLong { .. }));
+        Err(telling.unwrap_or_else(|| Error::Unreachable {
+            endpoint: format!("chain {}", self.chain_id),
+            why: "it has no endpoint".to_owned(),
+        }))
+    }
+
+    /// Calls a function that changes nothing.
+    pub async fn call<C: SolCall>(&self, contract: Address, function: &C, block: Block) -> Result<C::Return, Error> {
+        let params = json!([{"to": contract, "data": Bytes::from(function.abi_encode())}, block]);
+        let answer: Bytes = self.request("eth_call", params).await?;
+        let function = C::SIGNATURE;
+        C::abi_decode_returns(&answer).map_err(|_| Error::OtherContract { contract, function })
+    }
+
+    pub async fn code(&self, account: Address, block: Block) -> Result<Bytes, Error> {
+        self.request("eth_getCode", json!([account, block])).await
+    }
+
+    pub async fn nonce(&self, account: Address, block: Block) -> Result<u64, Error> {
+        let nonce: U64 = self.request("eth_getTransactionCount", json!([account, block])).await?;
+        Ok(nonce.to())
+    }
+
+    pub async fn height(&self) -> Result<u64, Error> {
+        Ok(self.request::<U64>("eth_blockNumber", json!([])).await?.to())
+    }
+
+    /// The number of the newest final block.
+    pub async fn final_height(&self, finality: Finality) -> Result<u64, Error> {
+        let tag = match finality {
+            Finality::Depth(depth) => return Ok(self.height().await?.saturating_sub(depth)),
+            Finality::Finalized => Block::Finalized,
+            Finality::Safe => Block::Safe,
+        };
+        let method = "eth_getBlockByNumber";
+        let block: Value = self.request(method, json!([tag, false])).await?;
+        // A young chain has no such block yet.
+        Ok(shaped::<Option<U64>>(method, block["number"].clone())?
+            .unwrap_or_default()
+            .to())
+    }
+
+    /// The events from block `from` on, and the last block that was searched: `to`, or an earlier one at a limit of the server.
+    pub async fn logs(&self, filter: &Filter, from: u64, to: u64) -> Result<(Vec<Log>, u64), Error> {
+        let mut span = self.span.load(Relaxed).min(to.saturating_sub(from).saturating_add(1));
+        loop {
+            let last = from.saturating_add(span - 1);
+            let (from_block, to_block) = (Block::Number(from), Block::Number(last));
+            let params = json!([{"address": filter.address, "topics": filter.topics, "fromBlock": from_block, "toBlock": to_block}]);
+            match self.request("eth_getLogs", params).await {
+                Ok(logs) => {
+                    // The limit may have been one of results, in a busy stretch.
+                    self.span.fetch_max(span.saturating_add(span.div_ceil(8)), Relaxed);
+                    return Ok((logs, last));
+                }
+                // Servers have no common code or words for their limits.
+                Err(Error::Refused { .. } | Error::TooLong { .. }) if span > 1 => {
+                    span /= 2;
+                    self.span.store(span, Relaxed);
+                }
+                Err(error) => return Err(error),
+            }
+        }
+    }
+}
+
+impl std::fmt::Debug for Client {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(formatter, "Client({})", self.chain_id)
+    }
+}

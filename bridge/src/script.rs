@@ -1,0 +1,179 @@
+//! The steps that found one side. `deploy` has a founder take them, and `verify` compares the founder's hash of them (ADR 0085).
+//!
+//! A change here, or in the code of hook or founder, makes every existing bridge fail that check.
+
+use alloy_primitives::{Address, B256, Bytes, U256, keccak256};
+use alloy_sol_types::{SolCall, SolValue};
+use althing_bridge_types::Side;
+
+use crate::abi::{Charter, Founder, Lock, Mailbox, Multisig, Ownable, Router, Safe, Twin};
+use crate::artifacts::{self, Artifacts, Pinned};
+use crate::deployment::Deployment;
+
+#[derive(Debug)]
+enum Step {
+    /// A creation, with the arguments of the constructor.
+    Pinned(Pinned, Vec<u8>),
+    Own(Vec<u8>, Vec<u8>),
+    Call(Address, Vec<u8>),
+}
+
+/// The steps of one transaction. No contract is left open to initialize after it.
+#[derive(Debug)]
+pub(crate) struct Batch {
+    pub name: &'static str,
+    steps: Vec<Step>,
+}
+
+impl Batch {
+    /// The founder's transcript after these steps.
+    pub(crate) fn transcript(&self, before: B256) -> B256 {
+        self.steps.iter().fold(before, |transcript, step| {
+            let (to, code, data) = match step {
+                Step::Pinned(pinned, data) => (Address::ZERO, pinned.1, data),
+                Step::Own(code, data) => (Address::ZERO, keccak256(code), data),
+                Step::Call(to, data) => (*to, keccak256([]), data),
+            };
+            keccak256([&transcript[..], &to[..], &code[..], data].concat())
+        })
+    }
+
+    pub(crate) fn steps(&self, artifacts: &Artifacts) -> Vec<Founder::Step> {
+        let step = |step: &Step| {
+            let (to, code, data) = match step {
+                Step::Pinned(pinned, data) => (Address::ZERO, artifacts.code(*pinned), data),
+                Step::Own(code, data) => (Address::ZERO, code.clone().into(), data),
+                Step::Call(to, data) => (*to, Bytes::new(), data),
+            };
+            let data = data.clone().into();
+            Founder::Step { to, code, data }
+        };
+        self.steps.iter().map(step).collect()
+    }
+}
+
+/// The creation code of a founder.
+pub(crate) fn founder_code(deployer: Address, charter: &Bytes) -> Bytes {
+    let arguments = (deployer, charter.clone()).abi_encode_params();
+    [&artifacts::FOUNDER[..], &arguments].concat().into()
+}
+
+/// The founder's transcript before each batch, and after the last.
+pub(crate) fn transcripts(batches: &[Batch]) -> Vec<B256> {
+    let after = batches.iter().scan(B256::ZERO, |transcript, batch| {
+        *transcript = batch.transcript(*transcript);
+        Some(*transcript)
+    });
+    [B256::ZERO].into_iter().chain(after).collect()
+}
+
+/// The creations are in the order of [`crate::Contracts::created`]. Each batch needs less than the 2^24 gas of EIP-7825.
+pub(crate) fn batches(deployment: &Deployment, side: Side, charter: &Charter) -> [Batch; 4] {
+    let (own, peer) = (&deployment.sides[side], &deployment.sides[side.other()]);
+    let setup = Safe::setupCall {
+        owners: charter.validators.clone(),
+        threshold: U256::from(charter.threshold),
+        ..Safe::setupCall::default()
+    };
+    let multisig = Multisig::initializeCall {
+        owner: own.safe,
+        validators: charter.validators.clone(),
+        threshold: charter.threshold,
+    };
+    let signers = vec![
+        Step::Pinned(artifacts::SAFE_PROXY, own.safe_code.abi_encode()),
+        call(own.safe, &setup),
+        Step::Pinned(artifacts::MULTI_SEND, Vec::new()),
+        // Its constructor sets no owner, so only a proxy of it can change its validators.
+        Step::Pinned(
+            artifacts::MULTISIG,
+            (Vec::<Address>::new(), U256::ZERO).abi_encode_params(),
+        ),
+        Step::Own(artifacts::clone_of(own.multisig_code), Vec::new()),
+        call(own.multisig, &multisig),
+    ];
+    let mailbox = Mailbox::initializeCall {
+        owner: own.safe,
+        defaultIsm: own.hook,
+        defaultHook: own.hook,
+        requiredHook: own.hook,
+    };
+    let messages = vec![
+        Step::Pinned(artifacts::MAILBOX, own.domain.abi_encode()),
+        Step::Own(artifacts::HOOK.to_vec(), hook_arguments(deployment, side, charter)),
+        call(own.mailbox, &mailbox),
+    ];
+    let enroll = Router::enrollRemoteRouterCall {
+        domain: peer.domain,
+        router: peer.router.into_word(),
+    };
+    let mut tokens = router(deployment, side, charter);
+    tokens.push(call(own.router, &enroll));
+    tokens.push(call(own.router, &Ownable::transferOwnershipCall { owner: own.safe }));
+    let last = if side == Side::Foreign { "the lock" } else { "the twin" };
+    [
+        ("Safe's code", vec![Step::Pinned(artifacts::SAFE, Vec::new())]),
+        ("the Safe and the security module", signers),
+        ("the mailbox and the hook", messages),
+        (last, tokens),
+    ]
+    .map(|(name, steps)| Batch { name, steps })
+}
+
+fn hook_arguments(deployment: &Deployment, side: Side, charter: &Charter) -> Vec<u8> {
+    let own = &deployment.sides[side];
+    // Those of the origin too: a user who pastes one has no key for it on the destination.
+    let mut closed = vec![deployment.token];
+    for contracts in Side::BOTH.map(|it| deployment.sides[it]) {
+        closed.push(contracts.founder);
+        closed.extend(contracts.created().map(|(_, address)| address));
+    }
+    let (token, restricted, allowed) = match side {
+        Side::Foreign => (deployment.token, charter.restricted, charter.allowed.clone()),
+        Side::Home => (Address::ZERO, false, Vec::new()),
+    };
+    let limits = charter.limits.clone();
+    (
+        own.safe,
+        own.mailbox,
+        own.multisig,
+        own.router,
+        token,
+        closed,
+        limits,
+        restricted,
+        allowed,
+    )
+        .abi_encode_params()
+}
+
+fn router(deployment: &Deployment, side: Side, charter: &Charter) -> Vec<Step> {
+    let own = &deployment.sides[side];
+    // Without a hook of its own, a router has the mailbox's. Amounts are scaled by 1/1.
+    let (hook, ism, owner) = (Address::ZERO, own.hook, own.founder);
+    let arguments = |first: B256| (first, U256::ONE, U256::ONE, own.mailbox).abi_encode_params();
+    match side {
+        Side::Foreign => vec![
+            Step::Pinned(artifacts::LOCK, arguments(deployment.token.into_word())),
+            call(own.router, &Lock::initializeCall { hook, ism, owner }),
+        ],
+        Side::Home => {
+            let initialize = Twin::initializeCall {
+                supply: U256::ZERO,
+                name: charter.name.clone(),
+                symbol: charter.symbol.clone(),
+                hook,
+                ism,
+                owner,
+            };
+            vec![
+                Step::Pinned(artifacts::TWIN, arguments(B256::with_last_byte(charter.decimals))),
+                call(own.router, &initialize),
+            ]
+        }
+    }
+}
+
+fn call(to: Address, function: &impl SolCall) -> Step {
+    Step::Call(to, function.abi_encode())
+}

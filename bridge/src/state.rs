@@ -1,0 +1,169 @@
+//! The state of a bridge and of its transfers, read from the two chains. It needs no agent.
+
+use std::collections::BTreeMap;
+
+use alloy_primitives::{Address, B256, U256};
+use alloy_sol_types::SolEvent;
+use althing_bridge_types::{Side, Sides, Stage, Transfer};
+
+use crate::abi::{Erc20, Hook, Lock, Mailbox};
+use crate::deployment::Deployment;
+use crate::key::Signature;
+use crate::message::Message;
+use crate::rpc::{Block, Client, Error, Filter, Receipt};
+use crate::settings::OnChain;
+use crate::verify::{VerifyError, verify};
+
+/// A bridge whose contracts were verified.
+#[derive(Debug)]
+pub struct Bridge<'a> {
+    pub clients: &'a Sides<Client>,
+    pub deployment: Deployment,
+    /// As they were at [`Self::open`].
+    pub settings: Sides<OnChain>,
+}
+
+/// The amounts on one chain, in the token's smallest unit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Amounts {
+    /// The locked tokens, or the supply of the twin.
+    pub held: U256,
+    /// The amount that the daily limit still lets leave.
+    pub left: U256,
+    /// The number of transfers that ever began here.
+    pub sent: u32,
+}
+
+impl<'a> Bridge<'a> {
+    pub async fn open(clients: &'a Sides<Client>, deployment: Deployment) -> Result<Self, VerifyError> {
+        let read = |side| verify(&clients[side], &deployment, side, Block::Latest);
+        let (foreign, home) = futures::try_join!(read(Side::Foreign), read(Side::Home))?;
+        Ok(Self {
+            clients,
+            deployment,
+            settings: Sides { foreign, home },
+        })
+    }
+
+    pub async fn balance(&self, side: Side, account: Address) -> Result<U256, Error> {
+        let (token, function) = (self.deployment.token_on(side), Erc20::balanceOfCall { account });
+        self.clients[side].call(token, &function, Block::Latest).await
+    }
+
+    pub async fn amounts(&self, side: Side) -> Result<Amounts, Error> {
+        let (client, own) = (&self.clients[side], &self.deployment.sides[side]);
+        let held = match side {
+            Side::Foreign => {
+                let vault = client.call(own.router, &Lock::totalAssetsCall, Block::Latest).await?;
+                self.balance(side, own.router).await?.saturating_sub(vault)
+            }
+            Side::Home => client.call(own.router, &Erc20::totalSupplyCall, Block::Latest).await?,
+        };
+        Ok(Amounts {
+            held,
+            // The last block of an idle group may be days old.
+            left: client.call(own.hook, &Hook::leftCall, Block::Pending).await?.toLeave,
+            sent: client.call(own.mailbox, &Mailbox::nonceCall, Block::Latest).await?,
+        })
+    }
+
+    /// Fails with [`Error::Reverted`] and the hook's reason if it would refuse this transfer now.
+    pub async fn check(&self, origin: Side, recipient: Address, amount: U256) -> Result<(), Error> {
+        let recipient = recipient.into_word();
+        let (hook, function) = (
+            self.deployment.sides[origin].hook,
+            Hook::checkCall { recipient, amount },
+        );
+        self.clients[origin]
+            .call(hook, &function, Block::Pending)
+            .await
+            .map(drop)
+    }
+
+    /// The transfers that a transaction on `origin` began.
+    pub fn messages(&self, origin: Side, receipt: &Receipt) -> Vec<Message> {
+        let mailbox = self.deployment.sides[origin].mailbox;
+        let events = receipt
+            .logs
+            .iter()
+            .filter_map(|log| log.decode::<Mailbox::Dispatch>(mailbox));
+        events
+            .filter_map(|it| self.deployment.decode(origin, &it.message))
+            .collect()
+    }
+
+    /// The progress of a transfer that began in `receipt`. `final_height` is that of its origin.
+    pub async fn transfer(
+        &self,
+        origin: Side,
+        receipt: &Receipt,
+        message: &Message,
+        final_height: u64,
+    ) -> Result<Transfer, Error> {
+        let (id, to) = (message.id(), origin.other());
+        let mut transfer = Transfer {
+            id,
+            origin,
+            nonce: message.nonce,
+            transaction: receipt.transaction_hash,
+            block: receipt.block_number.to(),
+            recipient: message.recipient,
+            amount: message.amount,
+            stage: Stage::Delivered,
+            ..Transfer::default()
+        };
+        let (mailbox, delivered) = (self.deployment.sides[to].mailbox, Mailbox::deliveredCall { id });
+        if self.clients[to].call(mailbox, &delivered, Block::Latest).await? {
+            return Ok(transfer);
+        }
+        let signatures = self.signatures(origin, message).await?;
+        let delivery = self
+            .deployment
+            .delivery(origin, message, &self.settings[to], &signatures);
+        transfer.stage = match delivery {
+            Some(_) => Stage::Deliverable,
+            None if transfer.block > final_height => Stage::Confirming,
+            None => Stage::Signing,
+        };
+        transfer.signers = signatures.into_keys().collect();
+        transfer.delivery = delivery.map(|call| call.data);
+        Ok(transfer)
+    }
+
+    /// The valid signatures that the destination's validators have published on the group.
+    async fn signatures(&self, origin: Side, message: &Message) -> Result<BTreeMap<Address, Signature>, Error> {
+        let (client, address) = (&self.clients.home, self.deployment.sides.home.hook);
+        let destination = &self.settings[origin.other()];
+        let digest = self.deployment.digest(origin, message, destination.era);
+        let (mut signatures, head) = (BTreeMap::new(), client.height().await?);
+        // One by one, so that a validator who floods the group spoils only its own signature.
+        for &validator in &destination.validators {
+            let topics: [B256; 3] = [Hook::Signed::SIGNATURE_HASH, validator.into_word(), message.id()];
+            let topics = topics.map(|topic| vec![topic]).into();
+            let (filter, mut from) = (Filter { address, topics }, self.settings.home.first_block);
+            while from <= head && !signatures.contains_key(&validator) {
+                let (logs, last) = match client.logs(&filter, from, head).await {
+                    Err(
+                        Error::TooLong { .. }
+                        | Error::Refused {
+                            code: LIMIT_EXCEEDED, ..
+                        },
+                    ) => break,
+                    found => found?,
+                };
+                let events = logs.iter().filter_map(|log| log.decode::<Hook::Signed>(address));
+                let mut found = events.map(|Hook::Signed { r, s, v, .. }| Signature { r, s, v });
+                signatures.extend(
+                    found
+                        .find(|it| it.signer(digest) == Some(validator))
+                        .map(|it| (validator, it)),
+                );
+                from = last.saturating_add(1);
+            }
+        }
+        Ok(signatures)
+    }
+}
+
+/// The code of a group for a search with too many results.
+const LIMIT_EXCEEDED: i64 = -32005;

@@ -1,0 +1,259 @@
+//! Checks one side of a bridge, and reads its settings. It needs no files, and believes nothing that the deployer says.
+
+use alloy_primitives::{Address, B256, Bytes, keccak256};
+use alloy_sol_types::{SolCall, SolValue};
+use althing_bridge_types::{Side, Token};
+use serde_json::json;
+
+use crate::abi::{Charter, Founder, Hook, Lock, Mailbox, Multisig, Ownable, Router, Safe};
+use crate::change::SENTINEL;
+use crate::deployment::{Contracts, Deployment};
+use crate::rpc::{self, Block, Client};
+use crate::script;
+use crate::settings::OnChain;
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum VerifyError {
+    /// The chain could not be read.
+    #[error(transparent)]
+    Rpc(rpc::Error),
+    /// The contracts are missing, or are not those of this bridge.
+    #[error("{0}")]
+    Wrong(String),
+}
+
+impl From<rpc::Error> for VerifyError {
+    fn from(error: rpc::Error) -> Self {
+        match error {
+            rpc::Error::Reverted(_) | rpc::Error::OtherContract { .. } => {
+                Self::Wrong(format!("a contract is not the bridge's: {error}"))
+            }
+            error => Self::Rpc(error),
+        }
+    }
+}
+
+/// Checks the founding, code, wiring and owners of a side at a block, in about 45 requests.
+pub async fn verify(
+    client: &Client,
+    deployment: &Deployment,
+    side: Side,
+    block: Block,
+) -> Result<OnChain, VerifyError> {
+    let reader = Reader {
+        client,
+        deployment,
+        side,
+        own: &deployment.sides[side],
+        block,
+    };
+    let charter = reader.founding().await?;
+    reader.code().await?;
+    reader.wiring().await?;
+    reader.safe().await?;
+    reader.settings(charter).await
+}
+
+struct Reader<'a> {
+    client: &'a Client,
+    deployment: &'a Deployment,
+    side: Side,
+    own: &'a Contracts,
+    block: Block,
+}
+
+impl Reader<'_> {
+    async fn get<C: SolCall>(&self, contract: Address, function: C) -> Result<C::Return, VerifyError> {
+        Ok(self.client.call(contract, &function, self.block).await?)
+    }
+
+    fn require(&self, holds: bool, fault: impl std::fmt::Display) -> Result<(), VerifyError> {
+        let wrong = || VerifyError::Wrong(format!("on {}, {fault}", self.side));
+        holds.then_some(()).ok_or_else(wrong)
+    }
+
+    fn same(&self, name: &str, found: Address, expected: Address) -> Result<(), VerifyError> {
+        self.require(
+            found == expected,
+            format_args!("{name} is {found} instead of {expected}"),
+        )
+    }
+
+    /// Equal code would prove little: a constructor can hide an owner or an allowance in storage. So this proves how all was made.
+    async fn founding(&self) -> Result<Charter, VerifyError> {
+        let founder = self.own.founder;
+        let has_code = !self.client.code(founder, self.block).await?.is_empty();
+        self.require(has_code, format_args!("{founder} of spec.contracts is no contract"))?;
+        let creator = self.get(founder, Founder::creatorCall).await?;
+        let deployer = self.get(founder, Founder::deployerCall).await?;
+        let terms = self.get(founder, Founder::charterCall).await?;
+        let is_ours = creator.create2_from_code(B256::ZERO, script::founder_code(deployer, &terms)) == founder;
+        let charter = is_ours.then(|| Charter::abi_decode(&terms).ok()).flatten();
+        let is_founder = charter.is_some();
+        self.require(
+            is_founder,
+            format_args!("{founder} was not made by althing bridge deploy"),
+        )?;
+        let charter = charter.unwrap_or_default();
+
+        let sides = &self.deployment.sides;
+        self.same("the bridge's token", charter.token, self.deployment.token)?;
+        let (foreign, home) = (charter.foreignChainId, charter.homeChainId);
+        self.require(
+            (foreign, home) == (sides.foreign.chain_id, sides.home.chain_id),
+            format_args!("the bridge was deployed between the chains {foreign} and {home}"),
+        )?;
+        self.require(charter.threshold >= 2, "the bridge once belonged to a single key")?;
+        let is_sealed = self.get(founder, Founder::isSealedCall).await?;
+        self.require(is_sealed, "the deployment is not finished")?;
+        let expected = script::transcripts(&script::batches(self.deployment, self.side, &charter));
+        let transcript = self.get(founder, Founder::transcriptCall).await?;
+        self.require(
+            expected.last() == Some(&transcript),
+            "the contracts were made with other code or steps, or for another second side",
+        )?;
+        Ok(charter)
+    }
+
+    async fn code(&self) -> Result<(), VerifyError> {
+        for (name, made) in self.own.created() {
+            let created = self.get(self.own.founder, Founder::codeHashCall { made }).await?;
+            let is_kept = keccak256(self.client.code(made, self.block).await?) == created;
+            self.require(is_kept, format_args!("the {name} at {made} has other code"))?;
+        }
+        Ok(())
+    }
+
+    /// All that the Safe could have changed by hand.
+    async fn wiring(&self) -> Result<(), VerifyError> {
+        let (own, peer, nobody) = (self.own, &self.deployment.sides[self.side.other()], Address::ZERO);
+        let owner = Ownable::ownerCall.abi_encode();
+        let links = [
+            ("the router's owner", own.router, owner.clone(), own.safe),
+            ("the mailbox's owner", own.mailbox, owner.clone(), own.safe),
+            ("the security module's owner", own.multisig, owner, own.safe),
+            (
+                "the security module's next owner",
+                own.multisig,
+                Multisig::pendingOwnerCall.abi_encode(),
+                nobody,
+            ),
+            (
+                "the router's security module",
+                own.router,
+                Router::interchainSecurityModuleCall.abi_encode(),
+                own.hook,
+            ),
+            ("the router's hook", own.router, Router::hookCall.abi_encode(), nobody),
+            (
+                "the router's recipient of fees",
+                own.router,
+                Router::feeRecipientCall.abi_encode(),
+                nobody,
+            ),
+            (
+                "the router's hook for fees",
+                own.router,
+                Router::feeHookCall.abi_encode(),
+                nobody,
+            ),
+            (
+                "the mailbox's required hook",
+                own.mailbox,
+                Mailbox::requiredHookCall.abi_encode(),
+                own.hook,
+            ),
+            (
+                "the mailbox's default hook",
+                own.mailbox,
+                Mailbox::defaultHookCall.abi_encode(),
+                own.hook,
+            ),
+        ];
+        for (name, to, data, expected) in links {
+            let params = json!([{"to": to, "data": Bytes::from(data)}, self.block]);
+            let found = self.client.request("eth_call", params).await?;
+            self.same(name, Address::from_word(found), expected)?;
+        }
+        let domains = self.get(own.router, Router::domainsCall).await?;
+        let router = self
+            .get(own.router, Router::routersCall { domain: peer.domain })
+            .await?;
+        self.require(
+            domains == [peer.domain] && router == peer.router.into_word(),
+            "the router accepts messages of others than the second side's router",
+        )?;
+        if self.side == Side::Foreign {
+            let movers = self.get(own.router, Lock::allowedRebalancersCall).await?;
+            self.require(movers.is_empty(), "the lock lets a rebalancer move its tokens")?;
+        }
+        Ok(())
+    }
+
+    /// A module acts without signatures, and a guard can block all changes.
+    async fn safe(&self) -> Result<(), VerifyError> {
+        let slots = [
+            ("the Safe's code", B256::ZERO, self.own.safe_code),
+            (
+                "the Safe's guard",
+                keccak256("guard_manager.guard.address"),
+                Address::ZERO,
+            ),
+            (
+                "the Safe's fallback handler",
+                keccak256("fallback_manager.handler.address"),
+                Address::ZERO,
+            ),
+        ];
+        for (name, slot, expected) in slots {
+            let params = json!([self.own.safe, slot, self.block]);
+            let found = self.client.request("eth_getStorageAt", params).await?;
+            self.same(name, Address::from_word(found), expected)?;
+        }
+        let page = Safe::getModulesPaginatedCall {
+            start: SENTINEL,
+            pageSize: alloy_primitives::U256::ONE,
+        };
+        let modules = self.get(self.own.safe, page).await?.modules;
+        self.require(modules.is_empty(), "the Safe has a module")
+    }
+
+    async fn settings(&self, charter: Charter) -> Result<OnChain, VerifyError> {
+        let Contracts { safe, hook, .. } = *self.own;
+        let set = Multisig::validatorsAndThresholdCall::default();
+        let set = self.get(self.own.multisig, set).await?;
+        let list = self.get(hook, Hook::allowListCall).await?;
+        let on_chain = OnChain {
+            validators: set.validators,
+            threshold: set.threshold,
+            owners: self.get(safe, Safe::getOwnersCall).await?,
+            owners_threshold: self.get(safe, Safe::getThresholdCall).await?.saturating_to(),
+            safe_nonce: self.get(safe, Safe::nonceCall).await?.saturating_to(),
+            limits: self.get(hook, Hook::limitsCall).await?.into(),
+            restricted: list.restricted,
+            listed: list.accounts.into_iter().collect(),
+            paused: self.get(hook, Hook::pausedCall).await?,
+            era: self.get(hook, Hook::eraCall).await?,
+            founders: charter.validators,
+            token: Token {
+                address: charter.token,
+                name: charter.name,
+                symbol: charter.symbol,
+                decimals: charter.decimals,
+            },
+            first_block: self
+                .get(self.own.mailbox, Mailbox::deployedBlockCall)
+                .await?
+                .saturating_to(),
+        };
+        // Hyperlane's module counts a validator as often as it is listed.
+        let distinct: std::collections::BTreeSet<_> = on_chain.validators.iter().collect();
+        self.require(
+            distinct.len() == on_chain.validators.len(),
+            "a validator is listed twice",
+        )?;
+        let lowest = on_chain.threshold.min(on_chain.owners_threshold);
+        self.require(lowest >= 2, "a single key reaches the threshold")?;
+        Ok(on_chain)
+    }
+}

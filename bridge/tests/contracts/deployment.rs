@@ -1,0 +1,284 @@
+//! `deploy`, and the check of its result.
+
+use std::process::Command;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use alloy_primitives::{Address, B256, Bytes, U256};
+use alloy_sol_types::{SolCall, sol};
+use althing_bridge::abi::{Founder, Multisig, Ownable, Router, Safe};
+use althing_bridge::rpc::{Block, Client, Error, Http, Transport};
+use althing_bridge::testing::{self, TwoAnvils};
+use althing_bridge::{Artifacts, Call, Deployment, Party, deploy, verify};
+use althing_bridge_types::Side::{Foreign, Home};
+use althing_bridge_types::{Side, Sides};
+use futures::future::BoxFuture;
+use serde_json::{Value, json};
+
+use crate::rig::{ALICE, Rig, refused};
+
+sol! {
+    function enableModule(address module);
+    function setGuard(address guard);
+    function setFallbackHandler(address handler);
+    function setInterchainSecurityModule(address module);
+    function setHook(address hook);
+    function setRequiredHook(address hook);
+    function setFeeRecipient(address recipient);
+    function setFeeHook(address hook);
+    function addRebalancer(address rebalancer);
+}
+
+/// Deploys a further bridge for the rig's token.
+async fn again(rig: &Rig, foreign: &Client, home: &Client, threshold: u8) -> anyhow::Result<Deployment> {
+    let parties = Sides { foreign, home };
+    let parties = Sides::from_fn(|side| Party {
+        client: parties[side],
+        key: &rig.user,
+    });
+    let (settings, artifacts) = (testing::settings(&rig.keys, threshold), Artifacts::find().unwrap());
+    deploy(parties, rig.deployment.token, &settings, &artifacts, &|_| ()).await
+}
+
+async fn nonces(rig: &Rig) -> u64 {
+    let nonce = async |side: Side| {
+        rig.clients[side]
+            .nonce(rig.user.address(), Block::Latest)
+            .await
+            .unwrap()
+    };
+    nonce(Foreign).await + nonce(Home).await
+}
+
+#[test]
+fn the_compiled_contracts_are_those_of_their_sources() {
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/contracts/compile.mjs");
+    assert!(
+        Command::new("node")
+            .args([script, "--check"])
+            .status()
+            .unwrap()
+            .success()
+    );
+}
+
+/// Lets so many transactions through.
+struct Cut(Http, AtomicUsize);
+
+impl Transport for Cut {
+    fn name(&self) -> &str {
+        "the line"
+    }
+
+    fn post<'a>(&'a self, request: &'a Value) -> BoxFuture<'a, Result<Value, Error>> {
+        let take = || {
+            self.1
+                .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1))
+        };
+        if request["method"] == "eth_sendRawTransaction" && take().is_err() {
+            return Box::pin(async { Ok(json!({"error": {"message": "cut"}})) });
+        }
+        self.0.post(request)
+    }
+}
+
+#[tokio::test]
+async fn an_interrupted_deployment_goes_on_and_repeats_nothing() {
+    let rig = Rig::start().await;
+    let before = nonces(&rig).await;
+    let line = |side: Side| {
+        let cut = Cut(Http::new("anvil", &rig.anvils[side].url, None).unwrap(), 1.into());
+        Client::new(TwoAnvils::CHAIN_IDS[side], vec![Box::new(cut)])
+    };
+    for _ in 0..8 {
+        refused(
+            again(&rig, &line(Foreign), &line(Home), 2).await,
+            "the same command continues",
+        );
+        if nonces(&rig).await == before + 9 {
+            break;
+        }
+    }
+    let finished = again(&rig, &line(Foreign), &line(Home), 2).await.unwrap();
+    assert_ne!(finished, rig.deployment);
+    assert_eq!(
+        again(&rig, &rig.clients.foreign, &rig.clients.home, 2).await.unwrap(),
+        finished
+    );
+    assert_eq!(nonces(&rig).await, before + 10);
+}
+
+#[tokio::test]
+async fn hyperlane_a_token_that_takes_a_fee_is_not_deployed() {
+    let rig = Rig::start().await;
+    for habit in [1, 2] {
+        rig.adopt(habit).await;
+        let before = nonces(&rig).await;
+        refused(
+            again(&rig, &rig.clients.foreign, &rig.clients.home, 2).await,
+            "cannot be bridged",
+        );
+        assert_eq!(nonces(&rig).await, before);
+    }
+    rig.adopt(3).await;
+    again(&rig, &rig.clients.foreign, &rig.clients.home, 2).await.unwrap();
+}
+
+#[tokio::test]
+async fn bad_terms_are_refused_before_any_transaction() {
+    let rig = Rig::start().await;
+    let (before, Sides { foreign, home }) = (nonces(&rig).await, &rig.clients);
+    refused(again(&rig, foreign, home, 1).await, "alone reaches");
+    refused(again(&rig, foreign, home, 6).await, "accepted are 2 to all");
+    refused(again(&rig, foreign, foreign, 2).await, "two chains with different ids");
+    refused(again(&rig, home, foreign, 2).await, "is no ERC-20 token");
+    let mistaken = Client::of_urls(1, &rig.anvils.foreign.url).unwrap();
+    refused(
+        again(&rig, &mistaken, home, 2).await,
+        "serves the chain 31337 instead of 1",
+    );
+    assert_eq!(nonces(&rig).await, before);
+}
+
+#[tokio::test]
+async fn the_deployer_can_add_no_step_later() {
+    let rig = Rig::start().await;
+    let founder = rig.deployment.sides.home.founder;
+    let previous = rig
+        .clients
+        .home
+        .call(founder, &Founder::transcriptCall, Block::Latest)
+        .await
+        .unwrap();
+    let run = Founder::runCall {
+        previous,
+        ..Founder::runCall::default()
+    };
+    refused(
+        rig.send(Home, &Call::new(founder, &run)).await,
+        "not this founder's next steps",
+    );
+}
+
+#[tokio::test]
+async fn a_deployer_that_takes_a_step_of_its_own_is_found_out() {
+    let rig = Rig::start().await;
+    let founder = rig.deployment.sides.home.founder;
+    // Slot 2 has the seal: this is the founder as a dishonest deployer would have left it, before its last step.
+    rig.anvil(Home, "anvil_setStorageAt", json!([founder, "0x2", B256::ZERO]))
+        .await;
+    refused(rig.verify(Home).await, "not finished");
+    let previous = rig
+        .clients
+        .home
+        .call(founder, &Founder::transcriptCall, Block::Latest)
+        .await
+        .unwrap();
+    let steps = vec![Founder::Step {
+        to: ALICE,
+        ..Founder::Step::default()
+    }];
+    let run = Founder::runCall {
+        previous,
+        steps,
+        seal: true,
+    };
+    rig.send(Home, &Call::new(founder, &run)).await.unwrap();
+    refused(rig.verify(Home).await, "other code or steps");
+}
+
+#[tokio::test]
+async fn addresses_that_are_not_this_bridges_are_refused() {
+    let rig = Rig::start().await;
+    let (client, Deployment { token, sides }) = (&rig.clients.foreign, rig.deployment);
+    let check = async |token, foreign, home| {
+        let named = Deployment::new(token, TwoAnvils::CHAIN_IDS, Sides { foreign, home });
+        verify(client, &named, Foreign, Block::Latest).await
+    };
+    let (foreign, home) = (sides.foreign.founder, sides.home.founder);
+    refused(check(ALICE, foreign, home).await, "the bridge's token is");
+    refused(check(token, token, home).await, "not the bridge's");
+    refused(check(token, foreign, ALICE).await, "another second side");
+    refused(check(token, ALICE, home).await, "is no contract");
+    // The right code, but of a constructor that could have written any storage.
+    rig.anvil(
+        Foreign,
+        "anvil_setCode",
+        json!([ALICE, client.code(foreign, Block::Latest).await.unwrap()]),
+    )
+    .await;
+    refused(check(token, ALICE, home).await, "was not made by althing bridge deploy");
+    rig.anvil(
+        Foreign,
+        "anvil_setCode",
+        json!([sides.foreign.safe_code, Bytes::from([0])]),
+    )
+    .await;
+    refused(check(token, foreign, home).await, "has other code");
+}
+
+#[tokio::test]
+async fn every_rewiring_by_the_safe_fails_the_check() {
+    let rig = Rig::start().await;
+    let (own, other) = (rig.deployment.sides.foreign, rig.deployment.token);
+    let give = Ownable::transferOwnershipCall { owner: other };
+    let enroll = |domain| Router::enrollRemoteRouterCall {
+        domain,
+        router: other.into_word(),
+    };
+    let set = |validators, threshold| Multisig::setValidatorsAndThresholdCall { validators, threshold };
+    let cases: [(Address, Vec<u8>, &str); 16] = [
+        (own.router, give.abi_encode(), "router's owner"),
+        (own.mailbox, give.abi_encode(), "mailbox's owner"),
+        (own.multisig, give.abi_encode(), "next owner"),
+        (
+            own.router,
+            setInterchainSecurityModuleCall::new((own.multisig,)).abi_encode(),
+            "router's security module",
+        ),
+        (own.router, setHookCall::new((other,)).abi_encode(), "router's hook"),
+        (
+            own.router,
+            setFeeRecipientCall::new((other,)).abi_encode(),
+            "recipient of fees",
+        ),
+        (own.router, setFeeHookCall::new((other,)).abi_encode(), "hook for fees"),
+        (own.router, addRebalancerCall::new((other,)).abi_encode(), "rebalancer"),
+        (own.router, enroll(5).abi_encode(), "messages of others"),
+        (
+            own.router,
+            enroll(rig.deployment.sides.home.domain).abi_encode(),
+            "messages of others",
+        ),
+        (
+            own.mailbox,
+            setRequiredHookCall::new((other,)).abi_encode(),
+            "required hook",
+        ),
+        (own.multisig, set(vec![ALICE], 1).abi_encode(), "a single key"),
+        (own.multisig, set(vec![ALICE, ALICE], 2).abi_encode(), "listed twice"),
+        (
+            own.safe,
+            Safe::changeThresholdCall { threshold: U256::ONE }.abi_encode(),
+            "a single key",
+        ),
+        (own.safe, enableModuleCall::new((other,)).abi_encode(), "has a module"),
+        (
+            own.safe,
+            setFallbackHandlerCall::new((other,)).abi_encode(),
+            "fallback handler",
+        ),
+    ];
+    for (to, data, words) in cases {
+        let before = rig.anvil(Foreign, "evm_snapshot", json!([])).await;
+        rig.by_hand(Foreign, Call { to, data: data.into() }).await.unwrap();
+        refused(rig.verify(Foreign).await, words);
+        rig.anvil(Foreign, "evm_revert", json!([before])).await;
+    }
+    // A guard must say that it is one: this code answers true to everything.
+    rig.anvil(Foreign, "anvil_setCode", json!([ALICE, "0x60015f5260205ff3"]))
+        .await;
+    rig.by_hand(Foreign, Call::new(own.safe, &setGuardCall::new((ALICE,))))
+        .await
+        .unwrap();
+    refused(rig.verify(Foreign).await, "the Safe's guard");
+}

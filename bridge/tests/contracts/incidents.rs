@@ -1,0 +1,306 @@
+//! Faults of POA Network's TokenBridge, and attacks on public bridges.
+
+use alloy_primitives::{Address, B256, Bytes, U256};
+use alloy_sol_types::sol;
+use althing_bridge::abi::{Erc20, Hook, Mailbox, Multisig, Ownable, Twin};
+use althing_bridge::rpc::Client;
+use althing_bridge::testing::{self, TestToken};
+use althing_bridge::{Call, Message, Signature, check_settings};
+use althing_bridge_types::Side::{self, Foreign, Home};
+use althing_bridge_types::Stage;
+use serde_json::json;
+
+use crate::rig::{ALICE, BOB, Rig, keys, refused};
+
+sol! {
+    function dispatch(uint32 destination, bytes32 recipient, bytes body);
+    function handle(uint32 origin, bytes32 sender, bytes body);
+    function postDispatch(bytes metadata, bytes message);
+    function verify(bytes metadata, bytes message);
+}
+
+/// Has a contract begin the same transfer twice in one transaction, and delivers both.
+async fn twice(rig: &Rig, origin: Side, contract: Address) {
+    let Call { to, data } = rig.deployment.transfer(origin, ALICE, U256::from(100));
+    let call = Call::new(contract, &TestToken::twiceCall { to, data });
+    let receipt = rig.send(origin, &call).await.unwrap();
+    for message in rig.unchecked().messages(origin, &receipt) {
+        rig.deliver(origin, &message).await.unwrap();
+        refused(rig.deliver(origin, &message).await, "already delivered");
+    }
+    assert_eq!(rig.balance(origin.other(), ALICE).await, 200);
+}
+
+#[tokio::test]
+async fn tokenbridge_two_equal_deposits_in_one_transaction_mint_twice() {
+    let rig = Rig::start().await;
+    let (to, amount) = (rig.deployment.token, U256::from(200));
+    let mint = Call::new(to, &TestToken::mintCall { to, amount });
+    rig.send(Foreign, &mint).await.unwrap();
+    twice(&rig, Foreign, to).await;
+}
+
+#[tokio::test]
+async fn tokenbridge_two_withdrawals_in_one_transaction_are_paid() {
+    let rig = Rig::start().await;
+    // With the user's next nonce, its address is not the token's.
+    let contract = testing::deploy_token(&rig.clients.home, &rig.user).await.unwrap();
+    let deposit = rig.begin(Foreign, contract, 200).await;
+    rig.deliver(Foreign, &deposit).await.unwrap();
+    twice(&rig, Home, contract).await;
+}
+
+#[tokio::test]
+async fn tokenbridge_a_message_is_void_on_a_second_bridge() {
+    let (rig, second) = (Rig::start().await, Rig::with(|it| it.threshold = 2).await);
+    let message = rig.begin(Foreign, ALICE, 100).await;
+    let Call { data, .. } = rig.signed(Foreign, &message, &rig.keys[..3]);
+    let to = second.deployment.sides.home.mailbox;
+    refused(
+        second.send(Home, &Call { to, data }).await,
+        "only the bridge's transfers",
+    );
+}
+
+#[tokio::test]
+async fn tokenbridge_a_token_that_returns_false_deposits_nothing() {
+    let rig = Rig::start().await;
+    rig.adopt(2).await;
+    refused(rig.transfer(Foreign, ALICE, 100).await, "operation did not succeed");
+}
+
+#[tokio::test]
+async fn a_token_that_returns_nothing_crosses_both_ways() {
+    let rig = Rig::start().await;
+    rig.adopt(3).await;
+    for (origin, recipient) in [(Foreign, rig.user.address()), (Home, ALICE)] {
+        let message = rig.begin(origin, recipient, 100).await;
+        rig.deliver(origin, &message).await.unwrap();
+    }
+    assert_eq!(rig.balance(Foreign, ALICE).await, 100);
+}
+
+#[tokio::test]
+async fn omni_ethpow_a_fork_with_another_chain_id_delivers_nothing() {
+    let rig = Rig::start().await;
+    let deposit = rig.begin(Foreign, rig.user.address(), 100).await;
+    rig.deliver(Foreign, &deposit).await.unwrap();
+    let withdrawal = rig.begin(Home, ALICE, 100).await;
+    rig.anvil(Foreign, "anvil_setChainId", json!([10_001])).await;
+    let fork = Client::of_urls(10_001, &rig.anvils.foreign.url).unwrap();
+    let deposit = rig.deployment.transfer(Foreign, ALICE, U256::ONE);
+    for call in [rig.signed(Home, &withdrawal, &rig.keys[..3]), deposit] {
+        refused(fork.transact(&rig.user, &call).await, "a fork of the bridge's chain");
+    }
+}
+
+#[test]
+fn ronin_one_company_may_not_hold_the_threshold() {
+    let mut settings = testing::settings(&keys(0..9), 5);
+    for signer in &mut settings.signers[..4] {
+        signer.agency = "studio".to_owned();
+    }
+    check_settings(&settings).unwrap();
+    settings.signers[4].agency = "studio".to_owned();
+    refused(check_settings(&settings), "studio alone reaches spec.threshold 5");
+}
+
+#[test]
+fn multichain_one_key_may_not_stand_for_several_agencies() {
+    refused(
+        check_settings(&testing::settings(&keys([0, 0, 0]), 2)),
+        "not an account of its own",
+    );
+    refused(check_settings(&testing::settings(&keys(0..3), 1)), "alone reaches");
+}
+
+#[tokio::test]
+async fn harmony_two_stolen_keys_of_five_mint_nothing() {
+    let rig = Rig::start().await;
+    let message = rig.invented(100);
+    let digest = rig.deployment.digest(Foreign, &message, 0);
+    let (first, second) = (rig.keys[0].sign(digest), rig.keys[1].sign(digest));
+    for signatures in [[first; 3], [first, second, second], [second, first, first]] {
+        let call = rig.deployment.process(Foreign, &message, 0, &signatures);
+        refused(rig.send(Home, &call).await, "!threshold");
+    }
+    refused(
+        rig.send(Home, &rig.signed(Foreign, &message, &rig.keys[..2])).await,
+        "revert",
+    );
+}
+
+#[tokio::test]
+async fn wormhole_no_path_goes_around_the_signatures() {
+    let rig = Rig::start().await;
+    let (message, home) = (rig.invented(100), rig.deployment.sides.home);
+    refused(
+        rig.send(Home, &rig.signed(Foreign, &message, &keys(10..13))).await,
+        "!threshold",
+    );
+    let other = rig.signed(Foreign, &rig.invented(1), &rig.keys[..3]);
+    let metadata = <Mailbox::processCall as alloy_sol_types::SolCall>::abi_decode(&other.data)
+        .unwrap()
+        .metadata;
+    let (origin, sender, message) = (message.origin, message.sender.into_word(), message.encode());
+    let body = message.slice(77..);
+    refused(
+        rig.send(Home, &Call::new(home.router, &handleCall { origin, sender, body }))
+            .await,
+        "sender not mailbox",
+    );
+    let process = Mailbox::processCall {
+        metadata: metadata.clone(),
+        message: message.clone(),
+    };
+    refused(rig.send(Home, &Call::new(home.mailbox, &process)).await, "!threshold");
+    // Otherwise a stranger could use up the daily limit with a delivery that it has seen.
+    refused(
+        rig.send(Home, &Call::new(home.hook, &verifyCall { metadata, message }))
+            .await,
+        "only the bridge's transfers",
+    );
+}
+
+#[tokio::test]
+async fn nomad_zeros_prove_nothing() {
+    let rig = Rig::start().await;
+    let zero = Signature {
+        r: B256::ZERO,
+        s: B256::ZERO,
+        v: 27,
+    };
+    let call = rig.deployment.process(Foreign, &rig.invented(100), 0, &[zero; 3]);
+    refused(rig.send(Home, &call).await, "invalid signature");
+    let mut settings = rig.settings.clone();
+    settings.signers[0].account = Address::ZERO;
+    refused(check_settings(&settings), "not an account of its own");
+}
+
+#[tokio::test]
+async fn qubit_there_is_no_message_without_a_deposit() {
+    let rig = Rig::start().await;
+    let (message, foreign) = (rig.invented(100), rig.deployment.sides.foreign);
+    let dispatch = dispatchCall {
+        destination: message.destination,
+        recipient: message.receiver.into_word(),
+        body: message.encode().slice(77..),
+    };
+    let post = postDispatchCall {
+        metadata: Bytes::new(),
+        message: message.encode(),
+    };
+    for call in [Call::new(foreign.mailbox, &dispatch), Call::new(foreign.hook, &post)] {
+        refused(rig.send(Foreign, &call).await, "only the bridge's transfers");
+    }
+}
+
+#[tokio::test]
+async fn poly_a_message_cannot_replace_the_validators() {
+    let rig = Rig::start().await;
+    let home = rig.deployment.sides.home;
+    for receiver in [home.multisig, home.safe, home.hook] {
+        let message = Message {
+            receiver,
+            ..rig.invented(1)
+        };
+        refused(rig.deliver(Foreign, &message).await, "only the bridge's transfers");
+    }
+}
+
+#[tokio::test]
+async fn ronin_2024_nothing_is_left_to_initialize() {
+    for threshold in [0, 6] {
+        refused(
+            check_settings(&testing::settings(&keys(0..5), threshold)),
+            "accepted are 2 to all",
+        );
+    }
+    let rig = Rig::start().await;
+    let (home, owner) = (rig.deployment.sides.home, rig.user.address());
+    let multisig = Multisig::initializeCall {
+        owner,
+        validators: vec![owner],
+        threshold: 1,
+    };
+    let calls = [
+        Call::new(home.multisig, &multisig),
+        Call::new(home.multisig_code, &multisig),
+        Call::new(home.mailbox, &Mailbox::initializeCall::default()),
+        Call::new(home.router, &Twin::initializeCall::default()),
+    ];
+    for call in calls {
+        refused(rig.send(Home, &call).await, "already initialized");
+    }
+}
+
+#[tokio::test]
+async fn hyperlane_no_single_key_replaces_the_security_module() {
+    let rig = Rig::start().await;
+    let home = rig.deployment.sides.home;
+    for key in [&rig.user, &rig.keys[0]] {
+        let take = Ownable::transferOwnershipCall { owner: key.address() };
+        for contract in [home.router, home.mailbox, home.multisig] {
+            refused(
+                rig.clients.home.transact(key, &Call::new(contract, &take)).await,
+                "not the owner",
+            );
+        }
+        for call in [
+            Call::new(home.hook, &Hook::configureCall::default()),
+            Call::new(home.hook, &Hook::setEraCall { era: 1 }),
+        ] {
+            refused(rig.clients.home.transact(key, &call).await, "only the agencies' Safe");
+        }
+    }
+}
+
+#[tokio::test]
+async fn hyperlane_a_plain_transfer_to_the_lock_is_only_a_surplus() {
+    let rig = Rig::start().await;
+    let (to, amount) = (rig.deployment.sides.foreign.router, U256::from(7));
+    let gift = Call::new(rig.deployment.token, &Erc20::transferCall { to, amount });
+    let receipt = rig.send(Foreign, &gift).await.unwrap();
+    assert_eq!(rig.unchecked().messages(Foreign, &receipt), []);
+    let message = rig.begin(Foreign, ALICE, 100).await;
+    rig.deliver(Foreign, &message).await.unwrap();
+    let amounts = rig.unchecked().amounts(Foreign).await.unwrap();
+    assert_eq!((amounts.held, amounts.sent), (U256::from(107), 1));
+}
+
+#[tokio::test]
+async fn a_waiting_transfer_is_delivered_by_hand() {
+    let rig = Rig::start().await;
+    let (bridge, receipt) = (rig.bridge().await, rig.transfer(Foreign, BOB, 100).await.unwrap());
+    let message = bridge.messages(Foreign, &receipt)[0];
+    let state = async |final_height| {
+        bridge
+            .transfer(Foreign, &receipt, &message, final_height)
+            .await
+            .unwrap()
+    };
+    assert_eq!(state(0).await.stage, Stage::Confirming);
+    // The first signs another era, which counts for nothing.
+    for (key, era) in rig.keys.iter().zip([1, 0, 0, 0]) {
+        assert_eq!(state(u64::MAX).await.stage, Stage::Signing);
+        let Signature { r, s, v } = key.sign(rig.deployment.digest(Foreign, &message, era));
+        let entries = vec![Hook::Entry {
+            subject: message.id(),
+            r,
+            s,
+            v,
+            ..Hook::Entry::default()
+        }];
+        let publish = Call::new(rig.deployment.sides.home.hook, &Hook::publishCall { entries });
+        rig.clients.home.transact(key, &publish).await.unwrap();
+    }
+    let (to, data) = (
+        rig.deployment.sides.home.mailbox,
+        state(u64::MAX).await.delivery.unwrap(),
+    );
+    rig.send(Home, &Call { to, data }).await.unwrap();
+    assert_eq!(
+        (state(0).await.stage, rig.balance(Home, BOB).await),
+        (Stage::Delivered, 100)
+    );
+}
