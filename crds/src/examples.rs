@@ -6,10 +6,10 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
 
 use crate::v1alpha1::{
-    Agency, AgencySpec, Agreed, AgreedMember, Approval, Consortium, ConsortiumSpec, Cryptography, ExternalAgency,
-    ExternalNode, GenesisCommittee, GenesisConsensus, GenesisSeat, Group, GroupGenesis, GroupLocal, GroupSpec,
-    ManagedRegistrar, MemberRole, Node, NodeLog, NodeP2p, NodeSpec, NodeStorage, Predeploy, Registrar, StateType,
-    StorageEngine,
+    Agency, AgencySpec, Agreed, AgreedMember, Approval, Bridge, BridgeLimits, BridgeSigner, BridgeSpec, BridgeToken,
+    Consortium, ConsortiumSpec, Cryptography, ExternalAgency, ExternalNode, ForeignChain, GenesisCommittee,
+    GenesisConsensus, GenesisSeat, Group, GroupGenesis, GroupLocal, GroupSpec, ManagedRegistrar, MemberRole, Node,
+    NodeLog, NodeP2p, NodeSpec, NodeStorage, Predeploy, Registrar, StateType, StorageEngine,
 };
 
 /// A consortium whose chain key the operator makes.
@@ -149,6 +149,40 @@ pub fn group() -> Group {
         }),
     };
     Group::new("group-1", spec)
+}
+
+/// A bridge whose contracts are not deployed yet.
+pub fn bridge() -> Bridge {
+    let signer = |agency: &str, account: Option<&str>| BridgeSigner {
+        agency: agency.into(),
+        account: account.map(Into::into),
+        endpoints_secret_name: None,
+    };
+    let spec = BridgeSpec {
+        group: "group-1".into(),
+        foreign: ForeignChain {
+            chain_id: Some(1),
+            endpoints_secret_name: Some("ethereum".into()),
+            ..ForeignChain::default()
+        },
+        token: BridgeToken {
+            address: "0x607f4c5bb672230e8672085532f7e901544a7375".into(),
+        },
+        signers: vec![
+            signer("agency-a", None),
+            signer("agency-b", Some("0x5c1f0e7b3a9d4c62f8e0b7a1d3c5e9f2a4b6d8c0")),
+        ],
+        threshold: 2,
+        limits: Some(BridgeLimits {
+            maximum: Some("1000000000000".into()),
+            ..BridgeLimits::default()
+        }),
+        allow_list: None,
+        paused: false,
+        contracts: None,
+        reconciled: None,
+    };
+    Bridge::new("rlc", spec)
 }
 
 /// A self-signed P-256 certificate with a throw-away key that was never kept.

@@ -30,6 +30,7 @@ pub fn files() -> Vec<(String, String)> {
             yaml(&examples::external_node()),
         ),
         ("examples/group.yaml".to_owned(), yaml(&examples::group())),
+        ("examples/bridge.yaml".to_owned(), yaml(&examples::bridge())),
     ];
     let page = ("../docs/reference/manifests.md".to_owned(), reference::page());
     let files = manifests.into_iter().chain(copies).chain(examples);

@@ -1,9 +1,11 @@
-//! The one vocabulary: the four kinds of `althing.dev/v1alpha1`, their schemas and their rules.
+//! The one vocabulary: the kinds of `althing.dev/v1alpha1`, their schemas and their rules.
 //!
 //! ```text
 //! Consortium ◀── Agency ◀── Node
 //!      ▲                     ▲          a name; it never leaves its namespace
 //!      └──────── Group ──────┘
+//!                  ▲
+//!                Bridge
 //!
 //! these types ──crdgen──▶ manifests/*.yaml (CustomResourceDefinitions, then admission policies), examples/*.yaml, docs/reference/manifests.md
 //! ```
@@ -20,13 +22,15 @@ pub mod admission;
 pub mod examples;
 mod field_rights;
 pub mod generated;
+mod kind;
 mod readable_lists;
 mod reference;
 mod user_roles;
 pub mod v1alpha1;
 
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
-use kube_core::CustomResourceExt;
+
+pub use kind::Kind;
 
 /// The API group.
 pub const GROUP: &str = "althing.dev";
@@ -49,12 +53,7 @@ pub const ALLOW_DELETE_ANNOTATION: &str = "althing.dev/allow-delete";
 /// On a Consortium: its keys exist, so that an empty namespace waits for their restore instead of making new ones.
 pub const HAS_BACKUP_ANNOTATION: &str = "althing.dev/has-backup";
 
-/// The definitions of all four kinds, in the order a reader meets them.
+/// The definitions of all kinds, in the order a reader meets them.
 pub fn definitions() -> Vec<CustomResourceDefinition> {
-    vec![
-        v1alpha1::Consortium::crd(),
-        v1alpha1::Agency::crd(),
-        v1alpha1::Group::crd(),
-        v1alpha1::Node::crd(),
-    ]
+    Kind::ALL.iter().map(|kind| kind.definition()).collect()
 }

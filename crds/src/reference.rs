@@ -8,7 +8,7 @@ const INTRODUCTION: &str = "\
 # Manifest fields
 
 Every manifest has `apiVersion: althing.dev/v1alpha1`, a `kind`, `metadata` with a name and a namespace, and a `spec`. The operator writes the
-`status`. The kinds are [Consortium](#consortium), [Agency](#agency), [Group](#group) and [Node](#node).
+`status`. The kinds are [Consortium](#consortium), [Agency](#agency), [Group](#group), [Node](#node) and [Bridge](#bridge).
 
 A heading gives the path of an object, in which `[]` stands for each item of a list. A required field is required only if its object is present.
 The column *default* has the values that the API server fills in; a description names any default that the operator applies.

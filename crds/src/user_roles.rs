@@ -2,23 +2,24 @@
 
 use serde_json::{Value, json};
 
-use crate::GROUP;
+use crate::{GROUP, Kind};
 
 const READ: [&str; 3] = ["get", "list", "watch"];
 const WRITE: [&str; 5] = ["create", "delete", "deletecollection", "patch", "update"];
 
 pub(crate) fn roles() -> [Value; 3] {
-    let all = ["agencies", "consortiums", "ledgergroups", "ledgernodes"];
+    let all: Vec<_> = Kind::ALL.iter().collect();
+    let edited: Vec<_> = Kind::ALL.iter().filter(|kind| kind.role() == "edit").collect();
     [
         aggregated("view", &all, &READ),
-        aggregated("edit", &["agencies", "consortiums", "ledgernodes"], &WRITE),
-        // Writing a Group is voting in the agency's name, so this one is bound by hand.
+        aggregated("edit", &edited, &WRITE),
+        // Writing a Group or a Bridge is voting in the agency's name, so this one is bound by hand.
         role("governance", &all, &[READ.as_slice(), &WRITE].concat()),
     ]
 }
 
-fn aggregated(name: &str, resources: &[&str], verbs: &[&str]) -> Value {
-    let mut role = role(name, resources, verbs);
+fn aggregated(name: &str, kinds: &[&Kind], verbs: &[&str]) -> Value {
+    let mut role = role(name, kinds, verbs);
     if let Some(Value::Object(metadata)) = role.get_mut("metadata") {
         let label = format!("rbac.authorization.k8s.io/aggregate-to-{name}");
         metadata.insert("labels".to_owned(), json!({label: "true"}));
@@ -26,7 +27,9 @@ fn aggregated(name: &str, resources: &[&str], verbs: &[&str]) -> Value {
     role
 }
 
-fn role(name: &str, resources: &[&str], verbs: &[&str]) -> Value {
+fn role(name: &str, kinds: &[&Kind], verbs: &[&str]) -> Value {
+    let mut resources: Vec<_> = kinds.iter().map(|kind| kind.plural()).collect();
+    resources.sort();
     json!({
         "apiVersion": "rbac.authorization.k8s.io/v1",
         "kind": "ClusterRole",

@@ -62,7 +62,7 @@ fn is_label(text: &str, bytes_max: usize, first: FirstCharacter) -> bool {
 }
 
 macro_rules! names {
-    ($($(#[$doc:meta])* $name:ident, $kind:literal, $bytes_max:expr, $first:ident;)*) => {$(
+    ($($(#[$doc:meta])* $name:ident, $kind:expr, $bytes_max:expr, $first:ident;)*) => {$(
         $(#[$doc])*
         #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         #[serde(try_from = "String", into = "String")]
@@ -133,15 +133,17 @@ macro_rules! names {
 names! {
     /// A namespace: one trust domain.
     Namespace, "namespace", 63, LetterOrDigit;
-    /// The name of a Consortium.
-    ConsortiumName, "Consortium", NAME_BYTES_MAX, Letter;
-    /// The name of an Agency.
-    AgencyName, "Agency", NAME_BYTES_MAX, Letter;
-    /// The name of a Group.
-    GroupName, "Group", NAME_BYTES_MAX, Letter;
-    /// The name of a Node.
-    NodeName, "Node", NAME_BYTES_MAX, Letter;
 }
+
+macro_rules! object_names {
+    ($($kind:ident, $status:ident, $name:ident, $field:ident, $role:literal;)*) => {
+        names! {$(
+            #[doc = concat!("The name of an object of the kind ", stringify!($kind), ".")]
+            $name, stringify!($kind), NAME_BYTES_MAX, Letter;
+        )*}
+    };
+}
+althing_crds::kinds!(object_names);
 
 /// One of the chain keys of a consortium. The first is written as the consortium, `trade`; those that a chain certificate rolls
 /// over to have their number behind it, `trade.2`. No other name has a dot.

@@ -5,13 +5,16 @@
 
 use std::collections::BTreeMap;
 
-use althing_crds::v1alpha1::{AgencyTrust, Attestation, NodeStoreStatus, PermissionStatus, Revocations, SignedWishes};
+use althing_crds::Kind;
+use althing_crds::v1alpha1::{
+    AgencyTrust, Attestation, BridgeSignerStatus, NodeStoreStatus, PermissionStatus, Revocations, SignedWishes,
+};
 use althing_types::{Address, B256, NodeId};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::governance::Change;
-use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
+use crate::name::{self, AgencyName, GroupName, NodeName};
 
 /// The types of conditions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -419,45 +422,50 @@ impl ObjectStatus {
     }
 }
 
-/// One object of one namespace.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub enum ObjectRef {
-    Consortium(ConsortiumName),
-    Agency(AgencyName),
-    Group(GroupName),
-    Node(NodeName),
+macro_rules! object_ref {
+    ($($kind:ident, $status:ident, $name:ident, $field:ident, $role:literal;)*) => {
+        /// One object of one namespace.
+        #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+        #[serde(rename_all = "camelCase")]
+        pub enum ObjectRef {
+            $($kind(name::$name),)*
+        }
+
+        impl ObjectRef {
+            /// The object of a kind and a name; none if that is no name.
+            pub fn of(kind: Kind, name: &str) -> Option<Self> {
+                match kind {
+                    $(Kind::$kind => name::$name::new(name).ok().map(Self::$kind),)*
+                }
+            }
+
+            pub fn name(&self) -> &str {
+                match self {
+                    $(Self::$kind(name) => name.as_str(),)*
+                }
+            }
+        }
+
+        impl From<&ObjectRef> for Kind {
+            fn from(object: &ObjectRef) -> Self {
+                match object {
+                    $(ObjectRef::$kind(_) => Self::$kind,)*
+                }
+            }
+        }
+    };
 }
+althing_crds::kinds!(object_ref);
 
 impl ObjectRef {
     /// The object of a kind, as manifests write it, and a name; none where there is no such kind or it is no name.
     pub fn new(kind: &str, name: &str) -> Option<Self> {
-        match kind {
-            "Consortium" => ConsortiumName::new(name).ok().map(Self::Consortium),
-            "Agency" => AgencyName::new(name).ok().map(Self::Agency),
-            "Group" => GroupName::new(name).ok().map(Self::Group),
-            "Node" => NodeName::new(name).ok().map(Self::Node),
-            _ => None,
-        }
+        Self::of(Kind::named(kind)?, name)
     }
 
     /// Its kind, as manifests write it.
-    pub const fn kind(&self) -> &'static str {
-        match self {
-            Self::Consortium(_) => "Consortium",
-            Self::Agency(_) => "Agency",
-            Self::Group(_) => "Group",
-            Self::Node(_) => "Node",
-        }
-    }
-
-    pub fn name(&self) -> &str {
-        match self {
-            Self::Consortium(name) => name.as_str(),
-            Self::Agency(name) => name.as_str(),
-            Self::Group(name) => name.as_str(),
-            Self::Node(name) => name.as_str(),
-        }
+    pub fn kind(&self) -> &'static str {
+        Kind::from(self).as_str()
     }
 }
 
@@ -554,6 +562,9 @@ pub struct StatusFacts {
     /// Node: the identifier of the rule that blocks its restart or eviction.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocked_by: Option<String>,
+    /// Bridge: the accounts of its signers, and the state of the own agents. An own account is kept once known.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub signers: Vec<BridgeSignerStatus>,
 }
 
 #[cfg(test)]
@@ -566,7 +577,7 @@ mod tests {
 
     #[test]
     fn an_object_is_found_by_its_kind_and_name_and_by_no_other() {
-        for kind in ["Consortium", "Agency", "Group", "Node"] {
+        for kind in Kind::ALL.iter().map(|kind| kind.as_str()) {
             let object = ObjectRef::new(kind, "a-0").unwrap();
             assert_eq!((object.kind(), object.name()), (kind, "a-0"));
             assert_eq!(object.to_string(), format!("{kind}/a-0"));

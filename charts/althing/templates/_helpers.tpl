@@ -79,10 +79,10 @@ true
 {{/* The operator's rights in a watched namespace. docs/operations/install.md says what each rule is for. */}}
 {{- define "althing.rules" -}}
 - apiGroups: [althing.dev]
-  resources: [agencies, consortiums, ledgergroups, ledgernodes]
+  resources: [agencies, bridges, consortiums, ledgergroups, ledgernodes]
   verbs: [get, list, watch]
 - apiGroups: [althing.dev]
-  resources: [agencies/status, consortiums/status, ledgergroups/status, ledgernodes/status]
+  resources: [agencies/status, bridges/status, consortiums/status, ledgergroups/status, ledgernodes/status]
   verbs: [patch]
 - apiGroups: [""]
   resources: [configmaps, persistentvolumeclaims, secrets, serviceaccounts, services]

@@ -13,7 +13,7 @@ use althing_kubernetes::lower::LiveFacts;
 use althing_kubernetes::placement::placement;
 use althing_kubernetes::settings::Settings;
 use althing_operator::group_id;
-use althing_operator::manifest::status::{read_agency, read_consortium, read_group, read_node};
+use althing_operator::manifest::status::read_all;
 use althing_operator::name::{AgencyName, NodeName};
 use althing_operator::plan::Placement;
 use althing_types::genesis::{ConsensusKind, Cryptography};
@@ -82,10 +82,6 @@ async fn get(tunnels: &Tunnels, node: &NodeName, port: u16, path: &str, patience
 /// Everything that needs neither a ConfigMap nor a Secret. Pure.
 pub(crate) fn observation(snapshot: &NamespaceSnapshot, answers: Answers) -> Observation {
     let manifests = &snapshot.manifests;
-    let statuses = (manifests.consortiums.values().filter_map(read_consortium))
-        .chain(manifests.agencies.values().filter_map(read_agency))
-        .chain(manifests.groups.values().filter_map(read_group))
-        .chain(manifests.nodes.values().filter_map(read_node));
     // Nodes report by number, and a Group that was refused may have the number of another.
     let groups = manifests.groups.iter().filter_map(|(name, group)| {
         group.status.as_ref()?.genesis_hash.as_ref()?;
@@ -117,7 +113,7 @@ pub(crate) fn observation(snapshot: &NamespaceSnapshot, answers: Answers) -> Obs
         edition: edition.unwrap_or(Cryptography::Standard),
         manifests: Some(Arc::new(manifests.clone())),
         source: None,
-        statuses: statuses.collect(),
+        statuses: read_all(manifests),
         groups: groups.collect(),
         nodes: nodes.collect(),
         answers,

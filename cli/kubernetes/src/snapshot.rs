@@ -1,12 +1,14 @@
-//! Reads a namespace from the API server: the four kinds, the nodes' pods, and individual objects needed to explain a problem.
+//! Reads a namespace from the API server: its manifests, the nodes' pods, and individual objects needed to explain a problem.
 
 use std::collections::BTreeMap;
 
-use althing_crds::v1alpha1::{Agency, Consortium, Group, Node};
+use althing_crds::v1alpha1;
 use althing_kubernetes::names::{self, label};
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, ConsortiumName, GroupName, Namespace, NodeName};
+use althing_operator::manifest::{Manifest, NamespaceManifests};
+use althing_operator::name::{Namespace, NodeName};
 use anyhow::bail;
+use futures::FutureExt;
+use futures::future::try_join_all;
 use k8s_openapi::api::core::v1::{Event, PersistentVolumeClaim, Pod, Secret};
 use kube::api::ListParams;
 use kube::{Api, Client, Resource, ResourceExt};
@@ -17,7 +19,6 @@ use crate::target::Scope;
 /// The objects of a namespace as the API server listed them.
 #[derive(Clone, Debug)]
 pub(crate) struct NamespaceSnapshot {
-    /// The four kinds.
     pub manifests: NamespaceManifests,
     /// The pods of own nodes.
     pub pods: BTreeMap<NodeName, PodSnapshot>,
@@ -51,30 +52,21 @@ pub(crate) enum Presence {
     Unknown(String),
 }
 
-/// Every namespace of the scope with an object of the four kinds.
+/// Every namespace of the scope with a manifest.
 pub(crate) async fn read(client: &Client, scope: &Scope) -> anyhow::Result<Vec<NamespaceSnapshot>> {
-    let ((consortiums, agencies), (groups, nodes)) = futures::try_join!(
-        async { futures::try_join!(list::<Consortium>(client, scope), list::<Agency>(client, scope)) },
-        async { futures::try_join!(list::<Group>(client, scope), list::<Node>(client, scope)) },
-    )?;
-    let mut snapshot: BTreeMap<String, NamespaceSnapshot> = BTreeMap::new();
-    macro_rules! sort {
-        ($objects:ident, $name:ident) => {
-            for object in $objects {
-                let Some(snapshot) = snapshot_entry(&mut snapshot, object.namespace()) else {
-                    continue;
-                };
-                // An object with an invalid name predates the schema.
-                if let Ok(name) = $name::new(object.name_any()) {
-                    snapshot.manifests.$objects.insert(name, object);
-                }
-            }
+    macro_rules! lists {
+        ($($kind:ident, $status:ident, $name:ident, $field:ident, $role:literal;)*) => {
+            [$(list::<v1alpha1::$kind>(client, scope).boxed(),)*]
         };
     }
-    sort!(consortiums, ConsortiumName);
-    sort!(agencies, AgencyName);
-    sort!(groups, GroupName);
-    sort!(nodes, NodeName);
+    let mut snapshot: BTreeMap<String, NamespaceSnapshot> = BTreeMap::new();
+    for manifest in try_join_all(althing_crds::kinds!(lists)).await?.into_iter().flatten() {
+        let (namespace, name) = (manifest.metadata().namespace.clone(), manifest.metadata().name.clone());
+        if let Some(snapshot) = snapshot_entry(&mut snapshot, namespace) {
+            // An object with an invalid name predates the schema.
+            snapshot.manifests.insert(&name.unwrap_or_default(), manifest).ok();
+        }
+    }
     let of_nodes = ListParams::default().labels(&format!("{}={}", label::NAME, label::ALTHING_NODE));
     match scope.api::<Pod>(client).list(&of_nodes).await {
         Ok(pods) => {
@@ -110,16 +102,17 @@ fn snapshot_entry(
     }))
 }
 
-async fn list<K>(client: &Client, scope: &Scope) -> anyhow::Result<Vec<K>>
+async fn list<K>(client: &Client, scope: &Scope) -> anyhow::Result<Vec<Manifest>>
 where
     K: Resource<Scope = kube::core::NamespaceResourceScope, DynamicType = ()>
+        + Into<Manifest>
         + Clone
         + DeserializeOwned
         + std::fmt::Debug,
 {
     let plural = K::plural(&());
     match scope.api::<K>(client).list(&ListParams::default()).await {
-        Ok(found) => Ok(found.items),
+        Ok(found) => Ok(found.into_iter().map(Into::into).collect()),
         Err(kube::Error::Api(status)) if status.is_not_found() => bail!(
             "this cluster has no resource {plural}.{}; install the definitions first: kubectl apply --server-side -f crds/manifests",
             K::group(&())

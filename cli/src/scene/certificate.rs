@@ -54,7 +54,7 @@ pub(super) fn all(observation: &Observation) -> Vec<Certificate> {
             }
             ObjectRef::Agency(name) => (IdentityKind::AgencyCa, observation.index.own.contains(name)),
             ObjectRef::Node(name) => (IdentityKind::Node, observation.nodes.contains_key(name)),
-            ObjectRef::Group(_) => continue,
+            _ => continue,
         };
         for pem in facts.certificate.iter().chain(&facts.trusted) {
             add(kind, holder, is_own, pem);

@@ -324,7 +324,7 @@ pub(crate) fn read_index(local: &LocalView, namespace: &Namespace) -> anyhow::Re
                 .accounts
                 .extend(status.facts.governance_account.map(|it| (name, it))),
             ObjectRef::Node(name) => index.nodes.extend(status.facts.node_id.map(|it| (name, it))),
-            ObjectRef::Consortium(_) | ObjectRef::Group(_) => {}
+            _ => {}
         }
     }
     // A key is read only if no status has its account, as after its Agency was taken out of the manifests.

@@ -5,6 +5,7 @@
 )]
 
 mod agency;
+mod bridge;
 mod common;
 mod consortium;
 mod genesis_account;
@@ -17,6 +18,10 @@ mod timestamp;
 
 pub use agency::{
     Agency, AgencySpec, AgencyStatus, AgencyTrust, Approval, ExternalAgency, SignedGenesis, SignedWishes, WishedSeat,
+};
+pub use bridge::{
+    Bridge, BridgeContracts, BridgeFinality, BridgeLimits, BridgeSigner, BridgeSignerStatus, BridgeSpec, BridgeStatus,
+    BridgeToken, FinalityTag, ForeignChain,
 };
 pub use common::{Attestation, DeletionPolicy};
 pub use consortium::{

@@ -26,7 +26,10 @@ fn every_definition_is_below_200_kib_of_json() {
 fn names_leave_kubernetes_own_words_alone() {
     let names: Vec<_> = definitions().into_iter().map(|crd| crd.spec.names).collect();
     let plurals: Vec<_> = names.iter().map(|names| names.plural.as_str()).collect();
-    assert_eq!(plurals, ["consortiums", "agencies", "ledgergroups", "ledgernodes"]);
+    assert_eq!(
+        plurals,
+        ["consortiums", "agencies", "ledgergroups", "ledgernodes", "bridges"]
+    );
     for names in &names {
         assert_eq!(names.categories.as_deref(), Some(&["althing".to_owned()][..]));
         assert_eq!(names.short_names.as_ref().map(Vec::len), Some(1), "{}", names.kind);

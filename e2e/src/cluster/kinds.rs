@@ -9,15 +9,16 @@ use serde_json::Value;
 
 use super::Case;
 
-/// The four kinds of manifest.
-pub const MANIFESTS: [&str; 4] = ["Consortium", "Agency", "Group", "Node"];
+/// The kinds of manifest.
+pub const MANIFESTS: [&str; 5] = ["Consortium", "Agency", "Group", "Node", "Bridge"];
 
 /// Singular, plural, group, version and kind.
-const KINDS: [[&str; 5]; 14] = [
+const KINDS: [[&str; 5]; 15] = [
     ["consortium", "consortiums", "althing.dev", "v1alpha1", "Consortium"],
     ["agency", "agencies", "althing.dev", "v1alpha1", "Agency"],
     ["ledgergroup", "ledgergroups", "althing.dev", "v1alpha1", "Group"],
     ["ledgernode", "ledgernodes", "althing.dev", "v1alpha1", "Node"],
+    ["bridge", "bridges", "althing.dev", "v1alpha1", "Bridge"],
     ["configmap", "configmaps", "", "v1", "ConfigMap"],
     [
         "persistentvolumeclaim",

@@ -10,11 +10,12 @@ use serde_json::{Map, Value};
 use crate::cluster::{Case, MANIFESTS};
 
 /// Every kind a namespace of ours holds, but for pods, events and what the cluster derives from them.
-const KINDS: [&str; 12] = [
+const KINDS: [&str; 13] = [
     "consortiums",
     "agencies",
     "ledgergroups",
     "ledgernodes",
+    "bridges",
     "secrets",
     "configmaps",
     "services",

@@ -37,10 +37,14 @@ pub async fn definitions(case: &Case) -> anyhow::Result<()> {
         case.kubectl(&["apply", "--server-side", "--force-conflicts", "-f", &folder])
             .await?;
     }
-    let kinds =
-        ["consortiums", "agencies", "ledgergroups", "ledgernodes"].map(|plural| format!("crd/{plural}.althing.dev"));
-    let mut wait = vec!["wait", "--for=condition=Established", "--timeout=170s"];
-    wait.extend(kinds.iter().map(String::as_str));
+    let definitions = repository().join("crds/manifests");
+    let wait = [
+        "wait",
+        "--for=condition=Established",
+        "--timeout=170s",
+        "-f",
+        &definitions.to_string_lossy(),
+    ];
     case.kubectl(&wait).await?;
     defined.insert(cluster);
     Ok(())

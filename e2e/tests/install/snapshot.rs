@@ -10,7 +10,7 @@ use serde_json::{Map, Value, json};
 use crate::site::Site;
 
 /// The kinds to compare. Pods are omitted because their StatefulSets determine them.
-const KINDS: &str = "consortiums,agencies,ledgergroups,ledgernodes,secrets,configmaps,services,serviceaccounts,\
+const KINDS: &str = "consortiums,agencies,ledgergroups,ledgernodes,bridges,secrets,configmaps,services,serviceaccounts,\
                      persistentvolumeclaims,statefulsets,poddisruptionbudgets,networkpolicies";
 /// Objects that Kubernetes creates in every namespace.
 const OF_EVERY_NAMESPACE: [&str; 2] = ["ConfigMap kube-root-ca.crt", "ServiceAccount default"];

@@ -92,7 +92,7 @@ impl Failure<'_> {
             Self::Pod(error) => labels("Pod", error.reason()),
             Self::Status(error) => labels("Status", error.reason()),
             Self::ForbiddenNamespace => labels("Namespace", "Forbidden"),
-            Self::UnreadableManifest(kind) => labels(&format!("{kind:?}"), "Unreadable"),
+            Self::UnreadableManifest(kind) => labels(&kind.to_string(), "Unreadable"),
             Self::UnsentVote => labels("Vote", "Unsent"),
             Self::Panic => labels("Namespace", "Panic"),
         }

@@ -24,23 +24,10 @@ const NAME: &str = "up to 63 letters, digits, '-', '_' and '.', with a letter or
 
 /// The template of an object over those that it inherits. One that is refused adds nothing.
 pub fn inherited(manifests: &NamespaceManifests, object: &ObjectRef) -> Template {
-    let (agency, node) = match object {
-        ObjectRef::Node(name) => {
-            let node = manifests.nodes.get(name).map(|node| &node.spec);
-            (node.map(|node| node.agency.as_str()), node)
-        }
-        ObjectRef::Agency(name) => (Some(name.as_str()), None),
-        ObjectRef::Consortium(_) | ObjectRef::Group(_) => (None, None),
-    };
-    let layers = [
-        manifests
-            .consortium_of(object)
-            .and_then(|name| manifests.consortiums.get(&name)?.spec.template.as_ref()),
-        agency.and_then(|name| manifests.agencies.get(name)?.spec.template.as_ref()),
-        node.and_then(|node| node.template.as_ref()),
-    ];
-    let layers = layers.into_iter().filter(|layer| check(*layer).is_ok());
-    layers.flatten().cloned().fold(Template::default(), merge)
+    let lineage = manifests.lineage(object);
+    let layers: Vec<_> = lineage.filter_map(|it| manifests.get(&it)?.template()).collect();
+    let layers = layers.into_iter().rev().filter(|layer| check(Some(layer)).is_ok());
+    layers.cloned().fold(Template::default(), merge)
 }
 
 fn merge(base: Template, layer: Template) -> Template {

@@ -4,6 +4,8 @@
 //! strictness and a plainer sentence: file, document, object, field, what was found, what is accepted. Unknown fields are
 //! refused, references are not followed yet.
 
+mod declared;
+mod objects;
 mod read;
 mod schema;
 mod secret;
@@ -11,16 +13,14 @@ pub mod status;
 
 use std::collections::BTreeMap;
 
-use althing_crds::v1alpha1::{Agency, Consortium, Group, Node};
-use kube_core::ObjectMeta;
-
+pub use declared::Declared;
+pub use objects::{Manifest, NamespaceManifests, Object};
 pub(crate) use read::read_spec;
 pub use read::{SourceFile, read};
 pub use schema::FieldError;
 pub use secret::Secret;
 
-use crate::name::{AgencyName, ConsortiumName, GroupName, Namespace, NodeName};
-use crate::status::ObjectRef;
+use crate::name::Namespace;
 
 /// Bytes one manifest file may have.
 pub const FILE_BYTES_MAX: usize = 4 * 1024 * 1024;
@@ -34,58 +34,6 @@ pub struct Manifests {
     pub namespaces: BTreeMap<Namespace, NamespaceManifests>,
     /// The Secrets for `althing up`, by namespace and name. Planning never sees them.
     pub secrets: BTreeMap<(Namespace, String), Secret>,
-}
-
-/// The objects of one namespace, by kind and name.
-#[derive(Clone, Debug, PartialEq)]
-pub struct NamespaceManifests {
-    pub namespace: Namespace,
-    pub consortiums: BTreeMap<ConsortiumName, Consortium>,
-    pub agencies: BTreeMap<AgencyName, Agency>,
-    pub groups: BTreeMap<GroupName, Group>,
-    pub nodes: BTreeMap<NodeName, Node>,
-}
-
-impl NamespaceManifests {
-    /// A namespace without objects.
-    pub const fn new(namespace: Namespace) -> Self {
-        Self {
-            namespace,
-            consortiums: BTreeMap::new(),
-            agencies: BTreeMap::new(),
-            groups: BTreeMap::new(),
-            nodes: BTreeMap::new(),
-        }
-    }
-
-    /// Whether it has no object.
-    pub fn is_empty(&self) -> bool {
-        self.consortiums.is_empty() && self.agencies.is_empty() && self.groups.is_empty() && self.nodes.is_empty()
-    }
-
-    /// The metadata of an object; none when it is not here.
-    pub fn metadata(&self, object: &ObjectRef) -> Option<&ObjectMeta> {
-        match object {
-            ObjectRef::Consortium(name) => self.consortiums.get(name).map(|object| &object.metadata),
-            ObjectRef::Agency(name) => self.agencies.get(name).map(|object| &object.metadata),
-            ObjectRef::Group(name) => self.groups.get(name).map(|object| &object.metadata),
-            ObjectRef::Node(name) => self.nodes.get(name).map(|object| &object.metadata),
-        }
-    }
-
-    /// The consortium an object belongs to, as its manifest or its agency's names it, whether that is here or not.
-    pub fn consortium_of(&self, object: &ObjectRef) -> Option<ConsortiumName> {
-        let named = match object {
-            ObjectRef::Consortium(name) => return Some(name.clone()),
-            ObjectRef::Agency(name) => &self.agencies.get(name)?.spec.consortium,
-            ObjectRef::Group(name) => &self.groups.get(name)?.spec.consortium,
-            ObjectRef::Node(name) => {
-                let agency = self.nodes.get(name)?.spec.agency.as_str();
-                &self.agencies.get(agency)?.spec.consortium
-            }
-        };
-        ConsortiumName::new(named.as_str()).ok()
-    }
 }
 
 /// A fault and its location in a manifest.

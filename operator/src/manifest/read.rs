@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
-use althing_crds::API_VERSION;
-use althing_crds::v1alpha1::{Agency, Consortium, Group, Node};
+use althing_crds::{API_VERSION, Kind};
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube_core::cel::{CompiledSchema, ValidationErrors, Validator, compile_schema};
 use serde::Serialize;
@@ -12,8 +11,10 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::schema::{FieldError, check};
-use super::{DOCUMENTS_MAX, FILE_BYTES_MAX, ManifestError, ManifestFault, Manifests, NamespaceManifests, Secret};
-use crate::name::{AgencyName, ConsortiumName, GroupName, NameError, Namespace, NodeName};
+use super::{
+    DOCUMENTS_MAX, FILE_BYTES_MAX, Manifest, ManifestError, ManifestFault, Manifests, NamespaceManifests, Secret,
+};
+use crate::name::{NameError, Namespace};
 
 /// One file of manifests.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -171,7 +172,8 @@ impl Reader<'_> {
             self.manifests.secrets.insert(key, secret);
             return Ok(());
         }
-        let Some((schema, rules)) = schemas().get(&kind_name).zip(rules().get(kind_name.as_str())) else {
+        let definition = schemas().get(&kind_name).zip(rules().get(kind_name.as_str()));
+        let Some((kind, (schema, rules))) = Kind::named(&kind_name).zip(definition) else {
             return Ok(());
         };
         // Only the operator writes a status.
@@ -189,7 +191,7 @@ impl Reader<'_> {
             .validate_compiled(rules, &value, None)
             .map_err(rule_faults)?;
         self.once(location, &namespace, object)?;
-        insert(self.namespace(namespace), &kind_name, value).map_err(|fault| vec![fault])
+        insert(self.namespace(namespace), kind, value).map_err(|fault| vec![fault])
     }
 
     fn once(
@@ -239,13 +241,10 @@ fn kind_of(value: &Value) -> Result<String, FieldError> {
     let kind = value.get("kind").and_then(Value::as_str).unwrap_or_default();
     let accepted = match kind {
         "Namespace" | "Secret" => "v1",
-        "Consortium" | "Agency" | "Group" | "Node" => API_VERSION,
+        _ if Kind::named(kind).is_some() => API_VERSION,
         _ => {
-            return Err(fault(
-                "kind",
-                value.get("kind"),
-                "Consortium, Agency, Group, Node, Namespace, Secret",
-            ));
+            let accepted = format!("{}, Namespace, Secret", Kind::list());
+            return Err(fault("kind", value.get("kind"), &accepted));
         }
     };
     if value.get("apiVersion").and_then(Value::as_str) == Some(accepted) {
@@ -326,41 +325,12 @@ fn name_fault(field: &str, error: &NameError) -> FieldError {
     }
 }
 
-fn insert(namespace: &mut NamespaceManifests, kind: &str, value: Value) -> Result<(), ManifestFault> {
-    let name = value
-        .pointer("/metadata/name")
-        .and_then(Value::as_str)
-        .unwrap_or_default()
-        .to_owned();
-    let named = |error: NameError| ManifestFault::from(name_fault("/metadata/name", &error));
-    match kind {
-        "Consortium" => {
-            namespace
-                .consortiums
-                .insert(ConsortiumName::new(name).map_err(named)?, typed::<Consortium>(value)?);
-        }
-        "Agency" => {
-            namespace
-                .agencies
-                .insert(AgencyName::new(name).map_err(named)?, typed::<Agency>(value)?);
-        }
-        "Group" => {
-            namespace
-                .groups
-                .insert(GroupName::new(name).map_err(named)?, typed::<Group>(value)?);
-        }
-        _ => {
-            namespace
-                .nodes
-                .insert(NodeName::new(name).map_err(named)?, typed::<Node>(value)?);
-        }
-    }
-    Ok(())
-}
-
-/// The schema has passed, so what fails here is a part the schema does not describe.
-fn typed<T: DeserializeOwned>(value: Value) -> Result<T, ManifestFault> {
-    serde_json::from_value(value).map_err(|error| ManifestFault::Yaml(error.to_string()))
+fn insert(namespace: &mut NamespaceManifests, kind: Kind, value: Value) -> Result<(), ManifestFault> {
+    // The schema has passed, so what fails here is a part the schema does not describe.
+    let manifest = Manifest::parse(kind, value).map_err(|error| ManifestFault::Yaml(error.to_string()))?;
+    let name = manifest.metadata().name.clone().unwrap_or_default();
+    let inserted = namespace.insert(&name, manifest).map(drop);
+    inserted.map_err(|error| name_fault("/metadata/name", &error).into())
 }
 
 /// The first line gives the error and its position; the rest is a source excerpt.

@@ -8,11 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::DeletionPolicy;
 use jiff::Timestamp;
-use serde::Serialize;
 
 use crate::controller::agency::Orders;
 use crate::controller::{Context, Hold, Outcome};
-use crate::manifest::{NamespaceManifests, read_spec};
+use crate::manifest::NamespaceManifests;
 use crate::pipeline::outcomes::Outcomes;
 use crate::plan::{Observed, Placement};
 use crate::status::{ObjectRef, Obstacle, Reason};
@@ -111,20 +110,13 @@ fn holds(outcomes: &Outcomes) -> impl Iterator<Item = (ObjectRef, Option<Hold>)>
 
 /// Replaces an object's spec with the accepted one. Returns `None`, and changes nothing, if the record is invalid.
 fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &ObjectRef) -> Option<()> {
-    let (kind, text) = (object.kind(), observed.accepted.get(object)?);
-    match object {
-        ObjectRef::Consortium(name) => manifests.consortiums.get_mut(name)?.spec = read_spec(kind, text)?,
-        ObjectRef::Agency(name) => manifests.agencies.get_mut(name)?.spec = read_spec(kind, text)?,
-        ObjectRef::Group(name) => manifests.groups.get_mut(name)?.spec = read_spec(kind, text)?,
-        ObjectRef::Node(name) => {
-            let spec = &mut manifests.nodes.get_mut(name)?.spec;
-            let written = spec.deletion_policy;
-            *spec = read_spec(kind, text)?;
-            // A request to retain the key and the ledger applies even if the rest of the manifest is invalid.
-            if written != Some(DeletionPolicy::Delete) {
-                spec.deletion_policy = written;
-            }
-        }
+    let written = manifests.nodes.get(object.name()).map(|node| node.spec.deletion_policy);
+    manifests
+        .get_mut(object)?
+        .restore_spec(observed.accepted.get(object)?)?;
+    // A request to retain the key and the ledger applies even if the rest of the manifest is invalid.
+    if let (ObjectRef::Node(name), Some(written @ (None | Some(DeletionPolicy::Retain)))) = (object, written) {
+        manifests.nodes.get_mut(name)?.spec.deletion_policy = written;
     }
     Some(())
 }
@@ -143,20 +135,5 @@ pub(crate) fn accepted(ctx: &Context<'_>, outcomes: &Outcomes) -> BTreeMap<Objec
 
 /// The spec as it is recorded; none of an object that needs no record.
 fn spec_of(manifests: &NamespaceManifests, object: &ObjectRef) -> Option<String> {
-    fn text(spec: &impl Serialize) -> Option<String> {
-        // Through a value, whose keys are in order: equal specs are equal texts.
-        Some(serde_json::to_value(spec).ok()?.to_string())
-    }
-    match object {
-        ObjectRef::Consortium(name) => text(&manifests.consortiums.get(name)?.spec),
-        ObjectRef::Agency(name) => {
-            let agency = manifests.agencies.get(name)?;
-            agency.spec.external.is_none().then(|| text(&agency.spec))?
-        }
-        ObjectRef::Group(name) => text(&manifests.groups.get(name)?.spec),
-        ObjectRef::Node(name) => {
-            let node = manifests.nodes.get(name)?;
-            node.spec.external.is_none().then(|| text(&node.spec))?
-        }
-    }
+    manifests.get(object).filter(|it| !it.is_external())?.spec_text()
 }

@@ -5,9 +5,7 @@ use std::collections::BTreeMap;
 use althing_crds::v1alpha1::{AgencyTrust, SignedWishes, WishedSeat};
 use althing_operator::governance::{Change, Stage};
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::manifest::status::{
-    is_current, outdated, read_agency, read_consortium, read_group, read_node, status_body,
-};
+use althing_operator::manifest::status::{is_current, outdated, read, status_body};
 use althing_operator::name::{AgencyName, GroupName};
 use althing_operator::status::{
     Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Progress, Reason, StatusFacts, conditions,
@@ -23,31 +21,11 @@ use crate::support::{MemoryEdge, cases, changed, namespace_of, node, now, sample
 
 /// Puts a status body where the API server would.
 fn write(manifests: &mut NamespaceManifests, object: &ObjectRef, body: &Value) {
-    let status = body["status"].clone();
-    match object {
-        ObjectRef::Consortium(name) => {
-            manifests.consortiums.get_mut(name).unwrap().status = Some(serde_json::from_value(status).unwrap());
-        }
-        ObjectRef::Agency(name) => {
-            manifests.agencies.get_mut(name).unwrap().status = Some(serde_json::from_value(status).unwrap());
-        }
-        ObjectRef::Group(name) => {
-            manifests.groups.get_mut(name).unwrap().status = Some(serde_json::from_value(status).unwrap());
-        }
-        ObjectRef::Node(name) => {
-            manifests.nodes.get_mut(name).unwrap().status = Some(serde_json::from_value(status).unwrap());
-        }
-    }
+    manifests.get_mut(object).unwrap().set_status(body["status"].clone());
 }
 
 fn read_back(manifests: &NamespaceManifests, object: &ObjectRef) -> ObjectStatus {
-    match object {
-        ObjectRef::Consortium(name) => read_consortium(&manifests.consortiums[name]),
-        ObjectRef::Agency(name) => read_agency(&manifests.agencies[name]),
-        ObjectRef::Group(name) => read_group(&manifests.groups[name]),
-        ObjectRef::Node(name) => read_node(&manifests.nodes[name]),
-    }
-    .unwrap()
+    read(manifests, object).unwrap()
 }
 
 /// The sample as an API server holds it, and the statuses that its last plan gave it.
@@ -153,7 +131,8 @@ fn status_reader_skips_invalid_values() {
         condition("Stalled", "Perhaps", "Done"),
         condition("Ready", "True", "BecauseISaySo"),
     ];
-    let read = read_node(object).unwrap();
+    let node_0 = ObjectRef::Node(node("node-0"));
+    let read = read_back(&manifests, &node_0);
     assert_eq!(read.facts.node_id, None);
     assert_eq!(read.facts.groups, [GroupName::new("group-1").unwrap()]);
     let [ready] = read.conditions.as_slice() else {
@@ -164,8 +143,8 @@ fn status_reader_skips_invalid_values() {
         (ConditionType::Ready, ConditionStatus::True, Reason::NotObserved)
     );
     assert_eq!(ready.last_transition_time, "2026-01-01T00:00:00Z".parse().unwrap());
-    object.status = None;
-    assert_eq!(read_node(object), None);
+    manifests.nodes.get_mut(&node("node-0")).unwrap().status = None;
+    assert_eq!(althing_operator::manifest::status::read(&manifests, &node_0), None);
 }
 
 #[test]
@@ -322,6 +301,7 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
             let (certificate, fingerprint, request) = texts;
             let (account, hash, faults, until, changes) = numbers;
             let all = StatusFacts {
+                signers: vec![],
                 store: Some(althing_crds::v1alpha1::NodeStoreStatus {
                     engine: None,
                     phase: althing_crds::v1alpha1::StorePhase::MovingOut,
@@ -452,6 +432,10 @@ fn only(object: &ObjectRef, all: StatusFacts) -> StatusFacts {
             faults_tolerated: all.faults_tolerated,
             attestations: all.attestations,
             wishes: all.wishes,
+            ..none
+        },
+        ObjectRef::Bridge(_) => StatusFacts {
+            signers: all.signers,
             ..none
         },
         ObjectRef::Node(_) => StatusFacts {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use althing_cli::metrics::RECOVERY_REFUSED;
 use althing_cli::scene::Answers;
+use althing_crds::Kind;
 use althing_crds::v1alpha1::Group;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{GroupName, NodeName};
@@ -123,7 +124,7 @@ fn describe_healthy(manifests: &NamespaceManifests, subject: &Subject) -> String
                 _ => "ready and in sync; nothing is in its way".to_owned(),
             }
         }
-        ObjectRef::Consortium(_) | ObjectRef::Agency(_) => "ready; nothing is in its way".to_owned(),
+        _ => "ready; nothing is in its way".to_owned(),
     }
 }
 
@@ -162,7 +163,7 @@ impl EvidenceContext<'_> {
         match subject {
             ObjectRef::Node(name) => lines.extend(self.node(name)),
             ObjectRef::Group(name) => lines.extend(self.refused_recoveries(name)),
-            ObjectRef::Consortium(_) | ObjectRef::Agency(_) => {}
+            _ => {}
         }
         lines.extend(
             self.dependencies(subject, state)
@@ -192,40 +193,20 @@ impl EvidenceContext<'_> {
     /// Referenced objects that do not exist in the namespace.
     fn missing_references(&self, subject: &Subject, state: &ObjectState) -> Vec<String> {
         let manifests = &self.snapshot.manifests;
-        let consortium = |name: &str| (!manifests.consortiums.contains_key(name)).then(|| format!("Consortium/{name}"));
-        let agency = |name: &str| (!manifests.agencies.contains_key(name)).then(|| format!("Agency/{name}"));
-        let node = |name: &str| (!manifests.nodes.contains_key(name)).then(|| format!("Node/{name}"));
-        let missing: Vec<String> = match subject {
-            ObjectRef::Consortium(_) => vec![],
-            ObjectRef::Agency(name) => manifests
-                .agencies
-                .get(name)
-                .and_then(|it| consortium(&it.spec.consortium))
-                .into_iter()
-                .collect(),
-            ObjectRef::Node(name) => manifests
-                .nodes
-                .get(name)
-                .and_then(|it| agency(&it.spec.agency))
-                .into_iter()
-                .collect(),
-            ObjectRef::Group(name) => manifests.groups.get(name).map_or_else(Vec::new, |group| {
-                let spec = &group.spec;
-                let seats = spec.genesis.committee.iter().flat_map(|committee| &committee.seats);
-                let seats = seats.filter_map(|seat| agency(&seat.agency));
-                let sealers = spec.genesis.sealers.iter().filter_map(|sealer| node(sealer));
-                // Founders may leave once the genesis is recorded.
-                let are_needed = state.reason.as_deref() == Some(Reason::ReferenceMissing.as_str());
-                consortium(&spec.consortium)
-                    .into_iter()
-                    .chain(seats.chain(sealers).filter(|_| are_needed))
-                    .collect()
-            }),
-        };
-        let namespace = &manifests.namespace;
-        missing
-            .into_iter()
-            .map(|name| format!("{name} is not in namespace {namespace}"))
+        let mut needed = manifests.get(subject).map(|it| it.references()).unwrap_or_default();
+        // Founders may leave once the genesis is recorded.
+        if let ObjectRef::Group(name) = subject
+            && let Some(genesis) = manifests.groups.get(name).map(|it| &it.spec.genesis)
+            && state.reason.as_deref() == Some(Reason::ReferenceMissing.as_str())
+        {
+            let seats = genesis.committee.iter().flat_map(|committee| &committee.seats);
+            needed.extend(seats.map(|seat| (Kind::Agency, seat.agency.as_str())));
+            needed.extend(genesis.sealers.iter().map(|sealer| (Kind::Node, sealer.as_str())));
+        }
+        let needed = needed.into_iter().filter_map(|(kind, name)| ObjectRef::of(kind, name));
+        needed
+            .filter(|object| manifests.get(object).is_none())
+            .map(|object| format!("{object} is not in namespace {}", manifests.namespace))
             .collect()
     }
 

@@ -1,7 +1,7 @@
 //! Which object is meant.
 
+use althing_crds::Kind;
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use althing_operator::status::ObjectRef;
 use anyhow::bail;
 
@@ -12,42 +12,19 @@ use crate::target::Scope;
 /// One object of a namespace.
 pub(crate) type Subject = ObjectRef;
 
-/// The lower-case names that kubectl accepts for each kind.
-const KINDS: [(&str, &[&str]); 4] = [
-    ("Consortium", &["consortium", "consortiums", "csm"]),
-    ("Agency", &["agency", "agencies", "agcy"]),
-    ("Group", &["group", "ledgergroup", "ledgergroups", "lgroup"]),
-    ("Node", &["node", "ledgernode", "ledgernodes", "lnode"]),
-];
-
-/// Every object, in the order Consortium, Agency, Group, Node.
+/// Every object, in the order of the kinds.
 pub(crate) fn subjects(manifests: &NamespaceManifests) -> Vec<Subject> {
-    let consortiums = manifests.consortiums.keys().cloned().map(ObjectRef::Consortium);
-    let agencies = manifests.agencies.keys().cloned().map(ObjectRef::Agency);
-    let groups = manifests.groups.keys().cloned().map(ObjectRef::Group);
-    let nodes = manifests.nodes.keys().cloned().map(ObjectRef::Node);
-    consortiums.chain(agencies).chain(groups).chain(nodes).collect()
+    manifests.objects().map(|(object, _)| object).collect()
 }
 
 /// `None` if the object does not exist.
 pub(crate) fn state_of(manifests: &NamespaceManifests, subject: &Subject) -> Option<ObjectState> {
-    macro_rules! state_of {
-        ($objects:ident, $name:expr) => {{
-            let object = manifests.$objects.get($name)?;
-            let status = object.status.as_ref();
-            state(
-                object.metadata.generation,
-                status.and_then(|status| status.observed_generation),
-                status.map(|status| status.conditions.as_slice()).unwrap_or_default(),
-            )
-        }};
-    }
-    Some(match subject {
-        ObjectRef::Consortium(name) => state_of!(consortiums, name),
-        ObjectRef::Agency(name) => state_of!(agencies, name),
-        ObjectRef::Group(name) => state_of!(groups, name),
-        ObjectRef::Node(name) => state_of!(nodes, name),
-    })
+    let it = manifests.get(subject)?;
+    Some(state(
+        it.metadata().generation,
+        it.observed_generation(),
+        it.conditions(),
+    ))
 }
 
 /// The objects meant by `KIND/NAME` or `NAME`, in every namespace that has one.
@@ -61,26 +38,8 @@ pub(crate) fn find<'a>(
         None => (None, text),
     };
     let matching = |manifests: &NamespaceManifests| -> Vec<Subject> {
-        let candidates = [
-            ConsortiumName::new(name)
-                .ok()
-                .filter(|name| manifests.consortiums.contains_key(name))
-                .map(ObjectRef::Consortium),
-            AgencyName::new(name)
-                .ok()
-                .filter(|name| manifests.agencies.contains_key(name))
-                .map(ObjectRef::Agency),
-            GroupName::new(name)
-                .ok()
-                .filter(|name| manifests.groups.contains_key(name))
-                .map(ObjectRef::Group),
-            NodeName::new(name)
-                .ok()
-                .filter(|name| manifests.nodes.contains_key(name))
-                .map(ObjectRef::Node),
-        ];
-        let of_kind = |subject: &Subject| kind.is_none_or(|kind| subject.kind() == kind);
-        candidates.into_iter().flatten().filter(of_kind).collect()
+        let is_meant = |it: &Subject| it.name() == name && kind.is_none_or(|kind| it.kind() == kind);
+        subjects(manifests).into_iter().filter(is_meant).collect()
     };
     let found: Vec<_> = snapshot
         .iter()
@@ -102,9 +61,18 @@ fn kind_named(text: &str) -> anyhow::Result<&'static str> {
     let lower = text.to_lowercase();
     // kubectl's `-o name` writes `ledgernode.althing.dev/node-0`.
     let lower = lower.strip_suffix(".althing.dev").unwrap_or(&lower);
-    match KINDS.iter().find(|(_, names)| names.contains(&lower)) {
-        Some((kind, _)) => Ok(*kind),
-        None => bail!("{text:?} is no kind; accepted are consortium, agency, group, node"),
+    let is_called = |kind: &&Kind| {
+        let names = kind.definition().spec.names;
+        let words = [names.kind.to_lowercase(), names.plural]
+            .into_iter()
+            .chain(names.singular);
+        words
+            .chain(names.short_names.unwrap_or_default())
+            .any(|word| word == lower)
+    };
+    match Kind::ALL.iter().find(is_called) {
+        Some(kind) => Ok(kind.as_str()),
+        None => bail!("{text:?} is no kind; accepted are {}", Kind::list().to_lowercase()),
     }
 }
 

@@ -11,10 +11,10 @@ metadata:
     app.kubernetes.io/part-of: althing
 rules:
   - apiGroups: [althing.dev]
-    resources: [agencies, consortiums, ledgergroups, ledgernodes]
+    resources: [agencies, bridges, consortiums, ledgergroups, ledgernodes]
     verbs: [get, list, watch]
   - apiGroups: [althing.dev]
-    resources: [agencies/status, consortiums/status, ledgergroups/status, ledgernodes/status]
+    resources: [agencies/status, bridges/status, consortiums/status, ledgergroups/status, ledgernodes/status]
     verbs: [patch]
   - apiGroups: [""]
     resources: [configmaps, persistentvolumeclaims, secrets, serviceaccounts, services]

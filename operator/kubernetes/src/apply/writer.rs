@@ -5,6 +5,7 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use althing_operator::manifest::Manifest;
 use k8s_openapi::api::core::v1::{Pod, ResourceQuota, Secret};
 use kube::api::{DeleteParams, GetParams, ListParams, Patch, PatchParams, PostParams, Preconditions};
 use kube::core::{ApiResource, DynamicObject, PartialObjectMeta, Request};
@@ -36,11 +37,17 @@ pub struct Target {
 impl Target {
     /// Of a kind.
     pub fn of(kind: Kind) -> Self {
+        let plural_of_manifest;
         let (group, version, name, plural) = match kind {
-            Kind::Consortium => (althing_crds::GROUP, althing_crds::VERSION, "Consortium", "consortiums"),
-            Kind::Agency => (althing_crds::GROUP, althing_crds::VERSION, "Agency", "agencies"),
-            Kind::Group => (althing_crds::GROUP, althing_crds::VERSION, "Group", "ledgergroups"),
-            Kind::Node => (althing_crds::GROUP, althing_crds::VERSION, "Node", "ledgernodes"),
+            Kind::Manifest(kind) => {
+                plural_of_manifest = kind.plural();
+                (
+                    althing_crds::GROUP,
+                    althing_crds::VERSION,
+                    kind.as_str(),
+                    &*plural_of_manifest,
+                )
+            }
             Kind::Child(child) => (child.group(), child.version(), child.kind(), child.plural()),
             Kind::Secret => ("", "v1", "Secret", "secrets"),
             Kind::Pod => ("", "v1", "Pod", "pods"),
@@ -435,10 +442,7 @@ fn entry_of(kind: Kind, mut object: DynamicObject) -> Option<Entry> {
     object.metadata.managed_fields = None;
     let metadata = object.metadata.clone();
     let item = match kind {
-        Kind::Consortium => Item::Consortium(Ok(Box::new(typed(&object)?))),
-        Kind::Agency => Item::Agency(Ok(Box::new(typed(&object)?))),
-        Kind::Group => Item::Group(Ok(Box::new(typed(&object)?))),
-        Kind::Node => Item::Node(Ok(Box::new(typed(&object)?))),
+        Kind::Manifest(kind) => Item::Manifest(Manifest::parse(kind, serde_json::to_value(object).ok()?).ok()?),
         Kind::Child(child) => {
             let facts = match child {
                 ChildKind::StatefulSet => Some(ObservedStatefulSet::of(&typed(&object)?)),

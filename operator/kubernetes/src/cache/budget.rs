@@ -3,12 +3,11 @@
 
 use std::collections::BTreeMap;
 
-use althing_crds::v1alpha1::{ConsortiumSpec, Template};
-use althing_operator::manifest::NamespaceManifests;
+use althing_crds::v1alpha1::ConsortiumSpec;
+use althing_operator::manifest::{Manifest, NamespaceManifests, Object};
 use althing_operator::plan::cost;
-use serde::Serialize;
 
-use super::{Item, Kind, Manifest, NamespaceObjects};
+use super::{Item, NamespaceObjects};
 use crate::child::{Child, ChildKind};
 
 /// The least that an object counts, so that the budget bounds their number too.
@@ -89,14 +88,7 @@ impl MemoryBudget {
     /// Checks manifests with specs from records. A tenant can write those, and the cache has counted only their text.
     pub fn covers_restored(self, manifests: &NamespaceManifests) -> bool {
         let consortiums = manifests.consortiums.values();
-        let agencies = manifests.agencies.values().filter(|it| it.spec.external.is_none());
-        let nodes = manifests.nodes.values().filter(|it| it.spec.external.is_none());
-        let templates = consortiums
-            .clone()
-            .map(|it| (Kind::Consortium, &it.spec.template))
-            .chain(agencies.map(|it| (Kind::Agency, &it.spec.template)))
-            .chain(nodes.map(|it| (Kind::Node, &it.spec.template)));
-        template_copies(templates) <= self.0
+        template_copies(manifests.objects().map(|(_, it)| it)) <= self.0
             && self.covers(consortiums.map(|it| older_chain_keys(&it.spec) * MANIFEST_BYTES))
     }
 
@@ -110,7 +102,7 @@ impl MemoryBudget {
                 ));
             }
         }
-        if template_copies(templates(objects)) > self.0 {
+        if template_copies(manifests(objects)) > self.0 {
             return Some(format!(
                 "the namespace is not reconciled: the copies of spec.template on its objects would exceed {} MiB. Shorten it",
                 self.0 >> 20
@@ -136,22 +128,19 @@ impl MemoryBudget {
     }
 }
 
-/// The templates of the manifests that have children.
-fn templates(objects: &NamespaceObjects) -> impl Iterator<Item = (Kind, &Option<Template>)> {
+fn manifests(objects: &NamespaceObjects) -> impl Iterator<Item = &dyn Object> {
     objects.values().filter_map(|entry| match &entry.item {
-        Item::Consortium(Ok(it)) => Some((Kind::Consortium, &it.spec.template)),
-        Item::Agency(Ok(it)) if it.spec.external.is_none() => Some((Kind::Agency, &it.spec.template)),
-        Item::Node(Ok(it)) if it.spec.external.is_none() => Some((Kind::Node, &it.spec.template)),
+        Item::Manifest(manifest) => Some(&**manifest),
         _ => None,
     })
 }
 
 /// An estimate. The plan and the keys hold copies before any child is counted.
-fn template_copies<'a>(templates: impl Iterator<Item = (Kind, &'a Option<Template>)>) -> usize {
+fn template_copies<'a>(objects: impl Iterator<Item = &'a dyn Object>) -> usize {
     let (mut largest, mut owners) = (BTreeMap::new(), 0);
-    for (kind, template) in templates {
+    for object in objects.filter(|it| !it.is_external()) {
         owners += 1;
-        let Some(it) = template else { continue };
+        let Some(it) = object.template() else { continue };
         let pairs = it.labels.iter().chain(&it.annotations);
         let metadata: usize = pairs.map(|(key, value)| key.len() + value.len()).sum();
         let placement = serde_json::to_string(&(
@@ -160,7 +149,7 @@ fn template_copies<'a>(templates: impl Iterator<Item = (Kind, &'a Option<Templat
             &it.priority_class_name,
             &it.image_pull_secrets,
         ));
-        let of_kind: &mut usize = largest.entry(kind).or_default();
+        let of_kind: &mut usize = largest.entry(object.kind()).or_default();
         *of_kind = (CHILDREN * metadata + placement.map_or(0, |text| cost::cached(&text))).max(*of_kind);
     }
     largest.values().sum::<usize>() * owners
@@ -175,18 +164,16 @@ fn older_chain_keys(spec: &ConsortiumSpec) -> usize {
 
 /// The part of the budget that an object takes.
 pub(super) fn bytes_of(item: &Item) -> usize {
-    fn of(manifest: &Manifest<impl Serialize>) -> usize {
-        serde_json::to_string(manifest)
-            .map_or(0, |text| cost::cached(&text))
-            .max(MANIFEST_BYTES)
-    }
     let bytes = match item {
-        Item::Consortium(manifest) => {
-            of(manifest) + manifest.as_ref().map_or(0, |it| older_chain_keys(&it.spec)) * MANIFEST_BYTES
+        Item::Manifest(manifest) => {
+            let older_keys = match manifest {
+                Manifest::Consortium(it) => older_chain_keys(&it.spec),
+                _ => 0,
+            };
+            let text = serde_json::to_string(manifest).unwrap_or_default();
+            cost::cached(&text).max(MANIFEST_BYTES) + older_keys * MANIFEST_BYTES
         }
-        Item::Agency(manifest) => of(manifest),
-        Item::Group(manifest) => of(manifest),
-        Item::Node(manifest) => of(manifest),
+        Item::SkippedManifest(_, why) => cost::cached(why).max(MANIFEST_BYTES),
         Item::Child(_, text, _) => cost::cached(text),
         Item::Secret(_) | Item::Pod(_) | Item::Warning(..) | Item::Dropped(_) | Item::Unreadable(..) => {
             cost::cached(&format!("{item:?}"))
@@ -233,7 +220,7 @@ mod tests {
     /// The Groups, and the children of the last plan.
     fn cached(fixture: &Fixture) -> NamespaceObjects {
         let groups = fixture.manifests.groups.iter();
-        let groups = groups.map(|(name, it)| (name.to_string(), Item::Group(Ok(Box::new(it.clone())))));
+        let groups = groups.map(|(name, it)| (name.to_string(), Item::Manifest(it.clone().into())));
         let children = fixture.children().into_iter().filter(|it| it.kind != ChildKind::Secret);
         let children = children.map(|it| (it.name, Item::Child(it.kind, it.body.to_string().into(), None)));
         let entries = groups.chain(children).map(|(name, item)| {
@@ -321,7 +308,7 @@ mod tests {
         let bytes = |newest: u32| {
             let spec = serde_json::json!({"chainId": 1, "registrar": {"managed": {"keys": [newest]}}});
             let manifest = serde_json::from_value(serde_json::json!({"metadata": {}, "spec": spec}));
-            bytes_of(&Item::Consortium(Ok(manifest.unwrap())))
+            bytes_of(&Item::Manifest(Manifest::Consortium(manifest.unwrap())))
         };
         assert_eq!([1, 999].map(bytes), [MANIFEST_BYTES, 999 * MANIFEST_BYTES]);
     }

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use althing_crds::v1alpha1::{Agency, Consortium, Group, Node};
+use althing_crds::Kind as ManifestKind;
+use althing_operator::manifest::Manifest;
 use althing_operator::name::NodeName;
 use althing_operator::status::ObjectRef;
 use jiff::Timestamp;
@@ -27,10 +28,7 @@ const RESTARTED_AT: &str = "kubectl.kubernetes.io/restartedAt";
 /// The kind of a watched object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Kind {
-    Consortium,
-    Agency,
-    Group,
-    Node,
+    Manifest(ManifestKind),
     /// A child that is compared as a whole.
     Child(ChildKind),
     /// A Secret, by its metadata.
@@ -44,6 +42,7 @@ pub enum Kind {
 impl std::fmt::Display for Kind {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
+            Self::Manifest(kind) => write!(f, "{kind}"),
             Self::Child(kind) => write!(f, "{kind}"),
             Self::Warning(_) => f.write_str("an Event of"),
             kind => write!(f, "{kind:?}"),
@@ -62,25 +61,16 @@ impl From<ChildKind> for Kind {
 
 impl From<&ObjectRef> for Kind {
     fn from(object: &ObjectRef) -> Self {
-        match object {
-            ObjectRef::Consortium(_) => Self::Consortium,
-            ObjectRef::Agency(_) => Self::Agency,
-            ObjectRef::Group(_) => Self::Group,
-            ObjectRef::Node(_) => Self::Node,
-        }
+        Self::Manifest(object.into())
     }
 }
-
-/// A manifest as the API server holds it, or why it cannot be read.
-pub type Manifest<K> = Result<Box<K>, String>;
 
 /// The cached part of an object.
 #[derive(Clone, Debug)]
 pub enum Item {
-    Consortium(Manifest<Consortium>),
-    Agency(Manifest<Agency>),
-    Group(Manifest<Group>),
-    Node(Manifest<Node>),
+    Manifest(Manifest),
+    /// A manifest that cannot be parsed, and why. The rest of its namespace is planned without it.
+    SkippedManifest(ManifestKind, String),
     /// A child: the JSON text of the object, because that is a fraction of its parsed size; of a StatefulSet also what its
     /// controller says.
     Child(ChildKind, Box<str>, Option<ObservedStatefulSet>),
@@ -99,10 +89,7 @@ impl Item {
     /// None for an event: no plan needs it.
     pub(super) fn unreadable(kind: Kind, why: String) -> Option<Self> {
         Some(match kind {
-            Kind::Consortium => Self::Consortium(Err(why)),
-            Kind::Agency => Self::Agency(Err(why)),
-            Kind::Group => Self::Group(Err(why)),
-            Kind::Node => Self::Node(Err(why)),
+            Kind::Manifest(kind) => Self::SkippedManifest(kind, why),
             Kind::Child(_) | Kind::Secret | Kind::Pod => Self::Unreadable(kind, why),
             Kind::Warning(_) => return None,
         })
@@ -143,12 +130,10 @@ impl Entry {
         }
     }
 
-    pub const fn kind(&self) -> Kind {
+    pub fn kind(&self) -> Kind {
         match &self.item {
-            Item::Consortium(_) => Kind::Consortium,
-            Item::Agency(_) => Kind::Agency,
-            Item::Group(_) => Kind::Group,
-            Item::Node(_) => Kind::Node,
+            Item::Manifest(manifest) => Kind::Manifest(manifest.kind()),
+            Item::SkippedManifest(kind, _) => Kind::Manifest(*kind),
             Item::Child(kind, _, _) => Kind::Child(*kind),
             Item::Secret(_) => Kind::Secret,
             Item::Pod(_) => Kind::Pod,
@@ -160,10 +145,7 @@ impl Entry {
     /// Of a manifest that can be read.
     fn metadata(&self) -> Option<&ObjectMeta> {
         match &self.item {
-            Item::Consortium(Ok(manifest)) => Some(&manifest.metadata),
-            Item::Agency(Ok(manifest)) => Some(&manifest.metadata),
-            Item::Group(Ok(manifest)) => Some(&manifest.metadata),
-            Item::Node(Ok(manifest)) => Some(&manifest.metadata),
+            Item::Manifest(manifest) => Some(manifest.metadata()),
             _ => None,
         }
     }

@@ -18,8 +18,7 @@ mod watch;
 
 pub use budget::MemoryBudget;
 pub use item::{
-    Entry, Item, Kind, LogicalTime, Manifest, NamespaceObjects, ObservedPod, ObservedStatefulSet, SecretMetadata,
-    child_entry,
+    Entry, Item, Kind, LogicalTime, NamespaceObjects, ObservedPod, ObservedStatefulSet, SecretMetadata, child_entry,
 };
 pub use list_watch::StoreRestored;
 pub use machine::ObservedMachine;

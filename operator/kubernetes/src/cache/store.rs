@@ -322,7 +322,7 @@ mod tests {
             let object =
                 json!({"apiVersion": "althing.dev/v1alpha1", "kind": "Node", "metadata": metadata, "spec": spec});
             let node: Node = serde_json::from_value(object).unwrap();
-            Entry::of(&node.metadata.clone(), Item::Node(Ok(Box::new(node))))
+            Entry::of(&node.metadata.clone(), Item::Manifest(node.into()))
         };
         let cache = ObjectCache::default();
         cache.put("a", node("10", 1));

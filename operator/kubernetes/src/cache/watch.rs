@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use althing_crds::v1alpha1::{Agency, Consortium, Group, Node};
+use althing_crds::{Kind as ManifestKind, v1alpha1};
+use althing_operator::manifest::Manifest;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{
     ConfigMap, Node as Machine, PersistentVolumeClaim, Pod, Secret, Service, ServiceAccount,
@@ -18,7 +19,7 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tracing::warn;
 
-use super::item::{Entry, Item, Kind, Manifest, ObservedPod, ObservedStatefulSet, SecretMetadata, child_entry};
+use super::item::{Entry, Item, Kind, ObservedPod, ObservedStatefulSet, SecretMetadata, child_entry};
 use super::list_throttle::ListThrottle;
 use super::list_watch::{ListWatch, StoreRestored};
 use super::machine::ObservedMachine;
@@ -114,10 +115,12 @@ struct WatchBuilder {
 
 impl WatchBuilder {
     fn scope(&mut self, scope: Option<&str>) {
-        self.manifests::<Consortium>(scope, Kind::Consortium, Item::Consortium);
-        self.manifests::<Agency>(scope, Kind::Agency, Item::Agency);
-        self.manifests::<Group>(scope, Kind::Group, Item::Group);
-        self.manifests::<Node>(scope, Kind::Node, Item::Node);
+        macro_rules! watch_manifests {
+            ($($kind:ident, $status:ident, $name:ident, $field:ident, $role:literal;)*) => {
+                $(self.manifests::<v1alpha1::$kind>(scope, ManifestKind::$kind);)*
+            };
+        }
+        althing_crds::kinds!(watch_manifests);
         self.children::<ServiceAccount>(scope, ChildKind::ServiceAccount);
         self.children::<Service>(scope, ChildKind::Service);
         self.children::<ConfigMap>(scope, ChildKind::ConfigMap);
@@ -157,11 +160,11 @@ impl WatchBuilder {
         self.all().labels(&format!("{}={}", label::MANAGED_BY, label::ALTHING))
     }
 
-    fn manifests<K: WatchedResource>(&mut self, scope: Option<&str>, kind: Kind, item: fn(Manifest<K>) -> Item) {
-        self.watch(scope, kind, self.all(), move |object: &K| {
-            let mut manifest = Box::new(object.clone());
+    fn manifests<K: WatchedResource + Into<Manifest>>(&mut self, scope: Option<&str>, kind: ManifestKind) {
+        self.watch(scope, Kind::Manifest(kind), self.all(), move |object: &K| {
+            let mut manifest = object.clone();
             manifest.meta_mut().managed_fields = None;
-            Some(Entry::of(object.meta(), item(Ok(manifest))))
+            Some(Entry::of(object.meta(), Item::Manifest(manifest.into())))
         });
     }
 

@@ -166,7 +166,7 @@ impl Reconciliation<'_> {
         self.context.metrics.export(&plan, &snapshot.state.observed);
         for unreadable in &snapshot.cached.unreadable {
             let (kind, name, why) = (unreadable.kind, &unreadable.name, &unreadable.why);
-            warn!(namespace = %self.namespace, "{kind:?} {name} cannot be read and is skipped: {why}");
+            warn!(namespace = %self.namespace, "{kind} {name} cannot be read and is skipped: {why}");
             self.context.metrics.count_failure(Failure::UnreadableManifest(kind));
         }
         if !snapshot.awaits_first_poll {

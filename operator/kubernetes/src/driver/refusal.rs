@@ -25,7 +25,9 @@ impl Context {
         if self.metrics.set_over_budget(namespace, true) {
             warn!(%namespace, "{text}");
             let objects = self.cache.objects(namespace);
-            if let Some(entry) = objects.values().find(|entry| entry.kind() == Kind::Consortium)
+            if let Some(entry) = objects
+                .values()
+                .find(|entry| entry.kind() == Kind::Manifest(althing_crds::Kind::Consortium))
                 && let Some(object) = ObjectRef::new("Consortium", &entry.name)
             {
                 self.events
@@ -61,7 +63,9 @@ impl Context {
         let (objects, kind) = (self.cache.objects(namespace), ChildKind::PodDisruptionBudget);
         let target = Target::of(kind.into());
         let budgets = objects.values().filter(|entry| entry.kind() == target.kind);
-        for entry in budgets.filter(|entry| objects.contains_key(&(Kind::Node, entry.name.clone()))) {
+        for entry in budgets
+            .filter(|entry| objects.contains_key(&(Kind::Manifest(althing_crds::Kind::Node), entry.name.clone())))
+        {
             let budget = match child(&objects, kind, &entry.name) {
                 None => self.writer.get(namespace, &target, &entry.name).await,
                 cached => Ok(cached),

@@ -167,7 +167,7 @@ impl LoweringContext<'_> {
         let name = match names::owner_of(identity) {
             ObjectRef::Agency(name) => name.to_string(),
             ObjectRef::Node(name) => self.manifests.nodes.get(&name)?.spec.agency.clone(),
-            ObjectRef::Consortium(_) | ObjectRef::Group(_) => return None,
+            _ => return None,
         };
         let (agency, _) = self.manifests.agencies.get_key_value(name.as_str())?;
         Some(agency)

@@ -1,11 +1,8 @@
 //! The manifests among the cached objects of a namespace.
 
-use std::collections::BTreeMap;
-
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, ConsortiumName, GroupName, Namespace, NodeName};
+use althing_operator::name::Namespace;
 use althing_operator::status::ObjectRef;
-use kube::Resource;
 
 use crate::cache::{Item, Kind, NamespaceObjects};
 
@@ -36,74 +33,29 @@ pub fn collect_manifests(namespace: Namespace, objects: &NamespaceObjects) -> Ca
         terminating: vec![],
     };
     for ((kind, name), entry) in objects {
-        let outcome = match &entry.item {
-            Item::Consortium(Ok(object)) => {
-                let read = ConsortiumName::new(name).map(|name| (name, *object.clone()));
-                insert_manifest(
-                    read,
-                    &mut cached.manifests.consortiums,
-                    &mut cached.terminating,
-                    ObjectRef::Consortium,
-                )
-            }
-            Item::Agency(Ok(object)) => {
-                let read = AgencyName::new(name).map(|name| (name, *object.clone()));
-                insert_manifest(
-                    read,
-                    &mut cached.manifests.agencies,
-                    &mut cached.terminating,
-                    ObjectRef::Agency,
-                )
-            }
-            Item::Group(Ok(object)) => {
-                let read = GroupName::new(name).map(|name| (name, *object.clone()));
-                insert_manifest(
-                    read,
-                    &mut cached.manifests.groups,
-                    &mut cached.terminating,
-                    ObjectRef::Group,
-                )
-            }
-            Item::Node(Ok(object)) => {
-                let read = NodeName::new(name).map(|name| (name, *object.clone()));
-                insert_manifest(
-                    read,
-                    &mut cached.manifests.nodes,
-                    &mut cached.terminating,
-                    ObjectRef::Node,
-                )
-            }
-            Item::Consortium(Err(why)) | Item::Agency(Err(why)) | Item::Group(Err(why)) | Item::Node(Err(why)) => {
-                Err(why.clone())
-            }
-            Item::Child(..)
-            | Item::Secret(_)
-            | Item::Pod(_)
-            | Item::Warning(..)
-            | Item::Dropped(_)
-            | Item::Unreadable(..) => Ok(()),
+        let inserted = match &entry.item {
+            Item::Manifest(manifest) => cached
+                .manifests
+                .insert(name, manifest.clone())
+                .map_err(|error| error.to_string()),
+            Item::SkippedManifest(_, why) => Err(why.clone()),
+            _ => continue,
         };
-        if let Err(why) = outcome {
-            cached.unreadable.push(UnreadableManifest {
+        let is_terminating = |object: &ObjectRef| {
+            cached
+                .manifests
+                .metadata(object)
+                .is_some_and(|it| it.deletion_timestamp.is_some())
+        };
+        match inserted {
+            Ok(object) if is_terminating(&object) => cached.terminating.push(object),
+            Ok(_) => {}
+            Err(why) => cached.unreadable.push(UnreadableManifest {
                 kind: *kind,
                 name: name.clone(),
                 why,
-            });
+            }),
         }
     }
     cached
-}
-
-fn insert_manifest<N: Ord + Clone, K: Resource>(
-    read: Result<(N, K), althing_operator::name::NameError>,
-    into: &mut BTreeMap<N, K>,
-    terminating: &mut Vec<ObjectRef>,
-    reference: fn(N) -> ObjectRef,
-) -> Result<(), String> {
-    let (name, object) = read.map_err(|error| error.to_string())?;
-    if object.meta().deletion_timestamp.is_some() {
-        terminating.push(reference(name.clone()));
-    }
-    into.insert(name, object);
-    Ok(())
 }

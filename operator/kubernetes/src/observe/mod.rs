@@ -74,7 +74,7 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         orphaned_ledgers: BTreeSet::new(),
         accepted: accepted(input),
         problems: pods.troubles(),
-        statuses: statuses(input.manifests),
+        statuses: status::read_all(input.manifests),
         genesis,
     }
 }
@@ -150,14 +150,14 @@ fn ended(objects: &NamespaceObjects) -> BTreeSet<GroupName> {
 /// The specs that were accepted last.
 fn accepted(input: &ObservationInput<'_>) -> BTreeMap<ObjectRef, String> {
     let manifests = input.manifests;
-    let chains = manifests.consortiums.keys().cloned().map(ObjectRef::Consortium);
-    let agencies = manifests.agencies.keys().cloned().map(ObjectRef::Agency);
-    let groups = manifests.groups.keys().cloned().map(ObjectRef::Group);
-    let records = chains.chain(agencies).chain(groups).filter_map(|object| {
-        let record = child(input.objects, ChildKind::ConfigMap, &names::accepted(&object))?;
-        let text = record.pointer("/data")?.get(names::SPEC_FILE)?.as_str()?.to_owned();
-        Some((object, text))
-    });
+    let objects = manifests.objects().map(|(object, _)| object);
+    let records = objects
+        .filter(|it| !matches!(it, ObjectRef::Node(_)))
+        .filter_map(|object| {
+            let record = child(input.objects, ChildKind::ConfigMap, &names::accepted(&object))?;
+            let text = record.pointer("/data")?.get(names::SPEC_FILE)?.as_str()?.to_owned();
+            Some((object, text))
+        });
     let nodes = manifests.nodes.keys().filter_map(|node| {
         let config = child(input.objects, ChildKind::ConfigMap, &names::config(node))?;
         let annotations = config.pointer("/metadata/annotations")?;
@@ -205,12 +205,4 @@ fn opened(objects: &NamespaceObjects) -> BTreeSet<NodeName> {
     children(objects, ChildKind::PodDisruptionBudget)
         .filter_map(open)
         .collect()
-}
-
-fn statuses(manifests: &NamespaceManifests) -> Vec<althing_operator::status::ObjectStatus> {
-    let consortiums = manifests.consortiums.values().filter_map(status::read_consortium);
-    let agencies = manifests.agencies.values().filter_map(status::read_agency);
-    let groups = manifests.groups.values().filter_map(status::read_group);
-    let nodes = manifests.nodes.values().filter_map(status::read_node);
-    consortiums.chain(agencies).chain(groups).chain(nodes).collect()
 }

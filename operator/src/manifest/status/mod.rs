@@ -3,7 +3,7 @@
 //! ```text
 //! ObjectStatus ──body──▶ status subresource (server-side apply)
 //!      ▲                          │
-//!      └───────── read_* ─────────┘   tolerant: what cannot be read is left out
+//!      └───────── read ───────────┘   tolerant: what cannot be read is left out
 //! ```
 //!
 //! Invariants:
@@ -13,12 +13,9 @@
 mod read;
 mod write;
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use serde::Serialize;
-use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-pub use read::{read_agency, read_consortium, read_group, read_node};
+pub use read::{read, read_all};
 
 use crate::manifest::NamespaceManifests;
 use crate::status::{ObjectRef, ObjectStatus};
@@ -34,19 +31,9 @@ pub struct StatusWrite {
 /// Copies statuses into their manifests for callers that read both. Values that the kind's schema would refuse are omitted.
 pub fn attach(manifests: &mut NamespaceManifests, statuses: &[ObjectStatus]) {
     for status in statuses {
-        let written = write::status(status, None);
-        match &status.object {
-            ObjectRef::Consortium(name) => put(manifests.consortiums.get_mut(name).map(|it| &mut it.status), written),
-            ObjectRef::Agency(name) => put(manifests.agencies.get_mut(name).map(|it| &mut it.status), written),
-            ObjectRef::Group(name) => put(manifests.groups.get_mut(name).map(|it| &mut it.status), written),
-            ObjectRef::Node(name) => put(manifests.nodes.get_mut(name).map(|it| &mut it.status), written),
+        if let Some(object) = manifests.get_mut(&status.object) {
+            object.set_status(write::status(status, None));
         }
-    }
-}
-
-fn put<T: DeserializeOwned>(place: Option<&mut Option<T>>, written: Value) {
-    if let Some(place) = place {
-        *place = serde_json::from_value(written).ok();
     }
 }
 
@@ -56,7 +43,7 @@ pub fn outdated(manifests: &NamespaceManifests, statuses: &[ObjectStatus]) -> Ve
     let write = |status: &ObjectStatus| {
         Some(StatusWrite {
             object: status.object.clone(),
-            body: status_body(status, LiveStatus::of(manifests, &status.object)?.generation),
+            body: status_body(status, manifests.metadata(&status.object)?.generation),
         })
     };
     outdated.filter_map(write).collect()
@@ -64,10 +51,13 @@ pub fn outdated(manifests: &NamespaceManifests, statuses: &[ObjectStatus]) -> Ve
 
 /// Whether the object's status says this already, for the generation it has now.
 pub fn is_current(manifests: &NamespaceManifests, status: &ObjectStatus) -> bool {
-    let Some(live) = LiveStatus::of(manifests, &status.object) else {
-        return true;
-    };
-    write::status(status, live.generation) == live.status
+    manifests.get(&status.object).is_none_or(|object| {
+        // Only the conditions that this operator knows, in the order it writes them: others are somebody else's.
+        let mut conditions = object.conditions().to_vec();
+        conditions.retain(|condition| read::condition_type(&condition.type_).is_some());
+        conditions.sort_by_key(|condition| read::condition_type(&condition.type_));
+        write::status(status, object.metadata().generation) == object.status_with(conditions)
+    })
 }
 
 /// The body for server-side apply of an object's status, computed from this generation of its spec.
@@ -78,43 +68,4 @@ pub fn status_body(status: &ObjectStatus, generation: Option<i64>) -> Value {
         "metadata": { "name": status.object.name() },
         "status": write::status(status, generation),
     })
-}
-
-/// An object's current status with normalised conditions, and the generation of its spec.
-struct LiveStatus {
-    generation: Option<i64>,
-    status: Value,
-}
-
-impl LiveStatus {
-    fn of(manifests: &NamespaceManifests, object: &ObjectRef) -> Option<Self> {
-        macro_rules! live {
-            ($objects:ident, $name:expr) => {{
-                let object = manifests.$objects.get($name)?;
-                let mut status = object.status.clone().unwrap_or_default();
-                normalize(&mut status.conditions);
-                Self {
-                    generation: object.metadata.generation,
-                    status: value(&status),
-                }
-            }};
-        }
-        Some(match object {
-            ObjectRef::Consortium(name) => live!(consortiums, name),
-            ObjectRef::Agency(name) => live!(agencies, name),
-            ObjectRef::Group(name) => live!(groups, name),
-            ObjectRef::Node(name) => live!(nodes, name),
-        })
-    }
-}
-
-/// Conditions of types this operator knows, in the order it writes them: others are somebody else's.
-fn normalize(conditions: &mut Vec<Condition>) {
-    conditions.retain(|condition| read::condition_type(&condition.type_).is_some());
-    conditions.sort_by_key(|condition| read::condition_type(&condition.type_));
-}
-
-/// A status as JSON. It is made of texts, numbers and times: writing it has no failure.
-fn value(status: &impl Serialize) -> Value {
-    serde_json::to_value(status).unwrap_or_default()
 }

@@ -3,7 +3,8 @@
 use std::str::FromStr;
 
 use althing_crds::v1alpha1::{
-    Agency, AgencyWishes, Attestation, ChangeStatus, Consortium, GenesisAttestation, Group, Node, SignedWishes,
+    AgencyStatus, AgencyWishes, Attestation, BridgeStatus, ChangeStatus, ConsortiumStatus, GenesisAttestation,
+    GroupStatus, NodeStatus, SignedWishes,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition as LiveCondition, Time};
 use serde::Deserialize;
@@ -11,99 +12,109 @@ use serde::de::IntoDeserializer;
 use serde::de::value::{Error, StrDeserializer};
 
 use crate::governance::Change;
-use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
+use crate::manifest::NamespaceManifests;
+use crate::name::{AgencyName, GroupName};
 use crate::status::{Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason, StatusFacts};
 
-/// The status written last of a Consortium; none when it has none.
-pub fn read_consortium(object: &Consortium) -> Option<ObjectStatus> {
-    let status = object.status.as_ref()?;
-    let facts = StatusFacts {
-        certificate: status.certificate.clone(),
-        fingerprint: status.fingerprint.clone(),
-        trusted: status.trusted.clone(),
-        revocations: status.revocations.clone(),
-        certificate_not_after: time(status.certificate_not_after.as_ref()),
-        ..StatusFacts::default()
-    };
-    let name = ConsortiumName::new(object.metadata.name.as_deref()?).ok()?;
-    Some(read(ObjectRef::Consortium(name), &status.conditions, facts))
+impl From<&ConsortiumStatus> for StatusFacts {
+    fn from(status: &ConsortiumStatus) -> Self {
+        Self {
+            certificate: status.certificate.clone(),
+            fingerprint: status.fingerprint.clone(),
+            trusted: status.trusted.clone(),
+            revocations: status.revocations.clone(),
+            certificate_not_after: time(status.certificate_not_after.as_ref()),
+            ..Self::default()
+        }
+    }
 }
 
-/// The status written last of an Agency; none when it has none.
-pub fn read_agency(object: &Agency) -> Option<ObjectStatus> {
-    let status = object.status.as_ref()?;
-    let facts = StatusFacts {
-        governance_account: parsed(status.governance_account.as_ref()),
-        certificate: status.certificate.clone(),
-        node_sequences: status.node_sequences.clone(),
-        client_authority: status.client_authority.clone(),
-        certificate_not_after: time(status.certificate_not_after.as_ref()),
-        certificate_signing_request: status.certificate_signing_request.clone(),
-        csr_fingerprint: status.csr_fingerprint.clone(),
-        trust: status.trust.clone(),
-        attestation: status.attestation.clone(),
-        ..StatusFacts::default()
-    };
-    let name = AgencyName::new(object.metadata.name.as_deref()?).ok()?;
-    Some(read(ObjectRef::Agency(name), &status.conditions, facts))
+impl From<&AgencyStatus> for StatusFacts {
+    fn from(status: &AgencyStatus) -> Self {
+        Self {
+            governance_account: parsed(status.governance_account.as_ref()),
+            certificate: status.certificate.clone(),
+            node_sequences: status.node_sequences.clone(),
+            client_authority: status.client_authority.clone(),
+            certificate_not_after: time(status.certificate_not_after.as_ref()),
+            certificate_signing_request: status.certificate_signing_request.clone(),
+            csr_fingerprint: status.csr_fingerprint.clone(),
+            trust: status.trust.clone(),
+            attestation: status.attestation.clone(),
+            ..Self::default()
+        }
+    }
 }
 
-/// The status written last of a Group; none when it has none.
-pub fn read_group(object: &Group) -> Option<ObjectStatus> {
-    let status = object.status.as_ref()?;
-    let members = |ids: &[String]| ids.iter().filter_map(|id| id.parse().ok()).collect();
-    let facts = StatusFacts {
-        genesis_hash: parsed(status.genesis_hash.as_ref()),
-        sealers: members(&status.sealers),
-        observers: members(&status.observers),
-        voted_out_by: status.voted_out_by.clone(),
-        voted_out: status
-            .voted_out
-            .iter()
-            .filter_map(|name| name.clone().try_into().ok())
-            .collect(),
-        faults_tolerated: status.faults_tolerated.and_then(|faults| u32::try_from(faults).ok()),
-        permissions: status.permissions.clone(),
-        changes: status.changes.iter().filter_map(change).collect(),
-        attestations: status.attestations.iter().filter_map(signed).collect(),
-        wishes: status.wishes.iter().filter_map(agency_wishes).collect(),
-        ..StatusFacts::default()
-    };
-    let name = GroupName::new(object.metadata.name.as_deref()?).ok()?;
-    Some(read(ObjectRef::Group(name), &status.conditions, facts))
+impl From<&GroupStatus> for StatusFacts {
+    fn from(status: &GroupStatus) -> Self {
+        let members = |ids: &[String]| ids.iter().filter_map(|id| id.parse().ok()).collect();
+        Self {
+            genesis_hash: parsed(status.genesis_hash.as_ref()),
+            sealers: members(&status.sealers),
+            observers: members(&status.observers),
+            voted_out_by: status.voted_out_by.clone(),
+            voted_out: status
+                .voted_out
+                .iter()
+                .filter_map(|name| name.clone().try_into().ok())
+                .collect(),
+            faults_tolerated: status.faults_tolerated.and_then(|faults| u32::try_from(faults).ok()),
+            permissions: status.permissions.clone(),
+            changes: status.changes.iter().filter_map(change).collect(),
+            attestations: status.attestations.iter().filter_map(signed).collect(),
+            wishes: status.wishes.iter().filter_map(agency_wishes).collect(),
+            ..Self::default()
+        }
+    }
 }
 
-/// The status written last of a Node; none when it has none.
-pub fn read_node(object: &Node) -> Option<ObjectStatus> {
-    let status = object.status.as_ref()?;
-    let facts = StatusFacts {
-        node_id: parsed(status.node_id.as_ref()),
-        certificate_not_after: time(status.certificate_not_after.as_ref()),
-        groups: status
-            .groups
-            .iter()
-            .filter_map(|name| GroupName::new(name.as_str()).ok())
-            .collect(),
-        address: status.address.clone(),
-        store: status.store,
-        blocked_by: status.blocked_by.clone(),
-        certificate: status.certificate.clone(),
-        attestation: status.attestation.clone(),
-        ..StatusFacts::default()
-    };
-    let name = NodeName::new(object.metadata.name.as_deref()?).ok()?;
-    Some(read(ObjectRef::Node(name), &status.conditions, facts))
+impl From<&NodeStatus> for StatusFacts {
+    fn from(status: &NodeStatus) -> Self {
+        Self {
+            node_id: parsed(status.node_id.as_ref()),
+            certificate_not_after: time(status.certificate_not_after.as_ref()),
+            groups: status
+                .groups
+                .iter()
+                .filter_map(|name| GroupName::new(name.as_str()).ok())
+                .collect(),
+            address: status.address.clone(),
+            store: status.store,
+            blocked_by: status.blocked_by.clone(),
+            certificate: status.certificate.clone(),
+            attestation: status.attestation.clone(),
+            ..Self::default()
+        }
+    }
 }
 
-fn read(object: ObjectRef, conditions: &[LiveCondition], facts: StatusFacts) -> ObjectStatus {
-    let mut conditions: Vec<Condition> = conditions.iter().filter_map(condition).collect();
+impl From<&BridgeStatus> for StatusFacts {
+    fn from(status: &BridgeStatus) -> Self {
+        Self {
+            signers: status.signers.clone(),
+            ..Self::default()
+        }
+    }
+}
+
+/// The status written last of an object; none when it has none.
+pub fn read(manifests: &NamespaceManifests, object: &ObjectRef) -> Option<ObjectStatus> {
+    let found = manifests.get(object)?;
+    let mut conditions: Vec<Condition> = found.conditions().iter().filter_map(condition).collect();
     conditions.sort_by_key(|condition| condition.kind);
     conditions.dedup_by_key(|condition| condition.kind);
-    ObjectStatus {
-        object,
+    Some(ObjectStatus {
+        object: object.clone(),
         conditions,
-        facts,
-    }
+        facts: found.facts()?,
+    })
+}
+
+/// The statuses written last of all objects that have one.
+pub fn read_all(manifests: &NamespaceManifests) -> Vec<ObjectStatus> {
+    let objects = manifests.objects();
+    objects.filter_map(|(object, _)| read(manifests, &object)).collect()
 }
 
 fn signed(live: &GenesisAttestation) -> Option<(AgencyName, Attestation)> {

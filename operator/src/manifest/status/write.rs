@@ -1,15 +1,14 @@
 //! [`ObjectStatus`] → the status of a kind.
 
 use althing_crds::v1alpha1::{
-    AgencyStatus, AgencyWishes, Attestation, ChangeStatus, ConsortiumStatus, GenesisAttestation, GroupStatus,
-    NodeStatus, SignedWishes,
+    AgencyStatus, AgencyWishes, Attestation, BridgeStatus, ChangeStatus, ConsortiumStatus, GenesisAttestation,
+    GroupStatus, NodeStatus, SignedWishes,
 };
 use althing_types::NodeId;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition as LiveCondition, Time};
 use serde_json::Value;
 
-use super::value;
 use crate::governance::Change;
 use crate::name::AgencyName;
 use crate::status::{Condition, ConditionStatus, ObjectRef, ObjectStatus, StatusFacts, abridge};
@@ -25,21 +24,34 @@ const GROUPS_MAX: usize = 1024;
 
 /// Renders the status for the object's kind. Values that the schema would refuse are omitted, so that the rest is accepted.
 pub(super) fn status(status: &ObjectStatus, generation: Option<i64>) -> Value {
-    let conditions = || status.conditions.iter().map(condition).collect();
-    let facts = &status.facts;
-    match &status.object {
-        ObjectRef::Consortium(_) => value(&ConsortiumStatus {
-            observed_generation: generation,
-            conditions: conditions(),
+    let (facts, conditions) = (&status.facts, status.conditions.iter().map(condition).collect());
+    macro_rules! render {
+        ($($kind:ident, $status:ident, $name:ident, $field:ident, $role:literal;)*) => {
+            match status.object {
+                $(ObjectRef::$kind(_) => serde_json::to_value($status { observed_generation: generation, conditions, ..facts.into() }),)*
+            }
+        };
+    }
+    // Texts, numbers and times: writing them has no failure.
+    althing_crds::kinds!(render).unwrap_or_default()
+}
+
+impl From<&StatusFacts> for ConsortiumStatus {
+    fn from(facts: &StatusFacts) -> Self {
+        Self {
             certificate: pem(facts.certificate.as_ref()),
             fingerprint: facts.fingerprint.clone(),
             revocations: facts.revocations.clone(),
             trusted: facts.trusted.iter().filter_map(|text| pem(Some(text))).collect(),
             certificate_not_after: not_after(facts),
-        }),
-        ObjectRef::Agency(_) => value(&AgencyStatus {
-            observed_generation: generation,
-            conditions: conditions(),
+            ..Self::default()
+        }
+    }
+}
+
+impl From<&StatusFacts> for AgencyStatus {
+    fn from(facts: &StatusFacts) -> Self {
+        Self {
             certificate_signing_request: pem(facts.certificate_signing_request.as_ref()),
             csr_fingerprint: facts.csr_fingerprint.clone(),
             certificate: pem(facts.certificate.as_ref()),
@@ -49,10 +61,14 @@ pub(super) fn status(status: &ObjectStatus, generation: Option<i64>) -> Value {
             certificate_not_after: not_after(facts),
             trust: facts.trust.clone(),
             attestation: facts.attestation.clone(),
-        }),
-        ObjectRef::Group(_) => value(&GroupStatus {
-            observed_generation: generation,
-            conditions: conditions(),
+            ..Self::default()
+        }
+    }
+}
+
+impl From<&StatusFacts> for GroupStatus {
+    fn from(facts: &StatusFacts) -> Self {
+        Self {
             genesis_hash: facts.genesis_hash.map(|hash| hash.to_string()),
             sealers: members(&facts.sealers),
             observers: members(&facts.observers),
@@ -68,10 +84,14 @@ pub(super) fn status(status: &ObjectStatus, generation: Option<i64>) -> Value {
             changes: facts.changes.iter().take(CHANGES_MAX).map(change).collect(),
             attestations: facts.attestations.iter().take(MEMBERS_MAX).map(signed).collect(),
             wishes: facts.wishes.iter().take(MEMBERS_MAX).map(agency_wishes).collect(),
-        }),
-        ObjectRef::Node(_) => value(&NodeStatus {
-            observed_generation: generation,
-            conditions: conditions(),
+            ..Self::default()
+        }
+    }
+}
+
+impl From<&StatusFacts> for NodeStatus {
+    fn from(facts: &StatusFacts) -> Self {
+        Self {
             node_id: facts.node_id.map(|id| id.to_string()),
             groups: facts.groups.iter().take(GROUPS_MAX).map(ToString::to_string).collect(),
             certificate_not_after: not_after(facts),
@@ -80,7 +100,17 @@ pub(super) fn status(status: &ObjectStatus, generation: Option<i64>) -> Value {
             blocked_by: facts.blocked_by.clone(),
             certificate: pem(facts.certificate.as_ref()),
             attestation: facts.attestation.clone(),
-        }),
+            ..Self::default()
+        }
+    }
+}
+
+impl From<&StatusFacts> for BridgeStatus {
+    fn from(facts: &StatusFacts) -> Self {
+        Self {
+            signers: facts.signers.clone(),
+            ..Self::default()
+        }
     }
 }
 

@@ -99,20 +99,11 @@ impl StatusContext<'_> {
         }
         let before = self.ctx.observed.statuses.iter().find(|status| status.object == object);
         let before = before.map(|status| status.conditions.as_slice()).unwrap_or_default();
+        let generation = self.ctx.manifests.metadata(&object).and_then(|it| it.generation);
         ObjectStatus {
-            conditions: conditions(&found, before, self.generation(&object), self.ctx.now),
+            conditions: conditions(&found, before, generation, self.ctx.now),
             object,
             facts,
-        }
-    }
-
-    fn generation(&self, object: &ObjectRef) -> Option<i64> {
-        let manifests = self.ctx.manifests;
-        match object {
-            ObjectRef::Consortium(name) => manifests.consortiums.get(name)?.metadata.generation,
-            ObjectRef::Agency(name) => manifests.agencies.get(name)?.metadata.generation,
-            ObjectRef::Group(name) => manifests.groups.get(name)?.metadata.generation,
-            ObjectRef::Node(name) => manifests.nodes.get(name)?.metadata.generation,
         }
     }
 

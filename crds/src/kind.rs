@@ -1,0 +1,86 @@
+//! The table of kinds, and what the API server calls them.
+
+use std::borrow::Cow;
+use std::fmt;
+
+use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
+use kube_core::{CustomResourceExt, Resource};
+
+use crate::v1alpha1;
+
+/// Calls a macro with one row for each kind: its type, the type of its status, the type of its name, the field that holds a namespace's
+/// objects of it, and the user role that may write it. Statuses and lists have the order of the rows.
+#[macro_export]
+macro_rules! kinds {
+    ($then:ident) => {
+        $then! {
+            Consortium, ConsortiumStatus, ConsortiumName, consortiums, "edit";
+            Agency, AgencyStatus, AgencyName, agencies, "edit";
+            Group, GroupStatus, GroupName, groups, "governance";
+            Node, NodeStatus, NodeName, nodes, "edit";
+            Bridge, BridgeStatus, BridgeName, bridges, "governance";
+        }
+    };
+}
+
+macro_rules! kind {
+    ($($kind:ident, $status:ident, $name:ident, $field:ident, $role:literal;)*) => {
+        /// A kind of manifest.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        pub enum Kind {
+            $($kind,)*
+        }
+
+        impl Kind {
+            /// Every kind.
+            pub const ALL: &[Self] = &[$(Self::$kind,)*];
+
+            /// As manifests write it.
+            pub const fn as_str(self) -> &'static str {
+                match self {
+                    $(Self::$kind => stringify!($kind),)*
+                }
+            }
+
+            /// The name of its resource, such as `ledgernodes`.
+            pub fn plural(self) -> Cow<'static, str> {
+                match self {
+                    $(Self::$kind => v1alpha1::$kind::plural(&()),)*
+                }
+            }
+
+            /// Its names, schema and rules.
+            pub fn definition(self) -> CustomResourceDefinition {
+                match self {
+                    $(Self::$kind => v1alpha1::$kind::crd(),)*
+                }
+            }
+
+            pub(crate) const fn role(self) -> &'static str {
+                match self {
+                    $(Self::$kind => $role,)*
+                }
+            }
+        }
+    };
+}
+kinds!(kind);
+
+impl Kind {
+    /// The kind that manifests write so.
+    pub fn named(text: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|kind| kind.as_str() == text)
+    }
+
+    /// All kinds, for a sentence.
+    pub fn list() -> String {
+        let names: Vec<_> = Self::ALL.iter().map(|kind| kind.as_str()).collect();
+        names.join(", ")
+    }
+}
+
+impl fmt::Display for Kind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
