@@ -10,6 +10,7 @@ rules:
   - althing.dev
   resources:
   - agencies
+  - bridges
   - consortiums
   - ledgergroups
   - ledgernodes
@@ -47,6 +48,7 @@ rules:
   - althing.dev
   resources:
   - agencies
+  - bridges
   - consortiums
   - ledgergroups
   - ledgernodes
