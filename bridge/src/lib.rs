@@ -6,6 +6,7 @@
 //! ```
 
 pub mod abi;
+pub mod agent;
 mod artifacts;
 pub mod change;
 mod deploy;

@@ -1,7 +1,7 @@
 //! `althing-bridge`: one agency's agent of a token bridge.
 
 use std::io::IsTerminal;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 
 use anyhow::Context;
@@ -32,7 +32,13 @@ async fn main() -> anyhow::Result<()> {
         .with_writer(std::io::stderr)
         .with_ansi(std::io::stderr().is_terminal())
         .init();
-    let listener = TcpListener::bind(listen).await;
+    let listener = match TcpListener::bind(listen).await {
+        // A kernel without IPv6.
+        Err(_) if listen.ip() == Ipv6Addr::UNSPECIFIED => {
+            TcpListener::bind((Ipv4Addr::UNSPECIFIED, listen.port())).await
+        }
+        bound => bound,
+    };
     let listener = listener.with_context(|| format!("listen at {listen}; stop the process that uses this port"))?;
     let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
     // The agent has nothing to save, so it may end at any point.

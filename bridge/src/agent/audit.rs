@@ -32,7 +32,14 @@ pub(super) struct Verdict {
 type Signs = Vec<(u64, String)>;
 
 impl Audit {
-    pub(super) fn check(&mut self, view: View<'_>, board: &Board, config: &Config, own: Address, now_ms: u64) -> Verdict {
+    pub(super) fn check(
+        &mut self,
+        view: View<'_>,
+        board: &Board,
+        config: &Config,
+        own: Address,
+        now_ms: u64,
+    ) -> Verdict {
         let is_old = |since_ms: u64| now_ms.saturating_sub(since_ms) >= config.timing.patience_ms;
         let under_way = Side::BOTH.into_iter().flat_map(|origin| view.under_way(origin));
         let sums = Sums {
@@ -89,7 +96,10 @@ impl Audit {
         if eras.foreign > eras.home {
             signs.push((eras.foreign, "the group has lost the last reconciliation".to_owned()));
         } else if eras.foreign < eras.home && home.delivered.values().any(|block| home.is_in_era(*block)) {
-            signs.push((eras.home, "the foreign chain has lost the last reconciliation".to_owned()));
+            signs.push((
+                eras.home,
+                "the foreign chain has lost the last reconciliation".to_owned(),
+            ));
         }
         signs
     }
@@ -137,7 +147,12 @@ fn false_signatures(
             continue;
         }
         let (origin, nonce, id) = subject;
-        let transfer = || format!("the {} {id} with nonce {nonce}, which {origin} does not have", origin.transfer());
+        let transfer = || {
+            format!(
+                "the {} {id} with nonce {nonce}, which {origin} does not have",
+                origin.transfer()
+            )
+        };
         let count = counts.entry(subject).or_default();
         *count = count.saturating_add(1);
         if signer == own {
@@ -159,8 +174,9 @@ fn false_signatures(
         Problem {
             cause: Cause::FalseSignature,
             message: format!("{name} ({account}) has published {offence}"),
-            remedy: "ask that agency to check its endpoints and its key; if it is dishonest, remove it from spec.signers"
-                .to_owned(),
+            remedy:
+                "ask that agency to check its endpoints and its key; if it is dishonest, remove it from spec.signers"
+                    .to_owned(),
         }
     };
     (offences.into_iter().map(problem).collect(), is_own_unknown)
@@ -172,7 +188,10 @@ fn unreconciled(signs: &Signs, sums: Sums, declared: u64, needed: u64) -> Proble
         facts.push(format!("era {} is not yet final on both sides", declared.max(needed)));
     }
     if !sums.deficit().is_zero() {
-        facts.push(format!("the lock lacks {} of the token's smallest unit", sums.deficit()));
+        facts.push(format!(
+            "the lock lacks {} of the token's smallest unit",
+            sums.deficit()
+        ));
     }
     let remedy = if declared < needed {
         format!(

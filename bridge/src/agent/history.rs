@@ -35,7 +35,9 @@ impl History {
         let Reading { from, events, .. } = reading;
         let replaced = self.open.values().rev().take_while(|sent| sent.block >= from).count();
         let kept = self.ids.len() - replaced;
-        let is_gapless = (kept..).zip(&events.sent).all(|(at, it)| it.message.nonce as usize == at);
+        let is_gapless = (kept..)
+            .zip(&events.sent)
+            .all(|(at, it)| it.message.nonce as usize == at);
         let mut eras = self.eras.iter().filter(|it| it.0 < from).chain(&events.eras);
         let counts = (kept + events.sent.len(), eras.next_back().map_or(0, |it| it.1));
         let stated = reading.snapshot.as_ref().map(|it| (it.sent as usize, it.settings.era));

@@ -116,12 +116,17 @@ impl Outbox {
     }
 
     fn vacant(&self) -> u64 {
-        (self.nonce..u64::MAX).find(|at| !self.flights.contains_key(at)).unwrap_or(u64::MAX)
+        (self.nonce..u64::MAX)
+            .find(|at| !self.flights.contains_key(at))
+            .unwrap_or(u64::MAX)
     }
 
     /// Gives a job the lowest unused nonce. None if the balance cannot pay for it beside those that wait.
     pub(super) fn submit(&mut self, job: Job, gas: u64, now_ms: u64) -> Option<Unsigned> {
-        let waiting = self.flights.values().map(|it| cost(it.transaction.gas, it.transaction.fees));
+        let waiting = self
+            .flights
+            .values()
+            .map(|it| cost(it.transaction.gas, it.transaction.fees));
         let own = cost(gas, self.market);
         if waiting.fold(own, U256::saturating_add) > self.balance {
             self.unpaid = own;
@@ -163,7 +168,8 @@ impl Outbox {
             if now_ms.saturating_sub(flight.priced_ms) >= turn_ms {
                 (flight.priced_ms, last_overdue) = (now_ms, Some(nonce));
                 if !is_wanted {
-                    (transaction.to, transaction.data, transaction.gas) = (self.account.into(), Bytes::new(), EMPTY_GAS);
+                    (transaction.to, transaction.data, transaction.gas) =
+                        (self.account.into(), Bytes::new(), EMPTY_GAS);
                     flight.purposes.clear();
                 }
                 let fees = raised(transaction.fees, self.market);

@@ -3,9 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use alloy_primitives::Address;
-use althing_bridge_types::{
-    Cause, ChainStatus, Change, Config, Problem, Side, Sides, Stage, Status, Transfer,
-};
+use althing_bridge_types::{Cause, ChainStatus, Change, Config, Problem, Side, Sides, Stage, Status, Transfer};
 
 use super::audit::Verdict;
 use super::board::Board;

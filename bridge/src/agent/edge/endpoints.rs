@@ -163,7 +163,11 @@ impl Endpoints {
 
     /// Sends a transaction to all. Returns a refusal if none has taken it.
     pub(super) async fn broadcast(&self, raw: &Bytes) -> Option<Error> {
-        let send = |at: usize| self.all[at].client.request::<B256>("eth_sendRawTransaction", json!([raw]));
+        let send = |at: usize| {
+            self.all[at]
+                .client
+                .request::<B256>("eth_sendRawTransaction", json!([raw]))
+        };
         let results = join_all(self.usable().into_iter().map(send)).await;
         let is_taken = results.iter().any(Result::is_ok);
         results.into_iter().find_map(Result::err).filter(|_| !is_taken)

@@ -51,7 +51,10 @@ impl Files {
                     });
                 }
             }
-            for path in tls[side].iter().flat_map(|it| [&it.ca_file, &it.certificate_file, &it.key_file]) {
+            for path in tls[side]
+                .iter()
+                .flat_map(|it| [&it.ca_file, &it.certificate_file, &it.key_file])
+            {
                 read(path)?;
             }
         }
@@ -90,7 +93,10 @@ fn connect(chain: &Chain, text: &str, tls: Option<&ClientTls>) -> anyhow::Result
     let mut transports = Vec::new();
     for (index, url) in urls.iter().enumerate() {
         let name = format!("{word} {}", index + 1);
-        ensure!(!urls[..index].contains(url), "{name} is listed twice, and would have two votes");
+        ensure!(
+            !urls[..index].contains(url),
+            "{name} is listed twice, and would have two votes"
+        );
         transports.push(Http::new(&name, url, tls)?);
     }
     Ok(Endpoints::new(chain.chain_id, transports, needed))

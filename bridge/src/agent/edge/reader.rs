@@ -102,7 +102,13 @@ impl Request<'_> {
         {
             return Ok(Outcome::Rewound);
         }
-        let kept = |old: BlockId| if is_extended { old.number } else { old.number.min(anchored) };
+        let kept = |old: BlockId| {
+            if is_extended {
+                old.number
+            } else {
+                old.number.min(anchored)
+            }
+        };
         let from = self.tip.map_or(0, |old| kept(old) + 1).max(self.first_block);
 
         // The state comes first, since an endpoint may drop it while the events are read.
@@ -219,13 +225,24 @@ pub(super) struct Entries {
 }
 
 /// The entries of `senders` in the blocks from `from` on, as far as one answer reaches.
-pub(super) async fn board(client: &Client, hook: Address, senders: &[Address], from: u64, to: u64) -> Result<Entries, Error> {
+pub(super) async fn board(
+    client: &Client,
+    hook: Address,
+    senders: &[Address],
+    from: u64,
+    to: u64,
+) -> Result<Entries, Error> {
     let search = async |senders: &[Address], to: u64| {
         let senders = senders.iter().map(|it| it.into_word()).collect();
         let topics = vec![vec![Hook::Signed::SIGNATURE_HASH], senders];
         match client.logs(&Filter { address: hook, topics }, from, to).await {
             Ok((logs, last)) => Ok(Some((logs.iter().filter_map(|it| it.decode(hook)).collect(), last))),
-            Err(Error::TooLong { .. } | Error::Refused { code: LIMIT_EXCEEDED, .. }) => Ok(None),
+            Err(
+                Error::TooLong { .. }
+                | Error::Refused {
+                    code: LIMIT_EXCEEDED, ..
+                },
+            ) => Ok(None),
             Err(error) => Err(error),
         }
     };

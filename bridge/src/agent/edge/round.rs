@@ -126,7 +126,9 @@ impl Agent {
         } else {
             self.doubted = None;
         }
-        publish(publisher, |it| (it.status, it.longest_wait_ms) = (status, longest_wait_ms));
+        publish(publisher, |it| {
+            (it.status, it.longest_wait_ms) = (status, longest_wait_ms)
+        });
         for side in [Side::Home, Side::Foreign] {
             let new = self.price(side, std::mem::take(&mut jobs[side])).await;
             for transaction in again[side].iter().chain(&new) {
@@ -146,11 +148,13 @@ impl Agent {
 
     fn add_faults(&self, status: &mut Status) {
         for side in Side::BOTH {
-            status.problems.extend(self.files.endpoints[side].faults().map(|fault| Problem {
-                cause: Cause::EndpointFaulty,
-                message: format!("on {side}, {fault}"),
-                remedy: "repair or replace it before another one fails".to_owned(),
-            }));
+            status
+                .problems
+                .extend(self.files.endpoints[side].faults().map(|fault| Problem {
+                    cause: Cause::EndpointFaulty,
+                    message: format!("on {side}, {fault}"),
+                    remedy: "repair or replace it before another one fails".to_owned(),
+                }));
         }
         status.problems.sort_by_key(|problem| problem.cause);
     }
@@ -166,7 +170,11 @@ impl Agent {
 
     async fn read_chain(&mut self, side: Side) -> Result<(), Halt> {
         let patience = self.patience();
-        let (core, endpoints, progress) = (&mut self.core, &mut self.files.endpoints[side], &mut self.progress[side]);
+        let (core, endpoints, progress) = (
+            &mut self.core,
+            &mut self.files.endpoints[side],
+            &mut self.progress[side],
+        );
         let is_within = |time: Option<Instant>, span: Duration| time.is_some_and(|it| it.elapsed() < span);
         let (head, history) = (endpoints.height().await?, &core.histories[side]);
         if head < history.final_height() {
@@ -186,19 +194,27 @@ impl Agent {
 
         let final_height = match self.files.config.chains[side].finality {
             Finality::Depth(depth) => head.saturating_sub(depth),
-            tag => endpoints.ranked(async |it| it.final_height(tag).await, |it| *it).await?.min(head),
+            tag => endpoints
+                .ranked(async |it| it.final_height(tag).await, |it| *it)
+                .await?
+                .min(head),
         };
         let deployment = core.deployment;
         let first_block = match progress.first_block {
             Some(block) => block,
             None => {
                 let checked = endpoints.agreed(async |it| Ok(reader::check(it, &deployment, side, head).await?));
-                *progress.first_block.insert(checked.await?.map_err(Halt::Wrong)?.first_block)
+                *progress
+                    .first_block
+                    .insert(checked.await?.map_err(Halt::Wrong)?.first_block)
             }
         };
         while progress.read.is_none() {
             let history = &core.histories[side];
-            let stretch = history.tip.map_or(first_block, |tip| tip.number).saturating_add(STRETCH);
+            let stretch = history
+                .tip
+                .map_or(first_block, |tip| tip.number)
+                .saturating_add(STRETCH);
             let is_checked = is_within(progress.checked, patience * PATIENCES_PER_CHECK);
             let request = Request {
                 deployment: &deployment,
@@ -245,7 +261,10 @@ impl Agent {
 
     async fn read_board(&mut self) -> Result<(), Failure> {
         let core = &mut self.core;
-        let (hook, head) = (core.deployment.sides.home.hook, core.histories.home.tip.map_or(0, |it| it.number));
+        let (hook, head) = (
+            core.deployment.sides.home.hook,
+            core.histories.home.tip.map_or(0, |it| it.number),
+        );
         while core.board.next <= head {
             let (senders, from) = (core.board.senders(core.key.address()), core.board.next);
             let search = async |it: &_| Ok(reader::board(it, hook, &senders, from, head).await?);
@@ -268,8 +287,12 @@ impl Agent {
             Source::File(_) => Block::Latest,
         };
         let (endpoints, account) = (&self.files.endpoints[side], self.core.key.address());
-        let simulate = async |job: &Job| endpoints.estimate(async |it| reader::gas(it, account, &job.call, at).await).await;
-        let estimates = join_all(jobs.iter().map(|job| simulate(job))).await;
+        let simulate = async |job: &Job| {
+            endpoints
+                .estimate(async |it| reader::gas(it, account, &job.call, at).await)
+                .await
+        };
+        let estimates = join_all(jobs.iter().map(simulate)).await;
         let (mut transactions, now_ms) = (Vec::new(), self.now_ms());
         for (job, estimate) in jobs.into_iter().zip(estimates) {
             match estimate {
@@ -285,7 +308,10 @@ impl Agent {
 
     async fn send(&mut self, side: Side, transaction: &Unsigned) {
         let (hash, raw) = self.core.key.sign_transaction(transaction);
-        let refusal = self.files.endpoints[side].broadcast(&raw).await.map(|it| it.to_string());
+        let refusal = self.files.endpoints[side]
+            .broadcast(&raw)
+            .await
+            .map(|it| it.to_string());
         tracing::debug!(side = side.name(), nonce = transaction.nonce, %hash, refusal, "has sent");
         self.core.outboxes[side].note_answer(transaction.nonce, refusal);
     }

@@ -69,15 +69,39 @@ impl Published {
         let causes = Cause::ALL.map(|cause| (cause.name(), flag(status.problem(cause).is_some())));
         gauge(metrics::PROBLEM, "1 while the agent has this problem", "cause", &causes);
         let mut plain = vec![
-            (metrics::READY, "1 while the agent does all its work", flag(status.obstacle().is_none())),
-            (metrics::CHANGES, "Sides that differ from the manifest", status.changes.len() as f64),
-            (metrics::WAITING_SECONDS, "The longest wait of a final transfer", self.longest_wait_ms as f64 / 1e3),
+            (
+                metrics::READY,
+                "1 while the agent does all its work",
+                flag(status.obstacle().is_none()),
+            ),
+            (
+                metrics::CHANGES,
+                "Sides that differ from the manifest",
+                status.changes.len() as f64,
+            ),
+            (
+                metrics::WAITING_SECONDS,
+                "The longest wait of a final transfer",
+                self.longest_wait_ms as f64 / 1e3,
+            ),
         ];
         if let (Some(sums), Some(token)) = (&status.sums, &status.token) {
             plain.extend([
-                (metrics::LOCKED, "Tokens in the lock", whole(sums.locked, token.decimals)),
-                (metrics::SUPPLY, "The supply of the twin", whole(sums.supply, token.decimals)),
-                (metrics::UNDER_WAY_TOKENS, "Tokens under way", whole(sums.under_way, token.decimals)),
+                (
+                    metrics::LOCKED,
+                    "Tokens in the lock",
+                    whole(sums.locked, token.decimals),
+                ),
+                (
+                    metrics::SUPPLY,
+                    "The supply of the twin",
+                    whole(sums.supply, token.decimals),
+                ),
+                (
+                    metrics::UNDER_WAY_TOKENS,
+                    "Tokens under way",
+                    whole(sums.under_way, token.decimals),
+                ),
             ]);
         }
         for (name, help, value) in plain {
@@ -85,13 +109,22 @@ impl Published {
         }
         if let Some(chains) = &status.chains {
             let mut sided = |name, help, value: fn(&althing_bridge_types::ChainStatus) -> f64| {
-                gauge(name, help, "side", &Side::BOTH.map(|side| (side.name(), value(&chains[side]))));
+                gauge(
+                    name,
+                    help,
+                    "side",
+                    &Side::BOTH.map(|side| (side.name(), value(&chains[side]))),
+                );
             };
             sided(metrics::HEIGHT, "The newest block read", |it| it.head as f64);
-            sided(metrics::FINAL_HEIGHT, "The newest final block", |it| it.final_height as f64);
+            sided(metrics::FINAL_HEIGHT, "The newest final block", |it| {
+                it.final_height as f64
+            });
             sided(metrics::SENT, "Transfers that began here", |it| it.sent as f64);
             sided(metrics::UNDER_WAY, "Those not yet delivered", |it| it.under_way as f64);
-            sided(metrics::GAS_BALANCE, "The agent's coins", |it| whole(it.gas_balance, COIN_DECIMALS));
+            sided(metrics::GAS_BALANCE, "The agent's coins", |it| {
+                whole(it.gas_balance, COIN_DECIMALS)
+            });
         }
         let mut text = String::new();
         // Writing to a string cannot fail.
@@ -107,7 +140,12 @@ pub(super) fn publish(publisher: &Sender<Published>, change: impl FnOnce(&mut Pu
         let before = causes(&published.status);
         change(published);
         let after = causes(&published.status);
-        for problem in published.status.problems.iter().filter(|it| !before.contains(&it.cause)) {
+        for problem in published
+            .status
+            .problems
+            .iter()
+            .filter(|it| !before.contains(&it.cause))
+        {
             tracing::warn!(cause = problem.cause.name(), "{}; {}", problem.message, problem.remedy);
         }
         for cause in before.iter().filter(|it| !after.contains(it)) {
