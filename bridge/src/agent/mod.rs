@@ -8,6 +8,7 @@ mod history;
 mod outbox;
 mod reading;
 mod report;
+pub mod testing;
 #[cfg(test)]
 mod tests;
 

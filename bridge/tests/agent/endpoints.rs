@@ -1,0 +1,114 @@
+//! Endpoints that fail, limit or lie.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
+
+use althing_bridge::rpc::{Http, Transport};
+use althing_bridge_types::{Cause, Side};
+use axum::Router;
+use serde_json::{Value, json};
+use tokio::net::TcpListener;
+
+use crate::rig::{ALICE, Rig};
+
+const SECRET: &str = "0123456789secret";
+
+/// The URL of a server in front of the foreign anvil. `change` gets each request and its answer.
+async fn proxy(rig: &Rig, change: impl Fn(&Value, &mut Value) + Clone + Send + Sync + 'static) -> String {
+    let anvil = Arc::new(Http::new("anvil", &rig.anvils.foreign.url, None).unwrap());
+    let handle = move |body: String| async move {
+        let request: Value = serde_json::from_str(&body).unwrap();
+        let mut answer = anvil.post(&request).await.unwrap_or_default();
+        change(&request, &mut answer);
+        answer.to_string()
+    };
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}/{SECRET}", listener.local_addr().unwrap());
+    tokio::spawn(axum::serve(listener, Router::new().fallback(handle)).into_future());
+    url
+}
+
+#[tokio::test]
+async fn qubit_an_endpoint_that_invents_a_deposit_is_outvoted() {
+    let mut rig = Rig::new().await;
+    let [real, invented] = [0x1234, 0x99_9999].map(|amount| format!("{amount:064x}"));
+    let liar = proxy(&rig, move |_, answer| {
+        *answer = serde_json::from_str(&answer.to_string().replace(&real, &invented)).unwrap();
+    });
+    let (liar, second, first) = (liar.await, proxy(&rig, |_, _| ()).await, rig.anvils.foreign.url.clone());
+    rig.declare(|it| it.set_urls(&[&liar, &first]).unwrap());
+    rig.deposit(ALICE, 0x1234).await;
+    rig.start();
+    rig.agents[0].reports(Cause::EndpointsDisagree, "").await.unwrap();
+    assert_eq!(rig.nonce(Side::Home, 0).await, 0);
+
+    rig.declare(|it| it.set_urls(&[&liar, &first, &second]).unwrap());
+    rig.agents[0]
+        .reports(Cause::EndpointFaulty, "endpoint 1 contradicts")
+        .await
+        .unwrap();
+    rig.completes(1, 0).await;
+    assert_eq!(rig.balance(Side::Home, ALICE).await, 0x1234);
+}
+
+#[tokio::test]
+async fn omni_ethpow_an_endpoint_of_another_chain_is_refused() {
+    let mut rig = Rig::new().await;
+    let fork = proxy(&rig, |request, answer| {
+        if request["method"] == "eth_chainId" {
+            answer["result"] = json!("0x2711");
+        }
+    });
+    let fork = fork.await;
+    rig.deposit(ALICE, 100).await;
+    rig.declare(|it| it.set_urls(&[&fork]).unwrap());
+    rig.start();
+    rig.agents[0].reports(Cause::WrongChain, "10001").await.unwrap();
+    assert_eq!(rig.nonce(Side::Home, 0).await, 0);
+}
+
+#[tokio::test]
+async fn short_log_ranges_omitted_events_and_outages_lose_nothing() {
+    let mut rig = Rig::new().await;
+    let [is_down, omits] = [(); 2].map(|()| Arc::new(AtomicBool::new(false)));
+    let flags = (Arc::clone(&is_down), Arc::clone(&omits));
+    let url = proxy(&rig, move |request, answer| {
+        let block = |name: &str| {
+            Some(
+                request["params"][0][name]
+                    .as_str()?
+                    .parse::<alloy_primitives::U64>()
+                    .ok()?
+                    .to::<u64>(),
+            )
+        };
+        if flags.0.load(Relaxed) {
+            *answer = json!({"error": {"code": -1, "message": format!("the key {SECRET} is used up")}});
+        } else if let (Some(from), Some(to)) = (block("fromBlock"), block("toBlock")) {
+            if to - from >= 5 {
+                *answer = json!({"error": {"code": -32602, "message": "too wide"}});
+            } else if flags.1.load(Relaxed) {
+                answer["result"] = json!([]);
+            }
+        }
+    });
+    let url = url.await;
+    rig.declare(|it| it.set_urls(&[&url]).unwrap());
+    rig.mine(40).await;
+    rig.warm_up().await;
+
+    is_down.store(true, Relaxed);
+    rig.agents[0].reports(Cause::Unreachable, "used up").await.unwrap();
+    rig.deposit(ALICE, 5).await;
+    let shown = rig.agents[0].page("/status").await.unwrap() + &rig.agents[0].log();
+    assert!(!shown.contains(SECRET), "{shown}");
+    omits.store(true, Relaxed);
+    is_down.store(false, Relaxed);
+    rig.agents[0]
+        .reports(Cause::EndpointsDisagree, "do not add up")
+        .await
+        .unwrap();
+    omits.store(false, Relaxed);
+    rig.completes(2, 0).await;
+}
