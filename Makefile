@@ -18,6 +18,7 @@ help: ## List the targets
 
 up: ## Build and start the sample consortium on this machine
 	@scripts/setup.sh build
+	@if grep -rqs '^kind: Bridge' $(SAMPLE); then scripts/setup.sh bridge; fi
 	@echo; echo '=== building althing and althing-node'
 	@scripts/build.py -p althing-local -p althing-node
 	@# Nodes that run a program which has been replaced since are stopped, so that the new one starts.

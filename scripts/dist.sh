@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Everything that a release publishes for this machine's architecture, in dist/:
 #
-#   althing-VERSION-linux-ARCH.tar.gz   the programs, man pages, completions, samples, documents, licences: runs on a machine without a tool chain
+#   althing-VERSION-linux-ARCH.tar.gz   the programs, man pages, completions, samples, documents, a bridge's contracts, licences: runs on a machine without a tool chain
 #   althing-{node,operator}-VERSION-linux-ARCH.tar   images, as `docker load` and `skopeo copy docker-archive:…` read them
 #   althing-VERSION.tgz, althing-crds-VERSION.tgz    charts
 #   *.cdx.json                          what each program is made of (CycloneDX)
@@ -50,6 +50,11 @@ archive() {
     for shell in bash zsh fish; do "$folder/$program" completion "$shell" >"$folder/completions/$program.$shell"; done
   done
   git ls-files -z LICENSE ./*.md docs crds/manifests crds/policies charts deploy | xargs -0 cp --parents --no-dereference --target-directory "$folder"
+  mkdir "$folder/bridge-contracts"
+  cp -r "$bridge_contracts" "$folder/bridge-contracts"
+  chmod -R a+rX "$folder/bridge-contracts"
+  # Safe's licence, the LGPL, consists of additions to this one.
+  cp /usr/share/common-licenses/GPL-3 "$folder/bridge-contracts/$(basename "$bridge_contracts")/LICENSE-gpl"
   scripts/licences.py "${released[@]%%=*}" >"$folder/THIRD-PARTY-LICENCES"
   tar --create --gzip --owner=0 --group=0 --numeric-owner --sort=name --file "$dist/$name.tar.gz" --directory "$dist" "$name"
   rm -r "$folder"
@@ -134,7 +139,7 @@ if ! has dpkg-query; then
   say 'Run it in a container of Debian 12.' >&2
   exit 1
 fi
-scripts/setup.sh build images helm4
+scripts/setup.sh build images helm4 bridge
 rm -rf "$dist"
 mkdir -p "$dist"
 step 'programs (RocksDB is compiled: the first time takes 30 to 60 minutes on two cores)' compile

@@ -134,18 +134,24 @@ npm_archive() {
   echo "$archive"
 }
 
-# Only the package itself, which has the bytecode: its dependencies are sources, two of them on GitHub.
+# Only the packages themselves, which have the bytecode: PoCo's dependencies are sources, two of them on GitHub.
 poco() {
-  local version=6.1.0 folder archive
-  if [ -d "$cache/poco-$version" ]; then
+  unpacked @iexec/poco@6.1.0 3ee5d88d5531ca9ef13f30ef434fb92b40562edcc1a23e852715dff3e655ff1a "$cache/poco-6.1.0"
+  unpacked rlc-faucet-contract@2.0.0 6298882eea2dada24fb00fe6441a39193417917a117454276f4bf3d3d22818d0 "$cache/rlc-2.0.0"
+}
+
+# unpacked PACKAGE@VERSION SHA256 FOLDER
+unpacked() {
+  local folder archive
+  if [ -d "$3" ]; then
     say 'already there'
     return
   fi
   mkdir -p "$cache"
   folder=$(mktemp -d -p "$cache")
-  archive=$(npm_archive "@iexec/poco@$version" 3ee5d88d5531ca9ef13f30ef434fb92b40562edcc1a23e852715dff3e655ff1a "$folder")
+  archive=$(npm_archive "$1" "$2" "$folder")
   tar -xzf "$archive" -C "$folder"
-  mv "$folder/package" "$cache/poco-$version"
+  mv "$folder/package" "$3"
   rm -r "$folder"
 }
 

@@ -6,6 +6,7 @@
 //! console FISCO's console         bundle     exchange public facts between agencies
 //! status  show nodes and groups   doctor     diagnose problems      down     stop the nodes
 //! logs    a node's log
+//! bridge  deploy a token bridge, and carry tokens over it
 //! privacy keys, ciphertexts and signatures for the privacy contracts
 //! sdk     the folder that FISCO's SDKs connect with
 //! store   check a node's database server against the chain
@@ -21,6 +22,7 @@
 
 mod args;
 mod binary;
+pub mod bridge;
 pub mod bundle;
 mod chain;
 pub mod console;

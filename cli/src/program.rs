@@ -4,7 +4,9 @@ use clap::Subcommand;
 
 use crate::args::GlobalArgs;
 use crate::outcome::ExitStatus;
-use crate::{bundle, console, doctor, down, genesis, import, logs, privacy, recover, sdk, status, store, up, vote};
+use crate::{
+    bridge, bundle, console, doctor, down, genesis, import, logs, privacy, recover, sdk, status, store, up, vote,
+};
 
 // A doc comment here would replace the description of the program in its help.
 #[derive(Debug, Subcommand)]
@@ -37,6 +39,8 @@ pub enum Command {
     /// Check the database servers that hold the nodes' ledgers
     #[command(subcommand)]
     Store(store::Command),
+    /// Deploy a token bridge, deposit, withdraw, and follow transfers
+    Bridge(bridge::LocalOptions),
     /// Make keys, ciphertexts and anonymous signatures for the privacy contracts (not audited)
     #[command(subcommand)]
     Privacy(privacy::Command),
@@ -63,6 +67,7 @@ impl Command {
             Self::Sdk(options) => sdk::local::run(global, options),
             Self::Bundle(command) => bundle::run(global, command),
             Self::Store(command) => store::run(global, command).await,
+            Self::Bridge(options) => Box::pin(bridge::run_local(global, options)).await,
             Self::Privacy(command) => privacy::run(global, command),
             Self::Genesis(command) => genesis::run(command, global.output),
             Self::Import(command) => import::run(command, global.output),

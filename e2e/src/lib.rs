@@ -11,6 +11,7 @@
 mod account;
 mod aura;
 mod binaries;
+pub mod bridge;
 mod browser;
 mod clock;
 pub mod cluster;

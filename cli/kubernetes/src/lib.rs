@@ -16,6 +16,7 @@
 
 mod backend;
 mod backup;
+mod bridge;
 mod bundle;
 mod console;
 mod doctor;

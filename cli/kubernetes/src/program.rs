@@ -69,6 +69,8 @@ enum Command {
     /// Check the database servers that hold the nodes' ledgers
     #[command(subcommand)]
     Store(store::Command),
+    /// Deploy a token bridge, deposit, withdraw, and follow transfers
+    Bridge(althing_cli::bridge::Options),
     /// Write the keys, certificates and records of a namespace to an encrypted file
     Backup(backup::BackupArgs),
     /// Restore the objects of a backup into a namespace; nothing is overwritten
@@ -102,6 +104,7 @@ async fn run(cli: &Cli) -> anyhow::Result<ExitStatus> {
         Command::Backup(options) => backup::backup(target, options, output).await,
         Command::Restore(options) => backup::restore(target, options, output).await,
         Command::Sdk(options) => sdk::run(target, options, output).await,
+        Command::Bridge(options) => Box::pin(crate::bridge::run(target, options, output)).await,
         Command::Store(command) => store::run(target, command, output).await,
         Command::Bundle(command) => bundle::run(target, command, output).await,
     };

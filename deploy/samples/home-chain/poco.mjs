@@ -1,16 +1,19 @@
 // Deploys iExec's PoCo 6.1.0 on a home chain, and registers applications there. docs/home-chain.md shows its use.
 //
 //   node poco.mjs deploy KEY_FILE           writes poco.json, and prints the three registries as entries of the permission deploy
+//   node poco.mjs deploy KEY_FILE TOKEN     the same with an escrow for the token at this address, in place of the chain's coins
 //   node poco.mjs register KEY_FILE NAME    registers an application, and stakes one coin
+//   node poco.mjs stake KEY_FILE AMOUNT     puts so many RLC into the escrow for a token
+//   node poco.mjs rlc KEY_FILE              deploys RLC itself, for a test chain, and prints its address
 //
-// It reads the unpacked npm package from the folder `poco`. RPC_URL is the group's address, and RPC_TOKEN a node's admin token.
+// It reads the unpacked npm packages from the folders `poco` and `rlc`. RPC_URL is the group's address, and RPC_TOKEN a node's admin token.
 
 import { readFileSync, writeFileSync } from 'node:fs';
-import { Contract, ContractFactory, FetchRequest, id, Interface, JsonRpcProvider, parseEther, Wallet, ZeroAddress } from 'ethers';
+import { Contract, ContractFactory, FetchRequest, id, Interface, JsonRpcProvider, parseEther, parseUnits, Wallet, ZeroAddress } from 'ethers';
 
-const [command, keyFile, name] = process.argv.slice(2);
-if (!keyFile || !(command === 'deploy' || (command === 'register' && name))) {
-  console.error('usage: node poco.mjs deploy KEY_FILE | register KEY_FILE NAME');
+const [command, keyFile, argument] = process.argv.slice(2);
+if (!keyFile || !(['deploy', 'rlc'].includes(command) || (['register', 'stake'].includes(command) && argument))) {
+  console.error('usage: node poco.mjs deploy KEY_FILE [TOKEN] | register KEY_FILE NAME | stake KEY_FILE AMOUNT | rlc KEY_FILE');
   process.exit(2);
 }
 
@@ -26,11 +29,11 @@ const artifact = (path) => read(`poco/artifacts/contracts/${path}.sol/${path.spl
 const recorded = (contract) => read(`poco/deployments/arbitrum/${contract}.json`);
 
 const STANDARD_FACETS = ['DiamondCutFacet', 'DiamondLoupeFacet', 'OwnershipFacet'];
-// The native escrow takes the chain's own coins as stake.
-const FACETS = ['AccessorsABILegacy', 'CategoryManager', 'Configuration', 'ConfigurationExtra', 'ERC20', 'EscrowNative', 'OrderManagement',
+const FACETS = ['AccessorsABILegacy', 'CategoryManager', 'Configuration', 'ConfigurationExtra', 'ERC20', 'OrderManagement',
   'Poco1', 'Poco2', 'PocoAccessors', 'PocoBoost', 'PocoBoostAccessors', 'Relay'];
 const REGISTRIES = ['apps/AppRegistry', 'datasets/DatasetRegistry', 'workerpools/WorkerpoolRegistry'];
-const hubAt = (address) => new Contract(address, artifact('IexecInterfaceNative').abi, wallet);
+const hubAt = (address, escrow) => new Contract(address, artifact(`IexecInterface${escrow}`).abi, wallet);
+const rlc = () => read('rlc/build/contracts/RLC.json');
 
 /** Creates contracts with consecutive nonces, so that they share blocks. Each is an artifact and its constructor's arguments. */
 async function create(...contracts) {
@@ -45,12 +48,14 @@ async function create(...contracts) {
   return receipts.map((receipt) => receipt.contractAddress);
 }
 
-async function deploy() {
+async function deploy(token = ZeroAddress) {
+  // The native escrow takes the chain's own coins as stake.
+  const escrow = token === ZeroAddress ? 'Native' : 'Token';
   // A library's interface has types that ethers warns about.
   const [library, init, ...registries] = await create(
     [{ ...artifact('libs/IexecLibOrders_v5'), abi: [] }], [recorded('DiamondInit')], ...REGISTRIES.map((path) => [artifact(`registries/${path}`)]));
   const link = ({ abi, bytecode }) => ({ abi, bytecode: bytecode.replaceAll(/__\$\w{34}\$__/g, library.slice(2)) });
-  const facets = [...STANDARD_FACETS.map(recorded), ...FACETS.map((facet) => link(artifact(`facets/Iexec${facet}Facet`)))];
+  const facets = [...STANDARD_FACETS.map(recorded), ...[...FACETS, `Escrow${escrow}`].map((facet) => link(artifact(`facets/Iexec${facet}Facet`)))];
   const addresses = await create(...facets.map((facet) => [facet]));
 
   // Facets share the getters of their constants, and a diamond takes each selector once.
@@ -63,13 +68,13 @@ async function deploy() {
     return [addresses[index], 0, selectors.filter((selector) => !taken.has(selector) && taken.add(selector))];
   });
   const [hub] = await create([artifact('Diamond'), cuts, [wallet.address, init, id('init()').slice(0, 10)]]);
-  await (await hubAt(hub).configure(ZeroAddress, 'Staked RLC', 'SRLC', 9, ...registries, ZeroAddress)).wait();
+  await (await hubAt(hub, escrow).configure(token, 'Staked RLC', 'SRLC', 9, ...registries, ZeroAddress)).wait();
   writeFileSync('poco.json', JSON.stringify({ hub, registries }));
   console.log(registries.map((registry) => `factory/${registry.toLowerCase()}`).join(', '));
 }
 
-async function register() {
-  const hub = hubAt(read('poco.json').hub);
+async function register(name) {
+  const hub = hubAt(read('poco.json').hub, 'Native');
   const registry = new Contract(await hub.appregistry(), artifact(`registries/${REGISTRIES[0]}`).abi, wallet);
   const values = [wallet.address, name, 'DOCKER', Buffer.from(`registry.example/${name}`), id(name), '0x'];
   await (await registry.createApp(...values)).wait();
@@ -80,8 +85,15 @@ async function register() {
   console.log(`its stake is ${await hub.balanceOf(wallet.address)} nRLC`);
 }
 
+async function stake(amount) {
+  const [hub, units] = [hubAt(read('poco.json').hub, 'Token'), parseUnits(amount, 9)];
+  await (await new Contract(await hub.token(), rlc().abi, wallet).approve(hub, units)).wait();
+  await (await hub.deposit(units)).wait();
+  console.log(`its stake is ${await hub.balanceOf(wallet.address)} nRLC`);
+}
+
 try {
-  await (command === 'deploy' ? deploy() : register());
+  await { deploy, register, stake, rlc: async () => console.log(...(await create([rlc()]))) }[command](argument);
 } catch (error) {
   console.error(error.reason ?? error.info?.error?.message ?? error.error?.message ?? error.message);
   process.exitCode = 1;

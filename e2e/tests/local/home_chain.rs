@@ -33,22 +33,23 @@ async fn five_authorities_have_four_peers_and_seal_in_turn() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_user_registers_an_app_in_poco_and_strangers_get_nothing() {
+async fn a_user_stakes_bridged_rlc_in_poco_and_strangers_get_nothing() {
     let _room = room::enter().await;
     let (shell, page) = (Shell::new().unwrap(), Page::read("home-chain.md").unwrap());
     let blocks = page.blocks("sh").unwrap();
     let (install, steps) = blocks.split_first().unwrap();
-    // In place of the first block: `scripts/setup.sh poco` has unpacked the same version.
-    assert!(install.contains("@iexec/poco@6.1.0"));
-    let poco = cache().unwrap().join("poco-6.1.0");
-    assert!(poco.is_dir(), "run scripts/setup.sh poco");
+    // In place of the first block: `scripts/setup.sh poco` has unpacked the same versions.
+    assert!(install.contains("@iexec/poco@6.1.0") && install.contains("rlc-faucet-contract@2.0.0"));
+    let [poco, rlc] = ["poco-6.1.0", "rlc-2.0.0"].map(|name| cache().unwrap().join(name));
+    assert!(poco.is_dir() && rlc.is_dir(), "run scripts/setup.sh poco");
     let modules = repository().join("e2e/clients/js/node_modules");
-    for (target, name) in [(poco, "poco"), (modules, "node_modules")] {
+    for (target, name) in [(poco, "poco"), (rlc, "rlc"), (modules, "node_modules")] {
         std::os::unix::fs::symlink(target, shell.folder().join(name)).unwrap();
     }
     let shorten = "sed -i 's/stepDuration: 2s/stepDuration: 500ms/' home-chain/groups.yaml\n";
     let deploy_own = "(node home-chain/poco.mjs deploy user.key 2>&1 || true) | grep -o 'may not deploy: [^;]*'\n";
-    let commands = [&steps[0], shorten, &steps[1..].concat(), deploy_own].concat();
+    let end_anvil = "trap 'kill ${anvil:-} || true' EXIT\n";
+    let commands = [end_anvil, &steps[0], shorten, &steps[1..].concat(), deploy_own].concat();
     let refusal = "may not deploy: permission deploy of this group does not admit it\n";
     let said = shell.run_commands(&commands, COMMANDS).await.unwrap();
     assert_eq!(said, page.blocks("text").unwrap().concat() + refusal);

@@ -6,6 +6,7 @@
 mod accounts;
 mod amop;
 mod applications;
+mod bridge;
 mod bundles;
 mod clients;
 mod clock;

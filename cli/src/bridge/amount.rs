@@ -1,0 +1,48 @@
+//! Amounts in whole tokens.
+
+use alloy_primitives::U256;
+use althing_bridge::rpc::printable;
+use althing_bridge_types::Token;
+use anyhow::Context;
+
+/// Gives the token's smallest units. Nothing is rounded.
+pub(super) fn parse(text: &str, decimals: u8) -> anyhow::Result<U256> {
+    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
+    let width = usize::from(decimals);
+    let digits = format!("{whole}{fraction:0<width$}");
+    let is_plain = !whole.is_empty() && fraction.len() <= width && digits.bytes().all(|it| it.is_ascii_digit());
+    let amount = U256::from_str_radix(&digits, 10).ok().filter(|_| is_plain);
+    amount.with_context(|| {
+        format!("{text:?} is no amount; expected whole tokens with at most {decimals} decimals, such as 25")
+    })
+}
+
+pub(super) fn number(amount: U256, decimals: u8) -> String {
+    let width = usize::from(decimals) + 1;
+    let digits = format!("{:0>width$}", amount.to_string());
+    let (whole, fraction) = digits.split_at(digits.len() + 1 - width);
+    match fraction.trim_end_matches('0') {
+        "" => whole.to_owned(),
+        fraction => format!("{whole}.{fraction}"),
+    }
+}
+
+pub(super) fn of(token: &Token, amount: U256) -> String {
+    format!("{} {}", number(amount, token.decimals), printable(&token.symbol))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn amounts_are_read_and_shown_exactly() {
+        for (text, decimals, units) in [("1.5", 3, 1500), ("100", 0, 100), ("0.001", 3, 1), ("20", 1, 200)] {
+            assert_eq!(parse(text, decimals).unwrap(), U256::from(units));
+            assert_eq!(number(U256::from(units), decimals), text);
+        }
+        for text in ["", ".", "1.0001", "-1", "1e3", "1_0", "1,5", "0x10", &"9".repeat(78)] {
+            assert!(parse(text, 3).is_err(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,200 @@
+//! `bridge`: deploys a token bridge, and carries tokens over it. The commands ask the two chains, and no agent.
+
+mod amount;
+mod site;
+mod status;
+mod transfer;
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use alloy_primitives::{Address, B256};
+use althing_bridge::{Artifacts, Key, Party};
+use althing_bridge_types::{Side, Sides};
+use althing_operator::name::AgencyName;
+use althing_operator::plan::agent::URLS_FILE;
+use anyhow::{Context, ensure};
+use clap::{Args, Subcommand};
+use serde_json::json;
+
+use self::site::Site;
+use crate::args::GlobalArgs;
+use crate::output::{self, Format};
+use crate::scene::{Backend, LocalBackend};
+
+const KEY_FILE_BYTES_MAX: u64 = 64 * 1024;
+
+#[derive(Debug, Args)]
+pub struct Options {
+    /// The name of the Bridge [default: the only one]
+    #[arg(long, global = true, value_name = "NAME")]
+    bridge: Option<String>,
+    /// An endpoint of the foreign chain [default: those in the Bridge's Secret]
+    #[arg(
+        long,
+        global = true,
+        value_name = "URL",
+        env = "ALTHING_FOREIGN_URL",
+        hide_env_values = true
+    )]
+    foreign_url: Option<String>,
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Create the contracts on both chains, and print the Bridge's field `contracts`; after a failure, run it again
+    Deploy {
+        /// The key of an account that pays on the foreign chain and holds some of the token: PEM or hex digits
+        #[arg(long, value_name = "FILE")]
+        key: PathBuf,
+        /// The agency whose governance account deploys on the group [default: the account of --key]
+        #[arg(long = "as", value_name = "AGENCY")]
+        agency: Option<String>,
+    },
+    /// Lock tokens on the foreign chain, and wait for their twins on the group
+    Deposit(TransferArgs),
+    /// Burn twins on the group, and wait for the tokens on the foreign chain
+    Withdraw(TransferArgs),
+    /// Check the contracts and show their settings, or show the transfers of one transaction
+    Status {
+        /// The hash of a deposit or a withdrawal
+        transaction: Option<B256>,
+    },
+    /// Deliver a transfer that has enough signatures, at your own cost
+    Deliver {
+        /// The hash of the deposit or the withdrawal
+        transaction: B256,
+        /// The key of any account that can send on the destination: PEM or hex digits
+        #[arg(long, value_name = "FILE")]
+        key: PathBuf,
+    },
+}
+
+#[derive(Debug, Args)]
+struct TransferArgs {
+    /// In whole tokens, such as 1.5
+    amount: String,
+    /// The key of the account that has the tokens: PEM or hex digits
+    #[arg(long, value_name = "FILE")]
+    key: PathBuf,
+    /// The recipient on the other chain [default: the same account]
+    #[arg(long, value_name = "ADDRESS", value_parser = recipient)]
+    to: Option<Address>,
+    /// End as soon as the transfer has begun
+    #[arg(long)]
+    no_wait: bool,
+}
+
+/// `althing bridge`.
+#[derive(Debug, Args)]
+pub(crate) struct LocalOptions {
+    /// The namespace of the Bridge [default: the only one]
+    #[arg(short, long, global = true, value_name = "NAMESPACE")]
+    namespace: Option<String>,
+    #[command(flatten)]
+    options: Options,
+}
+
+pub(crate) async fn run_local(global: &GlobalArgs, args: &LocalOptions) -> anyhow::Result<bool> {
+    let backend = Arc::new(LocalBackend::open(global, args.namespace.as_deref())?);
+    let urls = async |name: &str| {
+        let source = crate::up::last_source(&backend.local, &backend.namespace);
+        let all = crate::up::read(&source.context("no folder of manifests is recorded")?)?;
+        let secret = all.secrets.get(&(backend.namespace.clone(), name.to_owned()));
+        let urls = secret.and_then(|it| it.get(URLS_FILE));
+        let urls = urls.with_context(|| format!("the manifests have no Secret {name} with the key {URLS_FILE}"))?;
+        Ok(String::from_utf8_lossy(urls).into_owned())
+    };
+    run(backend.clone(), urls, &args.options, global.output).await
+}
+
+/// Runs a command. `urls` reads the endpoints in the Secret of a name.
+pub async fn run(
+    backend: Arc<dyn Backend>,
+    urls: impl AsyncFn(&str) -> anyhow::Result<String>,
+    options: &Options,
+    format: Format,
+) -> anyhow::Result<bool> {
+    let site = Box::pin(Site::open(&backend, urls, options)).await?;
+    match &options.command {
+        Command::Deploy { key, agency } => Box::pin(deploy(&*backend, &site, key, agency.as_deref(), format)).await,
+        Command::Deposit(args) => Box::pin(transfer::begin(&site, Side::Foreign, args, format)).await,
+        Command::Withdraw(args) => Box::pin(transfer::begin(&site, Side::Home, args, format)).await,
+        Command::Status { transaction: None } => Box::pin(status::show(&site, format)).await,
+        Command::Status {
+            transaction: Some(hash),
+        } => Box::pin(transfer::show(&site, *hash, format)).await,
+        Command::Deliver { transaction, key } => Box::pin(transfer::deliver(&site, *transaction, key, format)).await,
+    }?;
+    Ok(true)
+}
+
+async fn deploy(
+    backend: &dyn Backend,
+    site: &Site,
+    key: &Path,
+    agency: Option<&str>,
+    format: Format,
+) -> anyhow::Result<()> {
+    let name = &site.declared.name;
+    ensure!(
+        site.declared.contracts.is_none(),
+        "Bridge {name} has spec.contracts already; `{} bridge status` checks them",
+        site.program
+    );
+    let (settings, artifacts, foreign) = (site.settings()?, Artifacts::find()?, read_key(key)?);
+    let home = match agency {
+        Some(agency) => Key::parse(&backend.governance_key(&AgencyName::new(agency)?).await?.to_pem())?,
+        None => foreign.clone(),
+    };
+    let keys = Sides { foreign, home };
+    let parties = Sides::from_fn(|side| Party {
+        client: &site.clients[side],
+        key: &keys[side],
+    });
+    let (threshold, count) = (usize::from(settings.threshold), settings.signers.len());
+    if threshold * 2 <= count {
+        output::line_to_stderr(&format!(
+            "warning: {threshold} of the {count} agencies, which is no majority, can take all tokens"
+        ));
+    }
+    let deployed = althing_bridge::deploy(
+        parties,
+        site.declared.token,
+        &settings,
+        &artifacts,
+        &output::line_to_stderr,
+    );
+    let sides = deployed.await?.sides;
+    output::line_to_stderr(&format!(
+        "Add this field to the spec of Bridge {name}, at every agency. The agents' accounts need coins on the foreign chain, \
+         and must be permitted to send on the group: `{} bridge status` lists them.",
+        site.program
+    ));
+    let (foreign, home) = (sides.foreign.founder.to_string(), sides.home.founder.to_string());
+    match format {
+        Format::Json => output::json(&json!({"spec": {"contracts": {"foreign": foreign, "home": home}}})),
+        Format::Table => output::text(&format!(
+            "  contracts:\n    foreign: \"{foreign}\"\n    home: \"{home}\"\n"
+        )),
+    }
+}
+
+fn read_key(file: &Path) -> anyhow::Result<Key> {
+    let read = || {
+        let text = std::io::read_to_string(std::io::Read::take(std::fs::File::open(file)?, KEY_FILE_BYTES_MAX))?;
+        anyhow::Ok(Key::parse(&text)?)
+    };
+    read().with_context(|| format!("read the key in {}", file.display()))
+}
+
+/// Tokens for a mistyped address are lost, so capitals must be those of its checksum (EIP-55).
+fn recipient(text: &str) -> Result<Address, &'static str> {
+    let address = text.parse().map_err(|_| "expected 0x and 40 hex digits")?;
+    let is_right = text == text.to_lowercase() || Address::parse_checksummed(text, None).is_ok();
+    is_right
+        .then_some(address)
+        .ok_or("its checksum is wrong; look for a typing error")
+}

@@ -1,0 +1,182 @@
+//! A Bridge of the namespace, and clients of its two chains.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use alloy_primitives::Address;
+use althing_bridge::Deployment;
+use althing_bridge::rpc::{Client, Error, Transport};
+use althing_bridge::state::Bridge;
+use althing_bridge_types::{Finality, Settings, Side, Sides, Signer};
+use althing_operator::controller::Hold;
+use althing_operator::controller::bridge::{Foreign, ValidatedBridge, validate};
+use althing_operator::name::{GroupName, NodeName};
+use althing_operator::status::ObjectRef;
+use althing_types::genesis::Cryptography;
+use anyhow::{Context, anyhow, bail, ensure};
+use futures::future::BoxFuture;
+use serde_json::Value;
+
+use super::Options;
+use crate::describe_error;
+use crate::scene::{Backend, Scene};
+
+/// A backend waits only as long as suits `status`. All requests here may be repeated.
+const ATTEMPTS: usize = 3;
+
+pub(super) struct Site {
+    pub declared: ValidatedBridge,
+    /// By agency, as far as they are known.
+    pub accounts: BTreeMap<String, Address>,
+    pub clients: Sides<Client>,
+    pub program: &'static str,
+}
+
+impl Site {
+    pub(super) async fn open(
+        backend: &Arc<dyn Backend>,
+        urls: impl AsyncFn(&str) -> anyhow::Result<String>,
+        options: &Options,
+    ) -> anyhow::Result<Self> {
+        let observation = backend.observe().await?;
+        let (namespace, program) = (&observation.index.namespace, observation.place.program());
+        let manifests = observation.manifests.as_ref();
+        let manifests = manifests
+            .with_context(|| format!("the manifests of {namespace} cannot be read; `{program} doctor` says why"))?;
+        let wanted = options.bridge.as_deref();
+        let mut found = manifests
+            .bridges
+            .iter()
+            .filter(|(name, _)| wanted.is_none_or(|it| it == name.as_str()));
+        let (Some((name, object)), None) = (found.next(), found.next()) else {
+            let names: Vec<_> = manifests.bridges.keys().map(ToString::to_string).collect();
+            ensure!(
+                !names.is_empty(),
+                "{namespace} has no Bridge; docs/bridge.md shows how to declare one"
+            );
+            bail!("name a Bridge of {namespace} with --bridge: {}", names.join(", "));
+        };
+        ensure!(
+            observation.edition == Cryptography::Standard,
+            "the SM edition can have no bridge: its contracts need Keccak and secp256k1"
+        );
+        let declared = validate(name, object)
+            .map_err(|(Hold::Pending(it) | Hold::Stalled(it))| anyhow!("Bridge {name}: {}", it.message))?;
+
+        let status = observation.status(&ObjectRef::Bridge(name.clone()));
+        let reported = status.into_iter().flat_map(|it| &it.facts.signers);
+        let reported = reported.filter_map(|it| Some((it.agency.clone(), it.account.parse().ok()?)));
+        let given = declared
+            .signers
+            .iter()
+            .filter_map(|(agency, account)| Some((agency.to_string(), (*account)?)));
+        let accounts = reported.chain(given).collect();
+
+        let scene = Scene::of(&observation);
+        let foreign = match (&declared.foreign, &options.foreign_url) {
+            (Foreign::Group(group, _), _) => group_client(backend, &scene, group).await?,
+            (Foreign::Chain(id), Some(url)) => Client::of_urls(*id, url)?,
+            (Foreign::Chain(id), None) => {
+                let secret = object.spec.foreign.endpoints_secret_name.as_deref().unwrap_or_default();
+                let urls = urls(secret).await;
+                Client::of_urls(*id, &urls.context("find the foreign chain, for want of --foreign-url")?)?
+            }
+        };
+        let home = group_client(backend, &scene, &declared.group).await?;
+        Ok(Self {
+            declared,
+            accounts,
+            clients: Sides { foreign, home },
+            program,
+        })
+    }
+
+    /// The declared settings, with the accounts of all signers.
+    pub(super) fn settings(&self) -> anyhow::Result<Settings> {
+        let signer = |agency: String| {
+            let account = *self.accounts.get(&agency).with_context(|| {
+                format!(
+                    "the account of {agency}'s agent is not known; apply the Bridge first, and see `{} status`",
+                    self.program
+                )
+            })?;
+            anyhow::Ok(Signer { agency, account })
+        };
+        let signers = self.declared.signers.keys().map(ToString::to_string).map(signer);
+        Ok(Settings {
+            signers: signers.collect::<Result<_, _>>()?,
+            ..self.declared.settings.clone()
+        })
+    }
+
+    /// Checks the contracts, so that no tokens go to an address that merely stands in a manifest.
+    pub(super) async fn verified(&self) -> anyhow::Result<Bridge<'_>> {
+        let (name, program) = (&self.declared.name, self.program);
+        let founders = self.declared.contracts;
+        let founders =
+            founders.with_context(|| format!("Bridge {name} has no spec.contracts; run `{program} bridge deploy`"))?;
+        let chain_ids = Sides::from_fn(|side| self.clients[side].chain_id());
+        let opened = Bridge::open(&self.clients, Deployment::new(self.declared.token, chain_ids, founders));
+        Box::pin(opened)
+            .await
+            .with_context(|| format!("check the contracts of Bridge {name}"))
+    }
+
+    pub(super) const fn finality(&self, side: Side) -> Finality {
+        match side {
+            Side::Foreign => self.declared.finality,
+            Side::Home => Finality::Depth(0),
+        }
+    }
+}
+
+/// Asks the own members of a group, the most advanced first.
+async fn group_client(backend: &Arc<dyn Backend>, scene: &Scene, group: &GroupName) -> anyhow::Result<Client> {
+    let genesis = backend.genesis(group).await?;
+    let mut hosts: Vec<_> = scene
+        .hosts(genesis.group_id)
+        .filter(|(_, it)| it.height.is_some())
+        .collect();
+    ensure!(
+        !hosts.is_empty(),
+        "no member of Group {group} in {} answers",
+        scene.namespace
+    );
+    hosts.sort_by_key(|(_, member)| (member.is_outside(), member.halted, member.lag));
+    let transports = hosts.into_iter().map(|(node, _)| -> Box<dyn Transport> {
+        Box::new(Member {
+            backend: Arc::clone(backend),
+            name: format!("Node {}", node.name),
+            node: node.name.clone(),
+            path: format!("/group/{}", genesis.group_id),
+        })
+    });
+    Ok(Client::new(genesis.evm_chain_id, transports.collect()))
+}
+
+struct Member {
+    backend: Arc<dyn Backend>,
+    name: String,
+    node: NodeName,
+    path: String,
+}
+
+impl Transport for Member {
+    fn name(&self) -> &str {
+        &self.name
+    }
+
+    fn post<'a>(&'a self, request: &'a Value) -> BoxFuture<'a, Result<Value, Error>> {
+        Box::pin(async move {
+            let mut why = String::new();
+            for _ in 0..ATTEMPTS {
+                match self.backend.post(&self.node, &self.path, request).await {
+                    Ok(answer) => return Ok(answer),
+                    Err(error) => why = describe_error(&error),
+                }
+            }
+            let endpoint = self.name.clone();
+            Err(Error::Unreachable { endpoint, why })
+        })
+    }
+}

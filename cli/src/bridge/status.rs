@@ -1,0 +1,109 @@
+//! `bridge status`: the settings in force on both chains, and the signers.
+
+use alloy_primitives::{Address, U256};
+use althing_bridge::rpc::Block;
+use althing_bridge_types::{Side, Sides};
+use serde_json::json;
+
+use super::amount;
+use super::site::Site;
+use crate::output::{self, Format};
+use crate::table::{Table, or_dash};
+
+const COIN_DECIMALS: u8 = 18;
+
+pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
+    let bridge = site.verified().await?;
+    let amounts = Sides {
+        foreign: bridge.amounts(Side::Foreign).await?,
+        home: bridge.amounts(Side::Home).await?,
+    };
+    let mut coins = Vec::new();
+    for (agency, account) in &site.accounts {
+        let balance = site
+            .clients
+            .foreign
+            .request("eth_getBalance", json!([account, Block::Latest]));
+        coins.push((agency, account, balance.await?));
+    }
+    let (deployment, settings) = (&bridge.deployment, &bridge.settings);
+    if format == Format::Json {
+        let chains = Sides::from_fn(|side| {
+            let (own, set, sums) = (&deployment.sides[side], &settings[side], &amounts[side]);
+            json!({
+                "chainId": own.chain_id, "domain": own.domain, "token": deployment.token_on(side), "router": own.router,
+                "mailbox": own.mailbox, "hook": own.hook, "safe": own.safe, "held": sums.held, "sent": sums.sent,
+                "limits": set.limits, "leftToday": set.limits.per_day.map(|_| sums.left),
+                "allowList": set.restricted.then_some(&set.listed), "paused": set.paused, "era": set.era,
+                "validators": set.validators, "threshold": set.threshold, "founders": set.founders, "changes": set.safe_nonce,
+            })
+        });
+        let signers = coins
+            .iter()
+            .map(|(agency, account, gas)| json!({"agency": agency, "account": account, "gasBalance": gas}));
+        let (name, signers) = (&site.declared.name, signers.collect::<Vec<_>>());
+        return output::json(
+            &json!({"name": name.as_str(), "token": settings.home.token, "chains": chains, "signers": signers}),
+        );
+    }
+
+    let tokens = |units: Option<U256>| or_dash(units.map(|it| amount::of(&settings.home.token, it)));
+    let mut table = Table::new(&["", "FOREIGN CHAIN", "GROUP"]);
+    let mut row = |name: &str, cell: &dyn Fn(Side) -> String| {
+        table.row(vec![name.to_owned(), cell(Side::Foreign), cell(Side::Home)])
+    };
+    row("state", &|it| {
+        if settings[it].paused { "paused" } else { "open" }.to_owned()
+    });
+    row("chain id", &|it| deployment.sides[it].chain_id.to_string());
+    row("token", &|it| deployment.token_on(it).to_string());
+    row("router", &|it| deployment.sides[it].router.to_string());
+    row("Safe", &|it| deployment.sides[it].safe.to_string());
+    row("locked, minted", &|it| tokens(Some(amounts[it].held)));
+    row("transfers begun", &|it| amounts[it].sent.to_string());
+    row("minimum", &|it| tokens(settings[it].limits.minimum));
+    row("maximum", &|it| tokens(settings[it].limits.per_transfer));
+    row("daily limit", &|it| tokens(settings[it].limits.per_day));
+    row("left of it", &|it| {
+        tokens(settings[it].limits.per_day.map(|_| amounts[it].left))
+    });
+    row("on the allow-list", &|it| {
+        or_dash(settings[it].restricted.then_some(settings[it].listed.len()))
+    });
+    row("signatures", &|it| {
+        format!("{} of {}", settings[it].threshold, settings[it].validators.len())
+    });
+    row("changes so far", &|it| settings[it].safe_nonce.to_string());
+
+    let mut signers = Table::new(&["AGENCY", "ACCOUNT", "SIGNS", "FOUNDER", "FOREIGN COINS"]);
+    let mut add = |agency: &str, account: &Address, coins: Option<U256>| {
+        let signs = sides(|it| settings[it].validators.contains(account));
+        let founder = sides(|it| settings[it].founders.contains(account));
+        let coins = or_dash(coins.map(|it| amount::number(it, COIN_DECIMALS)));
+        signers.row(vec![agency.to_owned(), account.to_string(), signs, founder, coins]);
+    };
+    for (agency, account, balance) in coins {
+        add(agency, account, Some(balance));
+    }
+    let on_chain = [&settings.foreign, &settings.home].into_iter();
+    let on_chain: std::collections::BTreeSet<_> = on_chain
+        .flat_map(|it| it.validators.iter().chain(&it.owners).chain(&it.founders))
+        .collect();
+    for stranger in on_chain
+        .into_iter()
+        .filter(|it| !site.accounts.values().any(|known| known == *it))
+    {
+        add("(unknown)", stranger, None);
+    }
+    output::text(&format!("{table}\n{signers}"))
+}
+
+fn sides(holds: impl Fn(Side) -> bool) -> String {
+    match Side::BOTH.map(holds) {
+        [true, true] => "yes",
+        [true, false] => "foreign only",
+        [false, true] => "group only",
+        [false, false] => "no",
+    }
+    .to_owned()
+}

@@ -1,0 +1,175 @@
+//! Begins, follows and delivers transfers.
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use alloy_primitives::{B256, U256};
+use althing_bridge::abi::Erc20;
+use althing_bridge::rpc::Block;
+use althing_bridge::state::Bridge;
+use althing_bridge::{Call, Key};
+use althing_bridge_types::{Side, Stage, Transfer};
+use anyhow::{Context, bail, ensure};
+
+use super::site::Site;
+use super::{TransferArgs, amount, read_key};
+use crate::describe_error;
+use crate::output::{self, Format};
+use crate::progress::Progress;
+
+/// The transfers of one transaction.
+struct Seen {
+    transfers: Vec<Transfer>,
+    /// The blocks that must still become final.
+    blocks_due: u64,
+}
+
+pub(super) async fn begin(site: &Site, origin: Side, args: &TransferArgs, format: Format) -> anyhow::Result<()> {
+    let (key, bridge) = (read_key(&args.key)?, site.verified().await?);
+    let (token, account) = (&bridge.settings.home.token, key.address());
+    let (units, recipient) = (amount::parse(&args.amount, token.decimals)?, args.to.unwrap_or(account));
+    let held = bridge.balance(origin, account).await?;
+    ensure!(
+        held >= units,
+        "{account} has only {} on {origin}",
+        amount::of(token, held)
+    );
+    let refused = || format!("the {} is refused", origin.transfer());
+    bridge.check(origin, recipient, units).await.with_context(refused)?;
+    if origin == Side::Foreign {
+        approve(&bridge, &key, units)
+            .await
+            .context("approve the lock for the amount")?;
+    }
+    let (client, call) = (
+        &site.clients[origin],
+        bridge.deployment.transfer(origin, recipient, units),
+    );
+    let hash = client
+        .send(&key, call.to.into(), call.data)
+        .await
+        .with_context(refused)?;
+    let mut progress = Progress::new();
+    let program = site.program;
+    progress.done(&format!(
+        "Sent. It goes on without this command; to follow it: {program} bridge status {hash}"
+    ));
+    client.confirm(hash).await?;
+    let begun = Instant::now();
+    loop {
+        // The receipt is read each time: a reorganisation can give the transfer another nonce.
+        match look(site, &bridge, origin, hash).await {
+            Ok(Some(seen)) if args.no_wait || seen.transfers.iter().all(|it| it.stage == Stage::Delivered) => {
+                progress.finish();
+                return print(&bridge, &seen, format);
+            }
+            Ok(Some(seen)) => progress.waiting(
+                &seen
+                    .transfers
+                    .iter()
+                    .map(|it| stage(&bridge, &seen, it))
+                    .collect::<String>(),
+            ),
+            Ok(None) => progress.waiting("waiting for a block"),
+            Err(error) => progress.waiting(&describe_error(&error)),
+        }
+        tokio::time::sleep((begun.elapsed() / 8).clamp(Duration::from_millis(200), Duration::from_secs(6))).await;
+    }
+}
+
+async fn approve(bridge: &Bridge<'_>, key: &Key, units: U256) -> anyhow::Result<()> {
+    let (client, token) = (&bridge.clients.foreign, bridge.deployment.token);
+    let (owner, spender) = (key.address(), bridge.deployment.sides.foreign.router);
+    let allowed = client
+        .call(token, &Erc20::allowanceCall { owner, spender }, Block::Latest)
+        .await?;
+    if allowed < units {
+        // Some tokens change an allowance only from or to 0.
+        for amount in (!allowed.is_zero()).then_some(U256::ZERO).into_iter().chain([units]) {
+            client
+                .transact(key, &Call::new(token, &Erc20::approveCall { spender, amount }))
+                .await?;
+        }
+    }
+    Ok(())
+}
+
+pub(super) async fn show(site: &Site, hash: B256, format: Format) -> anyhow::Result<()> {
+    let bridge = site.verified().await?;
+    print(&bridge, &find(site, &bridge, hash).await?, format)
+}
+
+pub(super) async fn deliver(site: &Site, hash: B256, key: &Path, format: Format) -> anyhow::Result<()> {
+    let (key, bridge) = (read_key(key)?, site.verified().await?);
+    let seen = find(site, &bridge, hash).await?;
+    for transfer in seen.transfers.iter().filter(|it| it.stage != Stage::Delivered) {
+        let Some(data) = transfer.delivery.clone() else {
+            let (stage, program) = (stage(&bridge, &seen, transfer), site.program);
+            bail!("it cannot be delivered yet: {stage}; `{program} status` shows whether the agents work");
+        };
+        let destination = transfer.origin.other();
+        let to = bridge.deployment.sides[destination].mailbox;
+        let delivered = site.clients[destination].transact(&key, &Call { to, data }).await;
+        delivered.with_context(|| format!("deliver on {destination}"))?;
+    }
+    print(&bridge, &find(site, &bridge, hash).await?, format)
+}
+
+async fn find(site: &Site, bridge: &Bridge<'_>, hash: B256) -> anyhow::Result<Seen> {
+    for origin in Side::BOTH {
+        if let Some(seen) = look(site, bridge, origin, hash).await? {
+            ensure!(
+                !seen.transfers.is_empty(),
+                "transaction {hash} of {origin} began no transfer over this bridge"
+            );
+            return Ok(seen);
+        }
+    }
+    bail!("no block of the two chains has the transaction {hash}")
+}
+
+async fn look(site: &Site, bridge: &Bridge<'_>, origin: Side, hash: B256) -> anyhow::Result<Option<Seen>> {
+    let client = &site.clients[origin];
+    let Some(receipt) = client.receipt(hash).await? else {
+        return Ok(None);
+    };
+    let (final_height, mut transfers) = (client.final_height(site.finality(origin)).await?, Vec::new());
+    for message in bridge.messages(origin, &receipt) {
+        transfers.push(bridge.transfer(origin, &receipt, &message, final_height).await?);
+    }
+    let blocks_due = receipt.block_number.to::<u64>().saturating_sub(final_height);
+    Ok(Some(Seen { transfers, blocks_due }))
+}
+
+fn stage(bridge: &Bridge<'_>, seen: &Seen, transfer: &Transfer) -> String {
+    let needed = bridge.settings[transfer.origin.other()].threshold;
+    match transfer.stage {
+        Stage::Confirming => format!("not yet final; blocks to go: {}", seen.blocks_due),
+        Stage::Signing => format!("{} of {needed} signatures", transfer.signers.len()),
+        Stage::Deliverable => "signed, and waiting for its delivery".to_owned(),
+        Stage::Delivered => "delivered".to_owned(),
+    }
+}
+
+fn print(bridge: &Bridge<'_>, seen: &Seen, format: Format) -> anyhow::Result<()> {
+    // A reorganisation can put the transaction into a block in which it fails.
+    ensure!(
+        !seen.transfers.is_empty(),
+        "the transaction has failed after all, and has moved no tokens"
+    );
+    let line = |transfer: &Transfer| {
+        let (kind, amount) = (
+            transfer.origin.transfer(),
+            amount::of(&bridge.settings.home.token, transfer.amount),
+        );
+        format!(
+            "{kind} of {amount} for {}: {}\n",
+            transfer.recipient,
+            stage(bridge, seen, transfer)
+        )
+    };
+    match format {
+        Format::Json => output::json(&seen.transfers),
+        Format::Table => output::text(&seen.transfers.iter().map(line).collect::<String>()),
+    }
+}
