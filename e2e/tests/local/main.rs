@@ -6,6 +6,8 @@
 mod accounts;
 mod amop;
 mod applications;
+mod bridge;
+mod bridge_agents;
 mod bundles;
 mod clients;
 mod clock;
