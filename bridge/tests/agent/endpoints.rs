@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 
 use althing_bridge::rpc::{Http, Transport};
-use althing_bridge_types::{Cause, Side};
+use althing_bridge_types::{Cause, Endpoints, Side};
 use axum::Router;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
@@ -14,9 +14,9 @@ use crate::rig::{ALICE, Rig};
 
 const SECRET: &str = "0123456789secret";
 
-/// The URL of a server in front of the foreign anvil. `change` gets each request and its answer.
-async fn proxy(rig: &Rig, change: impl Fn(&Value, &mut Value) + Clone + Send + Sync + 'static) -> String {
-    let anvil = Arc::new(Http::new("anvil", &rig.anvils.foreign.url, None).unwrap());
+/// The URL of a server in front of an anvil. `change` gets each request and its answer.
+async fn proxy(rig: &Rig, side: Side, change: impl Fn(&Value, &mut Value) + Clone + Send + Sync + 'static) -> String {
+    let anvil = Arc::new(Http::new("anvil", &rig.anvils[side].url, None).unwrap());
     let handle = move |body: String| async move {
         let request: Value = serde_json::from_str(&body).unwrap();
         let mut answer = anvil.post(&request).await.unwrap_or_default();
@@ -33,10 +33,14 @@ async fn proxy(rig: &Rig, change: impl Fn(&Value, &mut Value) + Clone + Send + S
 async fn qubit_an_endpoint_that_invents_a_deposit_is_outvoted() {
     let mut rig = Rig::new().await;
     let [real, invented] = [0x1234, 0x99_9999].map(|amount| format!("{amount:064x}"));
-    let liar = proxy(&rig, move |_, answer| {
+    let liar = proxy(&rig, Side::Foreign, move |_, answer| {
         *answer = serde_json::from_str(&answer.to_string().replace(&real, &invented)).unwrap();
     });
-    let (liar, second, first) = (liar.await, proxy(&rig, |_, _| ()).await, rig.anvils.foreign.url.clone());
+    let (liar, second, first) = (
+        liar.await,
+        proxy(&rig, Side::Foreign, |_, _| ()).await,
+        rig.anvils.foreign.url.clone(),
+    );
     rig.declare(|it| it.set_urls(&[&liar, &first]).unwrap());
     rig.deposit(ALICE, 0x1234).await;
     rig.start();
@@ -55,7 +59,7 @@ async fn qubit_an_endpoint_that_invents_a_deposit_is_outvoted() {
 #[tokio::test]
 async fn omni_ethpow_an_endpoint_of_another_chain_is_refused() {
     let mut rig = Rig::new().await;
-    let fork = proxy(&rig, |request, answer| {
+    let fork = proxy(&rig, Side::Foreign, |request, answer| {
         if request["method"] == "eth_chainId" {
             answer["result"] = json!("0x2711");
         }
@@ -73,7 +77,7 @@ async fn short_log_ranges_omitted_events_and_outages_lose_nothing() {
     let mut rig = Rig::new().await;
     let [is_down, omits] = [(); 2].map(|()| Arc::new(AtomicBool::new(false)));
     let flags = (Arc::clone(&is_down), Arc::clone(&omits));
-    let url = proxy(&rig, move |request, answer| {
+    let url = proxy(&rig, Side::Foreign, move |request, answer| {
         let block = |name: &str| {
             Some(
                 request["params"][0][name]
@@ -111,4 +115,23 @@ async fn short_log_ranges_omitted_events_and_outages_lose_nothing() {
         .unwrap();
     omits.store(false, Relaxed);
     rig.completes(2, 0).await;
+}
+
+#[tokio::test]
+async fn a_validator_that_floods_a_block_hides_no_signature() {
+    let mut rig = Rig::new().await;
+    let flooder = json!(rig.keys[2].address().into_word());
+    // As a node answers every search that would return the flood.
+    let url = proxy(&rig, Side::Home, move |request, answer| {
+        let senders = request["params"][0]["topics"][1].as_array();
+        if senders.is_some_and(|senders| senders.contains(&flooder)) {
+            *answer = json!({"error": {"code": -32005, "message": "query returned more than 10000 results"}});
+        }
+    });
+    let urls = vec![url.await];
+    let nodes = Endpoints::Nodes { urls, tls: None };
+    rig.declare(|it| it.config.chains.home.endpoints = nodes.clone());
+    rig.warm_up().await;
+    let problem = rig.agents[0].reports(Cause::FalseSignature, "a flood").await;
+    assert!(problem.unwrap().message.starts_with("agency-c"));
 }
