@@ -18,10 +18,10 @@ help: ## List the targets
 
 up: ## Build and start the sample consortium on this machine
 	@scripts/setup.sh build
-	@echo; echo '=== building althing and althing-node'
-	@scripts/build.py -p althing-local -p althing-node
+	@echo; echo '=== building althing, althing-node and althing-bridge'
+	@scripts/build.py -p althing-local -p althing-node -p althing-bridge
 	@# Nodes that run a program which has been replaced since are stopped, so that the new one starts.
-	@if [ -n "$$(find /proc/[0-9]*/exe -maxdepth 0 -lname "$$(realpath $(BIN))/althing-node (deleted)" 2>/dev/null)" ]; then $(BIN)/althing down; fi
+	@if [ -n "$$(find /proc/[0-9]*/exe -maxdepth 0 -lname "$$(realpath $(BIN))/althing-node (deleted)" -o -lname "$$(realpath $(BIN))/althing-bridge (deleted)" 2>/dev/null)" ]; then $(BIN)/althing down; fi
 	@$(BIN)/althing up -f $(SAMPLE)
 
 down: ## Stop the sample consortium; keys and ledgers are kept

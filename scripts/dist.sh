@@ -2,7 +2,7 @@
 # Everything that a release publishes for this machine's architecture, in dist/:
 #
 #   althing-VERSION-linux-ARCH.tar.gz   the programs, man pages, completions, samples, documents, licences: runs on a machine without a tool chain
-#   althing-{node,operator}-VERSION-linux-ARCH.tar   images, as `docker load` and `skopeo copy docker-archive:…` read them
+#   althing-{node,operator,bridge}-VERSION-linux-ARCH.tar   images, as `docker load` and `skopeo copy docker-archive:…` read them
 #   althing-VERSION.tgz, althing-crds-VERSION.tgz    charts
 #   *.cdx.json                          what each program is made of (CycloneDX)
 #   SHA256SUMS
@@ -59,9 +59,9 @@ archive() {
 images() {
   local image limit megabytes file
   mkdir -p "$dist/images"
-  scripts/licences.py althing-node althing-kubernetes >"$dist/images/THIRD-PARTY-LICENCES"
+  scripts/licences.py althing-node althing-kubernetes althing-bridge >"$dist/images/THIRD-PARTY-LICENCES"
   scripts/images.sh "$release_programs" "$dist/images" LICENSE "$dist/images/THIRD-PARTY-LICENCES"
-  for image in node=60 operator=30; do
+  for image in node=60 operator=30 bridge=30; do
     limit=${image#*=} image=${image%=*}
     file=$dist/althing-$image-$version-linux-$arch.tar
     mv "$dist/images/$image.tar" "$file"
@@ -105,7 +105,7 @@ tried() {
   (
     set -e
     cd "$folder/$name"
-    for program in ./althing ./althing-node ./kubectl-althing "$release_programs/althing-operator"; do env -i "$program" --version; done
+    for program in ./althing ./althing-node ./althing-bridge ./kubectl-althing "$release_programs/althing-operator"; do env -i "$program" --version; done
     althing=(env -i "HOME=$folder" PATH=/usr/bin:/bin ALTHING_PORT_OFFSET=2000 ./althing)
     "${althing[@]}" up -f deploy/samples/four-agencies 2>&1 | tail -n 3
     hash=$(curl --fail --silent --show-error --header 'Content-Type: application/json' \

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Says when a package that `make up` compiled would be compiled again for tests, because they ask for other features of it.
 
-Cargo gives a crate the features that the selected packages ask for together: `make up` selects two packages, `make test` all of
+Cargo gives a crate the features that the selected packages ask for together: `make up` selects three packages, `make test` all of
 them, a person one. features/Cargo.toml makes the answer the same, and `cargo hakari generate` writes it.
 """
 
@@ -9,7 +9,7 @@ import json
 import subprocess
 import sys
 
-UP = ("--package=althing-local", "--package=althing-node")
+UP = ("--package=althing-local", "--package=althing-node", "--package=althing-bridge")
 
 
 def features(*selection):

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The images of the node and of the operator, as archives that `ctr images import` and `docker load` read. No daemon, no
-# registry; they are named localhost/althing/{node,operator}:VERSION.
+# The images of the node, the operator and the agent of bridges, as archives that `ctr images import` and `docker load` read. No daemon, no
+# registry; they are named localhost/althing/{node,operator,bridge}:VERSION.
 #
 #   scripts/images.sh                           from the build of this checkout, into $ALTHING_CACHE/images: for clusters of this machine
 #   scripts/images.sh PROGRAMS ARCHIVES FILE…   from the programs of one folder into another, with these licence files: for releases (dist.sh)
@@ -19,6 +19,13 @@ add_libraries() {
   { ldd "$program" 2>/dev/null || true; } | sed -nE 's|^[^/]*(/.*) \(0x[0-9a-f]+\)$|\1|p' | sort -u | while read -r library; do
     install -D --mode=0555 "$library" "$folder$library"
   done
+}
+
+# Mozilla's roots as the distribution ships them. The machine's own bundle may also hold those of its owner, such as a proxy's.
+add_roots() {
+  local roots=(/usr/share/ca-certificates/mozilla/*.crt)
+  [ -f "${roots[0]}" ] || roots=(/etc/ssl/certs/ca-certificates.crt)
+  awk 1 "${roots[@]}" | install -D --mode=0444 /dev/stdin "$1/etc/ssl/certs/ca-certificates.crt"
 }
 
 # A storage of its own, so that nothing is left in the machine's.
@@ -47,6 +54,7 @@ build_image() {
   strip --strip-all -o "$context/files/althing-$image" "$program"
   chmod 0555 "$context/files/althing-$image"
   add_libraries "$program" "$context/files"
+  [ "$image" != bridge ] || add_roots "$context/files"
   [ ${#licences[@]} -eq 0 ] || install -D --mode=0444 --target-directory="$context/files/licenses" "${licences[@]}"
   pack "$context" "$archive"
   rm -rf "$context"
@@ -64,6 +72,6 @@ mkdir -p "$archives"
 exec 9>"$archives/lock"
 flock 9
 [ $# -gt 0 ] || step 'build' cargo build --workspace --bins
-for image in node operator; do
+for image in node operator bridge; do
   step "image of the $image" build_image "$image"
 done

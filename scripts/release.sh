@@ -8,7 +8,7 @@ host=$(rustc --version --verbose | sed -n 's/^host: //p')
 release_programs=${CARGO_TARGET_DIR:-$root/target}/$host/release
 
 # Package and program.
-released=(althing-node=althing-node althing-local=althing althing-kubectl=kubectl-althing althing-kubernetes=althing-operator)
+released=(althing-node=althing-node althing-local=althing althing-bridge=althing-bridge althing-kubectl=kubectl-althing althing-kubernetes=althing-operator)
 
 # build_release OPTION… builds the one program that these options of cargo name. Every amd64 processor since 2009 is x86-64-v2; it has the
 # instructions for RocksDB's checksums.

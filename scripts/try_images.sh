@@ -4,12 +4,12 @@
 #   scripts/try_images.sh dist/*.tar
 set -euo pipefail
 source "$(dirname "$0")/common.sh"
-if [ $# -ne 2 ]; then
-  echo "try_images.sh: expected the archives of the node's and the operator's image, found $# names" >&2
+if [ $# -ne 3 ]; then
+  echo "try_images.sh: expected the archives of the three images, found $# names" >&2
   exit 2
 fi
-first=$(realpath -e -- "$1")
-second=$(realpath -e -- "$2")
+archives=()
+for archive in "$@"; do archives+=("$(realpath -e -- "$archive")"); done
 cd "$root"
 
 cluster() { "$programs/althing-cluster" "$1" --name release "${@:2}"; }
@@ -46,6 +46,6 @@ scripts/setup.sh build cluster
 step 'build' cargo build --package althing-e2e --bins
 trap 'told=$?; ended; cluster down; exit $told' EXIT
 step 'cluster' cluster up
-step 'images' cluster load "$first" "$second"
+step 'images' cluster load "${archives[@]}"
 step 'the sample' sample
 step 'its first transaction' first_transaction

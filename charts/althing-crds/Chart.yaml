@@ -1,6 +1,6 @@
 apiVersion: v2
 name: althing-crds
-description: The four kinds of Althing (Consortium, Agency, Group, Node) and the admission policies that keep live ones from being deleted.
+description: The kinds of Althing (Consortium, Agency, Group, Node, Bridge) and the admission policies that keep live ones from being deleted.
 type: application
 version: 0.1.0
 appVersion: 0.1.0

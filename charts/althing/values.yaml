@@ -1,7 +1,7 @@
 # The name of every object; the release's name and `-operator` by default.
 fullnameOverride: ""
 
-# The operator's image. There is no public registry: push both images to your own and set `image.registry`.
+# The operator's image. There is no public registry: push all images to your own and set `image.registry`.
 image:
   # The registry of both images.
   registry: localhost
@@ -19,6 +19,15 @@ nodeImage:
   # image.registry by default.
   registry: ""
   repository: althing/node
+  # The chart's appVersion by default.
+  tag: ""
+  digest: ""
+
+# The image of the agents of bridges.
+bridgeImage:
+  # image.registry by default.
+  registry: ""
+  repository: althing/bridge
   # The chart's appVersion by default.
   tag: ""
   digest: ""

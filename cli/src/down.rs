@@ -1,6 +1,7 @@
 //! `althing down`: stops every node of the state directory.
 
 use std::io::{BufRead, IsTerminal, Write, stderr, stdin};
+use std::num::NonZeroUsize;
 use std::path::Path;
 
 use althing_operator::edge::local::{LocalEdge, LocalSettings, LocalView};
@@ -26,6 +27,9 @@ pub(crate) struct Options {
 #[derive(Serialize)]
 struct Report {
     stopped: Vec<String>,
+    /// The number of bridges' agents among the stopped processes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    agents: Option<NonZeroUsize>,
     unreaped: Vec<u32>,
     deleted: bool,
     /// The deleted nodes whose databases are left.
@@ -63,6 +67,7 @@ pub(crate) fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool
     let names = stopped.nodes.iter();
     let report = Report {
         stopped: names.map(|(namespace, node)| format!("{namespace}/{node}")).collect(),
+        agents: NonZeroUsize::new(stopped.agents),
         unreaped: stopped.unreaped,
         deleted: options.delete,
         stores,
@@ -103,7 +108,8 @@ fn summary(report: &Report, directory: &Path) -> String {
         let nodes = report.stores.join(", ");
         format!("The databases of {nodes} are left. New nodes refuse them: drop them, or name empty ones\n")
     };
-    format!("{} nodes stopped; {rest}\n{stores}", report.stopped.len())
+    let agents = report.agents.map(|it| format!(" and {it} agents")).unwrap_or_default();
+    format!("{} nodes{agents} stopped; {rest}\n{stores}", report.stopped.len())
 }
 
 fn confirm(directory: &Path) -> anyhow::Result<bool> {

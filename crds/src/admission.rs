@@ -73,6 +73,20 @@ const GROUPS: DeletionGuard = DeletionGuard {
         + ' althing.dev/allow-delete=true, then delete it again'",
 };
 
+const BRIDGES: DeletionGuard = DeletionGuard {
+    name: "live-bridges",
+    api_group: GROUP,
+    api_version: VERSION,
+    plural: "bridges",
+    scope: "Namespaced",
+    is_labelled: false,
+    is_live: "has(oldObject.spec.contracts)",
+    message: "the bridge is deployed: without its agents nobody may be able to withdraw; annotate it althing.dev/allow-delete=true",
+    message_expression: "'bridge ' + oldObject.metadata.name + ' is deployed: without the agents of this namespace, nobody may be able \
+        to withdraw. Let the other signers take over first (spec.signers). To delete it anyway: kubectl annotate bridge ' \
+        + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'",
+};
+
 const DEFINITIONS: DeletionGuard = DeletionGuard {
     name: "definitions",
     api_group: "apiextensions.k8s.io",
@@ -148,7 +162,7 @@ const NAMESPACES: DeletionGuard = DeletionGuard {
 
 /// The policies, each with the binding that puts it in force, in the order in which they are to be applied.
 pub fn policies() -> Vec<(ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding)> {
-    [NODES, GROUPS, DEFINITIONS, KEYS, LEDGERS, GENESIS, NAMESPACES]
+    [NODES, GROUPS, DEFINITIONS, KEYS, LEDGERS, GENESIS, NAMESPACES, BRIDGES]
         .iter()
         .map(|guard| (policy(guard), binding(guard.full_name())))
         .collect()

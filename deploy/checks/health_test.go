@@ -57,7 +57,7 @@ func toLua(state *lua.LState, value any) lua.LValue {
 	}
 }
 
-func TestHealthOfTheFourKinds(t *testing.T) {
+func TestHealthOfAllKinds(t *testing.T) {
 	cases := []struct {
 		name, object, status, words string
 	}{

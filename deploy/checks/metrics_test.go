@@ -129,6 +129,10 @@ func exported(t *testing.T) map[string]bool {
 			t.Fatalf("%d names found in the source of %s (%v)", len(names)-before, folder, err)
 		}
 	}
+	// The agent's names are constants.
+	for _, name := range regexp.MustCompile(`althing_bridge_[a-z_]+`).FindAll(readFile(t, inRoot("bridge/types/src/metrics.rs")), -1) {
+		names[string(name)] = true
+	}
 	return names
 }
 
@@ -208,7 +212,7 @@ func TestEveryAlertIsSeenToFire(t *testing.T) {
 		}
 	}
 	fired := map[string]bool{}
-	for _, file := range []string{"alerts.yaml", "certificates.yaml", "stores.yaml"} {
+	for _, file := range []string{"alerts.yaml", "bridges.yaml", "certificates.yaml", "stores.yaml"} {
 		if err := yaml.Unmarshal(readFile(t, inRoot("deploy/monitoring/tests", file)), &tests); err != nil {
 			t.Fatal(err)
 		}

@@ -1,4 +1,4 @@
-# The operator closes a node's metrics to everybody but pods of its namespace labelled althing.dev/client=true. Policies add up:
+# The operator closes the metrics of nodes and agents to everybody but pods of its namespace labelled althing.dev/client=true. Policies add up:
 # this one, applied in the namespace of the nodes, lets the namespace `monitoring` in as well.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -8,7 +8,8 @@ spec:
   podSelector:
     matchLabels:
       app.kubernetes.io/managed-by: althing
-      app.kubernetes.io/name: althing-node
+    matchExpressions:
+      - {key: app.kubernetes.io/name, operator: In, values: [althing-node, althing-bridge]}
   policyTypes: [Ingress]
   ingress:
     - from:

@@ -40,3 +40,18 @@ scrape_configs:
         target_label: agency
       - source_labels: [__meta_kubernetes_pod_label_app_kubernetes_io_part_of]
         target_label: consortium
+  # The series of an agent name its bridge and its agency themselves.
+  - job_name: althing-bridge
+    kubernetes_sd_configs:
+      - role: pod
+        selectors:
+          - role: pod
+            label: app.kubernetes.io/managed-by=althing,app.kubernetes.io/name=althing-bridge
+    relabel_configs:
+      - source_labels: [__meta_kubernetes_pod_container_port_name]
+        regex: metrics
+        action: keep
+      - source_labels: [__meta_kubernetes_namespace]
+        target_label: namespace
+      - source_labels: [__meta_kubernetes_pod_name]
+        target_label: pod

@@ -10,7 +10,7 @@ use althing_types::config::IdentityFiles;
 use althing_types::genesis::Cryptography;
 
 use crate::manifest::NamespaceManifests;
-use crate::name::{AgencyName, NodeName};
+use crate::name::{AgencyName, AgentName, BridgeName, NodeName};
 use crate::plan::Identity;
 
 /// Which set of certificates serves clients.
@@ -105,6 +105,14 @@ impl NamespaceManifests {
     pub fn keys_of_node(&self, node: &NodeName) -> impl Iterator<Item = Identity> {
         let always = [Identity::Node, Identity::Channel].map(|kind| kind(node.clone()));
         always.into_iter().chain(self.listener(node))
+    }
+
+    /// The agents of a bridge's declared own signers.
+    pub fn agents_of(&self, bridge: &BridgeName) -> impl Iterator<Item = AgentName> {
+        let signers = self.bridges.get(bridge).into_iter().flat_map(|it| &it.spec.signers);
+        let agencies = signers.filter_map(|it| self.agencies.get_key_value(it.agency.as_str()));
+        let own = agencies.filter(|(_, agency)| agency.spec.external.is_none());
+        own.map(|(agency, _)| AgentName::new(bridge.clone(), agency.clone()))
     }
 
     /// The identity that a node presents to RPC clients over TLS: its listener's, else its own.

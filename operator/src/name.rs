@@ -145,8 +145,58 @@ macro_rules! object_names {
 }
 althing_crds::kinds!(object_names);
 
+/// The agent that one agency runs for one bridge, written `BRIDGE.AGENCY`.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct AgentName {
+    bridge: BridgeName,
+    agency: AgencyName,
+    text: String,
+}
+
+impl AgentName {
+    pub fn new(bridge: BridgeName, agency: AgencyName) -> Self {
+        let text = format!("{bridge}.{agency}");
+        Self { bridge, agency, text }
+    }
+
+    pub const fn bridge(&self) -> &BridgeName {
+        &self.bridge
+    }
+
+    pub const fn agency(&self) -> &AgencyName {
+        &self.agency
+    }
+
+    /// The name as text.
+    pub fn as_str(&self) -> &str {
+        &self.text
+    }
+}
+
+impl fmt::Display for AgentName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+impl TryFrom<String> for AgentName {
+    type Error = NameError;
+
+    fn try_from(text: String) -> Result<Self, NameError> {
+        let (bridge, agency) = text.split_once('.').unwrap_or((&text, ""));
+        Ok(Self::new(BridgeName::new(bridge)?, AgencyName::new(agency)?))
+    }
+}
+
+impl From<AgentName> for String {
+    fn from(name: AgentName) -> Self {
+        name.text
+    }
+}
+
 /// One of the chain keys of a consortium. The first is written as the consortium, `trade`; those that a chain certificate rolls
-/// over to have their number behind it, `trade.2`. No other name has a dot.
+/// over to have their number behind it, `trade.2`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct ChainKeyName {

@@ -41,6 +41,8 @@ pub enum ConditionType {
     Forked,
     /// An account of a group's genesis has a published private key. The condition is absent otherwise.
     WellKnownKey,
+    /// A bridge's agent reports a fault of others, which does not stop it. The condition is absent otherwise.
+    Disturbed,
 }
 
 /// Whether a condition holds.
@@ -149,6 +151,30 @@ pub enum Reason {
     StoreRefused,
     /// Another process has claimed a node's store.
     Fenced,
+    /// A bridge's contracts are not deployed.
+    NotDeployed,
+    /// The account of another agency's agent is not known.
+    AwaitingAccount,
+    /// A group's permissions keep an agent from reading or sending.
+    NotPermitted,
+    /// A bridge's locked tokens do not cover their twins.
+    Deficit,
+    /// A chain has taken back final blocks, and the agencies have not compared both sides.
+    Unreconciled,
+    /// `spec.contracts` does not lead to this bridge's contracts.
+    WrongContracts,
+    /// An agent's endpoints are missing, malformed or of another chain.
+    WrongEndpoints,
+    /// An agent's endpoints do not answer, or contradict each other.
+    EndpointsFail,
+    /// A bridge's contracts do not list an agent.
+    NotASigner,
+    /// An agent cannot pay for a transaction.
+    NoGas,
+    /// A chain refuses an agent's transactions, or a signed transfer.
+    TransfersStuck,
+    /// A signer of a bridge has published a false signature.
+    FalseSignature,
     /// The image is not there or may not be pulled.
     ImageCannotBePulled,
     /// The volume finds no place.
@@ -219,6 +245,18 @@ impl Reason {
             Self::StoreUnavailable => "StoreUnavailable",
             Self::StoreRefused => "StoreRefused",
             Self::Fenced => "Fenced",
+            Self::NotDeployed => "NotDeployed",
+            Self::AwaitingAccount => "AwaitingAccount",
+            Self::NotPermitted => "NotPermitted",
+            Self::Deficit => "Deficit",
+            Self::Unreconciled => "Unreconciled",
+            Self::WrongContracts => "WrongContracts",
+            Self::WrongEndpoints => "WrongEndpoints",
+            Self::EndpointsFail => "EndpointsFail",
+            Self::NotASigner => "NotASigner",
+            Self::NoGas => "NoGas",
+            Self::TransfersStuck => "TransfersStuck",
+            Self::FalseSignature => "FalseSignature",
             Self::ImageCannotBePulled => "ImageCannotBePulled",
             Self::VolumeCannotBind => "VolumeCannotBind",
             Self::VolumeDeleted => "VolumeDeleted",

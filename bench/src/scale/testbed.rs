@@ -151,7 +151,7 @@ async fn machines(client: &Client) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The definitions of the four kinds, and the operator's account with the rights of the hosted form.
+/// The definitions of all kinds, and the operator's account with the rights of the hosted form.
 async fn install(client: &Client) -> anyhow::Result<()> {
     let root = repository();
     for entry in std::fs::read_dir(root.join("crds/manifests"))? {

@@ -2,18 +2,20 @@ suite: definitions
 release: {name: althing-crds}
 templates: [definitions.yaml]
 tests:
-  - it: renders the four kinds
+  - it: renders all kinds
     asserts:
-      - hasDocuments: {count: 4}
+      - hasDocuments: {count: 5}
       - isKind: {of: CustomResourceDefinition}
       - equal: {path: spec.names.plural, value: agencies}
         documentIndex: 0
-      - equal: {path: spec.names.plural, value: consortiums}
+      - equal: {path: spec.names.plural, value: bridges}
         documentIndex: 1
-      - equal: {path: spec.names.plural, value: ledgergroups}
+      - equal: {path: spec.names.plural, value: consortiums}
         documentIndex: 2
-      - equal: {path: spec.names.plural, value: ledgernodes}
+      - equal: {path: spec.names.plural, value: ledgergroups}
         documentIndex: 3
+      - equal: {path: spec.names.plural, value: ledgernodes}
+        documentIndex: 4
   - it: keeps them, and with them everything of their kinds, when the release goes
     asserts:
       - equal: {path: "metadata.annotations['helm.sh/resource-policy']", value: keep}
@@ -33,7 +35,7 @@ tests:
       - equal:
           path: spec.versions[0].schema.openAPIV3Schema.properties.spec.properties.groupId.maximum
           value: 32767
-        documentIndex: 2
+        documentIndex: 3
   - it: carries labels of the release and of the user
     set:
       commonLabels: {team: ledgers}

@@ -51,10 +51,12 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- include "althing.reference" (list $image.registry $image.repository (default .Chart.AppVersion $image.tag) $image.digest) -}}
 {{- end -}}
 
-{{- define "althing.nodeImage" -}}
-{{- $image := .Values.nodeImage -}}
-{{- $registry := default .Values.image.registry $image.registry -}}
-{{- include "althing.reference" (list $registry $image.repository (default .Chart.AppVersion $image.tag) $image.digest) -}}
+{{/* The image of pods that the operator makes. Arguments: the root, and the values of that image. */}}
+{{- define "althing.podImage" -}}
+{{- $root := index . 0 -}}
+{{- $image := index . 1 -}}
+{{- $registry := default $root.Values.image.registry $image.registry -}}
+{{- include "althing.reference" (list $registry $image.repository (default $root.Chart.AppVersion $image.tag) $image.digest) -}}
 {{- end -}}
 
 {{/* "true" when the operator watches all namespaces. */}}

@@ -75,7 +75,9 @@ spec:
             - name: ALTHING_WATCH_MACHINES
               value: {{ include "althing.watchesAll" . | default "false" | quote }}
             - name: ALTHING_NODE_IMAGE
-              value: {{ include "althing.nodeImage" . }}
+              value: {{ include "althing.podImage" (list . .Values.nodeImage) }}
+            - name: ALTHING_BRIDGE_IMAGE
+              value: {{ include "althing.podImage" (list . .Values.bridgeImage) }}
             {{- with .Values.nodeImage.allowed }}
             - name: ALTHING_ALLOWED_IMAGES
               value: {{ join "," . | quote }}

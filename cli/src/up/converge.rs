@@ -57,7 +57,9 @@ impl Remaining {
             leases: held_leases(plans),
             rollovers: rollovers(plans),
             notes: notes.collect(),
-            warnings: objects(plans, ConditionType::WellKnownKey, ConditionStatus::True),
+            warnings: [ConditionType::WellKnownKey, ConditionType::Disturbed]
+                .map(|it| objects(plans, it, ConditionStatus::True))
+                .concat(),
         }
     }
 }

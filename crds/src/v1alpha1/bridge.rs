@@ -79,11 +79,24 @@ pub struct BridgeSpec {
     /// The addresses that `althing bridge deploy` prints. No agent runs without them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contracts: Option<BridgeContracts>,
-    /// After a recovery or restore of the group, agents stop until their agencies have compared both sides. To declare that done, set
-    /// this to the value that the condition `Ready` names.
+    /// After a recovery or restore of the group, agents stop until their agencies have compared both sides. To declare that done, raise
+    /// this to the number that the condition `Ready` names. Defaults to 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 128), regex(pattern = "^[-0-9a-zA-Z]+$"))]
-    pub reconciled: Option<String>,
+    #[schemars(range(min = 0, max = 1_000_000))]
+    pub reconciled: Option<i64>,
+}
+
+impl BridgeSpec {
+    /// The Secret with the foreign endpoints of an agency's agent; none if the foreign chain is a group.
+    pub fn endpoints_secret(&self, agency: &str) -> Option<&String> {
+        let shared = self.foreign.endpoints_secret_name.as_ref()?;
+        let signer = self.signers.iter().find(|it| it.agency == agency);
+        Some(
+            signer
+                .and_then(|it| it.endpoints_secret_name.as_ref())
+                .unwrap_or(shared),
+        )
+    }
 }
 
 /// The chain on which the token is locked: one behind endpoints, or another group.
@@ -173,7 +186,7 @@ pub struct BridgeLimits {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 38), regex(pattern = AMOUNT))]
     pub maximum: Option<String>,
-    /// The most that is delivered in a day, in each direction. Further transfers wait.
+    /// The most that may begin, and be delivered, in a day in each direction.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 38), regex(pattern = AMOUNT))]
     pub daily: Option<String>,
@@ -197,14 +210,14 @@ pub struct BridgeStatus {
     /// The generation this status was computed from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// The condition types are Ready, Reconciling, Stalled, InSync; Deficit while the locked tokens do not cover their twins.
+    /// The condition types are Ready, Reconciling, Stalled, InSync; Disturbed while an agent works and reports a fault of others.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]
     pub conditions: Vec<Condition>,
-    /// The signers whose accounts are known.
+    /// The signers whose accounts are known, and the local ones that were removed from the spec and not yet from the contracts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 32))]
+    #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
     pub signers: Vec<BridgeSignerStatus>,
 }

@@ -4,6 +4,7 @@
 
 mod admission;
 mod agency;
+mod bridge;
 mod consortium;
 mod definitions;
 mod group;

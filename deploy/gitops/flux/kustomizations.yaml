@@ -2,7 +2,7 @@
 #
 #   kubectl apply -f deploy/gitops/flux
 #
-# `wait` waits for everything that was applied, the four kinds included: they have the conditions Ready, Reconciling and Stalled
+# `wait` waits for everything that was applied, all kinds included: they have the conditions Ready, Reconciling and Stalled
 # and tell the generation they speak of, which is all Flux asks for.
 apiVersion: kustomize.toolkit.fluxcd.io/v1
 kind: Kustomization
@@ -49,6 +49,7 @@ spec:
   images:
     - {name: localhost/althing/operator, newName: registry.example.com/althing/operator, newTag: 0.1.0}
     - {name: localhost/althing/node, newName: registry.example.com/althing/node, newTag: 0.1.0}
+    - {name: localhost/althing/bridge, newName: registry.example.com/althing/bridge, newTag: 0.1.0}
 ---
 apiVersion: kustomize.toolkit.fluxcd.io/v1
 kind: Kustomization

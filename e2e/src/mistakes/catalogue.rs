@@ -52,7 +52,7 @@ struct ValuesFile {
     values: BTreeMap<String, BTreeMap<String, BTreeMap<Class, Value>>>,
 }
 
-/// Every field of the four kinds with its classes of values.
+/// Every field of all kinds with its classes of values.
 #[derive(Debug)]
 pub struct Catalogue {
     written: ValuesFile,

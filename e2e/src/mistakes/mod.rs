@@ -1,4 +1,4 @@
-//! Mistakes in manifests, drawn from the schemas of the four kinds.
+//! Mistakes in manifests, drawn from the schemas of all kinds.
 //!
 //! ```text
 //! crds/manifests ─▶ schema: every field ─┐

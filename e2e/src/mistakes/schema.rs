@@ -1,4 +1,4 @@
-//! The fields of the four kinds, as their definitions have them.
+//! The fields of all kinds, as their definitions have them.
 
 use std::collections::BTreeMap;
 

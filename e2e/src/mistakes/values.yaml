@@ -1,4 +1,4 @@
-# What people write into the fields of the four kinds. A field without values here fails a test; values that the schema refuses are
+# What people write into the fields of all kinds. A field without values here fails a test; values that the schema refuses are
 # added from its bounds. `$KIND/NAME/POINTER` is what an object on the cluster has there.
 
 new:

@@ -24,7 +24,7 @@ pub(super) const ACCOUNT: &str = "althing-operator";
 /// The clusters that have the definitions, by their kubeconfig.
 static DEFINED: Mutex<BTreeSet<String>> = Mutex::const_new(BTreeSet::new());
 
-/// Installs the definitions of the four kinds and the admission policies, once a cluster.
+/// Installs the definitions of all kinds and the admission policies, once a cluster.
 pub async fn definitions(case: &Case) -> anyhow::Result<()> {
     let cluster = std::fs::read_to_string(case.target().kubeconfig())?;
     let mut defined = DEFINED.lock().await;

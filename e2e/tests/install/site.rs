@@ -190,7 +190,7 @@ impl Site {
         Ledger::new(&self.case, group, members.map_or(&[], |(_, members)| members))
     }
 
-    /// Waits until every object of the four kinds is Ready for its present generation, and the free node is free.
+    /// Waits until every object of all kinds is Ready for its present generation, and the free node is free.
     pub(crate) async fn is_ready(&self) -> anyhow::Result<()> {
         self.says("Ready", 13).await?;
         let free = self

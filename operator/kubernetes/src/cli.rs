@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
-/// The Althing operator: manifests of consortiums, agencies, groups and nodes become running ledgers.
+/// The Althing operator: manifests of consortiums, agencies, groups, nodes and bridges become running ledgers.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "althing-operator", version)]
 pub struct Cli {
@@ -33,6 +33,9 @@ pub struct RunArguments {
     /// always allowed.
     #[arg(long, env = "ALTHING_ALLOWED_IMAGES", value_delimiter = ',')]
     pub allowed_images: Vec<String>,
+    /// The image of the agents of bridges. They follow a change of it at once, because they keep no state.
+    #[arg(long, env = "ALTHING_BRIDGE_IMAGE", default_value = concat!("localhost/althing/bridge:", env!("CARGO_PKG_VERSION")))]
+    pub bridge_image: String,
     /// Mebibytes of JSON that the watched objects of one namespace may have. A namespace with more is not reconciled.
     #[arg(long, env = "ALTHING_NAMESPACE_MIB", default_value_t = 16, value_parser = clap::value_parser!(u16).range(1..))]
     pub namespace_mib: u16,

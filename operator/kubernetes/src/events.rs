@@ -108,9 +108,10 @@ fn reference(namespace: &str, uid: &str, object: &ObjectRef) -> ObjectReference 
 }
 
 /// The conditions whose transitions are reported. Ready and Stalled report what Reconciling would repeat.
-const PUBLISHED_CONDITIONS: [ConditionType; 10] = [
+const PUBLISHED_CONDITIONS: [ConditionType; 11] = [
     ConditionType::Ready,
     ConditionType::Stalled,
+    ConditionType::Disturbed,
     ConditionType::InSync,
     ConditionType::QuorumAtRisk,
     ConditionType::CertificatesValid,
@@ -157,6 +158,7 @@ fn transitions(before: Option<&ObjectStatus>, after: &ObjectStatus) -> Vec<Event
 fn is_abnormal(condition: &Condition) -> bool {
     match condition.kind {
         ConditionType::Stalled
+        | ConditionType::Disturbed
         | ConditionType::QuorumAtRisk
         | ConditionType::RestartPending
         | ConditionType::RenewalNeeded

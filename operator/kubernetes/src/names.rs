@@ -8,7 +8,7 @@ use std::iter;
 
 use althing_operator::clients::ListenerFiles;
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, ChainKeyName, ConsortiumName, GroupName, NodeName};
+use althing_operator::name::{AgencyName, AgentName, ChainKeyName, ConsortiumName, GroupName, NodeName};
 use althing_operator::plan::Identity;
 use althing_operator::sdk;
 use althing_operator::status::ObjectRef;
@@ -22,7 +22,7 @@ pub const MANAGER: &str = "althing-operator";
 pub mod label {
     /// Set to [`ALTHING`] on every object that the operator creates. Watches select by it.
     pub const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
-    /// The component of an object: `althing-node`, `althing-agency`, `althing-consortium` or `althing-group`.
+    /// The component of an object: `althing-node`, `althing-agency`, `althing-consortium`, `althing-group` or `althing-bridge`.
     pub const NAME: &str = "app.kubernetes.io/name";
     /// The owner's name.
     pub const INSTANCE: &str = "app.kubernetes.io/instance";
@@ -34,7 +34,7 @@ pub mod label {
     pub const OWNER: &str = "althing.dev/owner";
     /// On pods of nodes: the node.
     pub const NODE: &str = "althing.dev/node";
-    /// On pods of nodes: the agency.
+    /// On pods of nodes, and on all that is made for a bridge's agent: the agency.
     pub const AGENCY: &str = "althing.dev/agency";
     /// On pods of nodes, with a group's name behind it: manifests make the node a sealer of the group.
     pub const SEALS: &str = "seals.althing.dev/";
@@ -44,12 +44,16 @@ pub mod label {
     pub const CLIENT: &str = "althing.dev/client";
     /// On a person's Secret with the connection to a store: the Node that may use it.
     pub const STORE_OF: &str = "althing.dev/store-of";
+    /// On a person's Secret with the endpoints of a foreign chain: the Bridge that may use it.
+    pub const ENDPOINTS_OF: &str = "althing.dev/endpoints-of";
     /// `true` on irreplaceable objects, which an admission policy protects from deletion.
     pub const KEEP: &str = althing_crds::KEEP_LABEL;
     /// The value of [`MANAGED_BY`].
     pub const ALTHING: &str = "althing";
     /// The value of [`NAME`] on pods of nodes.
     pub const ALTHING_NODE: &str = "althing-node";
+    /// The value of [`NAME`] on pods of agents.
+    pub const ALTHING_BRIDGE: &str = "althing-bridge";
     /// The value of [`NAME`] on the operator's own pods.
     pub const ALTHING_OPERATOR: &str = "althing-operator";
 }
@@ -131,6 +135,22 @@ pub fn node_of_pod(pod: &str) -> Option<NodeName> {
     NodeName::new(pod.strip_suffix("-0")?).ok()
 }
 
+/// The StatefulSet, ServiceAccount, ConfigMap and NetworkPolicy of an agent. Two long names would not leave a StatefulSet room for the
+/// revision in its label, so they are cut and told apart by a hash.
+pub fn agent(agent: &AgentName) -> String {
+    let both = format!("{}-{}", agent.bridge(), agent.agency());
+    if both.len() <= 46 {
+        return format!("{both}-agent");
+    }
+    let hash = format!("{:x}", alloy_primitives::keccak256(agent.as_str()));
+    format!("{both:.37}-{hash:.8}-agent")
+}
+
+/// The pod of an agent.
+pub fn agent_pod(name: &AgentName) -> String {
+    format!("{}-0", agent(name))
+}
+
 /// The headless Service of a node: other nodes dial it, ready or not.
 pub fn p2p_service(node: &NodeName) -> String {
     format!("{node}-p2p")
@@ -179,6 +199,7 @@ pub fn key_secret(identity: &Identity) -> String {
         Identity::ClientAuthority(name) => format!("{name}-clients-key"),
         Identity::Listener(name) => format!("{name}-tls-key"),
         Identity::Channel(name) => format!("{name}-channel-key"),
+        Identity::Agent(name) => format!("{name}-agent-key"),
     }
 }
 
@@ -198,12 +219,12 @@ fn chain_key_suffix(key: &ChainKeyName) -> String {
     }
 }
 
-/// The Secret with the certificate of an identity; a governance account has none.
+/// The Secret with the certificate of an identity; an account has none.
 pub fn certificate_secret(identity: &Identity) -> Option<String> {
     match identity {
         Identity::ChainCa(key) => Some(format!("{}-chain{}", key.consortium(), chain_key_suffix(key))),
         Identity::AgencyCa(name) => Some(format!("{name}-ca")),
-        Identity::Governance(_) => None,
+        Identity::Governance(_) | Identity::Agent(_) => None,
         Identity::Sdk(name) => Some(format!("{name}-sdk")),
         Identity::Admin(name) => Some(format!("{name}-admin")),
         Identity::Node(name) => Some(format!("{name}-certificate")),
@@ -276,6 +297,7 @@ pub fn owner_of(identity: &Identity) -> ObjectRef {
         | Identity::Admin(name)
         | Identity::ClientAuthority(name) => ObjectRef::Agency(name.clone()),
         Identity::Node(name) | Identity::Listener(name) | Identity::Channel(name) => ObjectRef::Node(name.clone()),
+        Identity::Agent(name) => ObjectRef::Bridge(name.bridge().clone()),
     }
 }
 
@@ -379,6 +401,19 @@ mod tests {
             .collect();
         let distinct: std::collections::BTreeSet<_> = names.iter().collect();
         assert_eq!(distinct.len(), names.len(), "{names:?}");
+    }
+
+    #[test]
+    fn long_names_of_agents_fit_and_differ() {
+        let name = |last| {
+            agent(
+                &format!("{0}b.{0}{last}", "n".repeat(NAME_BYTES_MAX - 1))
+                    .try_into()
+                    .unwrap(),
+            )
+        };
+        assert_eq!(name('a').len(), 52);
+        assert_ne!(name('a'), name('b'));
     }
 
     #[test]

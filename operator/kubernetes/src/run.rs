@@ -110,6 +110,7 @@ async fn work(
         events: Events::new(client.clone(), &arguments.pod_name),
         metrics,
         settings: Settings {
+            bridge_image: arguments.bridge_image.clone(),
             node_image: arguments.node_image.clone(),
             allowed_images: arguments.images(),
             cluster_domain: arguments.cluster_domain.clone(),

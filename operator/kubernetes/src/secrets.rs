@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use althing_operator::controller::bridge::recorded_agents;
 use althing_operator::controller::consortium;
 use althing_operator::manifest::NamespaceManifests;
+use althing_operator::name::{AgentName, BridgeName};
 use althing_operator::pki::{PrivateKey, inspect};
 use althing_operator::plan::{FileDigest, Identity, KeyState, PublicKey};
 use althing_operator::sdk;
@@ -48,8 +50,21 @@ fn recorded(manifests: &NamespaceManifests, identity: &Identity) -> Option<Strin
             .as_ref()?
             .governance_account
             .clone(),
+        Identity::Agent(name) => {
+            let found = agents_in_status(manifests, name.bridge()).find(|(agent, _)| agent == name);
+            found.map(|(_, account)| account.clone())
+        }
         _ => None,
     }
+}
+
+/// They include the agents that are leaving.
+fn agents_in_status<'a>(
+    manifests: &'a NamespaceManifests,
+    bridge: &'a BridgeName,
+) -> impl Iterator<Item = (AgentName, &'a String)> {
+    let status = manifests.bridges.get(bridge).and_then(|it| it.status.as_ref());
+    recorded_agents(bridge, status.map_or(&[], |it| &it.signers))
 }
 
 /// Every identity whose key belongs to the namespace, and where its key is.
@@ -83,7 +98,11 @@ pub fn key_locations(manifests: &NamespaceManifests) -> BTreeMap<Identity, KeyLo
         .iter()
         .filter(|(_, object)| object.spec.external.is_none());
     let nodes = nodes.flat_map(|(name, _)| manifests.keys_of_node(name).map(own));
-    chains.chain(agencies).chain(nodes).collect()
+    let agents = manifests.bridges.keys().flat_map(|name| {
+        let recorded = agents_in_status(manifests, name).map(|(agent, _)| agent);
+        manifests.agents_of(name).chain(recorded).map(Identity::Agent).map(own)
+    });
+    chains.chain(agencies).chain(nodes).chain(agents).collect()
 }
 
 /// The text files of a Secret that holds nothing private.

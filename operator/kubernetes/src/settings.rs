@@ -9,6 +9,8 @@ pub struct Settings {
     pub node_image: String,
     /// The images that nodes may run; all when empty.
     pub allowed_images: Vec<String>,
+    /// The image of the agents of bridges.
+    pub bridge_image: String,
     /// The DNS domain of the cluster, such as `cluster.local`.
     pub cluster_domain: String,
     /// The namespace in which the operator runs.

@@ -76,6 +76,7 @@ impl Fixture {
             observed: Observed::default(),
             plan: None,
             settings: Settings {
+                bridge_image: "localhost/althing/bridge:0.1.0".to_owned(),
                 allowed_images: vec![],
                 node_image: "localhost/althing/node:0.1.0".to_owned(),
                 cluster_domain: "cluster.local".to_owned(),
@@ -103,7 +104,7 @@ impl Fixture {
                 }
             )*};
         }
-        admit!(consortiums agencies groups nodes);
+        admit!(consortiums agencies groups nodes bridges);
     }
 
     /// Plans and carries out until nothing is left to do.

@@ -1,4 +1,4 @@
-//! The pure parts of the four controllers: validate turns a spec and observations into checked values; plan turns those into steps, files,
+//! The pure parts of the controllers: validate turns a spec and observations into checked values; plan turns those into steps, files,
 //! processes and facts.
 //!
 //! A reference never leaves its namespace: every lookup goes through [`Context`], which holds one namespace. A missing dependency makes an
@@ -6,6 +6,7 @@
 
 pub mod agency;
 pub mod attestation;
+pub mod bridge;
 pub mod certificate;
 pub mod consortium;
 pub mod duration;

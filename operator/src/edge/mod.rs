@@ -49,6 +49,12 @@ pub trait Apply: Observe {
         Ok(())
     }
 
+    /// Starts, restarts and stops the agents of bridges, where the edge has to do that itself. One that cannot start is no error: the
+    /// next observation names the cause.
+    fn run_agents(&mut self, _all: &Manifests, _plan: &NamespacePlan) -> Result<(), Self::Error> {
+        Ok(())
+    }
+
     /// Keeps the specs that work, for [`Observed::accepted`].
     fn keep_accepted(&mut self, namespace: &Namespace, specs: &BTreeMap<ObjectRef, String>) -> Result<(), Self::Error>;
 }
@@ -99,6 +105,10 @@ pub fn round<E: Edge>(
     for step in &plan.steps {
         on_step(step);
         edge.apply(&plan.namespace, step, now)?;
+    }
+    // Last, so that their nodes listen already.
+    if plan.is_at_rest() {
+        edge.run_agents(all, &plan)?;
     }
     edge.write_statuses(&plan.namespace, &plan.statuses)?;
     Ok(plan)

@@ -106,6 +106,7 @@ fn holds(outcomes: &Outcomes) -> impl Iterator<Item = (ObjectRef, Option<Hold>)>
         .chain(agencies)
         .chain(groups)
         .chain(of(&outcomes.nodes, ObjectRef::Node))
+        .chain(of(&outcomes.bridges, ObjectRef::Bridge))
 }
 
 /// Replaces an object's spec with the accepted one. Returns `None`, and changes nothing, if the record is invalid.

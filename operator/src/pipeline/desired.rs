@@ -52,6 +52,7 @@ impl Outcomes {
             processes: runtimes().map(|run| run.process.clone()).collect(),
             stores: runtimes().filter_map(|run| self.store(&run.process.node)).collect(),
             network: runtimes().map(|run| run.network.clone()).collect(),
+            agents: self.agents(ctx),
             trust: self.trust(),
             accepted: accepted::accepted(ctx, self),
         }
@@ -90,7 +91,13 @@ impl Outcomes {
             .iter()
             .filter(|(_, object)| object.spec.external.is_none());
         let nodes = nodes.flat_map(|(name, _)| ctx.manifests.keys_of_node(name));
+        let agents = ctx
+            .manifests
+            .bridges
+            .keys()
+            .flat_map(|name| ctx.manifests.agents_of(name));
         let mut identities: Vec<_> = chains.chain(agencies).chain(nodes).collect();
+        identities.extend(agents.map(Identity::Agent));
         identities.sort();
         identities
     }

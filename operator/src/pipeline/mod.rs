@@ -4,6 +4,7 @@
 //! | --- | --- |
 //! | `accepted` | the manifests in force: a spec that does not work is replaced by the accepted one |
 //! | `outcomes` | the outcome of every object; `membership` derives the groups of a node from it, and `conflicts` and `places` hold those whose settings cannot work together, `room` a new Group whose accounts do not fit |
+//! | `bridges` | the last of those outcomes, and the agents that may run |
 //! | `signing` | the public facts that are signed for other agencies |
 //! | `cut_off` | the revoked identities that nodes refuse |
 //! | `runtimes` | the files, groups and peers of each own node |
@@ -13,6 +14,7 @@
 //! | `report` | the statuses |
 
 mod accepted;
+mod bridges;
 mod conflicts;
 mod cut_off;
 mod desired;

@@ -1,4 +1,4 @@
-//! Runs the four controllers, each on the complete results of those before it.
+//! Runs the controllers, each on the complete results of those before it.
 
 use std::collections::BTreeMap;
 
@@ -6,11 +6,12 @@ use althing_crds::v1alpha1::Node;
 use althing_types::{Address, NodeId};
 
 use crate::controller::agency::{self, AgencyFacts, Orders};
+use crate::controller::bridge::BridgeFacts;
 use crate::controller::consortium::{self, ChainFacts};
 use crate::controller::group::{self, GroupFacts};
 use crate::controller::node::{self, Acceptance, NodeFacts, ValidatedNode};
 use crate::controller::{Context, Hold, Outcome};
-use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
+use crate::name::{AgencyName, BridgeName, ConsortiumName, GroupName, NodeName};
 use crate::status::Reason;
 
 /// The outcome of every object.
@@ -23,6 +24,7 @@ pub(crate) struct Outcomes {
     pub(crate) node_ids: BTreeMap<NodeName, NodeId>,
     pub(crate) nodes: BTreeMap<NodeName, Outcome<NodeFacts>>,
     pub(crate) groups: BTreeMap<GroupName, Outcome<GroupFacts>>,
+    pub(crate) bridges: BTreeMap<BridgeName, Outcome<BridgeFacts>>,
 }
 
 impl Outcomes {
@@ -58,10 +60,12 @@ impl Outcomes {
             node_ids: index.ids,
             nodes,
             groups,
+            bridges: BTreeMap::new(),
         };
         outcomes.refuse_conflicts(ctx);
         outcomes.refuse_lack_of_places(ctx);
         outcomes.refuse_lack_of_room(ctx);
+        outcomes.bridges = outcomes.plan_bridges(ctx, &mut orders.keys);
         outcomes
     }
 }

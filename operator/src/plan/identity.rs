@@ -7,7 +7,7 @@ use althing_types::{Address, NodeId};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::name::{AgencyName, ChainKeyName, ConsortiumName, NodeName};
+use crate::name::{AgencyName, AgentName, ChainKeyName, ConsortiumName, NodeName};
 use crate::pki::profile::Profile;
 
 /// The owner of a key within one namespace. At most one key ever exists per identity.
@@ -34,6 +34,8 @@ pub enum Identity {
     Listener(NodeName),
     /// The identity that a node's channel presents to clients that know only secp256k1 (ADR 0072).
     Channel(NodeName),
+    /// The account with which a bridge's agent signs, on both chains. A key without a certificate.
+    Agent(AgentName),
 }
 
 /// The role of an identity; the first half of its text form.
@@ -58,11 +60,13 @@ pub enum IdentityKind {
     Listener,
     /// [`Identity::Channel`].
     Channel,
+    /// [`Identity::Agent`].
+    Agent,
 }
 
 impl IdentityKind {
     /// Every kind.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::ChainCa,
         Self::AgencyCa,
         Self::Governance,
@@ -72,9 +76,10 @@ impl IdentityKind {
         Self::ClientAuthority,
         Self::Listener,
         Self::Channel,
+        Self::Agent,
     ];
 
-    /// `chain-ca`, `agency-ca`, `governance`, `sdk`, `admin`, `node`, `client-authority`, `listener` or `channel`.
+    /// `chain-ca`, `agency-ca`, `governance`, `sdk`, `admin`, `node`, `client-authority`, `listener`, `channel` or `agent`.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::ChainCa => "chain-ca",
@@ -86,6 +91,7 @@ impl IdentityKind {
             Self::ClientAuthority => "client-authority",
             Self::Listener => "listener",
             Self::Channel => "channel",
+            Self::Agent => "agent",
         }
     }
 
@@ -96,7 +102,7 @@ impl IdentityKind {
 
     pub const fn purpose(self) -> KeyPurpose {
         match self {
-            Self::Governance => KeyPurpose::Account,
+            Self::Governance | Self::Agent => KeyPurpose::Account,
             Self::Channel => KeyPurpose::Channel,
             _ => KeyPurpose::Identity,
         }
@@ -106,7 +112,7 @@ impl IdentityKind {
     pub const fn key(self, consortium: Cryptography) -> KeyKind {
         let edition = match self {
             Self::Sdk | Self::Admin | Self::ClientAuthority | Self::Listener | Self::Channel => Cryptography::Standard,
-            Self::ChainCa | Self::AgencyCa | Self::Governance | Self::Node => consortium,
+            Self::ChainCa | Self::AgencyCa | Self::Governance | Self::Node | Self::Agent => consortium,
         };
         KeyKind::new(self.purpose(), edition)
     }
@@ -129,6 +135,7 @@ impl Identity {
             Self::ClientAuthority(_) => IdentityKind::ClientAuthority,
             Self::Listener(_) => IdentityKind::Listener,
             Self::Channel(_) => IdentityKind::Channel,
+            Self::Agent(_) => IdentityKind::Agent,
         }
     }
 
@@ -136,6 +143,7 @@ impl Identity {
     pub fn owner(&self) -> &str {
         match self {
             Self::ChainCa(name) => name.as_str(),
+            Self::Agent(name) => name.as_str(),
             Self::AgencyCa(name)
             | Self::Governance(name)
             | Self::Sdk(name)

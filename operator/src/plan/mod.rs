@@ -11,6 +11,7 @@
 //! A plan holds what can be done *now*: keys first, then certificates over them, then genesis, then files, then processes.
 //! An edge applies the steps, observes again and plans again; a plan without steps is the fix point.
 
+pub mod agent;
 pub mod attestation;
 pub mod cost;
 pub mod disruption;
@@ -95,6 +96,9 @@ pub struct Desired {
     pub stores: BTreeMap<NodeName, DesiredStore>,
     /// The network around them.
     pub network: Vec<NodeNetwork>,
+    /// The agents of bridges. They keep no state and take no turns, so an edge brings them about without steps.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub agents: agent::Agents,
     /// The chain certificates in PEM that each consortium trusts, the one that signs now first.
     pub trust: BTreeMap<ConsortiumName, Vec<String>>,
     /// The specs that hold, as JSON, to go back to ([`Observed::accepted`]).

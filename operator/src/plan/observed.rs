@@ -9,7 +9,8 @@ use althing_types::store::StoreStatus;
 use serde::{Deserialize, Serialize};
 
 use crate::governance::ChainView;
-use crate::name::{GroupName, NodeName};
+use crate::name::{AgentName, BridgeName, GroupName, NodeName};
+use crate::plan::agent::ObservedAgent;
 use crate::plan::file::{FileRef, ObservedFile};
 use crate::plan::process::{Endpoint, Process};
 use crate::plan::report::{NodeReport, TlsReport};
@@ -41,6 +42,10 @@ pub struct Observed {
     pub stores: BTreeMap<NodeName, BTreeMap<GroupId, StoreStatus>>,
     /// Why a node cannot be given the Secrets of a connection, with the remedy.
     pub connection_faults: BTreeMap<(NodeName, StoreConnection), String>,
+    /// Why the agents of a bridge cannot be given the Secret of this name, with the remedy.
+    pub endpoint_faults: BTreeMap<(BridgeName, String), String>,
+    /// The agents that were started.
+    pub agents: BTreeMap<AgentName, ObservedAgent>,
     /// Processes that run or ran.
     pub processes: BTreeMap<NodeName, ObservedProcess>,
     /// The reports of running nodes. Omits nodes that were not queried or did not answer.

@@ -60,7 +60,7 @@ pub(crate) fn known(reason: &str) -> Option<Reason> {
 }
 
 /// Every reason that an unhealthy object can have.
-const REASONS: [Reason; 46] = [
+const REASONS: [Reason; 58] = [
     Reason::Forked,
     Reason::Standstill,
     Reason::Joining,
@@ -94,6 +94,18 @@ const REASONS: [Reason; 46] = [
     Reason::StoreUnavailable,
     Reason::StoreRefused,
     Reason::Fenced,
+    Reason::NotDeployed,
+    Reason::AwaitingAccount,
+    Reason::NotPermitted,
+    Reason::Deficit,
+    Reason::Unreconciled,
+    Reason::WrongContracts,
+    Reason::WrongEndpoints,
+    Reason::EndpointsFail,
+    Reason::NotASigner,
+    Reason::NoGas,
+    Reason::TransfersStuck,
+    Reason::FalseSignature,
     Reason::ImageCannotBePulled,
     Reason::VolumeCannotBind,
     Reason::PodRefused,
@@ -240,6 +252,48 @@ fn of(reason: Reason) -> Advice {
         Reason::Fenced => (
             "find the other process that has this node's key and store, and end one of the two (docs/operations/alerts.md#althingstorefenced)",
             User,
+        ),
+        Reason::NotDeployed => (
+            "run kubectl althing bridge deploy, and put the addresses that it prints into spec.contracts",
+            User,
+        ),
+        Reason::AwaitingAccount => (
+            "ask that agency for status.signers of its Bridge, and put the account into spec.signers",
+            OtherAgencies,
+        ),
+        Reason::NotPermitted => (
+            "have the committee add the entry that is named to spec.agreed.permissions of the Group",
+            OtherAgencies,
+        ),
+        Reason::Deficit => (
+            "call the other agencies, and follow docs/operations/alerts.md#althingbridgedeficit",
+            User,
+        ),
+        Reason::Unreconciled => (
+            "compare both sides with the other agencies, then raise spec.reconciled as the message says",
+            OtherAgencies,
+        ),
+        Reason::WrongContracts => (
+            "compare spec.contracts and spec.token with the output of the deployment",
+            User,
+        ),
+        Reason::WrongEndpoints => (
+            "correct the Secret or spec.foreign.chainId; a changed Secret takes up to two minutes to reach the pod",
+            User,
+        ),
+        Reason::EndpointsFail => ("bring the endpoints back, or replace them in the Secret", User),
+        Reason::NotASigner => (
+            "have enough of the present signers declare the same spec.signers",
+            OtherAgencies,
+        ),
+        Reason::NoGas => ("send coins of the foreign chain to the account that is named", User),
+        Reason::TransfersStuck => (
+            "follow the message; kubectl althing bridge status lists the transfers",
+            User,
+        ),
+        Reason::FalseSignature => (
+            "ask the agency that is named; if its key is stolen, remove it from spec.signers",
+            OtherAgencies,
         ),
         Reason::ImageCannotBePulled => ("correct spec.image, or push the image", OperatorWithBackoff),
         Reason::VolumeCannotBind => (

@@ -1,4 +1,4 @@
--- The health of a Consortium, Agency, Group or Node in Argo CD. All four have kstatus conditions: Ready, Reconciling, Stalled.
+-- The health of a Consortium, Agency, Group, Node or Bridge in Argo CD. All have kstatus conditions: Ready, Reconciling, Stalled.
 local health = { status = "Progressing", message = "not looked at by the operator yet" }
 local status = obj.status
 if status == nil or status.conditions == nil then

@@ -8,6 +8,7 @@ configMapGenerator:
   - name: argocd-cm
     files:
       - resource.customizations.health.althing.dev_Agency=health.lua
+      - resource.customizations.health.althing.dev_Bridge=health.lua
       - resource.customizations.health.althing.dev_Consortium=health.lua
       - resource.customizations.health.althing.dev_Group=health.lua
       - resource.customizations.health.althing.dev_Node=health.lua

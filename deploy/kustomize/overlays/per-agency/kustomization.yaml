@@ -9,6 +9,7 @@
 #   images:
 #     - {name: localhost/althing/operator, newName: registry.example.com/althing/operator}
 #     - {name: localhost/althing/node, newName: registry.example.com/althing/node}
+#     - {name: localhost/althing/bridge, newName: registry.example.com/althing/bridge}
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

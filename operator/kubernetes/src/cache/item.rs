@@ -17,7 +17,7 @@ use kube::core::{DynamicObject, ObjectMeta};
 use super::warning::{WarningEvent, WarningKind};
 
 use crate::child::ChildKind;
-use crate::lower::{CONTAINER, DATA_VOLUME};
+use crate::lower::{AGENT_CONTAINER, CONTAINER, DATA_VOLUME};
 use crate::names;
 
 /// The label in which the StatefulSet controller names the revision of a pod's template.
@@ -33,7 +33,7 @@ pub enum Kind {
     Child(ChildKind),
     /// A Secret, by its metadata.
     Secret,
-    /// A pod of a node.
+    /// A pod of a node or of an agent.
     Pod,
     /// A warning event about an operation that failed for an object.
     Warning(WarningKind),
@@ -304,7 +304,8 @@ impl ObservedPod {
         };
         // Others may have added containers of their own.
         let mut containers = status.container_statuses.iter().flatten();
-        let container: Option<&ContainerStatus> = containers.find(|container| container.name == CONTAINER);
+        let container: Option<&ContainerStatus> =
+            containers.find(|container| [CONTAINER, AGENT_CONTAINER].contains(&&*container.name));
         let state = container.and_then(|container| container.state.as_ref());
         let (annotations, labels) = (pod.metadata.annotations.as_ref(), pod.metadata.labels.as_ref());
         let scheduled = condition("PodScheduled").filter(|scheduled| scheduled.status == "False");

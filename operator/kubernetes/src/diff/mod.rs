@@ -11,7 +11,7 @@
 //! Invariants:
 //! - Unchanged objects are not written, so a converged cluster receives no writes.
 //! - Objects of other owners are never overwritten.
-//! - No Secret, genesis, StatefulSet or bound claim is ever deleted here: keys and data outlive manifests, and only the plan stops a node.
+//! - No Secret, genesis, bound claim or StatefulSet of a node is ever deleted here: keys and data outlive manifests, and only the plan stops a node.
 
 mod compare;
 mod immutable;
@@ -25,6 +25,9 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_operator::manifest::NamespaceManifests;
+use althing_operator::name::{AgencyName, AgentName};
+use althing_operator::plan::agent::Agents;
 use althing_operator::status::ObjectRef;
 use serde::Serialize;
 use serde_json::Value;
@@ -33,7 +36,7 @@ pub use compare::metadata_patch;
 pub use live::{LiveChild, LiveChildren};
 
 use crate::child::{Child, ChildKind, Owner};
-use crate::names::{annotation, label};
+use crate::names::{self, annotation, label};
 pub use incomplete::IncompleteNode;
 pub use ownership::{Ownership, ownership, remedy};
 
@@ -217,10 +220,31 @@ impl Writes {
             .retain(|apply| apply.child.kind != ChildKind::StatefulSet || !lacking.contains(&apply.child.owner));
     }
 
+    /// Deletes all children of the agents that may not run. Their keys are no children.
+    pub fn stop_agents(&mut self, manifests: &NamespaceManifests, agents: &Agents, live: &LiveChildren) {
+        let is_unwanted = |child: &LiveChild| {
+            let ObjectRef::Bridge(bridge) = child.owner()? else {
+                return None;
+            };
+            let is_owned = manifests.bridges.get(&bridge)?.metadata.uid.as_deref()? == child.controller_uid()?;
+            let name = AgentName::new(bridge, AgencyName::new(child.label(label::AGENCY)?).ok()?);
+            Some(is_owned && child.name.starts_with(&names::agent(&name)) && !agents.contains_key(&name))
+        };
+        let unwanted = live.values().filter(|child| {
+            let is_made = may_be_pruned(child.kind) || child.kind == ChildKind::StatefulSet;
+            is_made && !child.is_terminating() && is_unwanted(child) == Some(true)
+        });
+        self.delete.extend(unwanted.map(Delete::of));
+    }
+
     fn prune(&mut self, children: &[Child], wanted: &BTreeMap<(ChildKind, &str), &Child>, live: &LiveChildren) {
         // A held node is lowered to its closed budget alone, and its pod still needs everything else.
-        let is_complete =
-            |child: &&Child| child.kind == ChildKind::StatefulSet || !matches!(child.owner.object, ObjectRef::Node(_));
+        let is_complete = |child: &&Child| match child.owner.object {
+            ObjectRef::Node(_) => child.kind == ChildKind::StatefulSet,
+            // One agent may be held while the others are lowered.
+            ObjectRef::Bridge(_) => false,
+            _ => true,
+        };
         let complete = children.iter().filter(is_complete);
         let owners: BTreeSet<&str> = complete.map(|child| child.owner.uid.as_str()).collect();
         let unwanted = live.values().filter(|child| {

@@ -1,6 +1,7 @@
 //! Takes namespaces from the queue and reconciles them.
 
 mod admission;
+mod agents;
 mod backoff;
 mod backoff_key;
 mod claim;

@@ -58,7 +58,9 @@ pub async fn poll_nodes(context: Arc<Context>, stop: CancellationToken) {
         namespaces
     };
     let rounds = schedule(due, |namespace| poll_and_enqueue(Arc::clone(&context), namespace));
-    stop.run_until_cancelled(rounds).await;
+    let idle = |round: u32| if round == 0 { context.cache.namespaces() } else { vec![] };
+    let of_agents = schedule(idle, |namespace| super::agents::poll(Arc::clone(&context), namespace));
+    stop.run_until_cancelled(futures::future::join(rounds, of_agents)).await;
 }
 
 /// Polls each namespace that is due, unless its last poll is still running. No namespace waits for another.

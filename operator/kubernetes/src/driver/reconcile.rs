@@ -188,7 +188,8 @@ impl Reconciliation<'_> {
                 .filter(|(_, location)| location.is_provided);
             !status.is(ConditionType::Ready) && provided.any(|(identity, _)| names::owner_of(identity) == status.object)
         });
-        if stalled_by_key || awaits_pair || stores::is_waiting(snapshot) {
+        let awaits_endpoints = !snapshot.state.observed.endpoint_faults.is_empty();
+        if stalled_by_key || awaits_pair || awaits_endpoints || stores::is_waiting(snapshot) {
             next = next.min(REQUEUE_UNWATCHED);
         }
         if !plan.disruptions.is_empty() || poll_rate != PollRate::Idle || !self.dry_runs.is_empty() {

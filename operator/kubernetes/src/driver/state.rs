@@ -23,7 +23,7 @@ use crate::apply::WriteError;
 use crate::cache::NamespaceObjects;
 use crate::diff::IncompleteNode;
 use crate::lower::LiveFacts;
-use crate::observe::{ObservationInput, collect_manifests, live_children, observe, proven_images};
+use crate::observe::{ObservationInput, agents, collect_manifests, live_children, observe, proven_images};
 use crate::placement::placement;
 use crate::secrets::key_locations;
 
@@ -127,6 +127,8 @@ impl Reconciliation<'_> {
         });
         observed.genesis_room = Some(context.cache.budget.genesis_room(objects));
         observed.connection_faults = stores::connection_faults(&context.writer, objects, manifests).await?;
+        observed.endpoint_faults = super::agents::endpoint_faults(&context.writer, objects, manifests).await?;
+        observed.agents = agents(objects, &context.reports.agents(namespace).unwrap_or_default());
         let live = live_children(objects, &contents);
         let mut facts = LiveFacts::of(&live);
         facts.on_volume = stores::on_volume(objects);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use althing_operator::manifest::status::{StatusWrite, outdated};
-use althing_operator::status::ObjectStatus;
+use althing_operator::status::{ObjectRef, ObjectStatus};
 use futures::{StreamExt, stream};
 use tracing::warn;
 
@@ -12,6 +12,7 @@ use super::state::Reconciliation;
 use crate::apply::{CONCURRENCY, Target};
 use crate::cache::Kind;
 use crate::metrics::Failure;
+use crate::observe::running_agents;
 
 /// When a status that could not be written is tried again.
 const RETRY: Duration = Duration::from_secs(2);
@@ -24,6 +25,15 @@ pub(super) async fn write(
 ) {
     let mut writes = outdated(&snapshot.cached.manifests, statuses);
     writes.retain(|write| !snapshot.cached.terminating.contains(&write.object));
+    // Until an operator that has just started has asked the agents, the status that is there says more.
+    let is_unasked = reconciliation
+        .context
+        .reports
+        .agents(reconciliation.namespace.as_str())
+        .is_none();
+    if is_unasked && !running_agents(&snapshot.objects).is_empty() {
+        writes.retain(|write| !matches!(write.object, ObjectRef::Bridge(_)));
+    }
     let writes = writes
         .iter()
         .map(|write| write_status(reconciliation, snapshot, statuses, write));

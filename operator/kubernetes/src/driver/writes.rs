@@ -48,7 +48,8 @@ impl Reconciliation<'_> {
             .withdraw_refusal(self.namespace.as_str(), &snapshot.objects)
             .await;
         children.retain(|child| !snapshot.cached.terminating.contains(&child.owner.object));
-        let writes = diff::writes(&children, live);
+        let mut writes = diff::writes(&children, live);
+        writes.stop_agents(lowering.manifests, &lowering.desired.agents, live);
         let has_written = self.write_children(snapshot, writes).await > 0
             || keys::patch_metadata(self, snapshot, &lowering).await > 0;
         Ok((!has_written).then_some(children))

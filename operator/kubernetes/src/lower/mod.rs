@@ -15,6 +15,7 @@
 //! - Private keys are never read here; pods mount their Secret by name.
 
 mod accepted;
+mod agent;
 mod attestations;
 mod budget;
 mod certificate;
@@ -40,6 +41,8 @@ use std::collections::BTreeSet;
 
 use althing_operator::status::ObjectRef;
 
+pub use agent::AGENT_CONTAINER;
+pub(crate) use agent::mounts_urls;
 pub(crate) use budget::{closing_patch, is_open};
 pub use certificate::leaf;
 pub use context::LoweringContext;
@@ -95,6 +98,7 @@ pub fn lower(
         .chain(genesis)
         .chain(groups)
         .chain(nodes.flat_map(|node| node_children(&node)))
+        .chain(lowering.agents())
         .chain(held);
     let mut children = budget.collect(cached, all)?;
     children.sort_by(|one, other| one.at().cmp(&other.at()));

@@ -15,6 +15,7 @@ use serde_json::Value;
 use super::node::{NodeContext, spec};
 use crate::child::{Child, ChildKind, Retention};
 use crate::names::{self, label};
+use crate::settings::Settings;
 
 /// The node's NetworkPolicy. It covers both the current ports and those after the next restart, by number, which every network plugin
 /// supports.
@@ -46,7 +47,7 @@ pub(super) fn policy(node: &NodeContext<'_>) -> Child {
             },
             NetworkPolicyIngressRule {
                 ports: ports(|it| vec![it.rpc, it.channel, it.metrics]),
-                from: Some(vec![clients(), operators(node)]),
+                from: Some(vec![clients(), operators(node.lowering.settings)]),
             },
         ]),
         egress: Some(vec![NetworkPolicyEgressRule::default()]),
@@ -77,9 +78,9 @@ pub(super) fn clients_in(namespaces: &[String]) -> Option<NetworkPolicyPeer> {
 }
 
 /// The pods of operators. Any pod can carry their label, but only the API server sets the label that names a namespace.
-fn operators(node: &NodeContext<'_>) -> NetworkPolicyPeer {
+pub(super) fn operators(settings: &Settings) -> NetworkPolicyPeer {
     NetworkPolicyPeer {
-        namespace_selector: Some(named(vec![node.lowering.settings.operator_namespace.clone()])),
+        namespace_selector: Some(named(vec![settings.operator_namespace.clone()])),
         pod_selector: Some(matching(one(label::NAME, label::ALTHING_OPERATOR))),
         ..NetworkPolicyPeer::default()
     }
@@ -113,7 +114,7 @@ pub(super) fn matching(labels: BTreeMap<String, String>) -> LabelSelector {
     }
 }
 
-fn tcp(port: u16) -> NetworkPolicyPort {
+pub(super) fn tcp(port: u16) -> NetworkPolicyPort {
     NetworkPolicyPort {
         port: Some(IntOrString::Int(i32::from(port))),
         protocol: Some("TCP".to_owned()),

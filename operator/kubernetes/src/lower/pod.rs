@@ -200,15 +200,7 @@ fn container(node: &NodeContext<'_>, image: &str) -> Container {
         // Probe often, because the group's lease is held until the node is ready. Ten seconds of failures make it unready. One serving
         // group is enough, so that an outage in another group does not cut off this group's clients.
         readiness_probe: Some(probe("/readyz?group=any", 2, 5)),
-        security_context: Some(SecurityContext {
-            allow_privilege_escalation: Some(false),
-            capabilities: Some(Capabilities {
-                add: None,
-                drop: Some(vec!["ALL".to_owned()]),
-            }),
-            read_only_root_filesystem: Some(true),
-            ..SecurityContext::default()
-        }),
+        security_context: Some(restricted()),
         // A node that refuses to start logs the reason last, which puts it into the pod's status.
         termination_message_policy: Some("FallbackToLogsOnError".to_owned()),
         volume_mounts: Some(vec![
@@ -219,7 +211,20 @@ fn container(node: &NodeContext<'_>, image: &str) -> Container {
     }
 }
 
-fn probe(path: &str, period: i32, failures: i32) -> Probe {
+/// The part of Pod Security `restricted` that each container has to state.
+pub(super) fn restricted() -> SecurityContext {
+    SecurityContext {
+        allow_privilege_escalation: Some(false),
+        capabilities: Some(Capabilities {
+            add: None,
+            drop: Some(vec!["ALL".to_owned()]),
+        }),
+        read_only_root_filesystem: Some(true),
+        ..SecurityContext::default()
+    }
+}
+
+pub(super) fn probe(path: &str, period: i32, failures: i32) -> Probe {
     Probe {
         http_get: Some(HTTPGetAction {
             path: Some(path.to_owned()),

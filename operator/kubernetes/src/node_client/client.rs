@@ -221,13 +221,23 @@ where
     let answer = |error: &dyn std::fmt::Display| RequestError::Answer(error.to_string());
     let name = ServerName::try_from(host.to_owned()).map_err(|error| answer(&error))?;
     let stream = TlsConnector::from(tls).connect(name, stream).await?;
-    let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
     let request = Request::post(path)
         .header(header::HOST, host)
         .header(header::CONTENT_TYPE, "application/json")
         .header(header::CONNECTION, "close")
         .body(Full::new(Bytes::from(payload.to_string())))
         .map_err(|error| answer(&error))?;
+    let bytes = exchange(stream, request, limit).await?;
+    json::parse(str::from_utf8(&bytes).map_err(|error| answer(&error))?, limit).map_err(RequestError::Answer)
+}
+
+/// Sends one request, and returns a body of at most `limit` bytes.
+pub(super) async fn exchange(
+    stream: impl AsyncRead + AsyncWrite + Unpin,
+    request: Request<Full<Bytes>>,
+    limit: usize,
+) -> Result<Vec<u8>, RequestError> {
+    let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
     let round_trip = async {
         let response = sender.send_request(request).await?;
         limits::read_body(response.into_body(), limit).await
@@ -235,15 +245,11 @@ where
     // hyper makes progress only while the connection future is polled.
     tokio::pin!(connection);
     tokio::pin!(round_trip);
-    let bytes = tokio::select! {
-        bytes = &mut round_trip => bytes?,
+    tokio::select! {
+        bytes = &mut round_trip => bytes,
         // The node may close abruptly after its response; that error counts only if the response is incomplete.
-        ended = &mut connection => match round_trip.await {
-            Ok(bytes) => bytes,
-            Err(error) => return Err(ended.err().map_or(error, RequestError::from)),
-        },
-    };
-    json::parse(str::from_utf8(&bytes).map_err(|error| answer(&error))?, limit).map_err(RequestError::Answer)
+        ended = &mut connection => round_trip.await.map_err(|error| ended.err().map_or(error, RequestError::from)),
+    }
 }
 
 impl TlsConfigCache {

@@ -3,10 +3,12 @@
 //! It connects to pod addresses and verifies the names in certificates, so that it depends neither on DNS nor on ready endpoints. A node
 //! that does not answer has no report, and counts as down when the restart of another is decided.
 
+mod agents;
 mod client;
 mod limits;
 mod reports;
 
+pub use agents::{AgentAnswer, AgentAnswers, ask_agents};
 pub use client::{
     AdminCredentials, RequestError, RpcAddress, TlsConfigCache, fetch_chain, fetch_removals, fetch_report, send,
     tls_over,

@@ -8,6 +8,8 @@ use althing_operator::governance::ChainView;
 use althing_operator::name::{GroupName, NodeName};
 use althing_operator::plan::report::{GroupReport, NodeReport};
 
+use super::agents::AgentAnswers;
+
 /// The responses of a namespace's nodes in one round.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct PollResult {
@@ -41,6 +43,7 @@ pub enum PollRate {
 pub struct ReportCache {
     newest: Mutex<HashMap<String, Arc<PollResult>>>,
     poll_rates: Mutex<HashMap<String, PollRate>>,
+    agents: Mutex<HashMap<String, Arc<AgentAnswers>>>,
 }
 
 fn locked<T>(of: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -85,10 +88,22 @@ impl ReportCache {
         }
     }
 
+    /// The answers of a namespace's agents; none if they were not polled since the operator began.
+    pub fn agents(&self, namespace: &str) -> Option<Arc<AgentAnswers>> {
+        locked(&self.agents).get(namespace).cloned()
+    }
+
+    /// Stores them. Returns whether they have changed.
+    pub fn set_agents(&self, namespace: &str, answers: AgentAnswers) -> bool {
+        let answers = Arc::new(answers);
+        locked(&self.agents).insert(namespace.to_owned(), Arc::clone(&answers)) != Some(answers)
+    }
+
     /// Forgets a namespace.
     pub fn forget(&self, namespace: &str) {
         locked(&self.newest).remove(namespace);
         locked(&self.poll_rates).remove(namespace);
+        locked(&self.agents).remove(namespace);
     }
 
     /// Sets how often a namespace's nodes are polled.

@@ -1,5 +1,6 @@
 //! Converts observations into the planner's input. Pure: the caller has already read the watches, Secrets and nodes.
 
+mod agents;
 mod files;
 mod input;
 mod live;
@@ -19,6 +20,7 @@ use althing_types::GroupId;
 use althing_types::genesis::parse_canonical;
 use serde_json::Value;
 
+pub(crate) use agents::{agents, running_agents};
 pub use input::ObservationInput;
 pub(crate) use input::child;
 use input::children;
@@ -48,6 +50,9 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
             .collect(),
         // The driver reads these Secrets.
         connection_faults: BTreeMap::new(),
+        endpoint_faults: BTreeMap::new(),
+        // The driver has their answers.
+        agents: BTreeMap::new(),
         processes: pods.processes(),
         reports: input.poll.reports.clone(),
         tls: shown(input),

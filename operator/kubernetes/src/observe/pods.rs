@@ -409,7 +409,7 @@ fn mentions_volumes(message: &str) -> bool {
 }
 
 /// Why the container of a pod that has a machine does not run.
-fn container_failure(pod: &ObservedPod) -> Option<PodProblem> {
+pub(super) fn container_failure(pod: &ObservedPod) -> Option<PodProblem> {
     let (reason, message) = pod.waiting.as_ref()?;
     let kind = match reason.as_str() {
         "ErrImagePull" | "ImagePullBackOff" | "InvalidImageName" | "ErrImageNeverPull" | "ImageInspectError" => {

@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::name::{Namespace, NodeName};
+use crate::name::{AgentName, Namespace, NodeName};
 use crate::plan::Identity;
 
 /// Why the local edge could not do something. Nothing was left half done.
@@ -127,6 +127,9 @@ pub enum LocalError {
     /// A process does not end.
     #[error("{node} (process {pid}) does not end, not even by SIGKILL; look for a hanging disk")]
     WillNotEnd { node: NodeName, pid: u32 },
+    /// The same of a bridge's agent.
+    #[error("the agent {agent} (process {pid}) does not end, not even by SIGKILL; look for a hanging disk")]
+    AgentWillNotEnd { agent: AgentName, pid: u32 },
 }
 
 impl LocalError {

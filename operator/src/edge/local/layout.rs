@@ -13,6 +13,7 @@
 //!     nodes/<node>/               config.ini nodes.json conf/{ca.crt,node.crt,node.key,node.nodeid,channel.*,group.N.*} data/ log/
 //!                                 store/{uri,ca.crt,client.pem} (0600)
 //!     processes/<node>.json       what was started: plan, pid, start time, boot
+//!     agents/<bridge>.<agency>/   agent.json, agent.key, urls, process.json (all 0600), log/
 //!     accepted.json               the specs that worked last
 //!     source                      the path of the manifests that `althing up` was given last
 //!     statuses.json               the statuses written last
@@ -22,7 +23,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::name::{GroupName, Namespace, NodeName};
+use crate::name::{AgentName, GroupName, Namespace, NodeName};
 use crate::plan::{FileRef, Identity};
 
 /// The version of the layout.
@@ -135,6 +136,16 @@ impl Layout {
     /// A file of a node.
     pub fn file(&self, namespace: &Namespace, at: &FileRef) -> PathBuf {
         self.node(namespace, &at.node).join(&at.path)
+    }
+
+    /// The folder of all agents of bridges.
+    pub fn agents(&self, namespace: &Namespace) -> PathBuf {
+        self.namespace(namespace).join("agents")
+    }
+
+    /// The folder that an agent runs in.
+    pub fn agent(&self, namespace: &Namespace, agent: &AgentName) -> PathBuf {
+        self.agents(namespace).join(agent.as_str())
     }
 
     /// The folder of process records.

@@ -11,6 +11,7 @@
 //! Invariants: a key is made once and never overwritten; a file is there completely or not at all; only processes this edge
 //! started are ever signalled, known by pid, start time and boot.
 
+mod agents;
 mod apply;
 mod certificates;
 mod clock;
@@ -37,6 +38,7 @@ use std::time::{Duration, Instant};
 
 use jiff::{SignedDuration, Timestamp};
 
+pub use agents::LocalAgent;
 pub use error::LocalError;
 pub use layout::Layout;
 pub use process::ProcessId;
@@ -45,7 +47,7 @@ pub use view::{LocalNode, LocalView};
 use super::{Apply, Observe, Place, WriteStatus};
 use crate::governance::ChainView;
 use crate::manifest::Manifests;
-use crate::name::{GroupName, Namespace, NodeName};
+use crate::name::{BridgeName, GroupName, Namespace, NodeName};
 use crate::plan::report::NodeReport;
 use crate::plan::{NamespacePlan, Observed, Placement, Ports, Step};
 use crate::status::{ObjectRef, ObjectStatus};
@@ -99,6 +101,8 @@ impl LocalSettings {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StopReport {
     pub nodes: Vec<(Namespace, NodeName)>,
+    /// The number of agents that ran.
+    pub agents: usize,
     /// Ended processes that process 1 still had not removed from the list of processes after a while: zombies, which hold
     /// neither memory nor ports.
     pub unreaped: Vec<u32>,
@@ -123,6 +127,7 @@ pub struct LocalEdge {
     reports: BTreeMap<Namespace, LocalReports>,
     /// Found by `place`, which alone is given the manifests, for the observation that follows it.
     connection_faults: connection::Faults,
+    endpoint_faults: BTreeMap<(BridgeName, String), String>,
     _lock: lock::Lock,
 }
 
@@ -149,6 +154,7 @@ impl LocalEdge {
             reap_timeout: settings.reap_timeout,
             reports: BTreeMap::new(),
             connection_faults: BTreeMap::new(),
+            endpoint_faults: BTreeMap::new(),
             _lock: lock,
         })
     }
@@ -175,7 +181,7 @@ impl LocalEdge {
         clock::ClockSnapshot::take(now).map_or(Ok(()), write)
     }
 
-    /// Stops every node of the state directory, all at the same time; keys, files and data stay. Returns when the system
+    /// Stops the agents, then every node of the state directory, all at the same time; keys, files and data stay. Returns when the system
     /// lists none of their processes any more.
     pub fn stop_all(&mut self) -> Result<StopReport, LocalError> {
         let view = LocalView::new(self.layout().root());
@@ -185,6 +191,11 @@ impl LocalEdge {
             .map(|node| (node.process.namespace, node.process.node))
             .collect();
         let supervisor = &self.supervisor;
+        let mut of_agents = vec![];
+        for namespace in view.namespaces()? {
+            of_agents.extend(supervisor.stop_agents(&namespace, |_| true)?);
+        }
+        let agents = of_agents.len();
         let ended = std::thread::scope(|scope| {
             let stops: Vec<_> = nodes
                 .iter()
@@ -196,8 +207,12 @@ impl LocalEdge {
                 .filter_map(|stop| stop.join().ok())
                 .collect::<Result<Vec<_>, _>>()
         })?;
-        let unreaped = self.wait_until_unlisted(ended.into_iter().flatten().collect());
-        Ok(StopReport { nodes, unreaped })
+        let unreaped = self.wait_until_unlisted(ended.into_iter().flatten().chain(of_agents).collect());
+        Ok(StopReport {
+            nodes,
+            agents,
+            unreaped,
+        })
     }
 
     /// Waits until these exited processes are reaped, and returns those still listed at the timeout. A node outlives the run that started
@@ -236,6 +251,7 @@ impl Observe for LocalEdge {
                 .map(|(node, report)| (node.clone(), report.stores.clone()))
                 .collect(),
             connection_faults: self.connection_faults.clone(),
+            endpoint_faults: self.endpoint_faults.clone(),
             tls: nodes.into_iter().map(|(node, report)| (node, report.tls)).collect(),
             ..observe::observe(&self.supervisor, namespace)?
         })
@@ -245,6 +261,7 @@ impl Observe for LocalEdge {
 impl Place for LocalEdge {
     fn place(&mut self, all: &Manifests, namespace: &Namespace) -> Result<Placement, LocalError> {
         self.connection_faults = connection::faults(all, namespace);
+        self.endpoint_faults = agents::faults(all, namespace);
         place::place(&self.supervisor.layout, self.first, all, namespace)
     }
 }
@@ -256,6 +273,10 @@ impl Apply for LocalEdge {
 
     fn write_connections(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {
         connection::write(self.layout(), all, plan)
+    }
+
+    fn run_agents(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {
+        self.supervisor.run_agents(all, plan, &mut self.children)
     }
 
     fn keep_accepted(&mut self, namespace: &Namespace, specs: &BTreeMap<ObjectRef, String>) -> Result<(), LocalError> {

@@ -11,7 +11,7 @@ use zeroize::Zeroizing;
 use super::layout::Layout;
 use super::supervise::Supervisor;
 use super::{LocalError, durable, keys, record};
-use crate::name::{AgencyName, ChainKeyName, GroupName, Namespace, NodeName};
+use crate::name::{AgencyName, AgentName, ChainKeyName, GroupName, Namespace, NodeName};
 use crate::plan::{FileDigest, FileRef, Identity, IdentityKind, KeyState, Observed, ObservedFile, ObservedIdentity};
 use crate::status::ObjectRef;
 
@@ -34,6 +34,7 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
         files: files(layout, namespace)?,
         data: data(layout, namespace)?,
         processes,
+        agents: supervisor.observe_agents(namespace)?,
         accepted: accepted(layout, namespace)?,
         statuses: durable::read_json(&layout.statuses(namespace))?.unwrap_or_default(),
         ..Observed::default()
@@ -59,6 +60,7 @@ fn identity_of(kind: IdentityKind, owner: &str) -> Option<Identity> {
         IdentityKind::ClientAuthority => agency().map(Identity::ClientAuthority),
         IdentityKind::Listener => NodeName::new(owner).ok().map(Identity::Listener),
         IdentityKind::Channel => NodeName::new(owner).ok().map(Identity::Channel),
+        IdentityKind::Agent => AgentName::try_from(owner.to_owned()).ok().map(Identity::Agent),
     }
 }
 

@@ -16,7 +16,7 @@ use crate::plan::{ObservedProcess, Process, ProcessState};
 /// Lines of a node's output that an error repeats.
 const LAST_LINES: usize = 10;
 /// How often a starting node is looked at.
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// How nodes run.
 #[derive(Clone, Debug)]

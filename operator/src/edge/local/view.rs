@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use super::agents::LocalAgent;
 use super::layout::Layout;
 use super::supervise::Supervisor;
 use super::{LOOPBACK, LocalError, apply, durable, record};
@@ -80,6 +81,11 @@ impl LocalView {
             process: found.process,
         };
         Ok(record::all(self.layout(), namespace)?.into_iter().map(node).collect())
+    }
+
+    /// The agents of a namespace that were started here and not stopped on purpose, ascending by name.
+    pub fn agents(&self, namespace: &Namespace) -> Result<Vec<LocalAgent>, LocalError> {
+        self.supervisor.agents(namespace)
     }
 
     /// The agencies of a namespace that have a governance key here.

@@ -1,6 +1,7 @@
 //! Outcomes → the status of every object.
 
 mod alarms;
+mod bridge;
 mod group;
 mod node;
 mod store;
@@ -65,7 +66,13 @@ impl StatusContext<'_> {
         });
         let agencies: Vec<_> = agencies.collect();
         let groups = outcomes.groups.iter().map(|(name, group)| self.group(name, group));
-        consortiums.chain(agencies).chain(groups).chain(nodes).collect()
+        let bridges = outcomes.bridges.iter().map(|(name, bridge)| self.bridge(name, bridge));
+        consortiums
+            .chain(agencies)
+            .chain(groups)
+            .chain(nodes)
+            .chain(bridges)
+            .collect()
     }
 
     fn node_sequences(&self, agency: &ObjectRef, nodes: &[ObjectStatus]) -> BTreeMap<String, i64> {

@@ -1,5 +1,6 @@
 //! The shape of lowered children, and the changes that must not affect them.
 
+mod agents;
 mod hostile;
 mod pods;
 mod stores;

@@ -27,6 +27,19 @@ fn probe(address: SocketAddr, ids: &str) -> std::io::Result<bool> {
     Ok(status.starts_with(b"HTTP/1.") && status.ends_with(b" 200"))
 }
 
+/// The body of an answer of at most `bytes_max`. HTTP/1.0, so that it comes in no chunks.
+pub(in crate::edge::local) fn get(address: SocketAddr, path: &str, bytes_max: usize) -> Option<String> {
+    let mut stream = TcpStream::connect_timeout(&address, TIMEOUT).ok()?;
+    stream.set_read_timeout(Some(4 * TIMEOUT)).ok()?;
+    stream
+        .write_all(format!("GET {path} HTTP/1.0\r\nHost: localhost\r\n\r\n").as_bytes())
+        .ok()?;
+    let mut answer = String::new();
+    stream.take(bytes_max as u64).read_to_string(&mut answer).ok()?;
+    let (head, body) = answer.split_once("\r\n\r\n")?;
+    (head.split(' ').nth(1) == Some("200")).then(|| body.to_owned())
+}
+
 /// Whether anybody listens there. Asked by connecting: binding would take the port away from a node that is about to.
 pub(in crate::edge::local) fn is_listening(address: IpAddr, port: u16) -> bool {
     TcpStream::connect_timeout(&SocketAddr::new(address, port), TIMEOUT).is_ok()

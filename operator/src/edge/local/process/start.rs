@@ -22,6 +22,16 @@ pub(in crate::edge::local) fn start(
     folder: &Path,
     output: &Path,
 ) -> Result<(Child, ProcessId), LocalError> {
+    start_with(binary, &["-c", "config.ini"].map(str::to_owned), folder, output)
+}
+
+/// Starts any program in a folder.
+pub(in crate::edge::local) fn start_with(
+    binary: &Path,
+    arguments: &[String],
+    folder: &Path,
+    output: &Path,
+) -> Result<(Child, ProcessId), LocalError> {
     let failed = |source| LocalError::Binary {
         path: binary.to_owned(),
         source,
@@ -34,7 +44,7 @@ pub(in crate::edge::local) fn start(
     let log = open_output(output)?;
     let errors = log.try_clone().map_err(|e| LocalError::file("open", output, e))?;
     let mut command = command(&binary);
-    command.args(["-c", "config.ini"]).current_dir(folder);
+    command.args(arguments).current_dir(folder);
     let child = command
         .stdin(Stdio::null())
         .stdout(log)

@@ -1,0 +1,191 @@
+//! The children of a bridge's agent. A StatefulSet never has two pods of one name, and two agents with one key would take each other's nonces.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{Ipv4Addr, SocketAddr};
+
+use althing_bridge_types::{CONFIG_FILE, PORT};
+use althing_operator::name::AgentName;
+use althing_operator::plan::Identity;
+use althing_operator::plan::agent::{Agent, KEY_FILE, URLS_FILE};
+use althing_operator::sdk;
+use althing_operator::status::ObjectRef;
+use serde_json::{Map, Value, json};
+
+use super::context::LoweringContext;
+use super::network::{clients, matching, operators, tcp};
+use super::node::spec;
+use super::pod::{self, port};
+use crate::child::{Child, ChildBuilder, ChildKind, Retention};
+use crate::names::{self, label};
+
+/// The name of the container that is the agent.
+pub const AGENT_CONTAINER: &str = althing_bridge_types::PROGRAM;
+const FOLDER: &str = "/etc/althing";
+
+impl LoweringContext<'_> {
+    /// An agent that cannot be planned now keeps what it has.
+    pub(super) fn agents(&self) -> impl Iterator<Item = Child> {
+        let planned = self.desired.agents.iter().filter_map(|(name, agent)| {
+            Some(AgentContext {
+                lowering: self,
+                builder: self.builder(&ObjectRef::Bridge(name.bridge().clone()))?,
+                name,
+                agent: agent.as_ref()?,
+            })
+        });
+        planned.flat_map(|agent| agent.children())
+    }
+}
+
+/// Whether the pods of a StatefulSet have the endpoints of this Secret.
+pub(crate) fn mounts_urls(set: &Value, secret: &str) -> bool {
+    let sources = set.pointer("/spec/template/spec/volumes/0/projected/sources");
+    let mut sources = sources.and_then(Value::as_array).into_iter().flatten();
+    sources.any(|it| it["secret"]["name"] == secret && it["secret"]["items"][0]["key"] == URLS_FILE)
+}
+
+struct AgentContext<'a> {
+    lowering: &'a LoweringContext<'a>,
+    builder: ChildBuilder<'a>,
+    name: &'a AgentName,
+    agent: &'a Agent,
+}
+
+impl AgentContext<'_> {
+    fn children(mut self) -> [Child; 5] {
+        // The agent is its agency's, and so are the machines that it may run on.
+        let agency = self.lowering.builder(&ObjectRef::Agency(self.name.agency().clone()));
+        self.builder.template = agency.map(|it| it.template).unwrap_or_default();
+        let child = |kind, suffix: &str, content| {
+            let mut child = self
+                .builder
+                .child(kind, names::agent(self.name) + suffix, Retention::Owned, content);
+            child.body["metadata"]["labels"][label::AGENCY] = json!(self.name.agency());
+            child
+        };
+        let field = |key: &str, value| Map::from_iter([(key.to_owned(), value)]);
+        [
+            child(
+                ChildKind::ServiceAccount,
+                "",
+                field("automountServiceAccountToken", json!(false)),
+            ),
+            child(
+                ChildKind::ConfigMap,
+                "",
+                field("data", json!({CONFIG_FILE: self.agent.config.render()})),
+            ),
+            child(ChildKind::NetworkPolicy, "", spec(&self.policy())),
+            child(ChildKind::NetworkPolicy, "-rpc", spec(&self.policy_of_nodes())),
+            child(ChildKind::StatefulSet, "", spec(&self.stateful_set())),
+        ]
+    }
+
+    fn selector(&self) -> BTreeMap<String, String> {
+        let labels = [
+            (label::NAME, label::ALTHING_BRIDGE),
+            (label::OWNER, self.name.bridge().as_str()),
+            (label::AGENCY, self.name.agency().as_str()),
+        ];
+        labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into()
+    }
+
+    /// All egress is allowed: the foreign endpoints are in a Secret that the operator does not read.
+    fn policy(&self) -> Value {
+        json!({
+            "podSelector": matching(self.selector()),
+            "policyTypes": ["Ingress", "Egress"],
+            "ingress": [{"ports": [tcp(PORT)], "from": [clients(), operators(self.lowering.settings)]}],
+            "egress": [{}],
+        })
+    }
+
+    /// Policies add up, so this one lets the agent in without a change to those of the nodes.
+    fn policy_of_nodes(&self) -> Value {
+        let ports = self.agent.nodes.iter().flat_map(|node| {
+            let wanted = self.lowering.manifests.nodes.get(node).map(crate::placement::ports);
+            wanted.into_iter().chain(self.lowering.live.ports.get(node).copied())
+        });
+        let ports: BTreeSet<u16> = ports.map(|it| it.rpc).collect();
+        json!({
+            "podSelector": {
+                "matchLabels": {label::NAME: label::ALTHING_NODE},
+                "matchExpressions": [{"key": label::NODE, "operator": "In", "values": self.agent.nodes}],
+            },
+            "policyTypes": ["Ingress"],
+            "ingress": [{"ports": Vec::from_iter(ports.into_iter().map(tcp)), "from": [{"podSelector": matching(self.selector())}]}],
+        })
+    }
+
+    /// Kubernetes replaces the pod: an agent takes no turn, because transfers only wait while it is away.
+    fn stateful_set(&self) -> Value {
+        let template = &self.builder.template;
+        let mut labels = template.labels.clone();
+        labels.extend(names::labels(
+            &self.builder.owner.object,
+            self.builder.consortium.as_ref(),
+        ));
+        labels.extend(self.selector());
+        json!({
+            "serviceName": names::agent(self.name),
+            "replicas": 1,
+            // `OrderedReady` would never replace a pod that does not start.
+            "podManagementPolicy": "Parallel",
+            "updateStrategy": {"type": "RollingUpdate", "rollingUpdate": {"partition": 0}},
+            "revisionHistoryLimit": 3,
+            "selector": matching(self.selector()),
+            "template": {"metadata": {"labels": labels, "annotations": template.annotations}, "spec": self.pod()},
+        })
+    }
+
+    fn pod(&self) -> Value {
+        let template = &self.builder.template;
+        let listen = SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), PORT);
+        let mut pod = json!({
+            "nodeSelector": Some(&template.node_selector).filter(|it| !it.is_empty()),
+            "tolerations": template.tolerations,
+            "imagePullSecrets": template.image_pull_secrets,
+            "priorityClassName": template.priority_class_name,
+            "serviceAccountName": names::agent(self.name),
+            "automountServiceAccountToken": false,
+            "enableServiceLinks": false,
+            "terminationGracePeriodSeconds": 10,
+            "securityContext": {
+                "runAsNonRoot": true, "runAsUser": 65532, "runAsGroup": 65532, "fsGroup": 65532, "seccompProfile": {"type": "RuntimeDefault"},
+            },
+            "containers": [{
+                "name": AGENT_CONTAINER,
+                "image": self.lowering.settings.bridge_image,
+                "imagePullPolicy": "IfNotPresent",
+                "args": althing_bridge_types::arguments(&format!("{FOLDER}/{CONFIG_FILE}"), listen),
+                "ports": [{"name": port::METRICS, "containerPort": PORT, "protocol": "TCP"}],
+                "resources": {"requests": {"cpu": "10m", "memory": "64Mi"}, "limits": {"cpu": "1", "memory": "256Mi"}},
+                "livenessProbe": pod::probe("/livez", 10, 6),
+                "securityContext": pod::restricted(),
+                "terminationMessagePolicy": "FallbackToLogsOnError",
+                "volumeMounts": [{"name": "config", "mountPath": FOLDER, "readOnly": true}],
+            }],
+            "volumes": [{"name": "config", "projected": {"defaultMode": 0o440, "sources": self.files()}}],
+        });
+        if let Value::Object(fields) = &mut pod {
+            fields.retain(|_, value| !value.is_null());
+        }
+        pod
+    }
+
+    /// Only the named keys are mounted, so that naming the Secret of a private key as endpoints does not bring that key into the pod.
+    fn files(&self) -> Vec<Value> {
+        let item = |key: &str, path: &str| json!({"key": key, "path": path});
+        let own = names::key_secret(&Identity::Agent(self.name.clone()));
+        let client = names::key_secret(&Identity::Sdk(self.name.agency().clone()));
+        let mut sources = vec![
+            json!({"configMap": {"name": names::agent(self.name)}}),
+            json!({"secret": {"name": own, "items": [item(names::KEY_FILE, KEY_FILE)]}}),
+            json!({"secret": {"name": client, "items": ([sdk::KEY, sdk::CERTIFICATE, sdk::TRUST].map(|it| item(it, it)))}}),
+        ];
+        // Optional, because a missing key would stop the refresh of the whole folder, and the agent names it better than a kubelet does.
+        let urls = |name| json!({"secret": {"name": name, "items": [item(URLS_FILE, URLS_FILE)], "optional": true}});
+        sources.extend(self.agent.endpoints_secret.as_ref().map(urls));
+        sources
+    }
+}

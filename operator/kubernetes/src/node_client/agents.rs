@@ -1,0 +1,68 @@
+//! Asks the agents of bridges for their status. It is public, so this is plain HTTP.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+
+use althing_bridge_types::{PORT, STATUS_BYTES_MAX, STATUS_PATH, Status};
+use althing_operator::name::AgentName;
+use althing_operator::plan::agent::AgentReport;
+use futures::{StreamExt, stream};
+use http_body_util::Full;
+use hyper::body::Bytes;
+use hyper::{Request, header};
+use tokio::net::TcpStream;
+use tracing::debug;
+
+use super::client::{RequestError, exchange};
+use crate::json;
+
+const TIMEOUT: Duration = Duration::from_secs(3);
+/// It bounds the memory of one namespace's answers, of which only a few KiB each are kept.
+const CONCURRENCY: usize = 4;
+
+/// The last answers of a namespace's agents.
+pub type AgentAnswers = BTreeMap<AgentName, AgentAnswer>;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AgentAnswer {
+    pub report: AgentReport,
+    /// Whether the agent has missed the last question.
+    is_stale: bool,
+}
+
+/// An agent keeps its answer of `before` over one missed question, so that a lost packet changes no condition.
+pub async fn ask_agents(agents: BTreeMap<AgentName, IpAddr>, before: &AgentAnswers) -> AgentAnswers {
+    let requests = agents.into_iter().map(|(agent, ip)| async move {
+        let answer = tokio::time::timeout(TIMEOUT, ask(SocketAddr::new(ip, PORT))).await;
+        let answer = match answer.unwrap_or(Err(RequestError::TimedOut)) {
+            Ok(report) => AgentAnswer {
+                report,
+                is_stale: false,
+            },
+            Err(error) => {
+                debug!(%agent, "{error}");
+                let report = before.get(&agent).filter(|it| !it.is_stale)?.report.clone();
+                AgentAnswer { report, is_stale: true }
+            }
+        };
+        Some((agent, answer))
+    });
+    let answers: Vec<_> = stream::iter(requests.collect::<Vec<_>>())
+        .buffer_unordered(CONCURRENCY)
+        .collect()
+        .await;
+    answers.into_iter().flatten().collect()
+}
+
+async fn ask(address: SocketAddr) -> Result<AgentReport, RequestError> {
+    let answer = |error: &dyn std::fmt::Display| RequestError::Answer(error.to_string());
+    let request = Request::get(STATUS_PATH)
+        .header(header::HOST, "localhost")
+        .header(header::CONNECTION, "close");
+    let request = request.body(Full::new(Bytes::new())).map_err(|error| answer(&error))?;
+    let bytes = exchange(TcpStream::connect(address).await?, request, STATUS_BYTES_MAX).await?;
+    let text = str::from_utf8(&bytes).map_err(|error| answer(&error))?;
+    let status: Status = json::parse(text, json::COST_MAX / 2).map_err(RequestError::Answer)?;
+    Ok((&status).into())
+}

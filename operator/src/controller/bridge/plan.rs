@@ -1,0 +1,353 @@
+//! The keys of a bridge's own signers, and the configuration of their agents.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use althing_bridge_types::{Chain, ClientTls, Config, Endpoints, Finality, Settings, Side, Sides, Signer, Timing};
+use althing_crds::v1alpha1::BridgeSignerStatus;
+use althing_types::Address;
+use althing_types::genesis::Cryptography;
+
+use super::{Foreign, ValidatedBridge};
+use crate::controller::group::GroupFacts;
+use crate::controller::key::{self, KeyEvidence};
+use crate::controller::{Context, Hold, Outcome};
+use crate::name::{AgencyName, AgentName, BridgeName, GroupName, NodeName};
+use crate::plan::agent::{Agent, KEY_FILE, ObservedAgent, URLS_FILE};
+use crate::plan::{Endpoint, Identity, KeyOrder, RpcSecurity};
+use crate::sdk;
+use crate::status::{ObjectRef, Reason};
+
+/// The nodes of one group that an agent asks.
+const NODES_MAX: usize = 4;
+
+/// A bridge whose groups and agencies are there.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BridgeFacts {
+    pub bridge: ValidatedBridge,
+    /// The accounts that are known, also of own signers that are leaving.
+    pub accounts: BTreeMap<AgencyName, Address>,
+    pub own: BTreeMap<AgencyName, OwnSigner>,
+}
+
+/// The agent of an own signer, or why it cannot be planned. That holds no other agent up.
+pub type OwnSigner = Outcome<Agent>;
+
+/// The facts of the objects that a bridge refers to.
+#[derive(Clone, Copy)]
+pub struct BridgeDependencies<'a> {
+    pub groups: &'a BTreeMap<GroupName, Outcome<GroupFacts>>,
+    /// Whether a node takes part in a group.
+    pub takes_part: &'a dyn Fn(&NodeName, &GroupName) -> bool,
+}
+
+/// The own agents that a bridge's status names, each with its account as it is written there.
+pub fn recorded_agents<'a>(
+    bridge: &'a BridgeName,
+    signers: &'a [BridgeSignerStatus],
+) -> impl Iterator<Item = (AgentName, &'a String)> {
+    let own = signers.iter().filter(|it| it.reason.is_some());
+    own.filter_map(|it| {
+        Some((
+            AgentName::new(bridge.clone(), AgencyName::new(&*it.agency).ok()?),
+            &it.account,
+        ))
+    })
+}
+
+/// Plans one bridge.
+pub fn plan(
+    ctx: &Context<'_>,
+    bridge: ValidatedBridge,
+    known: &BridgeDependencies<'_>,
+    orders: &mut Vec<KeyOrder>,
+) -> Outcome<BridgeFacts> {
+    let home = group(ctx, "spec.group", &bridge.group, known)?;
+    let (foreign, foreign_id) = match &bridge.foreign {
+        Foreign::Chain(id) => (None, *id),
+        Foreign::Group(name, given) => {
+            let found = group(ctx, "spec.foreign.group", name, known)?;
+            let id = found.genesis.genesis.evm_chain_id;
+            if let Some(given) = given.filter(|given| *given != id) {
+                return Err(Hold::field(
+                    "spec.foreign.chainId",
+                    given,
+                    &format!("{id}, that of Group {name}, or none"),
+                ));
+            }
+            (Some(found), id)
+        }
+    };
+    if foreign_id == home.genesis.genesis.evm_chain_id {
+        let accepted = format!("another chain id than that of Group {}", bridge.group);
+        return Err(Hold::field(
+            "spec.foreign",
+            format!("the chain id {foreign_id}"),
+            &accepted,
+        ));
+    }
+    let (mut accounts, mut keys) = (BTreeMap::new(), BTreeMap::new());
+    let recorded = recorded(ctx, &bridge.name);
+    for (agency, given) in signers(ctx, &bridge, &recorded)? {
+        let mut account = given;
+        if is_own(ctx, &agency) {
+            let recorded = recorded.get(&agency).copied();
+            let key = own_account(
+                ctx,
+                AgentName::new(bridge.name.clone(), agency.clone()),
+                (given, recorded),
+                orders,
+            )?;
+            // With its key lost, the signer keeps its place: leaving it out would be a vote to remove it.
+            account = key.clone().ok().or(recorded).or(given);
+            keys.insert(agency.clone(), key);
+        }
+        accounts.extend(account.map(|account| (agency, account)));
+    }
+    check_distinct(&accounts)?;
+    let planner = Planner {
+        ctx,
+        known,
+        bridge: &bridge,
+        accounts: &accounts,
+        home,
+        foreign: (foreign, foreign_id),
+    };
+    let own = keys.into_iter().map(|(agency, key)| {
+        let agent = key.and_then(|_| planner.agent(&agency));
+        (agency, agent)
+    });
+    let own = own.collect();
+    Ok(BridgeFacts { bridge, accounts, own })
+}
+
+impl BridgeFacts {
+    /// The reason for which no agent can run yet.
+    pub fn lack(&self) -> Option<Hold> {
+        lack(&self.bridge, &self.accounts)
+    }
+}
+
+fn lack(bridge: &ValidatedBridge, accounts: &BTreeMap<AgencyName, Address>) -> Option<Hold> {
+    if let Some(agency) = bridge.signers.keys().find(|it| !accounts.contains_key(*it)) {
+        let text = format!(
+            "spec.signers: the account of {agency} is not known yet; that of an external Agency is in status.signers of its own Bridge, \
+             and belongs into the field account here"
+        );
+        return Some(Hold::pending(Reason::AwaitingAccount, text));
+    }
+    bridge.contracts.is_none().then(|| {
+        let name = &bridge.name;
+        let text = format!("its contracts are not deployed; run althing bridge deploy --bridge {name} --key FILE (on a cluster: kubectl althing), and put the addresses into spec.contracts");
+        Hold::pending(Reason::NotDeployed, text)
+    })
+}
+
+fn group<'a>(
+    ctx: &Context<'_>,
+    field: &str,
+    name: &GroupName,
+    known: &BridgeDependencies<'a>,
+) -> Outcome<&'a GroupFacts> {
+    let found = known
+        .groups
+        .get(name)
+        .ok_or_else(|| Hold::missing(field, "Group", name))?;
+    let found = found.as_ref().map_err(|_| Hold::not_ready(field, "Group", name))?;
+    if ctx.manifests.edition(found.group.consortium.as_str()) == Some(Cryptography::Sm) {
+        let accepted =
+            "a Group of a consortium with the cryptography Standard, because the contracts need Keccak and secp256k1";
+        return Err(Hold::field(field, format!("{name}, of the SM edition"), accepted));
+    }
+    Ok(found)
+}
+
+fn is_own(ctx: &Context<'_>, agency: &AgencyName) -> bool {
+    let found = ctx.manifests.agencies.get(agency);
+    found.is_some_and(|it| it.spec.external.is_none())
+}
+
+fn recorded(ctx: &Context<'_>, bridge: &BridgeName) -> BTreeMap<AgencyName, Address> {
+    let facts = ctx.facts(&ObjectRef::Bridge(bridge.clone()));
+    let agents = recorded_agents(bridge, facts.map_or(&[], |it| &it.signers));
+    agents
+        .filter_map(|(name, account)| Some((name.agency().clone(), account.parse().ok()?)))
+        .collect()
+}
+
+/// The declared signers, and the own ones that are leaving: without their signatures, the rest might not reach the threshold to remove them.
+fn signers(
+    ctx: &Context<'_>,
+    bridge: &ValidatedBridge,
+    recorded: &BTreeMap<AgencyName, Address>,
+) -> Outcome<BTreeMap<AgencyName, Option<Address>>> {
+    if let Some(agency) = bridge
+        .signers
+        .keys()
+        .find(|it| !ctx.manifests.agencies.contains_key(*it))
+    {
+        return Err(Hold::missing("spec.signers", "Agency", agency));
+    }
+    let agents = ctx
+        .observed
+        .agents
+        .iter()
+        .filter(|(name, _)| *name.bridge() == bridge.name);
+    let seen = agents.filter_map(|(_, agent)| match agent {
+        ObservedAgent::Reports(report) => report.in_force.as_ref(),
+        _ => None,
+    });
+    let mut sides = seen.flat_map(|it| Side::BOTH.map(|side| &it[side])).peekable();
+    let is_unknown = sides.peek().is_none();
+    let listed: BTreeSet<&Address> = sides.flat_map(|it| &it.validators).collect();
+    let leaving = recorded.iter().filter(|(agency, account)| {
+        bridge.contracts.is_some() && is_own(ctx, agency) && (is_unknown || listed.contains(account))
+    });
+    let leaving = leaving.map(|(agency, _)| (agency.clone(), None));
+    Ok(leaving.chain(bridge.signers.clone()).collect())
+}
+
+/// The outer hold is a fault of the spec, and the inner one of the key.
+fn own_account(
+    ctx: &Context<'_>,
+    agent: AgentName,
+    (given, recorded): (Option<Address>, Option<Address>),
+    orders: &mut Vec<KeyOrder>,
+) -> Outcome<Outcome<Address>> {
+    let evidence = KeyEvidence {
+        found: given.map(|account| format!("spec.signers gives its account {account:#x}")),
+        recorded,
+    };
+    let field = format!("spec.signers, account of {}", agent.agency());
+    let key = key::account(
+        ctx,
+        &Identity::Agent(agent),
+        Ok(Cryptography::Standard),
+        &evidence,
+        orders,
+    );
+    match (given, &key) {
+        (Some(given), Ok(key)) if given != *key => Err(Hold::field(
+            &field,
+            format!("{given:#x}"),
+            &format!("{key:#x}, that of its key, or none"),
+        )),
+        _ => Ok(key),
+    }
+}
+
+fn check_distinct(accounts: &BTreeMap<AgencyName, Address>) -> Outcome<()> {
+    let mut owners = BTreeMap::new();
+    for (agency, account) in accounts {
+        if let Some(other) = owners.insert(account, agency) {
+            let found = format!("{account:#x} for both {other} and {agency}");
+            return Err(Hold::field(
+                "spec.signers",
+                found,
+                "an account of its own for each, so that no key counts twice",
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// All that the agents of one bridge share.
+struct Planner<'a> {
+    ctx: &'a Context<'a>,
+    known: &'a BridgeDependencies<'a>,
+    bridge: &'a ValidatedBridge,
+    accounts: &'a BTreeMap<AgencyName, Address>,
+    home: &'a GroupFacts,
+    /// The group, if it is one, and the chain id.
+    foreign: (Option<&'a GroupFacts>, u64),
+}
+
+impl Planner<'_> {
+    fn agent(&self, agency: &AgencyName) -> Outcome<Agent> {
+        let (bridge, mut nodes) = (self.bridge, BTreeSet::new());
+        let home = self.endpoints(agency, self.home, &mut nodes)?;
+        let foreign = self.foreign.0.map(|group| self.endpoints(agency, group, &mut nodes));
+        let foreign = foreign
+            .transpose()?
+            .unwrap_or_else(|| Endpoints::File(URLS_FILE.into()));
+        lack(bridge, self.accounts).map_or(Ok(()), Err)?;
+        let contracts = bridge.contracts.unwrap_or_default();
+        let spec = self.ctx.manifests.bridges.get(&bridge.name).map(|it| &it.spec);
+        let secret = spec.and_then(|spec| spec.endpoints_secret(agency.as_str())).cloned();
+        let faults = &self.ctx.observed.endpoint_faults;
+        if let Some(fault) = secret.clone().and_then(|it| faults.get(&(bridge.name.clone(), it))) {
+            return Err(Hold::pending(Reason::WrongEndpoints, fault));
+        }
+        let declared = self.accounts.iter().filter(|(it, _)| bridge.signers.contains_key(*it));
+        let signers = declared.map(|(agency, account)| Signer {
+            agency: agency.to_string(),
+            account: *account,
+        });
+        let config = Config {
+            bridge: bridge.name.to_string(),
+            agency: agency.to_string(),
+            key_file: KEY_FILE.into(),
+            chains: Sides {
+                foreign: Chain {
+                    chain_id: self.foreign.1,
+                    endpoints: foreign,
+                    finality: bridge.finality,
+                    contracts: contracts.foreign,
+                },
+                home: Chain {
+                    chain_id: self.home.genesis.genesis.evm_chain_id,
+                    endpoints: home,
+                    finality: Finality::Depth(0),
+                    contracts: contracts.home,
+                },
+            },
+            token: bridge.token,
+            settings: Settings {
+                signers: signers.collect(),
+                ..bridge.settings.clone()
+            },
+            reconciled: bridge.reconciled,
+            timing: Timing::default(),
+        };
+        Ok(Agent {
+            config,
+            endpoints_secret: secret,
+            nodes,
+        })
+    }
+
+    /// Only the agency's own nodes: an agent that believed another's would lend it a second signature.
+    fn endpoints(&self, agency: &AgencyName, group: &GroupFacts, asked: &mut BTreeSet<NodeName>) -> Outcome<Endpoints> {
+        let (name, id) = (&group.group.name, group.group.id);
+        let is_its =
+            |node: &NodeName| (self.ctx.manifests.nodes.get(node)).is_some_and(|it| it.spec.agency == agency.as_str());
+        let placed = self.ctx.placement.iter();
+        let nodes = placed.filter(|(node, _)| is_its(node) && (self.known.takes_part)(node, name));
+        let nodes: Vec<_> = nodes.take(NODES_MAX).collect();
+        let Some((_, first)) = nodes.first() else {
+            let text = format!(
+                "Agency {agency} has no node in Group {name}, and an agent believes only its own; add one, as an observer if need be (spec.agreed.members)"
+            );
+            return Err(Hold::pending(Reason::DependencyNotReady, text));
+        };
+        asked.extend(nodes.iter().map(|(node, _)| (*node).clone()));
+        Ok(Endpoints::Nodes {
+            urls: nodes
+                .iter()
+                .map(|(_, it)| format!("{}/group/{id}", origin(it)))
+                .collect(),
+            tls: (first.rpc_security == RpcSecurity::Tls).then(|| ClientTls {
+                ca_file: sdk::TRUST.into(),
+                certificate_file: sdk::CERTIFICATE.into(),
+                key_file: sdk::KEY.into(),
+            }),
+        })
+    }
+}
+
+/// The first name in a node's certificate is that of its Service for clients.
+fn origin(node: &Endpoint) -> String {
+    match (node.rpc_security, node.dns_names.first()) {
+        (RpcSecurity::Tls, Some(name)) => format!("https://{name}:{}", node.ports.rpc),
+        _ => format!("http://{}:{}", node.client_listen, node.ports.rpc),
+    }
+}

@@ -1,0 +1,161 @@
+//! Spec → [`ValidatedBridge`].
+
+use std::collections::BTreeMap;
+
+use alloy_primitives::U256;
+use althing_bridge_types::{Finality, Limits, Settings, Sides};
+use althing_crds::v1alpha1::{Bridge, BridgeFinality, BridgeLimits, BridgeSpec, FinalityTag};
+use althing_types::Address;
+
+use crate::controller::{Hold, Outcome};
+use crate::name::{AgencyName, BridgeName, GroupName};
+
+/// A Bridge that is known to be right in itself.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ValidatedBridge {
+    pub name: BridgeName,
+    pub group: GroupName,
+    pub foreign: Foreign,
+    pub finality: Finality,
+    pub token: Address,
+    /// With the accounts that the spec gives.
+    pub signers: BTreeMap<AgencyName, Option<Address>>,
+    /// Without `signers`, which needs the own accounts too.
+    pub settings: Settings,
+    pub contracts: Option<Sides<Address>>,
+    pub reconciled: u64,
+}
+
+/// The chain on which the token is locked.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Foreign {
+    /// Behind the endpoints of a Secret, with this chain id.
+    Chain(u64),
+    /// With the chain id that it must have.
+    Group(GroupName, Option<u64>),
+}
+
+/// Checks a Bridge. It repeats the rules of CEL, because an accepted spec is read back without them.
+pub fn validate(name: &BridgeName, object: &Bridge) -> Outcome<ValidatedBridge> {
+    let spec = &object.spec;
+    let (foreign, signers) = (foreign(spec)?, signers(spec)?);
+    let threshold = u8::try_from(spec.threshold).ok();
+    let threshold = threshold.filter(|it| (2..=signers.len()).contains(&usize::from(*it)));
+    let threshold = threshold.ok_or_else(|| {
+        let accepted = format!(
+            "2 to {}, the number of signers; no agency may decide alone",
+            signers.len()
+        );
+        Hold::field("spec.threshold", spec.threshold, &accepted)
+    })?;
+    let allowed = |list: &Vec<String>| list.iter().map(|it| address("spec.allowList", it)).collect();
+    let contracts = spec.contracts.as_ref().map(|it| {
+        Ok(Sides {
+            foreign: address("spec.contracts.foreign", &it.foreign)?,
+            home: address("spec.contracts.home", &it.home)?,
+        })
+    });
+    Ok(ValidatedBridge {
+        name: name.clone(),
+        group: group("spec.group", &spec.group)?,
+        finality: finality(spec.foreign.finality, &foreign)?,
+        foreign,
+        token: address("spec.token.address", &spec.token.address)?,
+        signers,
+        settings: Settings {
+            signers: vec![],
+            threshold,
+            limits: spec.limits.as_ref().map(limits).transpose()?.unwrap_or_default(),
+            allow_list: spec.allow_list.as_ref().map(allowed).transpose()?,
+            paused: spec.paused,
+        },
+        contracts: contracts.transpose()?,
+        reconciled: spec.reconciled.unwrap_or_default().unsigned_abs(),
+    })
+}
+
+fn group(field: &str, name: &str) -> Outcome<GroupName> {
+    GroupName::new(name).map_err(|_| Hold::field(field, format!("{name:?}"), "the name of a Group"))
+}
+
+/// A text in mixed case must have the checksum of EIP-55: tokens that go to a mistyped address are lost.
+fn address(field: &str, text: &str) -> Outcome<Address> {
+    let found = text.parse::<Address>().ok().filter(|it| !it.is_zero());
+    let found = found.ok_or_else(|| Hold::field(field, text, "an address other than 0"))?;
+    let is_mixed = text.contains(|it| ('a'..='f').contains(&it)) && text.contains(|it| ('A'..='F').contains(&it));
+    if is_mixed && found.to_checksum(None) != text {
+        let accepted = "an address in one case, or with the right checksum in its capitals; look for a typing error";
+        return Err(Hold::field(field, text, accepted));
+    }
+    Ok(found)
+}
+
+fn foreign(spec: &BridgeSpec) -> Outcome<Foreign> {
+    let chain_id = spec.foreign.chain_id.map(i64::unsigned_abs);
+    match (&spec.foreign.group, &spec.foreign.endpoints_secret_name, chain_id) {
+        (Some(name), None, _) if *name != spec.group => {
+            Ok(Foreign::Group(group("spec.foreign.group", name)?, chain_id))
+        }
+        (None, Some(_), Some(chain_id)) => Ok(Foreign::Chain(chain_id)),
+        _ => {
+            let accepted = "either endpointsSecretName with chainId, or a group other than spec.group";
+            Err(Hold::field("spec.foreign", serde_json::json!(spec.foreign), accepted))
+        }
+    }
+}
+
+fn finality(spec: Option<BridgeFinality>, foreign: &Foreign) -> Outcome<Finality> {
+    match (spec.map(|it| (it.tag, it.depth)), foreign) {
+        (None, Foreign::Group(..)) => Ok(Finality::Depth(0)),
+        (None | Some((Some(FinalityTag::Finalized), None)), _) => Ok(Finality::Finalized),
+        (Some((Some(FinalityTag::Safe), None)), _) => Ok(Finality::Safe),
+        (Some((None, Some(depth))), _) => Ok(Finality::Depth(depth.unsigned_abs().into())),
+        _ => Err(Hold::field(
+            "spec.foreign.finality",
+            serde_json::json!(spec),
+            "either tag or depth",
+        )),
+    }
+}
+
+fn signers(spec: &BridgeSpec) -> Outcome<BTreeMap<AgencyName, Option<Address>>> {
+    let mut signers = BTreeMap::new();
+    for (index, signer) in spec.signers.iter().enumerate() {
+        let field = |name: &str| format!("spec.signers[{index}].{name}");
+        let agency = AgencyName::new(&*signer.agency)
+            .ok()
+            .filter(|it| !signers.contains_key(it));
+        let agency = agency.ok_or_else(|| Hold::field(&field("agency"), &signer.agency, "each Agency once"))?;
+        if let (Some(secret), Some(_)) = (&signer.endpoints_secret_name, &spec.foreign.group) {
+            let accepted = "none with spec.foreign.group, because an agent then asks its agency's nodes";
+            return Err(Hold::field(&field("endpointsSecretName"), secret, accepted));
+        }
+        let account = signer.account.as_ref().map(|it| address(&field("account"), it));
+        signers.insert(agency, account.transpose()?);
+    }
+    Ok(signers)
+}
+
+/// A transfer above the daily limit could never be delivered.
+fn limits(spec: &BridgeLimits) -> Outcome<Limits> {
+    let mut least: Option<(&str, U256)> = None;
+    let mut amount = |name: &'static str, text: &Option<String>| {
+        let Some(text) = text else { return Ok(None) };
+        let field = format!("spec.limits.{name}");
+        let found = text.parse::<u128>().map(U256::from);
+        let found = found.map_err(|_| Hold::field(&field, text, "decimal digits, in the token's smallest unit"))?;
+        match least.replace((name, found)) {
+            Some((other, least)) if found < least => Err(Hold::field(
+                &field,
+                text,
+                &format!("at least {least}, the value of {other}"),
+            )),
+            _ => Ok(Some(found)),
+        }
+    };
+    Ok(Limits {
+        minimum: amount("minimum", &spec.minimum)?,
+        per_transfer: amount("maximum", &spec.maximum)?,
+        per_day: amount("daily", &spec.daily)?,
+    })
+}

@@ -1,0 +1,70 @@
+//! Plans the bridges. They come last and nothing refers to them, so that a wrong one affects no other object.
+
+use std::collections::BTreeMap;
+
+use althing_crds::v1alpha1::Bridge;
+
+use super::outcomes::Outcomes;
+use crate::controller::bridge::{self, BridgeDependencies, BridgeFacts, recorded_agents};
+use crate::controller::{Context, Hold, Outcome};
+use crate::name::{AgentName, BridgeName, GroupName, NodeName};
+use crate::plan::KeyOrder;
+use crate::plan::agent::{AGENTS_MAX, Agents};
+use crate::status::ObjectRef;
+
+impl Outcomes {
+    pub(super) fn plan_bridges(
+        &self,
+        ctx: &Context<'_>,
+        orders: &mut Vec<KeyOrder>,
+    ) -> BTreeMap<BridgeName, Outcome<BridgeFacts>> {
+        let takes_part = |node: &NodeName, name: &GroupName| {
+            let group = ctx.manifests.groups.get(name);
+            group.is_some_and(|group| self.node_takes_part(ctx, node, name, group))
+        };
+        let known = BridgeDependencies {
+            groups: &self.groups,
+            takes_part: &takes_part,
+        };
+        let mut room = AGENTS_MAX;
+        let mut plan = |name: &BridgeName, object: &Bridge| {
+            let mut keys = vec![];
+            let facts = bridge::plan(ctx, bridge::validate(name, object)?, &known, &mut keys)?;
+            room = room.checked_sub(facts.own.len()).ok_or_else(|| {
+                let accepted = format!("at most {AGENTS_MAX} in all Bridges of a namespace together");
+                Hold::field("spec.signers", format!("{} local signers", facts.own.len()), &accepted)
+            })?;
+            orders.extend(keys);
+            Ok(facts)
+        };
+        // A new Bridge takes no room from one that works.
+        let mut bridges: Vec<_> = ctx.manifests.bridges.iter().collect();
+        bridges
+            .sort_by_cached_key(|(name, _)| !ctx.observed.accepted.contains_key(&ObjectRef::Bridge((*name).clone())));
+        bridges
+            .into_iter()
+            .map(|(name, object)| (name.clone(), plan(name, object)))
+            .collect()
+    }
+
+    /// The agents that may run.
+    pub(super) fn agents(&self, ctx: &Context<'_>) -> Agents {
+        let mut agents = Agents::new();
+        for (name, outcome) in &self.bridges {
+            match outcome {
+                Ok(facts) if facts.bridge.contracts.is_none() => {}
+                Ok(facts) => agents.extend(
+                    (facts.own.iter())
+                        .map(|(agency, agent)| (AgentName::new(name.clone(), agency.clone()), agent.clone().ok())),
+                ),
+                // Nothing is known of what it should be, so its agents run on. Those of a restored namespace have no status yet.
+                Err(_) => {
+                    let facts = ctx.facts(&ObjectRef::Bridge(name.clone()));
+                    let recorded = recorded_agents(name, facts.map_or(&[], |it| &it.signers)).map(|(agent, _)| agent);
+                    agents.extend(recorded.chain(ctx.manifests.agents_of(name)).map(|agent| (agent, None)));
+                }
+            }
+        }
+        agents
+    }
+}

@@ -1,0 +1,313 @@
+//! The status of a Bridge, from the reports of its own agents.
+
+use althing_bridge_types::{Cause, Problem, Side};
+use althing_crds::v1alpha1::BridgeSignerStatus;
+use althing_types::Address;
+use althing_types::permissions::{Grantee, Permission, Permissions};
+
+use super::StatusContext;
+use crate::controller::bridge::{BridgeFacts, Foreign};
+use crate::controller::{Hold, Outcome, progress};
+use crate::name::{AgencyName, AgentName, BridgeName};
+use crate::plan::agent::{AgentReport, InForce, ObservedAgent};
+use crate::plan::{PodProblem, PodProblemKind, RpcSecurity};
+use crate::status::{
+    ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Obstacle, Progress, Reason, StatusFacts,
+    progress_conditions,
+};
+
+/// The bound of the schema.
+const SIGNERS_MAX: usize = 64;
+
+impl StatusContext<'_> {
+    pub(super) fn bridge(&self, name: &BridgeName, outcome: &Outcome<BridgeFacts>) -> ObjectStatus {
+        let object = ObjectRef::Bridge(name.clone());
+        let Ok(facts) = outcome else {
+            let last = self.last_facts(&object);
+            return self.status(object, progress_conditions(&progress(outcome)).to_vec(), last);
+        };
+        let holds: Vec<_> = facts
+            .own
+            .keys()
+            .filter_map(|it| Some((it, self.agent_hold(facts, it)?)))
+            .collect();
+        let signers = facts.accounts.iter().take(SIGNERS_MAX).map(|(agency, account)| {
+            let found = holds
+                .iter()
+                .find(|(it, _)| *it == agency)
+                .map(|(_, hold)| obstacle(hold));
+            let reason = found.map_or(Reason::Done, |it| it.reason);
+            BridgeSignerStatus {
+                agency: agency.to_string(),
+                account: format!("{account:#x}"),
+                reason: facts.own.contains_key(agency).then(|| reason.as_str().to_owned()),
+                message: found.map(|it| it.message.clone()),
+            }
+        });
+        let signers = signers.collect();
+        let reports: Vec<_> = facts
+            .own
+            .keys()
+            .filter_map(|it| Some((it, self.agent_report(facts, it)?)))
+            .collect();
+        let mut found = progress_conditions(&overall(facts, &holds)).to_vec();
+        found.extend(facts.lack().is_none().then(|| in_sync(facts, &reports)));
+        found.extend(disturbed(&reports));
+        let facts = StatusFacts {
+            signers,
+            ..StatusFacts::default()
+        };
+        self.status(object, found, facts)
+    }
+
+    fn observed_agent(&self, facts: &BridgeFacts, agency: &AgencyName) -> Option<&ObservedAgent> {
+        let name = AgentName::new(facts.bridge.name.clone(), agency.clone());
+        self.ctx
+            .observed
+            .agents
+            .get(&name)
+            .filter(|_| facts.bridge.contracts.is_some())
+    }
+
+    fn agent_report(&self, facts: &BridgeFacts, agency: &AgencyName) -> Option<&AgentReport> {
+        match self.observed_agent(facts, agency)? {
+            ObservedAgent::Reports(report) => Some(report),
+            _ => None,
+        }
+    }
+
+    /// None while the agent works.
+    fn agent_hold(&self, facts: &BridgeFacts, agency: &AgencyName) -> Option<Hold> {
+        let reported = self.agent_report(facts, agency).and_then(|it| it.obstacle.as_ref());
+        // An agent that is kept as it is still sees the chains.
+        if let Some(grave) = reported.filter(|it| it.cause <= Cause::Unreconciled) {
+            return Some(hold_of(grave));
+        }
+        if let Err(hold) = facts.own.get(agency)? {
+            return Some(hold.clone());
+        }
+        let is_refused = reported.is_some_and(|it| it.cause == Cause::TransactionsStuck);
+        self.lacking_permission(facts, agency, is_refused)
+            .or_else(|| match self.observed_agent(facts, agency) {
+                None | Some(ObservedAgent::Stopped(None)) => {
+                    Some(Hold::pending(Reason::NotRunning, "it does not run yet"))
+                }
+                Some(ObservedAgent::Stopped(Some(problem))) => Some(stopped(problem)),
+                Some(ObservedAgent::Silent) => Some(Hold::pending(Reason::NotObserved, "it runs and has not answered")),
+                Some(ObservedAgent::Reports(_)) => reported.map(hold_of),
+            })
+    }
+
+    fn lacking_permission(&self, facts: &BridgeFacts, agency: &AgencyName, is_refused: bool) -> Option<Hold> {
+        let foreign = match &facts.bridge.foreign {
+            Foreign::Group(name, _) => Some(name),
+            Foreign::Chain(_) => None,
+        };
+        let client = Client {
+            agency: agency.as_str(),
+            account: *facts.accounts.get(agency)?,
+            has_certificate: self
+                .ctx
+                .placement
+                .values()
+                .any(|it| it.rpc_security == RpcSecurity::Tls),
+            is_refused,
+        };
+        [&facts.bridge.group].into_iter().chain(foreign).find_map(|group| {
+            let lack = client.lack(self.outcomes.chain_view(self.ctx, group)?.governance.permissions())?;
+            Some(Hold::pending(Reason::NotPermitted, format!("in Group {group}, {lack}")))
+        })
+    }
+}
+
+/// An agent, as a group's permissions see it.
+struct Client<'a> {
+    agency: &'a str,
+    account: Address,
+    has_certificate: bool,
+    /// Whether its transactions fail.
+    is_refused: bool,
+}
+
+impl Client<'_> {
+    fn lack(&self, permissions: &Permissions) -> Option<String> {
+        let (agency, account) = (self.agency, self.account);
+        let (read, send) = (permissions.get(Permission::Read), permissions.get(Permission::Send));
+        if !read.is_open() && !self.has_certificate {
+            return Some("permission read lacks everybody, and an agent of althing up shows no certificate; open it by a vote, or run the bridge on Kubernetes".to_owned());
+        }
+        if !read.is_open() && !read.name_client(agency, &format!("{agency}-sdk")) {
+            return Some(format!(
+                "it may not read; have the committee add certificate/{agency}/{agency}-sdk to permission read"
+            ));
+        }
+        // The lists of administrators are not in the governance state, so only a refusal shows that the account is on none.
+        let may_be_listed = !self.is_refused && send.entries().iter().any(|it| matches!(it, Grantee::Administrator(_)));
+        let is_entry = [Grantee::Account, Grantee::Administrator]
+            .iter()
+            .any(|it| send.entries().contains(&it(account)));
+        (!send.is_open() && !is_entry && !may_be_listed).then(|| {
+            format!(
+                "permission send does not name its account; have the committee add account/{account:#x}, or an administrator run \
+                 addPermittedAccounts send {account:#x}"
+            )
+        })
+    }
+}
+
+const fn obstacle(hold: &Hold) -> &Obstacle {
+    let (Hold::Pending(obstacle) | Hold::Stalled(obstacle)) = hold;
+    obstacle
+}
+
+/// The gravest hold, with the agents that have its reason.
+fn overall(facts: &BridgeFacts, holds: &[(&AgencyName, Hold)]) -> Progress {
+    let lack = facts.lack();
+    let of_agents = holds.iter().filter(|(_, hold)| Some(hold) != lack.as_ref());
+    let rank = |hold: &Hold| {
+        (
+            obstacle(hold).reason != Reason::Deficit,
+            matches!(hold, Hold::Pending(_)),
+        )
+    };
+    let Some((agency, gravest)) = of_agents.min_by_key(|(_, hold)| rank(hold)) else {
+        return lack.map_or(Progress::Ready, Hold::progress);
+    };
+    let Obstacle { reason, message } = obstacle(gravest);
+    let others = match holds.iter().filter(|(_, it)| obstacle(it).reason == *reason).count() {
+        0 | 1 => String::new(),
+        all => format!(" and {} more", all - 1),
+    };
+    let found = Obstacle::new(*reason, format!("the agent of {agency}{others}: {message}"));
+    match gravest {
+        Hold::Pending(_) => Progress::Reconciling(found),
+        Hold::Stalled(_) => Progress::Stalled(found),
+    }
+}
+
+fn hold_of(problem: &Problem) -> Hold {
+    let reason = match problem.cause {
+        Cause::Deficit => Reason::Deficit,
+        Cause::Unreconciled => Reason::Unreconciled,
+        Cause::WrongContracts => Reason::WrongContracts,
+        Cause::BadConfig | Cause::WrongChain => Reason::WrongEndpoints,
+        Cause::EndpointsDisagree | Cause::Unreachable | Cause::EndpointFaulty => Reason::EndpointsFail,
+        Cause::CatchingUp => Reason::Progressing,
+        Cause::NotASigner => Reason::NotASigner,
+        Cause::NoGas => Reason::NoGas,
+        Cause::TransactionsStuck | Cause::Undeliverable => Reason::TransfersStuck,
+        Cause::FalseSignature => Reason::FalseSignature,
+    };
+    let text = format!("{}; {}", problem.message, problem.remedy);
+    if problem.cause <= Cause::WrongChain {
+        Hold::stalled(reason, text)
+    } else {
+        Hold::pending(reason, text)
+    }
+}
+
+fn stopped(problem: &PodProblem) -> Hold {
+    let (reason, what) = match problem.kind {
+        PodProblemKind::ImageCannotBePulled => (
+            Reason::ImageCannotBePulled,
+            "its image, which the operator's ALTHING_BRIDGE_IMAGE names, cannot be pulled",
+        ),
+        PodProblemKind::PodRefused => (Reason::PodRefused, "its pod was not admitted"),
+        PodProblemKind::Unschedulable => (Reason::Unschedulable, "its pod cannot be scheduled"),
+        PodProblemKind::ContainerCrashes => (Reason::ContainerCrashes, "it has ended"),
+        _ => (Reason::PodCannotStart, "it cannot be started"),
+    };
+    Hold::pending(reason, format!("{what}: {}", problem.message))
+}
+
+fn in_sync(facts: &BridgeFacts, reports: &[(&AgencyName, &AgentReport)]) -> ConditionUpdate {
+    let update = |truth, reason, text: &str| ConditionUpdate::new(ConditionType::InSync, truth, reason, text);
+    let seen = reports
+        .iter()
+        .find_map(|(_, it)| Some((it.in_force.as_ref()?, &it.changes)));
+    let Some((in_force, changes)) = seen else {
+        return update(
+            ConditionStatus::Unknown,
+            Reason::NotObserved,
+            "no agent has read the contracts",
+        );
+    };
+    let bridge = &facts.bridge;
+    let declared = InForce {
+        validators: bridge
+            .signers
+            .keys()
+            .filter_map(|it| facts.accounts.get(it))
+            .copied()
+            .collect(),
+        threshold: bridge.settings.threshold,
+        paused: bridge.settings.paused,
+        era: bridge.reconciled,
+    };
+    if !changes.is_empty() {
+        let text = format!(
+            "{}; it takes effect when enough signers declare the same",
+            changes.join("; ")
+        );
+        update(ConditionStatus::False, Reason::ChainDiffers, &text)
+    } else if Side::BOTH.iter().any(|side| in_force[*side] != declared) {
+        // A kubelet takes up to two minutes to bring a changed file into a pod.
+        let text = "the contracts differ from the manifest, and the agents have not proposed a change yet";
+        update(ConditionStatus::False, Reason::ChainDiffers, text)
+    } else {
+        update(
+            ConditionStatus::True,
+            Reason::InSync,
+            "the contracts agree with the manifest",
+        )
+    }
+}
+
+fn disturbed(reports: &[(&AgencyName, &AgentReport)]) -> Option<ConditionUpdate> {
+    let warnings = reports
+        .iter()
+        .filter_map(|(agency, it)| Some((agency, it.warning.as_ref()?)));
+    let (agency, gravest) = warnings.min_by_key(|(_, it)| it.cause)?;
+    let (Hold::Pending(found) | Hold::Stalled(found)) = hold_of(gravest);
+    let text = format!("the agent of {agency}: {}", found.message);
+    Some(ConditionUpdate::new(
+        ConditionType::Disturbed,
+        ConditionStatus::True,
+        found.reason,
+        text,
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_types::permissions::Grantees;
+
+    use super::*;
+
+    #[test]
+    fn lacking_permission_is_named_with_its_entry() {
+        let account = Address::repeat_byte(1);
+        let lack = |permission, entry: &str, has_certificate, is_refused| {
+            let mut permissions = Permissions::default();
+            permissions.set(permission, Grantees::parse(permission, entry).unwrap());
+            let client = Client {
+                agency: "bank",
+                account,
+                has_certificate,
+                is_refused,
+            };
+            client.lack(&permissions).unwrap_or_default()
+        };
+        let (own, administrator) = (
+            format!("account/{account:#x}"),
+            format!("administrator/{:#x}", Address::repeat_byte(2)),
+        );
+        assert_eq!(lack(Permission::Read, "agency/bank", true, false), "");
+        assert!(lack(Permission::Read, "agency/bank", false, false).contains("no certificate"));
+        assert!(lack(Permission::Read, "agency/shop", true, false).contains("certificate/bank/bank-sdk"));
+        assert_eq!(lack(Permission::Send, &own, true, true), "");
+        assert!(lack(Permission::Send, "nobody", true, false).contains(&own));
+        assert_eq!(lack(Permission::Send, &administrator, true, false), "");
+        assert!(lack(Permission::Send, &administrator, true, true).contains(&own));
+    }
+}

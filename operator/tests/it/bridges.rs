@@ -1,0 +1,199 @@
+//! Bridges: keys, agents and conditions.
+
+use althing_bridge_types::{Cause, Endpoints, Finality, Problem, Sides};
+use althing_crds::v1alpha1::Bridge;
+use althing_operator::name::{AgentName, BridgeName};
+use althing_operator::plan::agent::{AgentReport, InForce, ObservedAgent};
+use althing_operator::plan::{Identity, NamespacePlan};
+use althing_operator::status::{Condition, ConditionStatus, ConditionType, ObjectStatus, Reason};
+use althing_types::genesis::Cryptography;
+use serde_json::{Value, json};
+
+use crate::support::{EDITION, MemoryEdge, changed, now, running, sample};
+
+fn address(digit: &str) -> String {
+    format!("0x{}", digit.repeat(40))
+}
+
+fn agent(letter: char) -> AgentName {
+    format!("rlc.agency-{letter}").try_into().unwrap()
+}
+
+fn signers(letters: &str) -> Value {
+    letters
+        .chars()
+        .map(|it| json!({"agency": format!("agency-{it}")}))
+        .collect()
+}
+
+/// Converges the sample with a deployed bridge that has these fields instead.
+fn apply(edge: &mut MemoryEdge, fields: Value) -> NamespacePlan {
+    let mut spec = json!({
+        "group": "group-1", "foreign": {"chainId": 1, "endpointsSecretName": "ethereum"}, "token": {"address": address("1")},
+        "signers": signers("abc"), "threshold": 2, "contracts": {"foreign": address("2"), "home": address("3")},
+    });
+    spec.as_object_mut()
+        .unwrap()
+        .extend(fields.as_object().unwrap().clone());
+    let bridge = Bridge::new("rlc", serde_json::from_value(spec).unwrap());
+    let all = changed(&sample(), "trade", |it| {
+        drop(it.bridges.insert(BridgeName::new("rlc").unwrap(), bridge))
+    });
+    edge.converge(&all, "trade", now()).1
+}
+
+fn status(plan: &NamespacePlan) -> &ObjectStatus {
+    plan.statuses.last().unwrap()
+}
+
+fn ready(plan: &NamespacePlan) -> &Condition {
+    status(plan).condition(ConditionType::Ready).unwrap()
+}
+
+/// All three agents work, and the contracts list these of them. None in the SM edition, which has no bridges.
+fn working(listed: usize) -> Option<MemoryEdge> {
+    let (_, mut edge) = running();
+    let plan = apply(&mut edge, json!({}));
+    if EDITION == Cryptography::Sm {
+        assert!(ready(&plan).message.contains("SM edition"), "{:?}", ready(&plan));
+        assert!(!edge.keys.contains_key(&Identity::Agent(agent('a'))));
+        return None;
+    }
+    let accounts = status(&plan).facts.signers.iter().take(listed);
+    let in_force = InForce {
+        validators: accounts.map(|it| it.account.parse().unwrap()).collect(),
+        threshold: 2,
+        ..InForce::default()
+    };
+    let report = AgentReport {
+        in_force: Some(Sides::from_fn(|_| in_force.clone())),
+        ..AgentReport::default()
+    };
+    edge.observed.agents = ['a', 'b', 'c']
+        .map(|it| (agent(it), ObservedAgent::Reports(report.clone())))
+        .into();
+    Some(edge)
+}
+
+fn report(edge: &mut MemoryEdge, letter: char, cause: Cause) {
+    let Some(ObservedAgent::Reports(report)) = edge.observed.agents.get_mut(&agent(letter)) else {
+        panic!("{letter} does not report");
+    };
+    let (message, remedy) = ("it is so".to_owned(), "mend it".to_owned());
+    let place = if cause.is_warning() {
+        &mut report.warning
+    } else {
+        &mut report.obstacle
+    };
+    *place = Some(Problem { cause, message, remedy });
+}
+
+#[test]
+fn accounts_are_known_before_the_deployment() {
+    let Some(mut edge) = working(3) else { return };
+    let plan = apply(&mut edge, json!({"contracts": null}));
+    assert_eq!(
+        (ready(&plan).reason, plan.desired.agents.len()),
+        (Reason::NotDeployed, 0)
+    );
+    assert!(ready(&plan).message.contains("althing bridge deploy --bridge rlc"));
+    assert_eq!(status(&plan).facts.signers.len(), 3);
+}
+
+#[test]
+fn agent_asks_only_the_nodes_of_its_agency() {
+    let Some(mut edge) = working(3) else { return };
+    let plan = apply(&mut edge, json!({}));
+    assert!(status(&plan).is(ConditionType::Ready) && status(&plan).is(ConditionType::InSync));
+    let plan = apply(&mut edge, json!({"foreign": {"group": "group-2"}}));
+    assert_eq!(plan.desired.agents[&agent('a')], None);
+    assert!(ready(&plan).message.contains("agency-a has no node in Group group-2"));
+    let planned = plan.desired.agents[&agent('b')].as_ref().unwrap();
+    let nodes = &crate::support::namespace_of(&sample(), "trade").nodes;
+    assert!(planned.nodes.iter().all(|it| nodes[it].spec.agency == "agency-b"));
+    let foreign = &planned.config.chains.foreign;
+    assert!(matches!(&foreign.endpoints, Endpoints::Nodes { urls, tls: None } if urls[0].ends_with("/group/2")));
+    assert_eq!(
+        (foreign.finality, planned.config.settings.signers.len()),
+        (Finality::Depth(0), 3)
+    );
+}
+
+#[test]
+fn wrong_bridge_keeps_its_agents_and_affects_nothing_else() {
+    let Some(mut edge) = working(3) else { return };
+    let before = apply(&mut edge, json!({}));
+    let given = |account: &str| json!([{"agency": "agency-a", "account": account}, {"agency": "agency-b"}]);
+    for (fields, words) in [
+        (json!({"threshold": 1}), "no agency may decide alone"),
+        (json!({"signers": signers("aa")}), "each Agency once"),
+        (json!({"signers": signers("ax")}), "Agency agency-x is not in"),
+        (json!({"signers": given(&address("4"))}), "that of its key"),
+        (json!({"group": "none"}), "Group none is not in"),
+        (json!({"token": {"address": address("0")}}), "other than 0"),
+        (
+            json!({"allowList": ["0x607F4C5BB672230e8672085532f7e901544a7376"]}),
+            "checksum",
+        ),
+        (json!({"limits": {"maximum": "9", "daily": "8"}}), "at least 9"),
+        (
+            json!({"foreign": {"group": "group-2", "chainId": 1}}),
+            "that of Group group-2",
+        ),
+    ] {
+        let plan = apply(&mut edge, fields);
+        assert!(status(&plan).is(ConditionType::Stalled), "{words}");
+        assert!(ready(&plan).message.contains(words), "{:?}", ready(&plan));
+        assert_eq!(plan.desired, before.desired, "{words}");
+        assert_eq!(
+            plan.statuses.split_last().unwrap().1,
+            before.statuses.split_last().unwrap().1
+        );
+    }
+}
+
+#[test]
+fn lost_key_is_not_made_again_and_keeps_its_seat() {
+    let Some(mut edge) = working(3) else { return };
+    let before = apply(&mut edge, json!({}));
+    edge.observed.identities.remove(&Identity::Agent(agent('a')));
+    let plan = apply(&mut edge, json!({}));
+    assert_eq!(ready(&plan).reason, Reason::KeyMissing);
+    assert_eq!(plan.desired.agents[&agent('b')], before.desired.agents[&agent('b')]);
+}
+
+#[test]
+fn removed_signer_runs_until_the_contracts_drop_it() {
+    for (listed, runs) in [(3, true), (2, false)] {
+        let Some(mut edge) = working(listed) else { return };
+        let plan = apply(&mut edge, json!({"signers": signers("ab")}));
+        let leaving = plan.desired.agents.get(&agent('c')).map(|it| it.as_ref().unwrap());
+        assert_eq!(leaving.map(|it| it.config.settings.signers.len()), runs.then_some(2));
+        assert_eq!(status(&plan).is(ConditionType::InSync), !runs);
+    }
+}
+
+#[test]
+fn gravest_report_of_an_agent_becomes_the_condition() {
+    let Some(mut edge) = working(3) else { return };
+    report(&mut edge, 'a', Cause::FalseSignature);
+    let plan = apply(&mut edge, json!({}));
+    assert!(status(&plan).is(ConditionType::Disturbed));
+    assert_eq!(ready(&plan).status, ConditionStatus::True);
+    for (letter, cause, reason, is_stalled) in [
+        ('a', Cause::NoGas, Reason::NoGas, false),
+        ('b', Cause::WrongChain, Reason::WrongEndpoints, true),
+        ('c', Cause::Deficit, Reason::Deficit, true),
+    ] {
+        report(&mut edge, letter, cause);
+        let plan = apply(&mut edge, json!({}));
+        assert_eq!(
+            (ready(&plan).reason, status(&plan).is(ConditionType::Stalled)),
+            (reason, is_stalled)
+        );
+        assert_eq!(
+            ready(&plan).message,
+            format!("the agent of agency-{letter}: it is so; mend it")
+        );
+    }
+}
