@@ -118,7 +118,7 @@ impl Catalogue {
         let fitting = objects.iter().filter(|(start, _)| path.starts_with(start.as_str()));
         let (start, names) = fitting.max_by_key(|(start, _)| start.len())?;
         // A new object of another agency needs signatures.
-        let is_new = start.is_empty() && rng.below(ANEW) == 0;
+        let is_new = names.is_empty() || start.is_empty() && rng.below(ANEW) == 0;
         let name = if is_new {
             format!("{NEW}-{number}")
         } else {

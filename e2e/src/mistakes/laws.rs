@@ -123,7 +123,12 @@ pub fn problems_are_reported(
     is_unseen: bool,
 ) -> Vec<String> {
     let mut told: Vec<String> = refusals.values().cloned().collect();
-    told.extend(troubles(under).into_values());
+    // Every new Bridge says so, whatever was changed in it.
+    told.extend(
+        troubles(under)
+            .into_values()
+            .filter(|it| !it.starts_with("its contracts are not deployed")),
+    );
     if told.is_empty() {
         // A value that the API server would have put there itself.
         let spec = |snapshot: &NamespaceSnapshot, name: &str| {

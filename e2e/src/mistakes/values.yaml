@@ -13,14 +13,24 @@ new:
     deletionPolicy: Delete
     storage: {size: 1Gi}
     resources: {requests: {cpu: 10m, memory: 32Mi}, limits: {memory: 1Gi}}
+  Bridge:
+    group: group-1
+    foreign: {chainId: 1, endpointsSecretName: foreign}
+    token: {address: "0x1111111111111111111111111111111111111111"}
+    signers: [{agency: agency-a}, {agency: agency-b, account: &account "0x2222222222222222222222222222222222222222"}]
+    threshold: 2
 
 objects:
+  # One that is there already would need a foreign chain in order to be well.
+  Bridge: {"": []}
   Consortium: {"": [trade]}
   Agency: {"": [agency-a], external: [agency-b]}
   Group: {"": [group-1, group-2]}
   Node: {"": [node-0, node-1, node-2, node-3, node-4], external: [node-b]}
 
 around:
+  Bridge:
+    contracts: {foreign: *account, home: *account}
   Consortium:
     "registrar.admit[]": {agency: agency-b, csrFingerprint: &fingerprint aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
     revocations: {sequence: 1}
@@ -56,6 +66,26 @@ unseen:
   Node: [deletionPolicy, p2p.listen, storage.engine]
 
 values:
+  Bridge:
+    allowList: {usual: [*account], wrong: [&zero "0x0000000000000000000000000000000000000000"]}
+    contracts.foreign: {wrong: *zero}
+    contracts.home: {wrong: *zero}
+    foreign.chainId: {usual: 100, large: 9007199254740991}
+    foreign.endpointsSecretName: {others: agency-a-governance}
+    foreign.finality.depth: {usual: 12, small: 0}
+    foreign.finality.tag: {usual: safe}
+    foreign.group: {others: group-2}
+    group: {usual: group-2, wrong: nothing}
+    limits.daily: {usual: "1000"}
+    limits.maximum: {usual: "100", large: "99999999999999999999999999999999999999"}
+    limits.minimum: {usual: "1"}
+    paused: {usual: true}
+    reconciled: {usual: 1}
+    "signers[].account": {wrong: *zero, others: *account}
+    "signers[].agency": {wrong: nobody, others: agency-b}
+    "signers[].endpointsSecretName": {usual: own}
+    threshold: {large: 3}
+    token.address: {wrong: *zero}
   Consortium:
     chainId: {usual: 30304, others: 20260}
     cryptography: {usual: SM}

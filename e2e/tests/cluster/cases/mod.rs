@@ -3,6 +3,7 @@
 mod agencies;
 mod api_faults;
 mod authority;
+mod bridge;
 mod canary;
 mod certificates;
 mod clock;
@@ -117,6 +118,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(deletion::the_deletion_policy_decides_about_key_and_volume),
         case!(deletion::deleted_group_and_consortium_leave_records_and_keys),
         case!(deletion::namespace_is_deleted_with_or_without_operator),
+        case!(bridge::applied_bridge_carries_a_deposit_and_a_withdrawal),
         case!(drift::drift_is_repaired_soon_and_without_a_restart),
         case!(rollout::a_changed_image_rolls_one_node_at_a_time),
         case!(rollout::the_leader_is_restarted_last),

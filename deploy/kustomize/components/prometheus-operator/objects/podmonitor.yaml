@@ -11,7 +11,8 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/managed-by: althing
-      app.kubernetes.io/name: althing-node
+    matchExpressions:
+      - {key: app.kubernetes.io/name, operator: In, values: [althing-node, althing-bridge]}
   namespaceSelector:
     any: true
   podMetricsEndpoints:
@@ -19,8 +20,8 @@ spec:
       path: /metrics
       interval: 15s
       relabelings:
-        - targetLabel: job
-          replacement: althing-node
+        - sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_name]
+          targetLabel: job
         - sourceLabels: [__meta_kubernetes_pod_label_althing_dev_node]
           targetLabel: node
         - sourceLabels: [__meta_kubernetes_pod_label_althing_dev_agency]

@@ -281,6 +281,55 @@ spec:
             summary: "{{ $value }} sealers of group {{ $labels.group }} of {{ $labels.consortium }} use one database server"
             description: "That is more than the group can lose, so it stops when that server does. Give the sealers servers of their own. See docs/operations/alerts.md#althingsealerssharestore"
   
+    - name: althing-bridges
+      rules:
+        - alert: AlthingBridgeDeficit
+          expr: max by (namespace, bridge) (althing_bridge_problem{cause="Deficit"}) == 1
+          labels:
+            severity: critical
+          annotations:
+            summary: "Bridge {{ $labels.namespace }}/{{ $labels.bridge }} has less locked than it owes"
+            description: "Its agents have stopped signing. Call the other agencies. `kubectl althing why -n {{ $labels.namespace }} bridge/{{ $labels.bridge }}` has the sums. See docs/operations/alerts.md#althingbridgedeficit"
+        - alert: AlthingBridgeAgentStopped
+          expr: max by (namespace, bridge, agency, cause) (althing_bridge_problem{cause=~"Unreconciled|WrongContracts|BadConfig|WrongChain|EndpointsDisagree|Unreachable"}) == 1
+          for: 5m
+          labels:
+            severity: critical
+          annotations:
+            summary: "The agent of {{ $labels.agency }} for bridge {{ $labels.namespace }}/{{ $labels.bridge }} signs nothing: {{ $labels.cause }}"
+            description: "Transfers wait once too few agents sign. `kubectl althing why -n {{ $labels.namespace }} bridge/{{ $labels.bridge }}` says what to do. See docs/operations/alerts.md#althingbridgeagentstopped"
+        - alert: AlthingBridgeAgentDown
+          expr: max by (namespace, pod) (up{job="althing-bridge"}) == 0
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: "The agent in pod {{ $labels.namespace }}/{{ $labels.pod }} does not answer"
+            description: "Transfers wait once too few agents sign. `kubectl -n {{ $labels.namespace }} describe pod {{ $labels.pod }}` shows its state. See docs/operations/alerts.md#althingbridgeagentdown"
+        - alert: AlthingBridgeAgentWithoutGas
+          expr: max by (namespace, bridge, agency) (althing_bridge_problem{cause="NoGas"}) == 1
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: "The agent of {{ $labels.agency }} for bridge {{ $labels.namespace }}/{{ $labels.bridge }} cannot pay for gas"
+            description: "It signs, and leaves the delivery of withdrawals to others. Send coins of the foreign chain to its account, which is in status.signers of the Bridge. See docs/operations/alerts.md#althingbridgeagentwithoutgas"
+        - alert: AlthingBridgeTransfersStuck
+          expr: max by (namespace, bridge) (althing_bridge_longest_wait_seconds) > 1800
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: "A final transfer of bridge {{ $labels.namespace }}/{{ $labels.bridge }} has waited for over half an hour"
+            description: "It lacks signatures, or its destination refuses it. `kubectl althing bridge status -n {{ $labels.namespace }} --bridge {{ $labels.bridge }}` says which. See docs/operations/alerts.md#althingbridgetransfersstuck"
+        - alert: AlthingBridgeFalseSignature
+          expr: max by (namespace, bridge) (althing_bridge_problem{cause="FalseSignature"}) == 1
+          labels:
+            severity: critical
+          annotations:
+            summary: "A signer of bridge {{ $labels.namespace }}/{{ $labels.bridge }} has signed something false"
+            description: "Its key may be stolen. Nothing is lost while fewer signers than the threshold do so. The condition Disturbed of the Bridge names the signer. See docs/operations/alerts.md#althingbridgefalsesignature"
+  
     - name: althing-operator
       rules:
         - alert: AlthingOperatorDown

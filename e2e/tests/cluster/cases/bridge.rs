@@ -1,0 +1,105 @@
+//! A Bridge, set up as docs/operations/bridges.md says. Anvil runs on the host, which pods reach through their gateway.
+
+use alloy_sol_types::SolCall;
+use althing_bridge::abi::Erc20;
+use althing_bridge::testing::{Anvil, SUPPLY, deploy_token, fund, key};
+use althing_e2e::cluster::Case;
+use althing_e2e::operator::{Object, Operator};
+use althing_e2e::{binary, run};
+use anyhow::{Context, ensure};
+use serde_json::json;
+use tokio::process::Command;
+
+use super::consortium::{API, CONVERGENCE, manifests, whole};
+
+pub(crate) async fn applied_bridge_carries_a_deposit_and_a_withdrawal(case: Case) -> anyhow::Result<()> {
+    let Some(cluster) = case.target().cluster() else {
+        return Ok(());
+    };
+    let host = cluster.network().gateway().to_string();
+    let (anvil, user) = (Anvil::start(31_337, &["--host", &host])?, key("user")?);
+    let foreign = anvil.client()?;
+    fund(&foreign, user.address()).await?;
+    let token = deploy_token(&foreign, &user).await?;
+    let folder = tempfile::tempdir()?;
+    let key_file = folder.path().join("user.key");
+    std::fs::write(&key_file, alloy_primitives::keccak256("user").to_string())?;
+    let plugin = async |words: &str| {
+        let mut command = Command::new(binary("kubectl-althing")?);
+        command.env("KUBECONFIG", case.target().kubeconfig());
+        command
+            .arg("bridge")
+            .args(words.split(' '))
+            .args(["-n", case.namespace(), "--key"])
+            .arg(&key_file);
+        run(&mut command, CONVERGENCE).await
+    };
+
+    let _operator = Operator::start(&case).await?;
+    let own = "{name: node-1}\nspec: {agency: agency-";
+    let nodes = manifests(2).replace(&format!("{own}a"), &format!("{own}b"));
+    case.apply(&format!(
+        "{nodes}---\n{{{API}, kind: Agency, metadata: {{name: agency-b}}, spec: {{consortium: trade}}}}\n\
+         ---\n{{apiVersion: v1, kind: Secret, metadata: {{name: foreign}}, stringData: {{urls: '{}'}}}}",
+        anvil.url
+    ))
+    .await?;
+    whole(&case, CONVERGENCE).await?;
+    let spec = json!({
+        "group": "group-1", "token": {"address": token}, "signers": [{"agency": "agency-a"}, {"agency": "agency-b"}], "threshold": 2,
+        "foreign": {"chainId": anvil.chain_id, "endpointsSecretName": "foreign", "finality": {"depth": 0}},
+    });
+    case.apply(&format!(
+        "{{{API}, kind: Bridge, metadata: {{name: rlc}}, spec: {spec}}}"
+    ))
+    .await?;
+    let bridge = Object::of(&case, "bridges", "rlc");
+    bridge
+        .wait_for_condition("Reconciling", "NotDeployed", CONVERGENCE)
+        .await?;
+    for signer in bridge.get().await?["status"]["signers"].as_array().context("signers")? {
+        fund(&foreign, serde_json::from_value(signer["account"].clone())?).await?;
+    }
+
+    let contracts = plugin("deploy -o json").await?;
+    bridge.change(&serde_json::from_str(&contracts)?).await?;
+    let refusal = bridge
+        .wait_for_condition("Reconciling", "WrongEndpoints", CONVERGENCE)
+        .await?;
+    ensure!(refusal.contains("althing.dev/endpoints-of=rlc"), "{refusal}");
+    let agents = async || {
+        let sets = case.list("statefulsets").await?;
+        anyhow::Ok(
+            sets.iter()
+                .filter(|it| it["metadata"]["labels"]["althing.dev/kind"] == "Bridge")
+                .count(),
+        )
+    };
+    ensure!(agents().await? == 0, "an agent has a Secret without the label");
+    case.kubectl(&["label", "secret", "foreign", "althing.dev/endpoints-of=rlc"])
+        .await?;
+    whole(&case, CONVERGENCE).await?;
+
+    plugin("deposit 3").await?;
+    plugin("withdraw 1").await?;
+    let balance = Erc20::balanceOfCall::new((user.address(),));
+    let left = foreign.call(token, &balance).await?;
+    ensure!(
+        left == alloy_primitives::U256::from(SUPPLY - 2_000_000_000),
+        "the user has {left}"
+    );
+
+    let refusal = bridge.delete().await.err().context("a deployed Bridge was deleted")?;
+    ensure!(format!("{refusal:#}").contains("allow-delete"), "{refusal:#}");
+    bridge.change(&json!({"spec": {"contracts": null}})).await?;
+    case.eventually("the agents to go", CONVERGENCE, || async {
+        ensure!(agents().await? == 0, "they are there");
+        Ok(())
+    })
+    .await?;
+    ensure!(
+        case.get("secret/rlc.agency-a-agent-key").await?.is_some(),
+        "its key is gone"
+    );
+    Ok(())
+}
