@@ -2,6 +2,7 @@
 
 use alloy_sol_types::SolCall;
 use althing_bridge::abi::Erc20;
+use althing_bridge::rpc::Block;
 use althing_bridge::testing::{Anvil, SUPPLY, deploy_token, fund, key};
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Object, Operator};
@@ -83,7 +84,7 @@ pub(crate) async fn applied_bridge_carries_a_deposit_and_a_withdrawal(case: Case
     plugin("deposit 3").await?;
     plugin("withdraw 1").await?;
     let balance = Erc20::balanceOfCall::new((user.address(),));
-    let left = foreign.call(token, &balance).await?;
+    let left = foreign.call(token, &balance, Block::Latest).await?;
     ensure!(
         left == alloy_primitives::U256::from(SUPPLY - 2_000_000_000),
         "the user has {left}"
