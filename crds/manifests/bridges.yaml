@@ -160,7 +160,7 @@ spec:
                 nullable: true
                 properties:
                   daily:
-                    description: The most that is delivered in a day, in each direction. Further transfers wait.
+                    description: The most that may begin, and be delivered, in a day in each direction.
                     maxLength: 38
                     minLength: 1
                     nullable: true
@@ -190,13 +190,13 @@ spec:
                 type: boolean
               reconciled:
                 description: |-
-                  After a recovery or restore of the group, agents stop until their agencies have compared both sides. To declare that done, set
-                  this to the value that the condition `Ready` names.
-                maxLength: 128
-                minLength: 1
+                  After a recovery or restore of the group, agents stop until their agencies have compared both sides. To declare that done, raise
+                  this to the number that the condition `Ready` names. Defaults to 0.
+                format: int64
+                maximum: 1000000.0
+                minimum: 0.0
                 nullable: true
-                pattern: ^[-0-9a-zA-Z]+$
-                type: string
+                type: integer
               signers:
                 description: |-
                   The agencies that sign transfers and together own the contracts. A change takes effect when `threshold` of the present ones
@@ -275,8 +275,8 @@ spec:
             properties:
               conditions:
                 description: >-
-                  The condition types are Ready, Reconciling, Stalled, InSync; Deficit while the
-                  locked tokens do not cover their twins.
+                  The condition types are Ready, Reconciling, Stalled, InSync; Disturbed while an
+                  agent works and reports a fault of others.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API
@@ -333,7 +333,9 @@ spec:
                 nullable: true
                 type: integer
               signers:
-                description: The signers whose accounts are known.
+                description: >-
+                  The signers whose accounts are known, and the local ones that were removed from
+                  the spec and not yet from the contracts.
                 items:
                   description: One signer and, for a local agency, the state of its agent.
                   properties:
@@ -359,7 +361,7 @@ spec:
                   - account
                   - agency
                   type: object
-                maxItems: 32
+                maxItems: 64
                 type: array
                 x-kubernetes-list-map-keys:
                 - agency

@@ -358,6 +358,54 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  name: live-bridges.althing.dev
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: "!(request.userInfo.username in ['system:serviceaccount:kube-system:namespace-controller'])"
+    name: not-kubernetes-itself
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - althing.dev
+      apiVersions:
+      - v1alpha1
+      operations:
+      - DELETE
+      resources:
+      - bridges
+      scope: Namespaced
+  validations:
+  - expression: "!variables.isLive || variables.isAllowed || variables.namespaceGoes"
+    message: "the bridge is deployed: without its agents nobody may be able to withdraw; annotate it althing.dev/allow-delete=true"
+    messageExpression: "'bridge ' + oldObject.metadata.name + ' is deployed: without the agents of this namespace, nobody may be able to withdraw. Let the other signers take over first (spec.signers). To delete it anyway: kubectl annotate bridge ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
+    reason: Forbidden
+  variables:
+  - expression: has(oldObject.spec.contracts)
+    name: isLive
+  - expression: >-
+      has(oldObject.metadata.annotations) && 'althing.dev/allow-delete' in
+      oldObject.metadata.annotations &&
+      oldObject.metadata.annotations['althing.dev/allow-delete'] != 'false'
+    name: isAllowed
+  - expression: namespaceObject != null && has(namespaceObject.metadata.deletionTimestamp)
+    name: namespaceGoes
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: live-bridges.althing.dev
+spec:
+  policyName: live-bridges.althing.dev
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
   name: governed-consortiums.althing.dev
 spec:
   failurePolicy: Fail
