@@ -5,8 +5,8 @@
 {{- $definitions = append $definitions $text }}
 {{- end }}
 {{- end }}
-{{- if ne (len $definitions) 4 }}
-{{- fail (printf "the chart is incomplete: manifests/ holds %d definitions, 4 are expected" (len $definitions)) }}
+{{- if ne (len $definitions) 5 }}
+{{- fail (printf "the chart is incomplete: manifests/ holds %d definitions, 5 are expected" (len $definitions)) }}
 {{- end }}
 {{- range $definitions }}
 ---
