@@ -24,7 +24,7 @@ pub(super) const ACCOUNT: &str = "althing-operator";
 /// The clusters that have the definitions, by their kubeconfig.
 static DEFINED: Mutex<BTreeSet<String>> = Mutex::const_new(BTreeSet::new());
 
-/// Installs the definitions of the four kinds and the admission policies, once a cluster.
+/// Installs the definitions of all kinds and the admission policies, once a cluster.
 pub async fn definitions(case: &Case) -> anyhow::Result<()> {
     let cluster = std::fs::read_to_string(case.target().kubeconfig())?;
     let mut defined = DEFINED.lock().await;
@@ -37,10 +37,14 @@ pub async fn definitions(case: &Case) -> anyhow::Result<()> {
         case.kubectl(&["apply", "--server-side", "--force-conflicts", "-f", &folder])
             .await?;
     }
-    let kinds =
-        ["consortiums", "agencies", "ledgergroups", "ledgernodes"].map(|plural| format!("crd/{plural}.althing.dev"));
-    let mut wait = vec!["wait", "--for=condition=Established", "--timeout=170s"];
-    wait.extend(kinds.iter().map(String::as_str));
+    let definitions = repository().join("crds/manifests");
+    let wait = [
+        "wait",
+        "--for=condition=Established",
+        "--timeout=170s",
+        "-f",
+        &definitions.to_string_lossy(),
+    ];
     case.kubectl(&wait).await?;
     defined.insert(cluster);
     Ok(())

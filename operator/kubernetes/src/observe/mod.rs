@@ -1,5 +1,6 @@
 //! Converts observations into the planner's input. Pure: the caller has already read the watches, Secrets and nodes.
 
+mod agents;
 mod files;
 mod input;
 mod live;
@@ -19,6 +20,7 @@ use althing_types::GroupId;
 use althing_types::genesis::parse_canonical;
 use serde_json::Value;
 
+pub(crate) use agents::{agents, running_agents};
 pub use input::ObservationInput;
 pub(crate) use input::child;
 use input::children;
@@ -48,6 +50,9 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
             .collect(),
         // The driver reads these Secrets.
         connection_faults: BTreeMap::new(),
+        endpoint_faults: BTreeMap::new(),
+        // The driver has their answers.
+        agents: BTreeMap::new(),
         processes: pods.processes(),
         reports: input.poll.reports.clone(),
         tls: shown(input),
@@ -74,7 +79,7 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         orphaned_ledgers: BTreeSet::new(),
         accepted: accepted(input),
         problems: pods.troubles(),
-        statuses: statuses(input.manifests),
+        statuses: status::read_all(input.manifests),
         genesis,
     }
 }
@@ -150,14 +155,14 @@ fn ended(objects: &NamespaceObjects) -> BTreeSet<GroupName> {
 /// The specs that were accepted last.
 fn accepted(input: &ObservationInput<'_>) -> BTreeMap<ObjectRef, String> {
     let manifests = input.manifests;
-    let chains = manifests.consortiums.keys().cloned().map(ObjectRef::Consortium);
-    let agencies = manifests.agencies.keys().cloned().map(ObjectRef::Agency);
-    let groups = manifests.groups.keys().cloned().map(ObjectRef::Group);
-    let records = chains.chain(agencies).chain(groups).filter_map(|object| {
-        let record = child(input.objects, ChildKind::ConfigMap, &names::accepted(&object))?;
-        let text = record.pointer("/data")?.get(names::SPEC_FILE)?.as_str()?.to_owned();
-        Some((object, text))
-    });
+    let objects = manifests.objects().map(|(object, _)| object);
+    let records = objects
+        .filter(|it| !matches!(it, ObjectRef::Node(_)))
+        .filter_map(|object| {
+            let record = child(input.objects, ChildKind::ConfigMap, &names::accepted(&object))?;
+            let text = record.pointer("/data")?.get(names::SPEC_FILE)?.as_str()?.to_owned();
+            Some((object, text))
+        });
     let nodes = manifests.nodes.keys().filter_map(|node| {
         let config = child(input.objects, ChildKind::ConfigMap, &names::config(node))?;
         let annotations = config.pointer("/metadata/annotations")?;
@@ -205,12 +210,4 @@ fn opened(objects: &NamespaceObjects) -> BTreeSet<NodeName> {
     children(objects, ChildKind::PodDisruptionBudget)
         .filter_map(open)
         .collect()
-}
-
-fn statuses(manifests: &NamespaceManifests) -> Vec<althing_operator::status::ObjectStatus> {
-    let consortiums = manifests.consortiums.values().filter_map(status::read_consortium);
-    let agencies = manifests.agencies.values().filter_map(status::read_agency);
-    let groups = manifests.groups.values().filter_map(status::read_group);
-    let nodes = manifests.nodes.values().filter_map(status::read_node);
-    consortiums.chain(agencies).chain(groups).chain(nodes).collect()
 }

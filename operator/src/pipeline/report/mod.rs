@@ -1,6 +1,7 @@
 //! Outcomes → the status of every object.
 
 mod alarms;
+mod bridge;
 mod group;
 mod node;
 mod store;
@@ -65,7 +66,13 @@ impl StatusContext<'_> {
         });
         let agencies: Vec<_> = agencies.collect();
         let groups = outcomes.groups.iter().map(|(name, group)| self.group(name, group));
-        consortiums.chain(agencies).chain(groups).chain(nodes).collect()
+        let bridges = outcomes.bridges.iter().map(|(name, bridge)| self.bridge(name, bridge));
+        consortiums
+            .chain(agencies)
+            .chain(groups)
+            .chain(nodes)
+            .chain(bridges)
+            .collect()
     }
 
     fn node_sequences(&self, agency: &ObjectRef, nodes: &[ObjectStatus]) -> BTreeMap<String, i64> {
@@ -99,20 +106,11 @@ impl StatusContext<'_> {
         }
         let before = self.ctx.observed.statuses.iter().find(|status| status.object == object);
         let before = before.map(|status| status.conditions.as_slice()).unwrap_or_default();
+        let generation = self.ctx.manifests.metadata(&object).and_then(|it| it.generation);
         ObjectStatus {
-            conditions: conditions(&found, before, self.generation(&object), self.ctx.now),
+            conditions: conditions(&found, before, generation, self.ctx.now),
             object,
             facts,
-        }
-    }
-
-    fn generation(&self, object: &ObjectRef) -> Option<i64> {
-        let manifests = self.ctx.manifests;
-        match object {
-            ObjectRef::Consortium(name) => manifests.consortiums.get(name)?.metadata.generation,
-            ObjectRef::Agency(name) => manifests.agencies.get(name)?.metadata.generation,
-            ObjectRef::Group(name) => manifests.groups.get(name)?.metadata.generation,
-            ObjectRef::Node(name) => manifests.nodes.get(name)?.metadata.generation,
         }
     }
 
