@@ -21,6 +21,7 @@
 
 mod args;
 mod binary;
+pub mod bridge_table;
 pub mod bundle;
 mod chain;
 pub mod console;

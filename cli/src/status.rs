@@ -16,9 +16,9 @@ use crate::args::GlobalArgs;
 use crate::output::{self, Format};
 use crate::paint::{Painter, Style};
 use crate::scene::{
-    GroupState, LocalBackend, Lookout, MemberHealth, MemberState, NodeHealth, NodeState, Scene, Verdict, protocol_name,
+    BridgeState, GroupState, LocalBackend, Lookout, MemberHealth, MemberState, NodeHealth, NodeState, Scene, Verdict, protocol_name,
 };
-use crate::state;
+use crate::{bridge_table, state};
 use crate::table::{Table, or_dash};
 use crate::wrap::COLUMNS;
 
@@ -42,6 +42,8 @@ struct Report<'a> {
     groups: Vec<&'a GroupState>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     permissions: Vec<Permission<'a>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    bridges: Vec<&'a BridgeState>,
 }
 
 /// A permission in force in a group.
@@ -53,7 +55,7 @@ struct Permission<'a> {
     status: &'a PermissionStatus,
 }
 
-/// Prints facts; false when a node is not ready.
+/// Prints facts; false when a node or an agent of a bridge is not ready.
 pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
     let directory = state::directory(global)?;
     let view = LocalView::new(&directory);
@@ -64,7 +66,8 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
             Format::Table => tables(&scenes, options.wide, Painter::for_stdout()),
         };
         let is_ready = own_nodes(&scenes).all(|node| node.state == NodeHealth::Ready);
-        Ok((text, is_ready))
+        let mut bridges = scenes.iter().flat_map(|scene| &scene.bridges);
+        Ok((text, is_ready && bridges.all(bridge_table::is_ready)))
     };
     if global.output == Format::Table
         && view
@@ -145,6 +148,7 @@ pub(crate) fn json(scenes: &[Scene]) -> anyhow::Result<String> {
         nodes: own_nodes(scenes).collect(),
         groups: groups(scenes).map(|(_, group)| group).collect(),
         permissions: permissions(scenes).collect(),
+        bridges: scenes.iter().flat_map(|scene| &scene.bridges).collect(),
     };
     Ok(serde_json::to_string_pretty(&report)? + "\n")
 }
@@ -155,6 +159,7 @@ fn tables(scenes: &[Scene], is_wide: bool, paint: Painter) -> String {
     let all = [
         nodes,
         group_tables(scenes, width, paint),
+        bridges(scenes, width, paint),
         store_table(scenes).fitted(width, paint),
         permission_table(scenes).fitted(usize::MAX, paint),
     ];
@@ -162,6 +167,13 @@ fn tables(scenes: &[Scene], is_wide: bool, paint: Painter) -> String {
         .filter(|it| !it.is_empty())
         .collect::<Vec<_>>()
         .join("\n")
+}
+
+/// The bridges with their verdicts; empty without any.
+pub(crate) fn bridges(scenes: &[Scene], width: usize, paint: Painter) -> String {
+    let all = scenes.iter().flat_map(|scene| &scene.bridges);
+    let named = all.map(|it| (qualified(scenes, &it.namespace, it.name.as_str()), it));
+    bridge_table::text(named, width, paint)
 }
 
 fn store_table(scenes: &[Scene]) -> Table {

@@ -8,7 +8,7 @@ use crate::wrap::shortened;
 /// Spaces between two columns.
 const GAP: usize = 2;
 /// The columns of names, which alone may be shortened.
-const NAMES: [&str; 4] = ["NODE", "AGENCY", "NAME", "LEADER"];
+const NAMES: [&str; 5] = ["BRIDGE", "NODE", "AGENCY", "NAME", "LEADER"];
 /// A shorter name tells too little.
 const NARROWEST: usize = 8;
 

@@ -29,6 +29,8 @@ mod rng;
 mod rpc;
 mod session;
 mod times;
+// The operator's file, and not its crate, which the harness would have to wait for in every build.
+#[path = "../../operator/kubernetes/src/tls_provider.rs"]
 pub mod tls_provider;
 pub mod token;
 mod wait;

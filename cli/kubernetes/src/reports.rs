@@ -121,6 +121,7 @@ pub(crate) fn observation(snapshot: &NamespaceSnapshot, answers: Answers) -> Obs
         groups: groups.collect(),
         nodes: nodes.collect(),
         answers,
+        agents: BTreeMap::new(),
         certificates: vec![],
         signers: BTreeSet::new(),
         gaps: snapshot

@@ -2,6 +2,7 @@
 //!
 //! Each check examines one kind of cause and returns findings; nothing is changed.
 
+mod bridge;
 mod certificate;
 mod disk;
 mod finding;
@@ -25,6 +26,7 @@ use std::io::{IsTerminal, stdout};
 use althing_operator::edge::local::LocalView;
 use futures::future::try_join_all;
 
+pub use bridge::examine_bridges;
 pub use finding::{Finding, Severity};
 pub(crate) use local::examine_local;
 pub use remote::examine_remote;

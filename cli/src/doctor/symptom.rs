@@ -1,5 +1,6 @@
 //! The kinds of findings, with the values that their headlines name. The web console translates by them.
 
+use althing_bridge_types::Cause;
 use althing_operator::status::Reason;
 use serde::Serialize;
 
@@ -108,6 +109,16 @@ pub enum Symptom {
     #[error("{count} sealers use one database server")]
     SealersShareStore { count: usize },
 
+    // Bridges
+    #[error("its contracts are not deployed")]
+    BridgeNotDeployed,
+    #[error("its contracts differ from the manifest")]
+    BridgeDiffers,
+    #[error("the agent does not run")]
+    AgentDown,
+    #[error("{}", agent_headline(*cause))]
+    Agent { cause: Cause },
+
     // Certificates and keys
     #[error("the file cannot be read")]
     FileUnreadable,
@@ -140,4 +151,23 @@ pub enum Symptom {
     /// An object's condition, in the operator's words. Without a reason, no operator has seen the object's manifest yet.
     #[error("{message}")]
     Condition { reason: Option<Reason>, message: String },
+}
+
+const fn agent_headline(cause: Cause) -> &'static str {
+    match cause {
+        Cause::Deficit => "the locked tokens do not cover their twins",
+        Cause::Unreconciled => "both sides must be reconciled",
+        Cause::WrongContracts => "the contracts are not those of this bridge",
+        Cause::BadConfig => "the agent cannot use its files",
+        Cause::WrongChain => "the endpoints serve another chain",
+        Cause::EndpointsDisagree => "the endpoints disagree",
+        Cause::Unreachable => "a chain cannot be reached",
+        Cause::CatchingUp => "the agent is still reading the chains",
+        Cause::NotASigner => "the contracts do not list the agent",
+        Cause::NoGas => "the agent cannot pay for gas",
+        Cause::TransactionsStuck => "the agent's transactions are stuck",
+        Cause::FalseSignature => "a signer has published a false signature",
+        Cause::EndpointFaulty => "an endpoint is faulty",
+        Cause::Undeliverable => "a signed transfer cannot be delivered now",
+    }
 }

@@ -15,7 +15,7 @@ use super::model::{
     AgencyState, ChainRole, GroupState, MemberHealth, MemberState, NodeHealth, NodeState, Scene, Verdict,
 };
 use super::observation::{Listeners, Observation, Place};
-use super::{approval, certificate};
+use super::{approval, bridge, certificate};
 use crate::metrics::{ABSTAINING, BEHIND, HALTED};
 
 impl Scene {
@@ -48,6 +48,7 @@ impl Scene {
             place: observation.place,
             edition: observation.edition,
             agencies: observation.agencies(&groups),
+            bridges: bridge::all(observation),
             certificates: certificate::all(observation),
             approvals: approvals.collect(),
             nodes,

@@ -82,7 +82,6 @@ impl Lookout {
             None => {
                 let mut findings = self.backend.diagnose(&observation, &scene).await?;
                 findings.extend(crate::doctor::store::examine(&scene));
-                findings.sort_by_key(|finding| finding.severity);
                 *diagnosis() = Some(Diagnosis {
                     at: Instant::now(),
                     of: states,
@@ -91,6 +90,9 @@ impl Lookout {
                 findings
             }
         };
+        // These read nothing, and so are never old.
+        scene.findings.extend(crate::doctor::examine_bridges(&scene));
+        scene.findings.sort_by_key(|finding| finding.severity);
         Ok(scene)
     }
 

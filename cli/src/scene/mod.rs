@@ -8,6 +8,7 @@
 
 mod approval;
 mod backend;
+pub(crate) mod bridge;
 mod build;
 mod certificate;
 mod index;
@@ -20,6 +21,7 @@ pub(crate) mod tests;
 
 pub use approval::Approval;
 pub use backend::{ABI_FILE_BYTES_MAX, ABI_FILES_MAX, AbiFile, Backend, Pending};
+pub use bridge::{AgentHealth, Agents, BridgeState, BridgeVerdict, OwnAgent, SignerState};
 pub use certificate::Certificate;
 pub use index::NamespaceIndex;
 pub use local::LocalBackend;

@@ -16,6 +16,7 @@ use jiff::Timestamp;
 use serde::{Serialize, Serializer};
 
 use super::approval::Approval;
+use super::bridge::BridgeState;
 use super::certificate::Certificate;
 use super::index::NamespaceIndex;
 use super::observation::{Gap, Listeners, Place, Silence};
@@ -33,6 +34,8 @@ pub struct Scene {
     pub nodes: Vec<NodeState>,
     /// Ascending by number.
     pub groups: Vec<GroupState>,
+    /// Ascending by name.
+    pub bridges: Vec<BridgeState>,
     /// The one that ends first comes first.
     pub certificates: Vec<Certificate>,
     /// The changes that are open to a vote, by group.

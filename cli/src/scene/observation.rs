@@ -13,6 +13,7 @@ use althing_types::genesis::{ConsensusKind, Cryptography};
 use althing_types::{Genesis, GroupId};
 use serde::Serialize;
 
+use super::bridge::Agents;
 use super::index::NamespaceIndex;
 use super::model::NodeHealth;
 use crate::metrics::{Sample, named};
@@ -49,6 +50,7 @@ pub struct Observation {
     pub nodes: BTreeMap<NodeName, OwnNode>,
     /// One for each of `nodes`.
     pub answers: Answers,
+    pub agents: Agents,
     /// The certificates that no status holds: kind, owner and PEM.
     pub certificates: Vec<(IdentityKind, String, String)>,
     /// The agencies whose governance key this user can read.

@@ -103,6 +103,7 @@ pub(crate) fn observation(nodes: Vec<TestNode>) -> Observation {
         groups: [(first_group(), group)].into(),
         nodes: nodes.iter().map(|node| (name(node), own(node))).collect(),
         answers: nodes.into_iter().map(|node| (name(&node), answer(node))).collect(),
+        agents: BTreeMap::new(),
         certificates: vec![],
         signers: BTreeSet::new(),
         gaps: vec![],

@@ -1,5 +1,6 @@
 //! `althing up`: starts or updates the consortium that the manifests describe.
 
+mod agents;
 mod clock;
 mod converge;
 mod manifests;
@@ -66,9 +67,10 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
         // Releases the state directory, so that other commands such as `down` can run during the wait.
         drop(edge);
         wait::for_first_blocks(&view, timeout, &mut progress).await?;
+        let has_agents = agents::wait(&view, timeout, &mut progress).await?;
         let until_agreed =
             declares_changes(&manifests) || !remaining.leases.is_empty() || !remaining.rollovers.is_empty();
-        if until_agreed || has_recovered_group(&view, &manifests).await? {
+        if until_agreed || has_agents || has_recovered_group(&view, &manifests).await? {
             let mut edge = LocalEdge::open(settings)?;
             converge::converge(
                 &mut edge,
@@ -110,7 +112,11 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
 fn summary(scenes: &[Scene]) -> String {
     let ready = status::own_nodes(scenes).filter(|node| node.state == NodeHealth::Ready);
     let (ready, all) = (ready.count(), status::own_nodes(scenes).count());
-    let groups = status::group_tables(scenes, COLUMNS, Painter::for_stdout());
+    let mut groups = status::group_tables(scenes, COLUMNS, Painter::for_stdout());
+    let bridges = status::bridges(scenes, COLUMNS, Painter::for_stdout());
+    if !bridges.is_empty() {
+        groups = format!("{groups}\n{bridges}");
+    }
     format!("\n{groups}\n{ready} of {all} nodes are ready. Details: althing status. In a browser: althing web\n")
 }
 

@@ -1,5 +1,6 @@
 //! The findings of `doctor`, and the parts of a scene that could not be read.
 
+use althing_bridge_types::Cause;
 use althing_cli::doctor::{Finding, Severity, Symptom};
 use althing_cli::scene::Gap;
 use maud::{Markup, html};
@@ -47,11 +48,10 @@ fn item(cx: &Context, finding: &Finding, places: &[&str]) -> Markup {
         p.lines lang="en" { (finding.advice) }
     };
     let is_short = finding.why.len() + finding.advice.len() < 400;
-    let (headline, severity) = match cx.language {
-        Language::English if tone(finding) == Tone::Bad => (finding.symptom.to_string(), "Problem: "),
-        Language::English => (finding.symptom.to_string(), "Warning: "),
-        Language::Chinese if tone(finding) == Tone::Bad => (in_chinese(&finding.symptom), "问题："),
-        Language::Chinese => (in_chinese(&finding.symptom), "警告："),
+    let headline = headline(cx.language, &finding.symptom);
+    let severity = match finding.severity {
+        Severity::Problem => t!(cx, "Problem: ", "问题："),
+        Severity::Warning => t!(cx, "Warning: ", "警告："),
     };
     html! {
         li.finding data-key=(finding.location) {
@@ -65,6 +65,13 @@ fn item(cx: &Context, finding: &Finding, places: &[&str]) -> Markup {
                 @for command in &finding.commands { (ui::command(cx, command)) }
             }
         }
+    }
+}
+
+pub(crate) fn headline(language: Language, symptom: &Symptom) -> String {
+    match language {
+        Language::English => symptom.to_string(),
+        Language::Chinese => in_chinese(symptom),
     }
 }
 
@@ -118,6 +125,25 @@ fn in_chinese(symptom: &Symptom) -> String {
         Symptom::KeyUnreadable => "无法读取密钥",
         Symptom::KeyMismatch => "密钥与证书不匹配",
         Symptom::ForeignKey => "密钥属于另一个节点",
+        Symptom::BridgeNotDeployed => "合约尚未部署",
+        Symptom::BridgeDiffers => "合约与清单不一致",
+        Symptom::AgentDown => "代理未运行",
+        Symptom::Agent { cause } => match cause {
+            Cause::Deficit => "锁定的代币不足以覆盖映射代币",
+            Cause::Unreconciled => "两条链需要对账",
+            Cause::WrongContracts => "合约不属于此跨链桥",
+            Cause::BadConfig => "代理无法使用其配置文件",
+            Cause::WrongChain => "端点属于另一条链",
+            Cause::EndpointsDisagree => "各端点的应答不一致",
+            Cause::Unreachable => "无法连接到链",
+            Cause::CatchingUp => "代理仍在读取链上数据",
+            Cause::NotASigner => "合约中没有列出此代理",
+            Cause::NoGas => "代理无法支付 Gas 费用",
+            Cause::TransactionsStuck => "代理的交易迟迟未上链",
+            Cause::FalseSignature => "有签名方发布了虚假签名",
+            Cause::EndpointFaulty => "有端点出现故障",
+            Cause::Undeliverable => "已签名的转账暂时无法投递",
+        },
         Symptom::StoreUnavailable => "数据库服务器不可用",
         Symptom::StoreRefused => "无法使用数据库服务器",
         Symptom::StoreSlow => "数据库服务器响应缓慢",

@@ -8,6 +8,7 @@
 pub mod address;
 mod approvals;
 pub mod backend;
+mod bridges;
 mod certificates;
 mod change;
 pub mod context;

@@ -10,6 +10,7 @@ pub enum Section {
     Network,
     Approvals,
     Explorer,
+    Bridges,
     Certificates,
     History,
     /// The forms that write manifests.

@@ -4,7 +4,7 @@ use crate::address::Fields;
 use crate::backend::Backend;
 use crate::context::Context;
 use crate::page::Answer;
-use crate::{approvals, certificates, history, make, network, overview};
+use crate::{approvals, bridges, certificates, history, make, network, overview};
 
 /// Reads. A browser asks again for a live page whenever the consortium changes.
 pub(crate) async fn get(cx: &Context, backend: &Backend, memory: &crate::explorer::Memory) -> anyhow::Result<Answer> {
@@ -12,6 +12,7 @@ pub(crate) async fn get(cx: &Context, backend: &Backend, memory: &crate::explore
         [] => overview::page(cx).into(),
         ["explorer" | "search" | "tx" | "groups", ..] => crate::explorer::route(cx, backend, memory).await?,
         ["network", ..] => network::route(cx),
+        ["bridges", ..] => bridges::route(cx),
         ["certificates"] => certificates::page(cx).into(),
         // Votes and forms
         ["approvals", ..] => approvals::route(cx),

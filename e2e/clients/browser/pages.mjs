@@ -6,6 +6,7 @@ export const pages = [
   { name: 'group', path: '/network/groups/1' },
   { name: 'node', from: 'network', follow: 'main a[href^="/network/nodes/"]' },
   { name: 'certificates', path: '/certificates' },
+  { name: 'bridges', path: '/bridges' },
   { name: 'not-found', path: '/nowhere' },
 
   // The explorer

@@ -113,11 +113,13 @@ fn bar(cx: &Context, frame: &Frame, current: Section) -> Markup {
         .certificates
         .iter()
         .filter(|it| crate::certificates::state(cx, it).tone >= Tone::Warning);
+    let troubled = (scene.bridges.iter()).filter(|it| crate::bridges::verdict(cx, it.verdict).tone >= Tone::Warning);
     let sections = [
         (Section::Overview, "/", t!(cx, "Overview", "总览"), scene.findings.len()),
         (Section::Network, "/network", t!(cx, "Network", "网络"), 0),
         (Section::Approvals, "/approvals", t!(cx, "Approvals", "审批"), waiting),
         (Section::Explorer, "/explorer", t!(cx, "Explorer", "区块浏览"), 0),
+        (Section::Bridges, "/bridges", t!(cx, "Bridges", "跨链桥"), troubled.count()),
         (
             Section::Certificates,
             "/certificates",
@@ -127,6 +129,7 @@ fn bar(cx: &Context, frame: &Frame, current: Section) -> Markup {
         (Section::History, "/history", t!(cx, "History", "历史"), 0),
         (Section::Make, "/make", t!(cx, "Change", "变更"), 0),
     ];
+    let sections = (sections.into_iter()).filter(|it| it.0 != Section::Bridges || !scene.bridges.is_empty());
     let hint = t!(
         cx,
         "Search a block, hash, address or name",

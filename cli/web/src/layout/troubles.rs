@@ -1,6 +1,6 @@
 //! The states that any page can be in: loading, nodes that do not answer, a missing right, an error.
 
-use althing_cli::scene::{Gap, NodeState, Place, Silence};
+use althing_cli::scene::{BridgeVerdict, Gap, NodeState, Place, Silence};
 use axum::http::StatusCode;
 use maud::{Markup, html};
 
@@ -115,6 +115,18 @@ pub(super) fn banners(cx: &Context, frame: &Frame) -> Markup {
     html! {
         @if !silent.is_empty() || (own == 0 && cx.scene.place == Place::Machine) { div #silence { (callout) } }
         @if cx.scene.gaps.contains(&Gap::PortForward) { div #no-right { (findings::gap(cx, &Gap::PortForward)) } }
+        (deficits(cx))
+    }
+}
+
+/// Twins that nothing backs are still accepted in payment, so every reader should know.
+fn deficits(cx: &Context) -> Markup {
+    let title = t!(cx, "A bridge has locked fewer tokens than it has issued", "跨链桥锁定的代币少于已发行的数量");
+    html! {
+        @for it in cx.scene.bridges.iter().filter(|it| it.verdict == BridgeVerdict::Deficit) {
+            @let link = html! { p { a href={ "/bridges/" (it.name) "#agents" } { (ui::name(it.name.as_str())) } } };
+            div id={ "deficit-" (it.name) } { (ui::callout(Tone::Bad, &title, link)) }
+        }
     }
 }
 

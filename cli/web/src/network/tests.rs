@@ -83,6 +83,7 @@ pub(crate) fn consortium(size: usize) -> Scene {
         groups: (0..size).map(|it| (group(it), known(it))).collect(),
         nodes: (0..size).map(|it| (name(it), own(it))).collect(),
         answers: (0..size).map(|it| (name(it), answer(it))).collect(),
+        agents: BTreeMap::new(),
         certificates: vec![],
         signers: BTreeSet::new(),
         gaps: vec![],

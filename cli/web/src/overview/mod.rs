@@ -11,7 +11,7 @@ use crate::context::Context;
 use crate::page::{Page, Section};
 use crate::recent::Recent;
 use crate::ui::{self, Tone};
-use crate::{certificates, change, findings, network, states, t, words};
+use crate::{bridges, certificates, change, findings, network, states, t, words};
 
 /// Changes that are listed here. The page Approvals has all of them.
 const WAITING_MAX: usize = 4;
@@ -28,6 +28,7 @@ pub(crate) fn page(cx: &Context) -> Page {
                 @for it in groups { (group(cx, it)) }
                 (pager)
                 @if groups.is_empty() { (no_groups(cx)) }
+                (bridges::glance(cx))
                 @if is_calm { (wrong(cx)) }
             }
             div.stack.filling {

@@ -1,0 +1,100 @@
+//! Bridges: the problems that the own agents report, agents that do not run, and contracts that differ from the manifest.
+
+use std::collections::BTreeMap;
+
+use althing_bridge_types::{Cause, Problem};
+
+use super::finding::{Finding, UP};
+use super::symptom::Symptom;
+use crate::scene::{AgentHealth, BridgeState, BridgeVerdict, Place, Scene, SignerState, Silence};
+
+/// On a cluster only the agents' warnings: all else is in the Bridge's conditions, which are findings there already.
+pub fn examine_bridges(scene: &Scene) -> Vec<Finding> {
+    let mut findings = vec![];
+    for bridge in &scene.bridges {
+        let place = match scene.place {
+            Place::Machine => format!("Bridge/{}", bridge.name),
+            Place::Cluster => format!("{} Bridge/{}", bridge.namespace, bridge.name),
+        };
+        let is_wanted = |it: &Problem| scene.place == Place::Machine || it.cause.is_warning();
+        findings.extend(reported(&place, bridge, is_wanted));
+        match scene.place {
+            Place::Machine if bridge.verdict == BridgeVerdict::NotDeployed => findings.push(undeployed(&place, bridge)),
+            Place::Machine => {
+                let down = bridge.signers.iter().filter(|it| it.state == AgentHealth::Down);
+                findings.extend(down.map(|signer| stopped(&place, bridge, signer)));
+                findings.extend(differences(&place, bridge));
+            }
+            Place::Cluster => {}
+        }
+    }
+    findings
+}
+
+/// Agents that say the same make one finding.
+fn reported(place: &str, bridge: &BridgeState, is_wanted: impl Fn(&Problem) -> bool) -> Vec<Finding> {
+    let mut agencies = BTreeMap::<_, Vec<&str>>::new();
+    for signer in &bridge.signers {
+        for it in signer.problems.iter().filter(|it| is_wanted(it)) {
+            let said = (it.cause, &it.message, &it.remedy);
+            agencies.entry(said).or_default().push(signer.agency.as_str());
+        }
+    }
+    let found = agencies.into_iter().map(|((cause, why, remedy), agencies)| {
+        let (place, symptom) = (format!("{place} at {}", agencies.join(", ")), Symptom::Agent { cause });
+        if cause.is_warning() || cause == Cause::CatchingUp {
+            Finding::warning(place, symptom, why, remedy)
+        } else {
+            Finding::problem(place, symptom, why, remedy)
+        }
+    });
+    found.collect()
+}
+
+fn undeployed(place: &str, bridge: &BridgeState) -> Finding {
+    let advice = format!(
+        "deploy them with althing bridge deploy {} (docs/bridge.md), then althing up",
+        bridge.name
+    );
+    let why = "the manifest has no spec.contracts, so no agent runs";
+    Finding::warning(place, Symptom::BridgeNotDeployed, why, advice)
+}
+
+fn stopped(place: &str, bridge: &BridgeState, signer: &SignerState) -> Finding {
+    // An agent without a record was never started, and the last `up` has said why.
+    let why = (signer.silence.as_ref().map(Silence::message)).or(bridge.obstacle.as_deref());
+    let mut why = why.unwrap_or("it was not started").to_owned();
+    why.extend(signer.log.as_ref().map(|it| format!("; its log is {}", it.display())));
+    let advice = "althing up starts it; it reads all that it has missed from the chains";
+    Finding::problem(format!("{place} at {}", signer.agency), Symptom::AgentDown, why, advice).mended_by(UP)
+}
+
+fn differences<'a>(place: &'a str, bridge: &'a BridgeState) -> impl Iterator<Item = Finding> + 'a {
+    bridge.changes.iter().map(move |it| {
+        let (signed, needed) = (it.signers.len(), it.needed);
+        let why = format!("on {}, {signed} of {needed} have signed: {}", it.side, it.summary);
+        let advice = "have the other agencies declare the same in their Bridges, or take your change back";
+        Finding::warning(place, Symptom::BridgeDiffers, why, advice)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::Severity::{Problem, Warning};
+    use super::*;
+    use crate::scene::bridge::tests::scene;
+
+    #[test]
+    fn equal_problems_are_one_finding_and_none_repeats_a_condition() {
+        assert_eq!(examine_bridges(&scene([Some(&[]); 3])), []);
+        let mut scene = scene([Some(&[Cause::NoGas, Cause::EndpointFaulty]), Some(&[Cause::NoGas]), None]);
+        let found = |scene: &Scene| -> Vec<_> {
+            let all = examine_bridges(scene).into_iter();
+            all.map(|it| (it.severity, it.location)).collect()
+        };
+        let at = |severity, agencies| (severity, format!("Bridge/rlc at {agencies}"));
+        assert_eq!(found(&scene), [at(Problem, "a, b"), at(Warning, "a"), at(Problem, "c")]);
+        scene.place = Place::Cluster;
+        assert_eq!(found(&scene), [(Warning, "trade Bridge/rlc at a".to_owned())]);
+    }
+}

@@ -1,0 +1,147 @@
+//! The page of a bridge. It shows only what the own agents report, so it needs no endpoint of the foreign chain (ADR 0088).
+
+mod form;
+mod plan;
+mod sides;
+#[cfg(test)]
+mod tests;
+mod transfers;
+mod view;
+
+use althing_bridge_types::Side;
+use althing_cli::scene::{AgentHealth, BridgeState, BridgeVerdict};
+use maud::{Markup, html};
+
+use self::view::View;
+use crate::context::Context;
+use crate::page::{Answer, Page, Section};
+use crate::states::State;
+use crate::ui::{self, Tone};
+use crate::{t, words};
+
+pub(crate) fn route(cx: &Context) -> Answer {
+    let bridges = &cx.scene.bridges;
+    let found = match cx.path()[1..] {
+        [] if bridges.is_empty() => return none(cx).into(),
+        [] => bridges.first(),
+        [name] => bridges.iter().find(|it| it.name.as_str() == name),
+        _ => None,
+    };
+    found.map_or(Answer::NotFound, |bridge| page(cx, bridge).into())
+}
+
+pub(crate) fn verdict(cx: &Context, verdict: BridgeVerdict) -> State {
+    let (tone, text) = match verdict {
+        BridgeVerdict::Well => (Tone::Good, t!(cx, "Well", "运行正常")),
+        BridgeVerdict::Impaired => (Tone::Warning, t!(cx, "An agent fails", "有代理故障")),
+        BridgeVerdict::Starting => (Tone::Unknown, t!(cx, "Starting", "正在启动")),
+        BridgeVerdict::Paused => (Tone::Warning, t!(cx, "Paused", "已暂停")),
+        BridgeVerdict::Stopped => (Tone::Bad, t!(cx, "Stopped", "已停止")),
+        BridgeVerdict::Deficit => (Tone::Bad, t!(cx, "Deficit", "储备不足")),
+        BridgeVerdict::NotDeployed => (Tone::Neutral, t!(cx, "Not deployed", "尚未部署")),
+        BridgeVerdict::Unknown => (Tone::Unknown, t!(cx, "Unknown", "状态未知")),
+    };
+    State { tone, text }
+}
+
+fn none(cx: &Context) -> Page {
+    let help = t!(
+        cx,
+        "A bridge locks a token on another chain, and gives its twin on a group.",
+        "跨链桥在另一条链上锁定代币，并在群组中发行对应的映射代币。"
+    );
+    let body = ui::empty(t!(cx, "No bridge is declared", "尚未声明跨链桥"), html! { p { (help) } });
+    Page::new(Section::Bridges, t!(cx, "Bridges", "跨链桥"), body)
+}
+
+fn page(cx: &Context, bridge: &BridgeState) -> Page {
+    let view = View::of(cx, bridge);
+    let body = html! {
+        (figures(cx, bridge))
+        @for change in &bridge.changes {
+            @let (signed, needed) = (change.signers.len(), change.needed);
+            @let title = match change.side {
+                Side::Foreign => t!(cx, "A change on the foreign chain has {signed} of {needed} signatures", "外部链上的变更已有 {signed} / {needed} 个签名"),
+                Side::Home => t!(cx, "A change on the group has {signed} of {needed} signatures", "群组上的变更已有 {signed} / {needed} 个签名"),
+            };
+            div data-key=(change.side.name()) { (ui::callout(Tone::Info, title, html! { p { (ui::foreign(&change.summary)) } })) }
+        }
+        @if let Some(view) = view {
+            div.workbench { (form::card(view)) (transfers::card(view)) }
+        } @else { (unread(cx, bridge)) }
+        (sides::agents(cx, bridge))
+        @if let Some(view) = view { div.halves { @for side in Side::BOTH { (sides::side(view, side)) } } }
+    };
+    let lead = html! {
+        @if let Some(view) = view {
+            (ui::name(&view.token.name)) " (" (ui::name(&view.token.symbol)) ") · "
+            (ui::name(view.chain_name(Side::Foreign))) " ⇄ " (ui::name(view.chain_name(Side::Home)))
+        }
+    };
+    let others = cx.scene.bridges.iter().map(|it| {
+        let href = format!("/bridges/{}", it.name);
+        (ui::name(it.name.as_str()), href, it.name == bridge.name)
+    });
+    let tabs = html! { @if cx.scene.bridges.len() > 1 { (ui::tabs(&t!(cx, "Bridges", "跨链桥"), others)) } };
+    let title = t!(cx, "Bridge {name}", "跨链桥 {name}", name = bridge.name);
+    Page::new(Section::Bridges, title, body).lead(lead).actions(tabs)
+}
+
+/// Stands for the cards that need an agent's report.
+fn unread(cx: &Context, bridge: &BridgeState) -> Markup {
+    let (title, line) = if bridge.verdict == BridgeVerdict::NotDeployed {
+        let title = t!(cx, "The contracts are not deployed", "合约尚未部署");
+        (title, "althing bridge deploy --help".to_owned())
+    } else {
+        let title = t!(cx, "No agent reports both chains", "没有代理报告两条链的状态");
+        (title, format!("{} doctor", cx.scene.place.program()))
+    };
+    let help = html! { @if let Some(why) = &bridge.obstacle { p { (ui::foreign(why)) } } (ui::command(cx, &line)) };
+    ui::card("unread", t!(cx, "Transfers", "转账记录"), ui::empty(title, help))
+}
+
+fn liveness(cx: &Context, bridge: &BridgeState) -> String {
+    let (working, own) = (bridge.count(AgentHealth::Works), bridge.own_signers().count());
+    t!(cx, "{working} of {own} own agents work", "{own} 个自有代理中 {working} 个正常")
+}
+
+fn figures(cx: &Context, bridge: &BridgeState) -> Markup {
+    let (state, known) = (verdict(cx, bridge.verdict), View::of(cx, bridge).zip(bridge.sums));
+    let sum = |pick: fn(&althing_bridge_types::Sums) -> _| {
+        html! { @if let Some((view, sums)) = known { (view.digits(pick(&sums))) " " small { (ui::name(&view.token.symbol)) } } @else { "?" } }
+    };
+    let cover = match known {
+        Some((view, sums)) if !sums.deficit().is_zero() && bridge.verdict == BridgeVerdict::Deficit => {
+            t!(cx, "{lack} too few", "缺少 {lack}", lack = view.digits(sums.deficit()))
+        }
+        _ => t!(cx, "on the foreign chain", "位于外部链"),
+    };
+    let count = (bridge.chains.as_ref()).map(|it| it.foreign.under_way.saturating_add(it.home.under_way));
+    let count = count.map(|it| words::count(cx.language, it, ["transfer", "transfers", "笔转账"]));
+    html! {
+        div #sums .figures.summary.sums.(state.tone.class()) {
+            (ui::figure(t!(cx, "State", "状态"), html! { (ui::icon(state.tone)) " " (state.text) }, liveness(cx, bridge)))
+            (ui::figure(t!(cx, "Locked", "已锁定"), sum(|it| it.locked), cover))
+            (ui::figure(t!(cx, "Supply of the twin", "映射代币总量"), sum(|it| it.supply), t!(cx, "on the group", "位于群组")))
+            (ui::figure(t!(cx, "Under way", "在途"), sum(|it| it.under_way), count.unwrap_or_default()))
+        }
+    }
+}
+
+/// The card of the overview; nothing without a bridge.
+pub(crate) fn glance(cx: &Context) -> Markup {
+    let item = |bridge: &BridgeState| {
+        let locked = View::of(cx, bridge).zip(bridge.sums);
+        html! {
+            li.entry data-key=(bridge.name) {
+                div.spread { a.strong href={ "/bridges/" (bridge.name) } { (ui::name(bridge.name.as_str())) } (verdict(cx, bridge.verdict)) }
+                div.spread.muted {
+                    span { (liveness(cx, bridge)) }
+                    @if let Some((view, sums)) = locked { span { (t!(cx, "Locked: ", "已锁定：")) (view.amount(sums.locked)) } }
+                }
+            }
+        }
+    };
+    let list = html! { ul.list { @for it in cx.scene.bridges.iter().take(ui::ROWS_MAX) { (item(it)) } } };
+    html! { @if !cx.scene.bridges.is_empty() { (ui::card("bridges", t!(cx, "Bridges", "跨链桥"), list)) } }
+}
