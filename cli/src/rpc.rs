@@ -130,7 +130,7 @@ pub(crate) fn http_client(timeout: Duration) -> anyhow::Result<reqwest::Client> 
     builder.no_proxy().build().context("make an HTTP client")
 }
 
-async fn read(request: reqwest::RequestBuilder) -> anyhow::Result<(bool, String)> {
+pub(crate) async fn read(request: reqwest::RequestBuilder) -> anyhow::Result<(bool, String)> {
     let mut response = request.send().await?;
     let is_success = response.status().is_success();
     let mut bytes = Vec::new();

@@ -146,8 +146,12 @@ impl ClusterBackend {
             *lock(&self.snapshot) = (Instant::now(), Arc::new(snapshot));
         }
         let snapshot = self.snapshot();
-        let answers = reports::fetch_through(&self.tunnels, &snapshot, self.patience()).await;
+        let (answers, agents) = tokio::join!(
+            reports::fetch_through(&self.tunnels, &snapshot, self.patience()),
+            crate::agents::fetch(&self.tunnels, &snapshot, self.patience())
+        );
         let mut observation = reports::observation(&snapshot, answers);
+        observation.agents = agents;
         self.add_genesis(&mut observation).await;
         if self.is_for_pages {
             let kept = lock(&self.extras)

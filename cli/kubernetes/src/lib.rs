@@ -14,6 +14,7 @@
 //! sign with the governance key of the agency that votes, and `console` administers groups with the admin key of a node's agency. `sdk` copies the key
 //! of applications.
 
+mod agents;
 mod backend;
 mod backup;
 mod bundle;

@@ -22,7 +22,7 @@ use kube::Client;
 
 use crate::index::index;
 use crate::snapshot::NamespaceSnapshot;
-use crate::tunnels::{Connection, Door, Tunnels, no_answer};
+use crate::tunnels::{Connection, Door, InPod, Tunnels, no_answer};
 
 /// How long a command waits for one node.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
@@ -71,7 +71,7 @@ async fn fetch_one(tunnels: &Tunnels, node: &NodeName, port: u16, patience: Dura
     })
 }
 
-async fn get(tunnels: &Tunnels, node: &NodeName, port: u16, path: &str, patience: Duration) -> Result<String, Silence> {
+pub(crate) async fn get(tunnels: &Tunnels, node: &impl InPod, port: u16, path: &str, patience: Duration) -> Result<String, Silence> {
     let connect = Box::pin(async {
         let (forward, stream) = tunnels.open(node, port, patience).await?;
         Connection::over(stream, "localhost", Some(forward)).await

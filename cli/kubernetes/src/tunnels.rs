@@ -38,11 +38,28 @@ pub(crate) enum Door {
     RpcAsAdmin,
 }
 
-/// The connections to the nodes of one namespace.
+/// A node, or the name of another pod.
+pub(crate) trait InPod: Sync {
+    fn pod(&self) -> String;
+}
+
+impl InPod for NodeName {
+    fn pod(&self) -> String {
+        names::pod(self)
+    }
+}
+
+impl InPod for String {
+    fn pod(&self) -> String {
+        self.clone()
+    }
+}
+
+/// The connections to the nodes and agents of one namespace.
 pub(crate) struct Tunnels {
     pods: Api<Pod>,
-    idle: Mutex<BTreeMap<(NodeName, Door), Vec<Connection>>>,
-    refused: Mutex<BTreeMap<NodeName, Instant>>,
+    idle: Mutex<BTreeMap<(String, Door), Vec<Connection>>>,
+    refused: Mutex<BTreeMap<String, Instant>>,
 }
 
 /// Ends its port-forward when it is dropped.
@@ -117,17 +134,18 @@ impl Tunnels {
     /// Opens a stream to a port of a node's pod. `patience` is that of the whole request.
     pub(crate) async fn open(
         &self,
-        node: &NodeName,
+        node: &dyn InPod,
         port: u16,
         patience: Duration,
     ) -> Result<(Forward, impl AsyncRead + AsyncWrite + Unpin + Send + use<>), Silence> {
         let forbidden = || Silence::Forbidden(Gap::PortForward.to_string());
         let refused = || self.refused.lock().unwrap_or_else(PoisonError::into_inner);
-        if refused().get(node).is_some_and(|at| at.elapsed() < REFUSAL_AGE_MAX) {
+        let pod = node.pod();
+        if refused().get(&pod).is_some_and(|at| at.elapsed() < REFUSAL_AGE_MAX) {
             return Err(forbidden());
         }
         // It must give up before the request does, whose timeout blames the node.
-        let (limit, pod, ports) = (patience * 2 / 3, names::pod(node), [port]);
+        let (limit, ports) = (patience * 2 / 3, [port]);
         let Ok(opened) = tokio::time::timeout(limit, self.pods.portforward(&pod, &ports)).await else {
             return Err(Silence::NoTunnel(format!(
                 "port-forward: not open within {} s",
@@ -137,7 +155,7 @@ impl Tunnels {
         let mut forward = match opened {
             Ok(forwarder) => Forward(forwarder),
             Err(error) if is_forbidden(&error) => {
-                refused().insert(node.clone(), Instant::now());
+                refused().insert(pod, Instant::now());
                 return Err(forbidden());
             }
             Err(error) => {
@@ -156,12 +174,12 @@ impl Tunnels {
     /// Sends a request over a kept connection, and over a new one from `connect` if there is none or it fails. The request may arrive twice.
     pub(crate) async fn send(
         &self,
-        (node, door): (&NodeName, Door),
+        (node, door): (&impl InPod, Door),
         connect: impl Future<Output = Result<Connection, Silence>>,
         path: &str,
         body: Option<&Value>,
     ) -> Result<String, Silence> {
-        let (key, idle) = ((node.clone(), door), || {
+        let (key, idle) = ((node.pod(), door), || {
             self.idle.lock().unwrap_or_else(PoisonError::into_inner)
         });
         let kept = idle().get_mut(&key).and_then(Vec::pop);

@@ -2,40 +2,34 @@
 
 use std::collections::BTreeMap;
 
-use althing_bridge_types::{Cause, Problem};
+use althing_bridge_types::Cause;
 
 use super::finding::{Finding, UP};
 use super::symptom::Symptom;
 use crate::scene::{AgentHealth, BridgeState, BridgeVerdict, Place, Scene, SignerState, Silence};
 
-/// On a cluster only the agents' warnings: all else is in the Bridge's conditions, which are findings there already.
-pub fn examine_bridges(scene: &Scene) -> Vec<Finding> {
+/// None on a cluster, where the operator keeps all this in the Bridge's conditions, which are findings already.
+pub(crate) fn examine(scene: &Scene) -> Vec<Finding> {
     let mut findings = vec![];
-    for bridge in &scene.bridges {
-        let place = match scene.place {
-            Place::Machine => format!("Bridge/{}", bridge.name),
-            Place::Cluster => format!("{} Bridge/{}", bridge.namespace, bridge.name),
-        };
-        let is_wanted = |it: &Problem| scene.place == Place::Machine || it.cause.is_warning();
-        findings.extend(reported(&place, bridge, is_wanted));
-        match scene.place {
-            Place::Machine if bridge.verdict == BridgeVerdict::NotDeployed => findings.push(undeployed(&place, bridge)),
-            Place::Machine => {
-                let down = bridge.signers.iter().filter(|it| it.state == AgentHealth::Down);
-                findings.extend(down.map(|signer| stopped(&place, bridge, signer)));
-                findings.extend(differences(&place, bridge));
-            }
-            Place::Cluster => {}
+    for bridge in scene.bridges.iter().filter(|_| scene.place == Place::Machine) {
+        let place = format!("Bridge/{}", bridge.name);
+        findings.extend(reported(&place, bridge));
+        if bridge.verdict == BridgeVerdict::NotDeployed {
+            findings.push(undeployed(&place, bridge));
+            continue;
         }
+        let down = bridge.signers.iter().filter(|it| it.state == AgentHealth::Down);
+        findings.extend(down.map(|signer| stopped(&place, bridge, signer)));
+        findings.extend(differences(&place, bridge));
     }
     findings
 }
 
 /// Agents that say the same make one finding.
-fn reported(place: &str, bridge: &BridgeState, is_wanted: impl Fn(&Problem) -> bool) -> Vec<Finding> {
+fn reported(place: &str, bridge: &BridgeState) -> Vec<Finding> {
     let mut agencies = BTreeMap::<_, Vec<&str>>::new();
     for signer in &bridge.signers {
-        for it in signer.problems.iter().filter(|it| is_wanted(it)) {
+        for it in &signer.problems {
             let said = (it.cause, &it.message, &it.remedy);
             agencies.entry(said).or_default().push(signer.agency.as_str());
         }
@@ -86,15 +80,15 @@ mod tests {
 
     #[test]
     fn equal_problems_are_one_finding_and_none_repeats_a_condition() {
-        assert_eq!(examine_bridges(&scene([Some(&[]); 3])), []);
+        assert_eq!(examine(&scene([Some(&[]); 3])), []);
         let mut scene = scene([Some(&[Cause::NoGas, Cause::EndpointFaulty]), Some(&[Cause::NoGas]), None]);
         let found = |scene: &Scene| -> Vec<_> {
-            let all = examine_bridges(scene).into_iter();
+            let all = examine(scene).into_iter();
             all.map(|it| (it.severity, it.location)).collect()
         };
         let at = |severity, agencies| (severity, format!("Bridge/rlc at {agencies}"));
         assert_eq!(found(&scene), [at(Problem, "a, b"), at(Warning, "a"), at(Problem, "c")]);
         scene.place = Place::Cluster;
-        assert_eq!(found(&scene), [(Warning, "trade Bridge/rlc at a".to_owned())]);
+        assert_eq!(found(&scene), []);
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Each check examines one kind of cause and returns findings; nothing is changed.
 
-mod bridge;
+pub(crate) mod bridge;
 mod certificate;
 mod disk;
 mod finding;
@@ -26,7 +26,6 @@ use std::io::{IsTerminal, stdout};
 use althing_operator::edge::local::LocalView;
 use futures::future::try_join_all;
 
-pub use bridge::examine_bridges;
 pub use finding::{Finding, Severity};
 pub(crate) use local::examine_local;
 pub use remote::examine_remote;

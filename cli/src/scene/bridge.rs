@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use althing_bridge_types::{Cause, ChainStatus, Change, Problem, Sides, Status, Sums, Token, Transfer};
-use althing_operator::name::{AgencyName, BridgeName, Namespace};
+use althing_operator::name::{AgencyName, AgentName, BridgeName, Namespace};
 use althing_operator::status::{ConditionStatus, ConditionType, ObjectRef, Reason};
 use althing_types::Address;
 use serde::Serialize;
@@ -18,7 +18,7 @@ const NAME_CHARS_MAX: usize = 48;
 const SENTENCE_CHARS_MAX: usize = 600;
 
 /// The own agents of a namespace that run or should.
-pub type Agents = BTreeMap<(BridgeName, AgencyName), OwnAgent>;
+pub type Agents = BTreeMap<AgentName, OwnAgent>;
 
 /// An own agent, and its answer.
 #[derive(Clone, Debug)]
@@ -165,17 +165,17 @@ impl BridgeState {
 /// The declared bridges, and those whose agents run without a manifest; ascending by name.
 pub(super) fn all(observation: &Observation) -> Vec<BridgeState> {
     let declared = observation.manifests.iter().flat_map(|it| it.bridges.keys());
-    let running = observation.agents.keys().map(|(bridge, _)| bridge);
+    let running = observation.agents.keys().map(AgentName::bridge);
     let names: BTreeSet<_> = declared.chain(running).collect();
     names.into_iter().map(|name| bridge(observation, name)).collect()
 }
 
 fn bridge(observation: &Observation, name: &BridgeName) -> BridgeState {
     let spec = (observation.manifests.as_ref()).and_then(|it| Some(&it.bridges.get(name)?.spec));
-    let agents = || observation.agents.iter().filter(|((bridge, _), _)| bridge == name);
+    let agents = || observation.agents.iter().filter(|(it, _)| it.bridge() == name);
     let declared = spec.iter().flat_map(|spec| &spec.signers);
     let declared = declared.filter_map(|it| AgencyName::new(&*it.agency).ok());
-    let agencies: BTreeSet<_> = declared.chain(agents().map(|((_, it), _)| it.clone())).collect();
+    let agencies: BTreeSet<_> = declared.chain(agents().map(|(it, _)| it.agency().clone())).collect();
     let reports = agents().filter_map(|(_, agent)| agent.report.as_ref().ok());
     // The first of equals, so that the page does not jump between agents that are a block apart.
     let best = reports.rev().max_by_key(|it| {
@@ -222,7 +222,7 @@ fn signer(observation: &Observation, bridge: &BridgeName, agency: AgencyName) ->
     let is_external = manifests.is_some_and(|it| it.agencies.get(&agency).is_some_and(|it| it.spec.external.is_some()));
     let status = observation.status(&ObjectRef::Bridge(bridge.clone()));
     let recorded = status.and_then(|it| it.facts.signers.iter().find(|it| it.agency == agency.as_str()));
-    let agent = observation.agents.get(&(bridge.clone(), agency.clone()));
+    let agent = observation.agents.get(&AgentName::new(bridge.clone(), agency.clone()));
     let report = agent.map(|it| it.report.as_ref());
     let is_hidden = report.is_some_and(|it| it.is_err_and(|silence| !silence.is_conclusive()));
     let state = match report {
@@ -292,7 +292,7 @@ pub(crate) mod tests {
                 serde_json::from_value(json!({"problems": problems, "token": token, "sums": {}})).unwrap()
             });
             let report = report.ok_or_else(|| Silence::Stopped(String::new()));
-            let key = (name.clone(), AgencyName::new(agency).unwrap());
+            let key = AgentName::new(name.clone(), AgencyName::new(agency).unwrap());
             seen.agents.insert(key, OwnAgent { log: None, report });
         }
         Scene::of(&seen)

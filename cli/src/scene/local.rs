@@ -7,9 +7,10 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
-use althing_operator::edge::local::{LocalNode, LocalView};
+use althing_bridge_types::STATUS_PATH;
+use althing_operator::edge::local::{LocalAgent, LocalNode, LocalView};
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
+use althing_operator::name::{AgencyName, AgentName, GroupName, Namespace, NodeName};
 use althing_operator::pki::PrivateKey;
 use althing_operator::plan::Identity;
 use althing_operator::status::{ObjectRef, ObjectStatus};
@@ -21,6 +22,7 @@ use futures::future::join_all;
 use serde_json::{Value, json};
 
 use super::backend::{ABI_FILE_BYTES_MAX, ABI_FILES_MAX, AbiFile, Backend, Pending};
+use super::bridge::OwnAgent;
 use super::index::NamespaceIndex;
 use super::model::{NodeHealth, Scene};
 use super::observation::{Answer, Gap, KnownGroup, Listeners, Observation, OwnNode, Place, Silence};
@@ -166,7 +168,10 @@ impl LocalBackend {
     async fn read_namespace(&self) -> anyhow::Result<Observation> {
         let nodes = self.local.processes(&self.namespace)?;
         let asked: Vec<_> = nodes.iter().map(|node| self.ask(node)).collect();
-        let (own, answers): (Vec<_>, Vec<_>) = join_all(asked).await.into_iter().unzip();
+        let agents = self.local.agents(&self.namespace)?.into_iter();
+        let agents: Vec<_> = agents.map(|agent| self.ask_agent(agent)).collect();
+        let (answers, agents) = tokio::join!(join_all(asked), join_all(agents));
+        let (own, answers): (Vec<_>, Vec<_>) = answers.into_iter().unzip();
         let (statuses, source) = (self.local.statuses(&self.namespace)?, self.source());
         let declared = match &source {
             Some(source) => self.declared(source),
@@ -196,6 +201,7 @@ impl LocalBackend {
             groups,
             nodes: names().zip(own).collect(),
             answers: names().zip(answers).collect(),
+            agents: agents.into_iter().collect(),
             certificates: certificates
                 .map(|(it, pem)| (it.kind(), it.owner().to_owned(), pem))
                 .collect(),
@@ -240,6 +246,19 @@ impl LocalBackend {
             samples: samples.unwrap_or_default(),
         };
         (own, answer)
+    }
+
+    async fn ask_agent(&self, agent: LocalAgent) -> (AgentName, OwnAgent) {
+        let asked = async {
+            let url = format!("http://127.0.0.1:{}{STATUS_PATH}", agent.port);
+            anyhow::Ok(serde_json::from_str(&rpc::read(self.http.get(url)).await?.1)?)
+        };
+        let report = match agent.pid {
+            Some(_) => asked.await.map_err(|error| Silence::NoAnswer(describe_error(&error))),
+            None => Err(Silence::Stopped("its process does not run".to_owned())),
+        };
+        let log = Some(agent.output);
+        (agent.name, OwnAgent { log, report })
     }
 
     fn read_abi_files(&self) -> Vec<AbiFile> {

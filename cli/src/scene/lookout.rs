@@ -91,7 +91,7 @@ impl Lookout {
             }
         };
         // These read nothing, and so are never old.
-        scene.findings.extend(crate::doctor::examine_bridges(&scene));
+        scene.findings.extend(crate::doctor::bridge::examine(&scene));
         scene.findings.sort_by_key(|finding| finding.severity);
         Ok(scene)
     }

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_cli::scene::{Answers, ChainRole, MemberHealth, MemberState, Scene, Verdict};
+use althing_cli::scene::{Answers, BridgeState, ChainRole, MemberHealth, MemberState, Scene, Verdict};
 use althing_crds::v1alpha1::{Agency, Group, Node};
 use althing_operator::name::{GroupName, NodeName};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
-use super::model::{AgencyBranch, ConsortiumBranch, GroupBranch, Membership, NodeBranch, Tree};
+use super::model::{AgencyBranch, BridgeBranch, ConsortiumBranch, GroupBranch, Membership, NodeBranch, Tree};
 use crate::reports::observation;
 use crate::snapshot::NamespaceSnapshot;
 use crate::state::{ObjectState, state};
@@ -48,8 +48,18 @@ pub(crate) fn tree(snapshot: &NamespaceSnapshot, reports: &Answers) -> Tree {
             .iter()
             .map(|name| builder.consortium(name, first == Some(*name)))
             .collect(),
+        bridges: vec![],
         unknown: builder.unknown(),
     }
+}
+
+pub(crate) fn bridges(snapshot: &NamespaceSnapshot, seen: Vec<BridgeState>) -> Vec<BridgeBranch> {
+    let branch = |seen: BridgeState| {
+        let object = snapshot.manifests.bridges.get(&seen.name)?;
+        let state = state_of!(object);
+        Some(BridgeBranch { state, seen })
+    };
+    seen.into_iter().filter_map(branch).collect()
 }
 
 struct Builder<'a> {

@@ -13,7 +13,7 @@ use althing_cli::paint::Painter;
 use althing_cli::status;
 use futures::future::join_all;
 
-use crate::reports;
+use crate::{agents, reports};
 use crate::snapshot::{self, NamespaceSnapshot};
 use crate::target::Target;
 use crate::tunnels::Tunnels;
@@ -35,10 +35,14 @@ pub(crate) async fn run(target: &Target, watch: bool, output: Format) -> anyhow:
         let namespace = &snapshot.manifests.namespace;
         let new = || Rc::new(Tunnels::new(&client, namespace.as_str()));
         let tunnels = Rc::clone(tunnels.borrow_mut().entry(namespace.clone()).or_insert_with(new));
-        build::tree(
-            snapshot,
-            &reports::fetch_through(&tunnels, snapshot, reports::TIMEOUT).await,
-        )
+        let (answers, seen) = tokio::join!(
+            reports::fetch_through(&tunnels, snapshot, reports::TIMEOUT),
+            agents::bridges(&tunnels, snapshot)
+        );
+        Tree {
+            bridges: build::bridges(snapshot, seen),
+            ..build::tree(snapshot, &answers)
+        }
     };
     let look = async || {
         let fresh = if watch {

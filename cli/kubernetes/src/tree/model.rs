@@ -1,6 +1,6 @@
 //! The data of the tree, as `-o json` prints it.
 
-use althing_cli::scene::{MemberHealth, Verdict};
+use althing_cli::scene::{BridgeState, MemberHealth, Verdict};
 use althing_types::genesis::ConsensusKind;
 use jiff::Timestamp;
 use serde::Serialize;
@@ -15,6 +15,8 @@ pub(crate) struct Tree {
     pub namespace: String,
     /// Its consortiums, and those that are only named.
     pub consortiums: Vec<ConsortiumBranch>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub bridges: Vec<BridgeBranch>,
     /// Failed queries, each with its reason.
     pub unknown: Vec<String>,
 }
@@ -102,10 +104,19 @@ pub(crate) struct GroupBranch {
     pub genesis_hash: Option<String>,
 }
 
+/// A bridge by its conditions, and by its agents.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub(crate) struct BridgeBranch {
+    #[serde(flatten)]
+    pub state: ObjectState,
+    #[serde(flatten)]
+    pub seen: BridgeState,
+}
+
 impl Tree {
     /// Whether every object is healthy. Failed queries do not count as problems.
     pub(crate) fn is_healthy(&self) -> bool {
-        self.consortiums.iter().all(ConsortiumBranch::is_healthy)
+        self.consortiums.iter().all(ConsortiumBranch::is_healthy) && self.bridges.iter().all(|it| it.state.is_ready())
     }
 }
 

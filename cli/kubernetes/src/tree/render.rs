@@ -42,6 +42,7 @@ pub(crate) fn text(tree: &Tree, paint: Painter) -> String {
         }
     }
     group_lines(tree, paint, &mut lines);
+    bridge_lines(tree, paint, &mut lines);
     unknown_lines(tree, paint, &mut lines);
     lines.join("\n") + "\n"
 }
@@ -280,6 +281,19 @@ fn group_lines(tree: &Tree, paint: Painter, lines: &mut Vec<String>) {
             let message = wrap(&text, WIDTH - 3).into_iter();
             lines.extend(message.map(|text| format!("   {}", paint.paint(style, &text))));
         }
+    }
+}
+
+fn bridge_lines(tree: &Tree, paint: Painter, lines: &mut Vec<String>) {
+    let named = tree.bridges.iter().map(|it| (it.seen.name.to_string(), &it.seen));
+    let table = althing_cli::bridge_table::text(named, WIDTH, paint);
+    if !table.is_empty() {
+        lines.push(format!("\n{}", table.trim_end()));
+    }
+    for it in &tree.bridges {
+        let text = reason_and_message(&it.state).map(|text| format!("{}: {text}", it.seen.name));
+        let message = text.into_iter().flat_map(|text| wrap(&text, WIDTH - 3));
+        lines.extend(message.map(|text| format!("   {}", paint.paint(it.state.state.style(), &text))));
     }
 }
 

@@ -1,7 +1,10 @@
 //! The checks and transactions that `assets/wallet.js` carries out with a wallet, each with its sentence. Pure.
 
 use alloy_primitives::{Address, B256, Bytes, U256, hex};
-use alloy_sol_types::{SolCall, sol};
+use alloy_sol_types::SolCall;
+use althing_bridge::abi::Erc20::{allowanceCall, approveCall, balanceOfCall};
+use althing_bridge::abi::Hook::checkCall;
+use althing_bridge::abi::Router::transferRemoteCall;
 use althing_bridge_types::{Cause, Side, Transfer};
 use althing_cli::amount;
 use althing_cli::scene::BridgeVerdict;
@@ -10,14 +13,6 @@ use serde_json::{Value, json};
 use super::view::View;
 use crate::t;
 use crate::words::Language;
-
-sol! {
-    function balanceOf(address account) returns (uint256);
-    function allowance(address owner, address spender) returns (uint256);
-    function approve(address spender, uint256 amount) returns (bool);
-    function transferRemote(uint32 destination, bytes32 recipient, uint256 amount) returns (bytes32);
-    function check(bytes32 recipient, uint256 amount);
-}
 
 /// A transfer as the form describes it.
 #[derive(Debug, PartialEq, Eq)]

@@ -1,0 +1,36 @@
+//! Asks the own agents of bridges for their status, which needs neither a certificate nor a Secret.
+
+use std::time::Duration;
+
+use althing_bridge_types::{PORT, STATUS_PATH};
+use althing_cli::scene::{Agents, Answers, BridgeState, OwnAgent, Scene};
+use althing_kubernetes::names;
+use futures::future::join_all;
+
+use crate::reports::{self, within};
+use crate::snapshot::NamespaceSnapshot;
+use crate::tunnels::{Tunnels, no_answer};
+
+/// All at the same time. A missing pod opens no tunnel, and the scene then takes the operator's word.
+pub(crate) async fn fetch(tunnels: &Tunnels, snapshot: &NamespaceSnapshot, patience: Duration) -> Agents {
+    let manifests = &snapshot.manifests;
+    let mut requests = vec![];
+    for (bridge, _) in manifests.bridges.iter().filter(|(_, it)| it.spec.contracts.is_some()) {
+        for name in manifests.agents_of(bridge) {
+            requests.push(async move {
+                let pod = names::agent_pod(&name);
+                let text = within(patience, reports::get(tunnels, &pod, PORT, STATUS_PATH, patience)).await;
+                let report = text.and_then(|text| serde_json::from_str(&text).map_err(no_answer));
+                (name, OwnAgent { log: None, report })
+            });
+        }
+    }
+    join_all(requests).await.into_iter().collect()
+}
+
+/// The bridges of a namespace, without asking its nodes.
+pub(crate) async fn bridges(tunnels: &Tunnels, snapshot: &NamespaceSnapshot) -> Vec<BridgeState> {
+    let mut observation = reports::observation(snapshot, Answers::new());
+    observation.agents = fetch(tunnels, snapshot, reports::TIMEOUT).await;
+    Scene::of(&observation).bridges
+}
