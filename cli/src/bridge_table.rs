@@ -1,6 +1,6 @@
 //! The bridges in `status` and `up`, on this machine and on a cluster. Pure.
 
-use crate::amount;
+use crate::bridge::amount;
 use crate::paint::{Painter, Style};
 use crate::scene::{AgentHealth, BridgeState, BridgeVerdict};
 use crate::table::{Table, or_dash};
@@ -10,7 +10,7 @@ pub fn text<'a>(bridges: impl Iterator<Item = (String, &'a BridgeState)>, width:
     let mut table = Table::new(&["BRIDGE", "AGENTS", "THRESHOLD", "LOCKED", "UNDER WAY", "VERDICT"]);
     for (name, bridge) in bridges {
         let locked = bridge.sums.zip(bridge.token.as_ref());
-        let locked = locked.map(|(sums, it)| format!("{} {}", amount::show(sums.locked, it.decimals), it.symbol));
+        let locked = locked.map(|(sums, it)| format!("{} {}", amount::number(sums.locked, it.decimals), it.symbol));
         let under_way = (bridge.chains.as_ref()).map(|it| it.foreign.under_way.saturating_add(it.home.under_way));
         let style = match bridge.verdict {
             BridgeVerdict::Well => Style::Good,

@@ -17,6 +17,7 @@
 mod agents;
 mod backend;
 mod backup;
+mod bridge;
 mod bundle;
 mod console;
 mod doctor;

@@ -47,7 +47,7 @@ fn reported(place: &str, bridge: &BridgeState) -> Vec<Finding> {
 
 fn undeployed(place: &str, bridge: &BridgeState) -> Finding {
     let advice = format!(
-        "deploy them with althing bridge deploy {} (docs/bridge.md), then althing up",
+        "deploy them with althing bridge deploy --bridge {} --key FILE (docs/bridge.md), then althing up",
         bridge.name
     );
     let why = "the manifest has no spec.contracts, so no agent runs";

@@ -93,7 +93,8 @@ async function follow(from, { refusal, chain, checks, steps, done }) {
   await switchTo(chain);
   const holds = async ({ call, least }) => (await read(call)) >= BigInt(least);
   for (const check of checks) {
-    if (check.reasons) await ask('eth_call', check.call, 'latest').catch((error) => refuse(error, check.reasons));
+    // The daily limit refills with time, and the last block of an idle group may be days old.
+    if (check.reasons) await ask('eth_call', check.call, 'pending').catch((error) => refuse(error, check.reasons));
     else if (!(await holds(check))) throw new Sentence(check.otherwise);
   }
   let hash;

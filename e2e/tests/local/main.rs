@@ -6,6 +6,7 @@
 mod accounts;
 mod amop;
 mod applications;
+mod bridge;
 mod bundles;
 mod clients;
 mod clock;
@@ -42,4 +43,5 @@ mod stores;
 mod torture;
 mod undeclared;
 mod web;
+mod web_bridge;
 mod web_changes;

@@ -1,7 +1,7 @@
 //! The form for deposits and withdrawals. Its fields are in the address, so that it gives the command also without scripts.
 
 use althing_bridge_types::Side;
-use althing_cli::amount;
+use althing_cli::bridge::amount;
 use maud::{Markup, html};
 
 use super::plan::{self, Order};
@@ -115,8 +115,9 @@ const fn verb(origin: Side) -> &'static str {
 
 /// It holds only parsed values, so that no field can add to it.
 fn command(view: View<'_>, origin: Side, order: Option<&Order>) -> String {
-    let amount = order.map_or_else(|| "AMOUNT".to_owned(), |it| amount::show(it.amount, view.token.decimals));
+    let amount = order.map_or_else(|| "AMOUNT".to_owned(), |it| amount::number(it.amount, view.token.decimals));
     let to = order.and_then(|it| it.recipient).map(|it| format!(" --to {it}"));
     let (verb, name) = (verb(origin), &view.bridge.name);
-    format!("althing bridge {verb} {name} {amount} --key FILE{}", to.unwrap_or_default())
+    let (program, to) = (view.cx.scene.place.program(), to.unwrap_or_default());
+    format!("{program} bridge {verb} {amount} --bridge {name} --key FILE{to}")
 }

@@ -91,7 +91,8 @@ fn page(cx: &Context, bridge: &BridgeState) -> Page {
 fn unread(cx: &Context, bridge: &BridgeState) -> Markup {
     let (title, line) = if bridge.verdict == BridgeVerdict::NotDeployed {
         let title = t!(cx, "The contracts are not deployed", "合约尚未部署");
-        (title, "althing bridge deploy --help".to_owned())
+        let program = cx.scene.place.program();
+        (title, format!("{program} bridge deploy --bridge {} --key FILE", bridge.name))
     } else {
         let title = t!(cx, "No agent reports both chains", "没有代理报告两条链的状态");
         (title, format!("{} doctor", cx.scene.place.program()))

@@ -6,7 +6,7 @@ use althing_bridge::abi::Erc20::{allowanceCall, approveCall, balanceOfCall};
 use althing_bridge::abi::Hook::checkCall;
 use althing_bridge::abi::Router::transferRemoteCall;
 use althing_bridge_types::{Cause, Side, Transfer};
-use althing_cli::amount;
+use althing_cli::bridge::amount;
 use althing_cli::scene::BridgeVerdict;
 use serde_json::{Value, json};
 

@@ -57,7 +57,7 @@ fn body(cx: &Context) -> String {
 #[test]
 fn neither_token_nor_fields_add_markup_or_commands() {
     let text = body(&context(&format!("/bridges/rlc?account=0x{:040}&amount=1;reboot", 7)));
-    assert!(!text.contains("<script") && text.contains("deposit rlc AMOUNT"), "{text}");
+    assert!(!text.contains("<script") && text.contains("deposit AMOUNT"), "{text}");
 }
 
 #[test]

@@ -40,10 +40,10 @@ pub(super) fn card(view: View<'_>) -> Markup {
         @if table.is_empty() {
             (ui::empty(t!(cx, "No transfer yet", "尚无转账"), html! { p { (t!(cx, "A transfer appears here as soon as it is in a block.", "转账上链后即会显示在这里。")) } }))
         } @else { (table) }
-        @if waiting.is_some() {
+        @if let Some(it) = waiting {
             div.stack.tight.no-wallet {
                 p.muted.small { (t!(cx, "The agents deliver by themselves. If they cannot, anybody may:", "代理会自动投递。若代理无法投递，任何人都可以代为投递：")) }
-                (ui::command(cx, &format!("althing bridge deliver {} --key FILE", view.bridge.name)))
+                (ui::command(cx, &format!("{} bridge deliver {} --bridge {} --key FILE", cx.scene.place.program(), it.transaction, view.bridge.name)))
             }
         }
     };

@@ -2,7 +2,7 @@
 
 use alloy_primitives::{Address, U256};
 use althing_bridge_types::{ChainStatus, Side, Sides, Token};
-use althing_cli::amount;
+use althing_cli::bridge::amount;
 use althing_cli::scene::{BridgeState, GroupState};
 use maud::{Markup, html};
 
@@ -64,7 +64,7 @@ impl<'a> View<'a> {
 
     /// `1,204.5`, with every digit.
     pub(super) fn digits(&self, units: U256) -> String {
-        let text = amount::show(units, self.token.decimals);
+        let text = amount::number(units, self.token.decimals);
         match text.split_once('.') {
             Some((whole, fraction)) => format!("{}.{fraction}", number(whole)),
             None => number(text),
