@@ -16,11 +16,12 @@ use crate::args::GlobalArgs;
 use crate::output::{self, Format};
 use crate::paint::{Painter, Style};
 use crate::scene::{
-    BridgeState, GroupState, LocalBackend, Lookout, MemberHealth, MemberState, NodeHealth, NodeState, Scene, Verdict, protocol_name,
+    BridgeState, GroupState, LocalBackend, Lookout, MemberHealth, MemberState, NodeHealth, NodeState, Scene, Verdict,
+    protocol_name,
 };
-use crate::{bridge_table, state};
 use crate::table::{Table, or_dash};
 use crate::wrap::COLUMNS;
+use crate::{bridge_table, state};
 
 /// The pause between two looks of `--watch`.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);

@@ -71,7 +71,13 @@ async fn fetch_one(tunnels: &Tunnels, node: &NodeName, port: u16, patience: Dura
     })
 }
 
-pub(crate) async fn get(tunnels: &Tunnels, node: &impl InPod, port: u16, path: &str, patience: Duration) -> Result<String, Silence> {
+pub(crate) async fn get(
+    tunnels: &Tunnels,
+    node: &impl InPod,
+    port: u16,
+    path: &str,
+    patience: Duration,
+) -> Result<String, Silence> {
     let connect = Box::pin(async {
         let (forward, stream) = tunnels.open(node, port, patience).await?;
         Connection::over(stream, "localhost", Some(forward)).await

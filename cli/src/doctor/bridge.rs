@@ -81,7 +81,11 @@ mod tests {
     #[test]
     fn equal_problems_are_one_finding_and_none_repeats_a_condition() {
         assert_eq!(examine(&scene([Some(&[]); 3])), []);
-        let mut scene = scene([Some(&[Cause::NoGas, Cause::EndpointFaulty]), Some(&[Cause::NoGas]), None]);
+        let mut scene = scene([
+            Some(&[Cause::NoGas, Cause::EndpointFaulty]),
+            Some(&[Cause::NoGas]),
+            None,
+        ]);
         let found = |scene: &Scene| -> Vec<_> {
             let all = examine(scene).into_iter();
             all.map(|it| (it.severity, it.location)).collect()

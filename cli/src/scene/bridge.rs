@@ -304,7 +304,10 @@ pub(crate) mod tests {
         let fine: Option<&[Cause]> = Some(&[]);
         for (causes, verdict) in [
             ([fine, fine, Some(&[EndpointFaulty])], BridgeVerdict::Well),
-            ([fine, Some(&[CatchingUp]), Some(&[CatchingUp])], BridgeVerdict::Starting),
+            (
+                [fine, Some(&[CatchingUp]), Some(&[CatchingUp])],
+                BridgeVerdict::Starting,
+            ),
             ([fine, Some(&[NoGas]), None], BridgeVerdict::Impaired),
             ([fine, Some(&[Unreachable]), None], BridgeVerdict::Stopped),
             ([Some(&[Unreconciled]); 3], BridgeVerdict::Stopped),

@@ -26,7 +26,8 @@ async fn wallet(browser: &mut Browser, code: &str) -> Value {
 async fn a_wallet_deposits_withdraws_and_delivers_by_hand() {
     let _room = room::enter().await;
     let user = althing_bridge::testing::key("user").unwrap().address();
-    let fields = format!("  limits: {{maximum: \"50000000000\", daily: \"900000000000\"}}\n  allowList: [\"{user}\"]\n");
+    let fields =
+        format!("  limits: {{maximum: \"50000000000\", daily: \"900000000000\"}}\n  allowList: [\"{user}\"]\n");
     let bridged = Bridged::start(&fields).await.unwrap();
     let bridge = Bridge::open(&bridged.clients, bridged.deployment).await.unwrap();
     let mut browser = Browser::start(&bridged.consortium).await.unwrap();
@@ -49,10 +50,16 @@ async fn a_wallet_deposits_withdraws_and_delivers_by_hand() {
     send(&mut browser, "1", &stranger, "not on the bridge's allow-list").await;
     wallet(&mut browser, "wallet.declines = 'eth_sendTransaction'").await;
     send(&mut browser, "1", "", "You declined").await;
-    assert_eq!(wallet(&mut browser, "wallet.declines = null; return wallet.sent").await, json!([]));
+    assert_eq!(
+        wallet(&mut browser, "wallet.declines = null; return wallet.sent").await,
+        json!([])
+    );
 
     send(&mut browser, "12.000000001", "", "on their way").await;
-    browser.sees("#transfers tr:has-text('Yours')", "Delivered").await.unwrap();
+    browser
+        .sees("#transfers tr:has-text('Yours')", "Delivered")
+        .await
+        .unwrap();
     let approval = wallet(&mut browser, "return Number(`0x${wallet.sent[0].data.slice(-64)}`)").await;
     assert_eq!(approval, 12_000_000_001_u64);
     let twins = bridge.balance(Side::Home, user).await.unwrap();
@@ -74,7 +81,10 @@ async fn a_wallet_deposits_withdraws_and_delivers_by_hand() {
     assert!(!text.as_str().unwrap().contains(&bridged.anvil.url));
 
     browser.click(".deliver").await.unwrap();
-    browser.sees("#transfers tr:has-text('Withdrawal')", "Delivered").await.unwrap();
+    browser
+        .sees("#transfers tr:has-text('Withdrawal')", "Delivered")
+        .await
+        .unwrap();
     browser.sees("#sums", "10.000000001").await.unwrap();
     let held = bridge.balance(Side::Foreign, user).await.unwrap();
     assert_eq!(held, U256::from(SUPPLY - 10_000_000_001));

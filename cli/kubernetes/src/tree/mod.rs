@@ -13,11 +13,11 @@ use althing_cli::paint::Painter;
 use althing_cli::status;
 use futures::future::join_all;
 
-use crate::{agents, reports};
 use crate::snapshot::{self, NamespaceSnapshot};
 use crate::target::Target;
 use crate::tunnels::Tunnels;
 use crate::warnings;
+use crate::{agents, reports};
 
 pub(crate) use build::at_risk;
 use model::Tree;

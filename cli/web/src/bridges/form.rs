@@ -115,7 +115,10 @@ const fn verb(origin: Side) -> &'static str {
 
 /// It holds only parsed values, so that no field can add to it.
 fn command(view: View<'_>, origin: Side, order: Option<&Order>) -> String {
-    let amount = order.map_or_else(|| "AMOUNT".to_owned(), |it| amount::number(it.amount, view.token.decimals));
+    let amount = order.map_or_else(
+        || "AMOUNT".to_owned(),
+        |it| amount::number(it.amount, view.token.decimals),
+    );
     let to = order.and_then(|it| it.recipient).map(|it| format!(" --to {it}"));
     let (verb, name) = (verb(origin), &view.bridge.name);
     let (program, to) = (view.cx.scene.place.program(), to.unwrap_or_default());

@@ -50,7 +50,10 @@ fn none(cx: &Context) -> Page {
         "A bridge locks a token on another chain, and gives its twin on a group.",
         "跨链桥在另一条链上锁定代币，并在群组中发行对应的映射代币。"
     );
-    let body = ui::empty(t!(cx, "No bridge is declared", "尚未声明跨链桥"), html! { p { (help) } });
+    let body = ui::empty(
+        t!(cx, "No bridge is declared", "尚未声明跨链桥"),
+        html! { p { (help) } },
+    );
     Page::new(Section::Bridges, t!(cx, "Bridges", "跨链桥"), body)
 }
 
@@ -92,7 +95,10 @@ fn unread(cx: &Context, bridge: &BridgeState) -> Markup {
     let (title, line) = if bridge.verdict == BridgeVerdict::NotDeployed {
         let title = t!(cx, "The contracts are not deployed", "合约尚未部署");
         let program = cx.scene.place.program();
-        (title, format!("{program} bridge deploy --bridge {} --key FILE", bridge.name))
+        (
+            title,
+            format!("{program} bridge deploy --bridge {} --key FILE", bridge.name),
+        )
     } else {
         let title = t!(cx, "No agent reports both chains", "没有代理报告两条链的状态");
         (title, format!("{} doctor", cx.scene.place.program()))
@@ -103,7 +109,11 @@ fn unread(cx: &Context, bridge: &BridgeState) -> Markup {
 
 fn liveness(cx: &Context, bridge: &BridgeState) -> String {
     let (working, own) = (bridge.count(AgentHealth::Works), bridge.own_signers().count());
-    t!(cx, "{working} of {own} own agents work", "{own} 个自有代理中 {working} 个正常")
+    t!(
+        cx,
+        "{working} of {own} own agents work",
+        "{own} 个自有代理中 {working} 个正常"
+    )
 }
 
 fn figures(cx: &Context, bridge: &BridgeState) -> Markup {

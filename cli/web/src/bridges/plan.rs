@@ -45,7 +45,11 @@ pub(super) fn order(view: View<'_>) -> Result<Order, String> {
     })?;
     let limits = view.chains[origin].limits;
     if let Some(least) = limits.minimum.filter(|it| amount < *it).map(|it| view.tokens(it)) {
-        return Err(t!(view, "The smallest transfer is {least}.", "单笔最小数量为 {least}。"));
+        return Err(t!(
+            view,
+            "The smallest transfer is {least}.",
+            "单笔最小数量为 {least}。"
+        ));
     }
     if let Some(most) = limits.per_transfer.filter(|it| amount > *it).map(|it| view.tokens(it)) {
         return Err(t!(view, "The limit for one transfer is {most}.", "单笔限额为 {most}。"));
@@ -107,7 +111,11 @@ pub(super) fn closure(view: View<'_>) -> Option<String> {
 }
 
 fn paused(language: Language) -> String {
-    t!(language, "The agencies have paused the bridge.", "各机构已暂停此跨链桥。")
+    t!(
+        language,
+        "The agencies have paused the bridge.",
+        "各机构已暂停此跨链桥。"
+    )
 }
 
 fn call(to: Address, call: &impl SolCall) -> Value {
@@ -226,7 +234,8 @@ fn reasons(language: Language) -> Vec<(&'static str, String, String)> {
         ),
         ("the bridge is paused", paused(language)),
     ];
-    all.map(|(words, sentence)| (words, hex::encode(words), sentence)).into()
+    all.map(|(words, sentence)| (words, hex::encode(words), sentence))
+        .into()
 }
 
 /// The sentences of the script that belong to no plan.
@@ -261,10 +270,16 @@ mod tests {
     #[test]
     fn deposit_approves_exactly_its_amount_and_withdrawal_nothing() {
         // A double has no room for the last digit.
-        let (deposit, units) = (plan("amount=99.000000000000000001"), U256::from(99 * 10_u128.pow(18) + 1));
+        let (deposit, units) = (
+            plan("amount=99.000000000000000001"),
+            U256::from(99 * 10_u128.pow(18) + 1),
+        );
         assert_eq!(decoded::<approveCall>(&deposit["steps"][1]).amount, units);
         let sent = decoded::<transferRemoteCall>(&deposit["steps"][2]);
-        assert_eq!((sent.destination, sent.recipient, sent.amount), (2, SENDER.into_word(), units));
+        assert_eq!(
+            (sent.destination, sent.recipient, sent.amount),
+            (2, SENDER.into_word(), units)
+        );
         let withdrawal = plan("direction=withdraw&amount=1");
         assert_eq!(decoded::<transferRemoteCall>(&withdrawal["steps"][0]).destination, 1);
         assert_eq!(withdrawal["chain"]["chainId"], "0x2");

@@ -13,7 +13,12 @@ use crate::{findings, states, t};
 
 pub(super) fn side(view: View<'_>, side: Side) -> Markup {
     let (cx, chain) = (view.cx, &view.chains[side]);
-    let limit = |it: Option<_>| it.map_or_else(|| html! { span.muted { (t!(cx, "None", "不限")) } }, |it| view.amount(it));
+    let limit = |it: Option<_>| {
+        it.map_or_else(
+            || html! { span.muted { (t!(cx, "None", "不限")) } },
+            |it| view.amount(it),
+        )
+    };
     let address = |it| view.address(side, it);
     let finality = match chain.finality {
         Finality::Depth(0) => html! { (t!(cx, "At once", "立即")) },
@@ -90,7 +95,12 @@ pub(super) fn agents(cx: &Context, bridge: &BridgeState) -> Markup {
             AgentHealth::Unknown => (Tone::Unknown, t!(cx, "No report", "无报告")),
         };
         let account = html! { @if let Some(it) = it.account { (ui::hash(cx, &it.to_string(), None, None)) } };
-        let cells = [ui::name(it.agency.as_str()), account, ui::badge(tone, state), remarks(cx, it)];
+        let cells = [
+            ui::name(it.agency.as_str()),
+            account,
+            ui::badge(tone, state),
+            remarks(cx, it),
+        ];
         table.row(&it.agency, cells);
     }
     let (needed, all) = (bridge.threshold, bridge.signers.len());

@@ -72,12 +72,20 @@ fn progress(view: View<'_>, transfer: &Transfer) -> Markup {
             let bar = match origin.finality {
                 Finality::Depth(depth) => {
                     let seen = seen.min(depth);
-                    measured(seen, depth, t!(view, "{seen} of {depth} blocks", "{seen} / {depth} 个区块"))
+                    measured(
+                        seen,
+                        depth,
+                        t!(view, "{seen} of {depth} blocks", "{seen} / {depth} 个区块"),
+                    )
                 }
                 // A tag moves in jumps, so its present distance from the head is only an estimate.
                 Finality::Finalized | Finality::Safe => {
                     let lag = origin.head.saturating_sub(origin.final_height);
-                    measured(seen, lag, t!(view, "{seen} of about {lag} blocks", "{seen} / 约 {lag} 个区块"))
+                    measured(
+                        seen,
+                        lag,
+                        t!(view, "{seen} of about {lag} blocks", "{seen} / 约 {lag} 个区块"),
+                    )
                 }
             };
             html! { (ui::badge(Tone::Neutral, t!(view, "Confirming", "等待确认"))) (bar) }

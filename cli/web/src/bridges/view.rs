@@ -82,7 +82,9 @@ impl<'a> View<'a> {
 
     /// An account or a contract, with a link if the explorer has its chain.
     pub(super) fn address(&self, side: Side, address: Address) -> Markup {
-        let href = self.group(side).map(|it| format!("/groups/{}/accounts/{address}", it.id));
+        let href = self
+            .group(side)
+            .map(|it| format!("/groups/{}/accounts/{address}", it.id));
         ui::hash(self.cx, &address.to_string(), None, href.as_deref())
     }
 }

@@ -119,7 +119,12 @@ fn bar(cx: &Context, frame: &Frame, current: Section) -> Markup {
         (Section::Network, "/network", t!(cx, "Network", "网络"), 0),
         (Section::Approvals, "/approvals", t!(cx, "Approvals", "审批"), waiting),
         (Section::Explorer, "/explorer", t!(cx, "Explorer", "区块浏览"), 0),
-        (Section::Bridges, "/bridges", t!(cx, "Bridges", "跨链桥"), troubled.count()),
+        (
+            Section::Bridges,
+            "/bridges",
+            t!(cx, "Bridges", "跨链桥"),
+            troubled.count(),
+        ),
         (
             Section::Certificates,
             "/certificates",

@@ -121,7 +121,11 @@ pub(super) fn banners(cx: &Context, frame: &Frame) -> Markup {
 
 /// Twins that nothing backs are still accepted in payment, so every reader should know.
 fn deficits(cx: &Context) -> Markup {
-    let title = t!(cx, "A bridge has locked fewer tokens than it has issued", "跨链桥锁定的代币少于已发行的数量");
+    let title = t!(
+        cx,
+        "A bridge has locked fewer tokens than it has issued",
+        "跨链桥锁定的代币少于已发行的数量"
+    );
     html! {
         @for it in cx.scene.bridges.iter().filter(|it| it.verdict == BridgeVerdict::Deficit) {
             @let link = html! { p { a href={ "/bridges/" (it.name) "#agents" } { (ui::name(it.name.as_str())) } } };
