@@ -23,6 +23,7 @@
 mod args;
 mod binary;
 pub mod bridge;
+pub mod bridge_table;
 pub mod bundle;
 mod chain;
 pub mod console;

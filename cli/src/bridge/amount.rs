@@ -6,7 +6,7 @@ use althing_bridge_types::Token;
 use anyhow::Context;
 
 /// Gives the token's smallest units. Nothing is rounded.
-pub(super) fn parse(text: &str, decimals: u8) -> anyhow::Result<U256> {
+pub fn parse(text: &str, decimals: u8) -> anyhow::Result<U256> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let width = usize::from(decimals);
     let digits = format!("{whole}{fraction:0<width$}");
@@ -17,7 +17,8 @@ pub(super) fn parse(text: &str, decimals: u8) -> anyhow::Result<U256> {
     })
 }
 
-pub(super) fn number(amount: U256, decimals: u8) -> String {
+/// Whole tokens, with every digit that is not a trailing zero.
+pub fn number(amount: U256, decimals: u8) -> String {
     let width = usize::from(decimals) + 1;
     let digits = format!("{:0>width$}", amount.to_string());
     let (whole, fraction) = digits.split_at(digits.len() + 1 - width);

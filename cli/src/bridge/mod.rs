@@ -1,6 +1,6 @@
 //! `bridge`: deploys a token bridge, and carries tokens over it. The commands ask the two chains, and no agent.
 
-mod amount;
+pub mod amount;
 mod site;
 mod status;
 mod transfer;

@@ -2,6 +2,7 @@
 //!
 //! Each check examines one kind of cause and returns findings; nothing is changed.
 
+pub(crate) mod bridge;
 mod certificate;
 mod disk;
 mod finding;

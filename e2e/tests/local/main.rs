@@ -44,4 +44,5 @@ mod stores;
 mod torture;
 mod undeclared;
 mod web;
+mod web_bridge;
 mod web_changes;

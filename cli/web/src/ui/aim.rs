@@ -3,7 +3,7 @@
 use althing_cli::scene::Place;
 
 /// The commands of `althing` that pages offer and that take `-n`. Others, such as `up`, act on the whole state directory.
-const NAMESPACED: [&str; 5] = ["approvals", "console", "logs", "recover", "vote"];
+const NAMESPACED: [&str; 6] = ["approvals", "bridge", "console", "logs", "recover", "vote"];
 
 /// The line with the selectors and the namespace. Those of other programs stay as they are.
 pub(super) fn aimed(place: Place, namespace: &str, selectors: &[String], line: &str) -> String {
