@@ -82,3 +82,9 @@ fn settle(manifests: &mut NamespaceManifests) {
         status.genesis_hash = Some(format!("0x{}", "ab".repeat(32)));
     }
 }
+
+/// Every variant of an enum without fields, by its index, so that no list can miss a new one.
+pub(crate) fn variants<T: serde::de::DeserializeOwned>() -> impl Iterator<Item = T> {
+    use serde::de::value::{Error, U32Deserializer};
+    (0..).map_while(|index| T::deserialize(U32Deserializer::<Error>::new(index)).ok())
+}

@@ -7,14 +7,14 @@ use std::sync::Arc;
 use althing_consensus::{BlockSummary, Limits, PROTOCOLS};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_operator::name::Namespace;
-use althing_operator::{manifest, pki};
+use althing_operator::{manifest, pki, travel};
 use althing_types::{Block, Bytes, CommitCertificate, Recovery, Transaction, config, genesis, recovery};
 use libfuzzer_sys::fuzz_target;
 
 type Decoder = fn(&[u8]);
 
 /// The decoders, as scripts/fuzz.sh names them.
-const DECODERS: [(&str, Decoder); 16] = [
+const DECODERS: [(&str, Decoder); 17] = [
     ("frame", althing_network::fuzzing::frame),
     ("handshake", althing_network::fuzzing::handshake),
     ("consensus", consensus),
@@ -31,6 +31,7 @@ const DECODERS: [(&str, Decoder); 16] = [
     ("pem", |data| text(data, pem)),
     ("csr", |data| text(data, csr)),
     ("bundle", |data| text(data, bundle)),
+    ("travel", travel),
 ];
 
 /// Chosen at compile time, so that only its code is linked: libFuzzer reads the counters of all linked code after every input.
@@ -124,4 +125,10 @@ fn bundle(text: &str) {
     if let Ok(namespace) = Namespace::new("default") {
         let _ = manifest::read(&[file], &namespace);
     }
+}
+
+/// Bundles between nodes, and the operator's record of one.
+fn travel(data: &[u8]) {
+    althing_node::fuzzing::bundle_message(data);
+    text(data, |text| drop(travel::manifests_of(text)));
 }

@@ -21,6 +21,7 @@ use tracing::{error, info};
 use crate::VERSION;
 use crate::admin::Admin;
 use crate::backend::{NodeFacts, NodeRpc};
+use crate::bundles::Bundles;
 use crate::client_threads::ClientThreads;
 use crate::clock::Clock;
 use crate::files::NodeFiles;
@@ -85,6 +86,7 @@ impl Node {
         let network = start_network(&config, tls, settings, &mut registry).await?;
         let groups = Arc::new(Groups::default());
         groups.stores.metrics.register(&mut registry);
+        let (bundles, bundles_task) = Bundles::connect(&network, Arc::clone(&suite), stop.clone());
         let starter = Starter {
             files: files.clone(),
             config: config.clone(),
@@ -107,6 +109,7 @@ impl Node {
         let (amop, amop_task) = crate::amop::connect(&network, &mut registry, stop.clone());
         let backend = NodeRpc::new(NodeFacts {
             amop,
+            bundles,
             groups: Arc::clone(&groups),
             default_group: config.rpc.default_group,
             chain_id: config.chain.id,
@@ -123,6 +126,7 @@ impl Node {
         }
         let client_threads = ClientThreads::start().context("start the threads for JSON-RPC")?;
         client_threads.spawn(amop_task);
+        client_threads.spawn(bundles_task);
         let backend = Arc::new(backend);
         let status = Arc::downgrade(&backend);
         let rpc = althing_rpc::serve(serve, backend, &mut registry, stop.clone());

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use althing_crypto::Suite;
+use althing_crypto::{StandardSuite, Suite};
 use althing_execution::{SenderError, recover};
-use althing_replication::{compact, gossip, takeover};
-use althing_types::{RecoveredTransaction, Transaction};
+use althing_replication::{bundles, compact, gossip, takeover};
+use althing_types::{NodeId, RecoveredTransaction, Transaction};
 
 use crate::group::fork::ForkMessage;
 use crate::group::sync::SyncMessage;
@@ -31,4 +31,22 @@ pub fn transactions(data: &[u8]) {
 /// Recovers the signer of a transaction.
 pub fn sender(suite: &dyn Suite, transaction: Transaction) -> Result<RecoveredTransaction, SenderError> {
     recover(suite, 1, Arc::new(transaction))
+}
+
+/// A peer's message about bundles, through the relay. Every certificate passes, so that the signature is reached.
+pub fn bundle_message(data: &[u8]) {
+    struct Credulous;
+    impl bundles::Certifier for Credulous {
+        fn suite(&self) -> &dyn Suite {
+            &StandardSuite
+        }
+
+        fn agency_key(&self, _: &str) -> Result<NodeId, String> {
+            Ok(NodeId::new([1; 64]))
+        }
+    }
+    let mut relay = bundles::Relay::default();
+    let _ = relay.receive((NodeId::new([2; 64]), None), data, &Credulous);
+    relay.tick(0);
+    assert!(relay.held().is_empty());
 }

@@ -13,6 +13,7 @@ pub mod admin;
 mod amop;
 pub mod app;
 pub mod backend;
+pub mod bundles;
 mod channel_tls;
 mod client_threads;
 pub mod clock;

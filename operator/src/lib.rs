@@ -13,6 +13,7 @@
 
 pub mod accounts;
 pub mod clients;
+pub mod concern;
 pub mod controller;
 pub mod edge;
 pub mod genesis;
@@ -30,6 +31,7 @@ pub mod sdk;
 pub mod status;
 pub mod suite;
 pub mod transaction;
+pub mod travel;
 
 pub use controller::group::inventory::id_of as group_id;
 pub use pipeline::{EffectiveManifests, in_force, plan, plan_namespace};

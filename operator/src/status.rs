@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 
 use althing_crds::Kind;
 use althing_crds::v1alpha1::{
-    AgencyTrust, Attestation, BridgeSignerStatus, NodeStoreStatus, PermissionStatus, Revocations, SignedWishes,
+    AgencyTrust, Attestation, BridgeSignerStatus, FactSource, NodeStoreStatus, PermissionStatus, Revocations,
+    SignedWishes,
 };
 use althing_types::{Address, B256, NodeId};
 use jiff::Timestamp;
@@ -119,8 +120,12 @@ pub enum Reason {
     FaultsTolerated,
     /// The group has faults to spare, and one machine has more of its sealers than that.
     SealersShareMachine,
-    /// The group tolerates no fault at present.
+    /// All sealers are live, and they are too few to spare one.
     NoFaultTolerated,
+    /// Some sealers are not live.
+    SealersDown,
+    /// No own node runs the group, so that nothing is known of it.
+    NotRunHere,
     /// Fewer sealers are live than must agree: the group makes no block.
     NoQuorum,
     /// Enough sealers are live, transactions wait, and the group makes no block.
@@ -205,6 +210,8 @@ impl Reason {
             Self::FaultsTolerated => "FaultsTolerated",
             Self::SealersShareMachine => "SealersShareMachine",
             Self::NoFaultTolerated => "NoFaultTolerated",
+            Self::SealersDown => "SealersDown",
+            Self::NotRunHere => "NotRunHere",
             Self::NoQuorum => "NoQuorum",
             Self::Standstill => "Standstill",
             Self::Forked => "Forked",
@@ -508,6 +515,18 @@ pub struct StatusFacts {
     /// Agency, Node: own, the signature over its public facts as they are; somebody else's, the newest that was accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attestation: Option<Attestation>,
+    /// Agency, Node: where the facts in force came from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<FactSource>,
+    /// Agency: the number of its newest travelling bundle.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bundle: Option<i64>,
+    /// Agency of a partner: its requests, where its facts came from peers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub asks: Vec<SignedWishes>,
+    /// Consortium: the agencies with a stored bundle and no manifest.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unknown_agencies: Vec<String>,
     /// Agency: own, what its running nodes trust and show.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<AgencyTrust>,

@@ -3,14 +3,16 @@
 use althing_cli::doctor::{self, Finding, Symptom, examine_remote};
 use althing_cli::output::Format;
 use althing_cli::scene::{Answer, Answers};
+use althing_crds::KEEP_LABEL;
 use althing_kubernetes::lower::CONTAINER;
 use althing_kubernetes::names;
 use althing_operator::name::NodeName;
+use althing_operator::status::Reason;
 use anyhow::ensure;
 use futures::{StreamExt, stream};
-use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::api::core::v1::{Namespace, Pod};
 use kube::api::LogParams;
-use kube::{Api, Client};
+use kube::{Api, Client, ResourceExt};
 
 use crate::reports::{self, TIMEOUT};
 use crate::snapshot::{self, NamespaceSnapshot};
@@ -63,21 +65,41 @@ async fn examine_namespace(client: &Client, snapshot: &NamespaceSnapshot) -> Vec
         )),
         OperatorStatus::Unknown(why) => Some(Finding::warning(namespace, Symptom::OperatorUnknown, why, advice)),
     };
-    let notes = warnings::notes(&snapshot.manifests).into_iter();
+    let notes = warnings::notes(&snapshot.manifests)
+        .into_iter()
+        .map(|(object, condition)| {
+            let (place, advice) = (format!("{namespace} {object}"), why::remedy(condition.reason));
+            match (condition.reason, condition.message) {
+                (Reason::NoFaultTolerated, message) => Finding::warning(place, Symptom::NoSpareSealer, message, advice),
+                (reason, message) => Finding::warning(
+                    place,
+                    Symptom::Condition {
+                        reason: Some(reason),
+                        message,
+                    },
+                    "",
+                    advice,
+                ),
+            }
+        });
     notes
-        .map(|(reason, message)| {
-            Finding::warning(
-                namespace,
-                Symptom::Condition {
-                    reason: Some(reason),
-                    message,
-                },
-                "",
-                "",
-            )
-        })
         .chain(operator)
+        .chain(unprotected(client, namespace).await)
         .collect()
+}
+
+/// A user who may not read the namespace is told nothing.
+async fn unprotected(client: &Client, namespace: &str) -> Option<Finding> {
+    let found = Api::<Namespace>::all(client.clone()).get(namespace).await.ok()?;
+    let command = format!("kubectl label namespace {namespace} {KEEP_LABEL}=true");
+    found
+        .labels()
+        .get(KEEP_LABEL)
+        .is_none_or(|value| value != "true")
+        .then(|| {
+            let why = format!("the namespace lacks the label {KEEP_LABEL}, by which the API server refuses that");
+            Finding::warning(namespace, Symptom::NamespaceUnprotected, why, &command).mended_by(&command)
+        })
 }
 
 async fn examine_nodes(client: &Client, snapshot: &NamespaceSnapshot, answers: &Answers) -> Vec<Finding> {

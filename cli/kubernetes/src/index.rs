@@ -54,7 +54,9 @@ fn requested_changes(
 ) -> BTreeMap<GroupName, Vec<AgencyRequest>> {
     let mut all: BTreeMap<GroupName, Vec<AgencyRequest>> = BTreeMap::new();
     for (name, agency) in &manifests.agencies {
-        let wishes = agency.spec.external.iter().flat_map(|external| &external.wishes);
+        let travelled = agency.status.as_ref().map(|it| &it.wishes).filter(|it| !it.is_empty());
+        let written = agency.spec.external.as_ref().map(|external| &external.wishes);
+        let wishes = travelled.or(written).into_iter().flatten();
         // Uses the certificate that the operator accepted; the one in the spec is not verified.
         let key = agency
             .status

@@ -13,6 +13,8 @@ pub(crate) enum Phase {
     Ready,
     /// It is usable, but not in sync.
     NotInSync,
+    /// It is usable and in sync, and another condition says that this may end.
+    AtRisk,
     /// It goes on by itself.
     Reconciling,
     /// A person is needed.
@@ -29,6 +31,7 @@ impl Phase {
         match self {
             Self::Ready => "Ready",
             Self::NotInSync => "Not in sync",
+            Self::AtRisk => "At risk",
             Self::Reconciling => "Reconciling",
             Self::Stalled => "Stalled",
             Self::NotSeen => "Not seen",
@@ -40,7 +43,7 @@ impl Phase {
     pub(crate) const fn style(self) -> Style {
         match self {
             Self::Ready => Style::Good,
-            Self::NotInSync | Self::Reconciling | Self::NotSeen => Style::Waiting,
+            Self::NotInSync | Self::AtRisk | Self::Reconciling | Self::NotSeen => Style::Waiting,
             Self::Stalled | Self::Missing => Style::Bad,
         }
     }
@@ -70,6 +73,16 @@ impl ObjectState {
         Self {
             message: Some(message),
             ..Self::bare(Phase::Missing)
+        }
+    }
+
+    /// An object whose only problem is this condition.
+    pub(crate) fn at_risk(condition: althing_operator::status::Condition) -> Self {
+        Self {
+            reason: Some(condition.reason.as_str().to_owned()),
+            message: Some(condition.message),
+            since: Some(condition.last_transition_time),
+            ..Self::bare(Phase::AtRisk)
         }
     }
 

@@ -10,7 +10,7 @@ use althing_operator::plan::{GroupReport, GroupRole, NodeReport};
 use althing_types::{GroupId, NodeId};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
-pub(crate) use manifests::condition;
+pub(crate) use manifests::{condition, variants};
 
 use self::manifests::manifests;
 use crate::snapshot::{NamespaceSnapshot, PodSnapshot};

@@ -4,9 +4,10 @@ use althing_cli::output;
 use althing_cli::scene::{Answer, Answers};
 use althing_kubernetes::leader::LEASE;
 use althing_kubernetes::mark;
-use althing_operator::manifest::NamespaceManifests;
+use althing_operator::concern::Concern;
+use althing_operator::manifest::{NamespaceManifests, status};
 use althing_operator::name::Namespace;
-use althing_operator::status::Reason;
+use althing_operator::status::{Condition, ConditionStatus, ObjectRef};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace as KubeNamespace};
@@ -48,7 +49,11 @@ pub(crate) async fn print(client: &Client, all: &[NamespaceSnapshot]) -> bool {
         };
         is_current &= outdated.as_ref().is_none_or(Vec::is_empty);
         let outdated = outdated.unwrap_or_else(|| vec![UNCHECKED.to_owned()]);
-        for warning in notes(manifests).into_iter().map(|(_, note)| note).chain(outdated) {
+        for warning in notes(manifests)
+            .into_iter()
+            .map(|(object, it)| format!("{object}: {}", it.message))
+            .chain(outdated)
+        {
             output::line_to_stderr(&format!("warning: {namespace}: {warning}"));
         }
     }
@@ -129,27 +134,25 @@ fn contradictions(manifests: &NamespaceManifests, reports: &Answers) -> Option<V
     (!cannot_forward || !contradicted.is_empty()).then_some(contradicted)
 }
 
-/// The parts of manifests that are not in force on Ready nodes and groups, and the groups that one machine or store can stop or that have a well-known key.
-pub(crate) fn notes(manifests: &NamespaceManifests) -> Vec<(Reason, String)> {
-    let nodes = manifests.nodes.iter().filter_map(|(name, node)| {
-        let mut conditions = node.status.as_ref()?.conditions.iter();
-        let ready = conditions.find(|found| found.reason == Reason::PartlyApplied.as_str())?;
-        Some((Reason::PartlyApplied, format!("Node/{name}: {}", ready.message)))
-    });
-    let groups = manifests.groups.iter().flat_map(|(name, group)| {
-        let risks = [
-            Reason::SealersShareMachine,
-            Reason::SealersShareStore,
-            Reason::WellKnownKey,
-            Reason::PartlyApplied,
-        ];
-        let conditions = group.status.iter().flat_map(|status| &status.conditions);
-        conditions.filter_map(move |found| {
-            let reason = risks.into_iter().find(|risk| risk.as_str() == found.reason)?;
-            Some((reason, format!("Group/{name}: {}", found.message)))
-        })
-    });
-    nodes.chain(groups).collect()
+/// The conditions of an object that are not well, the gravest first.
+pub(crate) fn concerns(manifests: &NamespaceManifests, object: &ObjectRef) -> Vec<(Concern, Condition)> {
+    let is_external = manifests.get(object).is_some_and(|it| it.is_external());
+    let status = status::read(manifests, object);
+    let all = status.iter().flat_map(|status| status.concerns(is_external));
+    all.map(|(concern, condition)| (concern, condition.clone())).collect()
+}
+
+/// The warnings among the conditions. `why` explains an object that has a problem, so only its lasting remarks are here.
+pub(crate) fn notes(manifests: &NamespaceManifests) -> Vec<(ObjectRef, Condition)> {
+    let of_object = |(object, _): (ObjectRef, _)| {
+        let mut all = concerns(manifests, &object);
+        let has_problem = all.iter().any(|(concern, _)| *concern == Concern::Problem);
+        all.retain(|(concern, it)| {
+            *concern == Concern::Warning && !(has_problem && it.status == ConditionStatus::Unknown)
+        });
+        all.into_iter().map(move |(_, condition)| (object.clone(), condition))
+    };
+    manifests.objects().flat_map(of_object).collect()
 }
 
 #[cfg(test)]
@@ -211,11 +214,14 @@ mod tests {
             condition("WellKnownKey", "True", "WellKnownKey", "0xf39f"),
         ];
         assert_eq!(
-            notes(&manifests).into_iter().map(|(_, note)| note).collect::<Vec<_>>(),
+            notes(&manifests)
+                .into_iter()
+                .map(|(object, it)| format!("{object}: {}", it.message))
+                .collect::<Vec<_>>(),
             [
-                "Node/node-0: a volume does not shrink",
                 "Group/group-1: m4 has two",
-                "Group/group-1: 0xf39f"
+                "Group/group-1: 0xf39f",
+                "Node/node-0: a volume does not shrink",
             ]
         );
     }

@@ -4,7 +4,7 @@ use althing_operator::edge::local::LocalView;
 
 use super::finding::Finding;
 use super::snapshot::NodeSnapshot;
-use super::{certificate, disk, group, manifests, network, process};
+use super::{certificate, conditions, disk, group, manifests, network, process};
 use crate::scene::{Observation, Scene};
 
 /// Runs every check on a namespace of this machine.
@@ -33,5 +33,7 @@ pub(crate) fn examine_local(
         findings.extend(network::examine(&snapshot));
         findings.extend(group::examine_member(&snapshot));
     }
+    findings.extend(conditions::partners_down(scene));
+    findings.extend(conditions::examine(scene, &observation.statuses, &findings));
     Ok(findings)
 }

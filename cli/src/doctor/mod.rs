@@ -3,6 +3,7 @@
 //! Each check examines one kind of cause and returns findings; nothing is changed.
 
 mod certificate;
+mod conditions;
 mod disk;
 mod finding;
 mod genesis;
@@ -49,7 +50,8 @@ pub(crate) async fn run(global: &GlobalArgs) -> anyhow::Result<bool> {
         ),
         nodes => format!("{nodes} nodes examined; nothing is wrong"),
     };
-    let findings = scenes.into_iter().flat_map(|scene| scene.findings);
+    let small: Vec<_> = scenes.iter().flat_map(conditions::without_spare).collect();
+    let findings = scenes.into_iter().flat_map(|scene| scene.findings).chain(small);
     show(findings.collect(), &otherwise, global.output)
 }
 

@@ -35,6 +35,10 @@ pub enum Symptom {
     // Groups
     #[error("makes no blocks: too few sealers live")]
     NoQuorum { live: usize, needed: usize },
+    #[error("sealers of other agencies are down: {}", nodes.join(", "))]
+    SealersDown { nodes: Vec<String> },
+    #[error("tolerates no fault")]
+    NoSpareSealer,
     #[error("makes no blocks, although transactions have waited for half a minute")]
     Standstill,
     #[error("the group has forked at block {height}")]
@@ -129,6 +133,8 @@ pub enum Symptom {
     ForeignKey,
 
     // Clusters
+    #[error("one kubectl delete namespace would remove its keys and ledgers")]
+    NamespaceUnprotected,
     #[error("has no operator")]
     NoOperator,
     #[error("may have no operator")]

@@ -14,7 +14,7 @@ use super::backend::Backend;
 use super::model::{ChainRole, MemberHealth, NodeHealth, Scene, Verdict};
 use super::observation::{Gap, Observation};
 use crate::describe_error;
-use crate::doctor::Finding;
+use crate::doctor::{Finding, Symptom};
 
 /// Findings are kept so long while no state changes: the checks write to disks and read logs.
 const DIAGNOSIS_AGE_MAX: Duration = Duration::from_secs(10);
@@ -82,6 +82,8 @@ impl Lookout {
             None => {
                 let mut findings = self.backend.diagnose(&observation, &scene).await?;
                 findings.extend(crate::doctor::store::examine(&scene));
+                // A scene has these as verdicts.
+                findings.retain(|finding| finding.symptom != Symptom::NoSpareSealer);
                 findings.sort_by_key(|finding| finding.severity);
                 *diagnosis() = Some(Diagnosis {
                     at: Instant::now(),

@@ -11,10 +11,12 @@ use althing_operator::name::NodeName;
 use althing_operator::plan::disruption::Rule;
 use althing_operator::plan::{NamespacePlan, Step, Verdict};
 use althing_operator::status::{ConditionStatus, ConditionType, ObjectRef, Reason};
+use althing_operator::travel::Heard;
 use anyhow::bail;
 use jiff::Timestamp;
 
 use super::routine::Routine;
+use super::travel;
 use crate::chain;
 use crate::progress::Progress;
 
@@ -24,6 +26,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const STARTS_MAX: u32 = 3;
 /// Rounds with steps: keys, certificates, genesis, files, processes, and one for every node that restarts in turn.
 const ROUNDS_MAX: u32 = 1000;
+
+/// Rounds in a row for new bundles alone, so that a partner that keeps signing holds up no run.
+const REPEATS_MAX: u32 = 4;
 
 /// Descriptions of the work that remains when no further step is possible.
 #[derive(Debug, Default)]
@@ -80,10 +85,17 @@ pub(super) async fn converge(
     let mut voted = BTreeSet::new();
     let mut copies = vec![];
     let mut routine = Routine::default();
+    let (mut heard, mut founded, mut repeats) = (BTreeMap::<_, Heard>::new(), vec![], 0);
     loop {
-        let mut plans = Vec::new();
+        let (mut plans, mut has_new_records) = (Vec::new(), false);
         for namespace in manifests.namespaces.values() {
+            let (stored, heard) = (
+                view.bundles(&namespace.namespace)?,
+                heard.entry(&namespace.namespace).or_default(),
+            );
+            *heard = travel::exchange(&view, namespace, heard).await?;
             let reports = LocalReports {
+                heard: heard.clone(),
                 chains: chain::fetch_chains(&view, &namespace.namespace).await?,
                 nodes: chain::fetch_reports(&view, &namespace.namespace).await?,
             };
@@ -101,6 +113,8 @@ pub(super) async fn converge(
             if let Some(node) = crashing {
                 bail!("{node} was started {STARTS_MAX} times and does not stay up; althing doctor says why");
             }
+            has_new_records |= view.bundles(&namespace.namespace)? != stored;
+            founded.extend(travel::founded(&plan));
             plans.push(plan);
         }
         *remaining = Remaining::of(&plans);
@@ -112,6 +126,11 @@ pub(super) async fn converge(
                 bail!("the plan does not converge; its last step is always: {step}");
             }
             last_step = Instant::now();
+            continue;
+        }
+        // The next round puts new records in force, and hands them to the nodes.
+        repeats = if has_new_records { repeats + 1 } else { 0 };
+        if (1..=REPEATS_MAX).contains(&repeats) {
             continue;
         }
         routine.report(progress);
@@ -132,7 +151,14 @@ pub(super) async fn converge(
         let connecting = waiting_for(&plans, &[Reason::StoreUnavailable]);
         let passing = [unsent, in_progress, connecting, copies.clone()].concat();
         if passing.is_empty() && blocked.is_empty() {
-            return Ok(());
+            // The other members may take days, which is no failure of this run.
+            let partners = travel::unconfirmed(&plans, &founded);
+            if partners.is_empty() || last_step.elapsed() > timeout {
+                return Ok(());
+            }
+            progress.waiting_since(last_step, &partners.join("; "));
+            tokio::time::sleep(POLL_INTERVAL).await;
+            continue;
         }
         if passing.is_empty() && needs_person {
             bail!("this is still waited for, and needs you:\n{}", blocked.join("\n"));
@@ -212,9 +238,9 @@ fn in_progress(plans: &[NamespacePlan]) -> Vec<String> {
                 let why = change.blocked_by.as_deref().unwrap_or("it is being applied");
                 format!("{} becomes {} in {}: {why}", change.subject, change.to, status.object)
             });
-            let silent = status.condition(ConditionType::InSync).filter(|found| {
-                found.status == ConditionStatus::Unknown && matches!(status.object, ObjectRef::Group(_))
-            });
+            let silent = status
+                .condition(ConditionType::InSync)
+                .filter(|found| found.reason == Reason::NotObserved && matches!(status.object, ObjectRef::Group(_)));
             approved
                 .chain(silent.map(|found| format!("{}: {}", status.object, found.message)))
                 .collect::<Vec<_>>()

@@ -5,6 +5,7 @@ mod converge;
 mod manifests;
 mod routine;
 mod source;
+mod travel;
 mod wait;
 
 use std::path::PathBuf;

@@ -55,7 +55,7 @@ pub(super) async fn for_first_blocks(
             {
                 for name in outside.iter().map(|(_, group)| group.label()) {
                     progress.done(&format!(
-                        "no node here is a member of {name}; to ask for the votes: althing bundle export --group {name}"
+                        "no node here is a member of {name}; its members learn of your request through their nodes, or from althing bundle export --group {name}"
                     ));
                 }
                 return Ok(());

@@ -7,7 +7,7 @@ use kube_derive::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::common::Attestation;
+use super::common::{Attestation, FactSource};
 use super::group::AgreedMember;
 use super::template::Template;
 
@@ -227,4 +227,14 @@ pub struct AgencyStatus {
     /// The agency's signature over its public data. For an external agency, the latest accepted one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attestation: Option<Attestation>,
+    /// The number of the agency's newest travelling bundle: the one that was signed here, or for an external agency received from peers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bundle: Option<i64>,
+    /// For an external agency: where its newest facts came from. For a local one: `Peers` if its certificate is newer than `spec.certificate`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<FactSource>,
+    /// For an external agency whose `source` is `Peers`: its signed requests, in place of `spec.external.wishes`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64))]
+    pub wishes: Vec<SignedWishes>,
 }

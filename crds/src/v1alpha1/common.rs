@@ -24,3 +24,12 @@ pub enum DeletionPolicy {
     /// Delete keys and data with the manifest.
     Delete,
 }
+
+/// The origin of the facts that are in force. Of a manifest and a bundle from peers, the one with the higher number counts.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FactSource {
+    /// The object's manifest.
+    Manifest,
+    /// A bundle that came over the nodes' connections.
+    Peers,
+}

@@ -223,6 +223,10 @@ pub struct ConsortiumStatus {
     /// In the registrar's namespace: the signed revocation list, which other namespaces copy into `spec.revocations`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revocations: Option<Revocations>,
+    /// Agencies without a manifest here whose bundles have come from peers. Nothing of them is in force.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 8), inner(length(max = 40)))]
+    pub unknown_agencies: Vec<String>,
     /// The expiry time of the chain certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_not_after: Option<Time>,

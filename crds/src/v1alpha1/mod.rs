@@ -23,7 +23,7 @@ pub use bridge::{
     Bridge, BridgeContracts, BridgeFinality, BridgeLimits, BridgeSigner, BridgeSignerStatus, BridgeSpec, BridgeStatus,
     BridgeToken, FinalityTag, ForeignChain,
 };
-pub use common::{Attestation, DeletionPolicy};
+pub use common::{Attestation, DeletionPolicy, FactSource};
 pub use consortium::{
     Admission, Consortium, ConsortiumSpec, ConsortiumStatus, Cryptography, ManagedRegistrar, Registrar, Revocations,
     Trust,

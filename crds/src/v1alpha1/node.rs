@@ -318,4 +318,7 @@ pub struct NodeStatus {
     /// The agency's signature over the node's public data. For an external node, the latest accepted one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attestation: Option<Attestation>,
+    /// For an external node: where its newest facts came from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<super::FactSource>,
 }

@@ -16,7 +16,7 @@ use crate::api::Lane;
 use crate::budget::Budget;
 use crate::certificate_update::CertificateUpdate;
 use crate::context::{NetworkContext, unix_ms};
-use crate::frame::{CONTROL_GROUP, CONTROL_PAYLOAD_BYTES, Frame, control, take_frame};
+use crate::frame::{BUNDLE_PAYLOAD_BYTES, CONTROL_GROUP, CONTROL_PAYLOAD_BYTES, Frame, control, take_frame};
 use crate::hello::decode_groups;
 use crate::non_members::LONG_BYTES;
 use crate::queue::OutQueue;
@@ -242,6 +242,7 @@ impl Connection {
 
     fn take_frames(&self, context: &NetworkContext, buffer: &mut BytesMut) -> Result<ReadCost, Refusal> {
         let limit_of = |group, module| match group {
+            CONTROL_GROUP if module == control::BUNDLES => BUNDLE_PAYLOAD_BYTES,
             CONTROL_GROUP if module != control::AMOP => CONTROL_PAYLOAD_BYTES,
             _ => context.config.limits.payload_bytes_of(module),
         };
@@ -265,7 +266,11 @@ impl Connection {
     }
 
     fn receive(&self, context: &NetworkContext, frame: Frame) -> Result<(), Refusal> {
-        if frame.group == CONTROL_GROUP && (frame.module, self.lane) != (control::AMOP, Lane::Bulk) {
+        let is_carried = matches!(
+            (frame.module, self.lane),
+            (control::AMOP | control::BUNDLES, Lane::Bulk)
+        );
+        if frame.group == CONTROL_GROUP && !is_carried {
             return self.receive_control(context, frame);
         }
         match context.routes.deliver(self.node_id, self.lane, frame) {

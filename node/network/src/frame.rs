@@ -23,6 +23,9 @@ pub(crate) const CONTROL_GROUP: u32 = 0;
 /// The longest payload of the network's own frames, bytes: a hello with every group fits.
 pub(crate) const CONTROL_PAYLOAD_BYTES: usize = 64 << 10;
 
+/// The longest payload about bundles: one of 128 KiB, with its number and signature.
+pub(crate) const BUNDLE_PAYLOAD_BYTES: usize = 129 << 10;
+
 /// Payloads shorter than this are copied out of the read buffer: a slice of it would keep the whole buffer alive.
 const COPY_BELOW_BYTES: usize = 4 << 10;
 
@@ -42,6 +45,8 @@ pub(crate) mod control {
     pub(crate) const CERTIFICATE_UPDATE: u16 = 6;
     /// Messages between applications, which belong to no group. The network only carries them, on the bulk lane.
     pub(crate) const AMOP: u16 = 7;
+    /// The agencies' bundles, which the network carries in the same way.
+    pub(crate) const BUNDLES: u16 = 8;
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

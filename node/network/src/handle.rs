@@ -197,6 +197,28 @@ impl NetworkHandle {
         })
     }
 
+    /// Opens the inbox for the agencies' bundles.
+    pub fn register_bundles(&self, listener: impl Listener) -> Inbox {
+        self.context
+            .routes
+            .open(CONTROL_GROUP, control::BUNDLES, Arc::new(listener))
+    }
+
+    /// Queues a message about bundles like one of applications, but under no bandwidth limit: the sender paces them itself.
+    pub fn send_bundles(&self, peer: &NodeId, payload: Bytes) -> SendOutcome {
+        let frame = crate::frame::Frame::control(control::BUNDLES, payload);
+        let connection = self.context.table.connection(peer, Lane::Bulk);
+        connection.map_or(SendOutcome::NotConnected, |connection| {
+            connection.queue.push_last(frame)
+        })
+    }
+
+    /// The key of an agency certificate in PEM that this node's trust and blacklist accept now, or the reason why they do not.
+    pub fn verify_agency(&self, pem: &str) -> Result<NodeId, String> {
+        let credentials = self.context.credentials.load();
+        crate::agency::verify_agency(pem, &credentials.trust, &credentials.lists.blacklist, unix_ms() / 1_000)
+    }
+
     /// The identity of a peer whose bulk lane is up.
     pub fn identity_of(&self, peer: &NodeId) -> Option<PeerIdentity> {
         let connection = self.context.table.connection(peer, Lane::Bulk)?;

@@ -20,6 +20,7 @@ mod lists;
 mod refusal;
 mod settings;
 
+mod agency;
 mod tls;
 mod trust;
 mod verify;

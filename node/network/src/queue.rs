@@ -120,7 +120,11 @@ impl OutQueue {
 
     /// Adds a message of applications; these go last, and take no room from the frames of groups.
     pub(crate) fn push_amop(&self, payload: Bytes) -> SendOutcome {
-        let frame = Frame::control(control::AMOP, payload);
+        self.push_last(Frame::control(control::AMOP, payload))
+    }
+
+    /// Adds a frame to the queue of those messages.
+    pub(crate) fn push_last(&self, frame: Frame) -> SendOutcome {
         let mut state = self.state.lock();
         if state.amop.len() >= MAX_AMOP_FRAMES || state.amop_bytes + frame.wire_bytes() > MAX_AMOP_BYTES {
             return SendOutcome::Full;

@@ -13,6 +13,8 @@ use crate::verify::{common_name, parse};
 #[derive(Debug, Clone)]
 pub(crate) struct Root {
     pub(crate) anchor: TrustAnchor<'static>,
+    /// Its SubjectPublicKeyInfo in DER.
+    pub(crate) key: Vec<u8>,
     pub(crate) name: String,
     pub(crate) not_before: i64,
     pub(crate) not_after: i64,
@@ -36,6 +38,7 @@ impl Root {
             .to_owned();
         Ok(Self {
             anchor,
+            key: certificate.public_key().raw.to_vec(),
             name: common_name(certificate.subject()).map_err(|refusal| refusal.detail)?,
             not_before: certificate.validity().not_before.timestamp(),
             not_after: certificate.validity().not_after.timestamp(),

@@ -24,7 +24,7 @@ use crate::trust::TrustSet;
 const MAX_CHAIN: usize = 8;
 
 /// The longest certificate looked at, bytes.
-const MAX_CERTIFICATE_BYTES: usize = 16 << 10;
+pub(crate) const MAX_CERTIFICATE_BYTES: usize = 16 << 10;
 
 /// The longest common name, RFC 5280 `ub-common-name`.
 const MAX_NAME_CHARS: usize = 64;

@@ -10,6 +10,7 @@
 //! through a trait, and returns outputs for the host to carry out.
 
 mod abstention;
+pub mod bundles;
 pub mod compact;
 pub mod gossip;
 pub mod import;

@@ -1,4 +1,4 @@
-//! Read-only methods for administrators, as defined in [`client`](crate::client). The methods that change a node's groups are in
+//! The methods for administrators, as defined in [`client`](crate::client). The methods that change a node's groups are in
 //! [`fisco`](crate::fisco).
 
 use std::collections::BTreeMap;
@@ -12,7 +12,10 @@ use crate::session::{Answer, Call};
 use crate::work::Work;
 
 /// The methods and how each is answered.
-pub(crate) static METHODS: &[(&str, Work)] = &[("althing_status", Work::Now(status))];
+pub(crate) static METHODS: &[(&str, Work)] = &[
+    ("althing_status", Work::Now(status)),
+    ("althing_exchangeBundles", Work::Read(exchange_bundles)),
+];
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -91,6 +94,13 @@ impl From<GroupStatus> for GroupObject {
 /// `trust` and `issuer` tell how far a rollover of chain certificates has come, here and with each connected peer.
 fn status(call: &Call<'_>) -> Answer {
     call.answer(&status_object(call.session.context.node.status()))
+}
+
+/// `althing_exchangeBundles`: the digests that the caller knows, and the bundles that it hands over. Both lists may be left out.
+fn exchange_bundles(call: &Call<'_>) -> Answer {
+    let known = call.arguments.optional(0, "digests")?.unwrap_or_default();
+    let given = call.arguments.optional(1, "bundles")?.unwrap_or_default();
+    call.answer(&call.session.context.node.exchange_bundles(given, &known))
 }
 
 /// The result of `althing_status`, which the metrics port serves too.

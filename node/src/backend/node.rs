@@ -1,17 +1,19 @@
 //! The RPC backend of the node: its groups, peers and identity.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use althing_network::NetworkHandle;
 use althing_rpc::amop::Amop;
 use althing_rpc::backend::{
-    CertificateStatus, ClientVersion, GroupBackend, GroupLifecycle, GroupStatus, GroupUnavailable, NodeBackend,
-    NodeStatus, PeerInfo,
+    BundleExchange, CertificateStatus, ClientVersion, GroupBackend, GroupLifecycle, GroupStatus, GroupUnavailable,
+    NodeBackend, NodeStatus, PeerInfo, SignedBundle,
 };
 use althing_types::{B256, GroupId, NodeId};
 
 use super::group::GroupRpc;
 use crate::VERSION;
+use crate::bundles::Bundles;
 use crate::groups::{Groups, describe_inactive};
 use crate::lifecycle::{GroupLifecycles, RequestedState};
 
@@ -27,6 +29,7 @@ pub struct NodeFacts {
     pub version_suffix: &'static str,
     pub network: NetworkHandle,
     pub amop: Arc<Amop>,
+    pub bundles: Arc<Bundles>,
     /// Seconds since 1970.
     pub started_at: u64,
     /// `None` if group administration is disabled.
@@ -128,6 +131,10 @@ impl NodeBackend for NodeRpc {
 
     fn amop(&self) -> &Arc<Amop> {
         &self.facts.amop
+    }
+
+    fn exchange_bundles(&self, given: Vec<SignedBundle>, known: &BTreeSet<B256>) -> BundleExchange {
+        self.facts.bundles.exchange(given, known)
     }
 
     fn listening(&self) -> bool {

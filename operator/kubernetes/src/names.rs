@@ -93,6 +93,8 @@ pub const GENESIS_FILE: &str = "genesis.json";
 pub const ATTESTATIONS_FILE: &str = "attestations.json";
 /// The key under which a ConfigMap holds the spec that was accepted last.
 pub const SPEC_FILE: &str = "spec.json";
+/// The key under which a ConfigMap holds the record of an agency's travelling bundle.
+pub const BUNDLE_FILE: &str = "bundle.json";
 /// Ends the name of a node's ConfigMap.
 pub const CONFIG_SUFFIX: &str = "-config";
 /// Ends the name of a node's volume claim.
@@ -114,6 +116,11 @@ pub fn attestations(signer: &Identity) -> Option<String> {
 /// alone.
 pub fn accepted(object: &ObjectRef) -> String {
     format!("{}.{}.accepted", object.kind().to_ascii_lowercase(), object.name())
+}
+
+/// The ConfigMap with the record of an agency's travelling bundle.
+pub fn bundle(agency: &AgencyName) -> String {
+    format!("agency.{agency}.bundle")
 }
 
 /// The StatefulSet, ServiceAccount, client Service, PodDisruptionBudget and NetworkPolicy of a node.

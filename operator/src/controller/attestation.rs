@@ -307,6 +307,25 @@ impl AttestationPlanner {
         None
     }
 
+    /// Takes note of a signature of this key that the record does not have, so that the object is signed again with a higher number.
+    pub fn continue_after(&mut self, object: String, seen: &Attestation) {
+        let is_known = |last: &AttestationRecord| last.sequence > seen.sequence || last.attestation() == *seen;
+        if !self.last(&object).is_some_and(is_known) {
+            let unknown = AttestationRecord {
+                sequence: seen.sequence,
+                facts: B256::ZERO,
+                signature: seen.signature.clone(),
+                trust: None,
+            };
+            self.before.0.insert(object, unknown);
+        }
+    }
+
+    /// Whether nothing has been ordered so far.
+    pub const fn is_complete(&self) -> bool {
+        self.unsigned.is_empty()
+    }
+
     /// The order for the missing signatures; `None` if everything is signed.
     pub fn order(self) -> Option<AttestationOrder> {
         (!self.unsigned.is_empty()).then_some(AttestationOrder {

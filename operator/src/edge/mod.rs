@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 
 use crate::manifest::{Manifests, NamespaceManifests};
-use crate::name::Namespace;
+use crate::name::{AgencyName, Namespace};
 use crate::pipeline;
 use crate::plan::{NamespacePlan, Observed, Placement, Step};
 use crate::status::{ObjectRef, ObjectStatus};
@@ -51,6 +51,10 @@ pub trait Apply: Observe {
 
     /// Keeps the specs that work, for [`Observed::accepted`].
     fn keep_accepted(&mut self, namespace: &Namespace, specs: &BTreeMap<ObjectRef, String>) -> Result<(), Self::Error>;
+
+    /// Keeps the records of travelling bundles, for [`Observed::bundles`]. They are in force from the next round on.
+    fn keep_bundles(&mut self, namespace: &Namespace, records: BTreeMap<AgencyName, String>)
+    -> Result<(), Self::Error>;
 }
 
 /// Publishes the statuses of a plan.
@@ -95,6 +99,12 @@ pub fn round<E: Edge>(
     let plan = plan_once(edge, all, manifests, now)?;
     // First, because a step that fails leaves the files of these specs behind.
     edge.keep_accepted(&plan.namespace, &plan.desired.accepted)?;
+    let records = plan
+        .desired
+        .bundles
+        .iter()
+        .map(|(agency, it)| (agency.clone(), it.to_text()));
+    edge.keep_bundles(&plan.namespace, records.collect())?;
     edge.write_connections(all, &plan)?;
     for step in &plan.steps {
         on_step(step);

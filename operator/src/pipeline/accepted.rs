@@ -13,6 +13,7 @@ use crate::controller::agency::Orders;
 use crate::controller::{Context, Hold, Outcome};
 use crate::manifest::NamespaceManifests;
 use crate::pipeline::outcomes::Outcomes;
+use crate::pipeline::travel::{Overlaid, overlay};
 use crate::plan::{Observed, Placement};
 use crate::status::{ObjectRef, Obstacle, Reason};
 
@@ -22,9 +23,10 @@ pub(crate) type Refusals = BTreeMap<ObjectRef, Hold>;
 /// The manifests that hold.
 #[derive(Clone, Debug)]
 pub struct EffectiveManifests<'a> {
-    /// As written, or with the accepted spec of everything that is refused: what an edge derives from manifests is derived from these.
+    /// As written, with newer facts from peers, and with the accepted spec of everything that is refused: what an edge derives from manifests is derived from these.
     pub manifests: Cow<'a, NamespaceManifests>,
     pub(crate) refused: Refusals,
+    pub(crate) overlaid: Overlaid,
 }
 
 /// Says which manifests hold: those that are written, and the accepted spec of each object whose new one does not work.
@@ -36,8 +38,11 @@ pub fn in_force<'a>(
     placement: &Placement,
     now: Timestamp,
 ) -> EffectiveManifests<'a> {
+    // First, because a written certificate may have expired long ago.
+    let (manifests, overlaid) = overlay(manifests, observed);
     let mut found = EffectiveManifests {
-        manifests: Cow::Borrowed(manifests),
+        manifests,
+        overlaid,
         refused: Refusals::new(),
     };
     loop {

@@ -53,6 +53,7 @@ impl Outcomes {
             stores: runtimes().filter_map(|run| self.store(&run.process.node)).collect(),
             network: runtimes().map(|run| run.network.clone()).collect(),
             trust: self.trust(),
+            bundles: BTreeMap::new(),
             accepted: accepted::accepted(ctx, self),
         }
     }

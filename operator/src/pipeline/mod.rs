@@ -2,8 +2,9 @@
 //!
 //! | step | result |
 //! | --- | --- |
-//! | `accepted` | the manifests in force: a spec that does not work is replaced by the accepted one |
+//! | `accepted` | the manifests in force: a spec that does not work is replaced by the accepted one, and facts of partners by newer ones from `travel` |
 //! | `outcomes` | the outcome of every object; `membership` derives the groups of a node from it, and `conflicts` and `places` hold those whose settings cannot work together, `room` a new Group whose accounts do not fit |
+//! | `travel` | the bundles from peers that are stored |
 //! | `signing` | the public facts that are signed for other agencies |
 //! | `cut_off` | the revoked identities that nodes refuse |
 //! | `runtimes` | the files, groups and peers of each own node |
@@ -24,6 +25,7 @@ mod report;
 mod room;
 mod runtimes;
 mod signing;
+mod travel;
 mod votes;
 
 pub use accepted::{EffectiveManifests, in_force};
@@ -65,10 +67,12 @@ pub fn plan(
     };
     let mut orders = Orders::default();
     let outcomes = &Outcomes::evaluate(ctx, &mut orders);
-    let signed = outcomes.sign(ctx, &mut orders);
+    let mut arrivals = travel::admit(ctx, outcomes);
+    let signed = outcomes.sign(ctx, &arrivals.echoes, &mut orders);
+    arrivals.keep_own(outcomes, &signed.bundles);
     let cut_offs = cut_off::cut_offs(ctx, outcomes);
     let runtimes = outcomes.runtimes(ctx, &cut_offs);
-    let desired = outcomes.desired(ctx, &runtimes);
+    let mut desired = outcomes.desired(ctx, &runtimes);
     let mut steps = desired::writes(ctx, outcomes, &desired, orders);
     let process_plan = ProcessPlan::of(ctx, outcomes, &runtimes, &desired.processes);
     let voters: Vec<Voter> = outcomes.voters(ctx).collect();
@@ -92,7 +96,11 @@ pub fn plan(
         disruptions: &disruptions,
         steps: &steps,
     };
-    let statuses = report.statuses();
+    let mut statuses = report.statuses();
+    for status in &mut statuses {
+        report::travel::describe(ctx, &in_force.overlaid, &arrivals, &signed, status);
+    }
+    desired.bundles = arrivals.records;
     NamespacePlan {
         namespace: ctx.manifests.namespace.clone(),
         desired,

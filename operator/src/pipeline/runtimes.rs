@@ -227,12 +227,17 @@ impl Outcomes {
             .is_some_and(|found| found.state != ProcessState::Stopped);
         let is_new = groups.is_empty() && !ctx.observed.data.contains(node);
         // A node that is not there yet starts with its groups at once, rather than take them up one by one.
-        let waits_for = |group: Option<&Group>| {
+        let waits_for = |obstacle: &Obstacle, group: Option<&Group>| {
+            // The partners' hashes arrive through running nodes.
+            let is_new = is_new && obstacle.reason != Reason::GenesisUnconfirmed;
             // A group with a later protocol version is itself waiting for the node's report.
             let needs_report = group.is_some_and(|it| it.spec.genesis.protocol_version > Some(1));
             !needs_report && (is_new || group.is_some_and(|it| is_recent(it, ctx.now)))
         };
-        if let Some((obstacle, _)) = left_out.iter().find(|(_, group)| !is_up && waits_for(*group)) {
+        if let Some((obstacle, _)) = left_out
+            .iter()
+            .find(|(obstacle, group)| !is_up && waits_for(obstacle, *group))
+        {
             return Err(Hold::Pending(obstacle.clone()));
         }
         groups.sort_by_key(|group| group.group.id);

@@ -97,6 +97,9 @@ pub struct Desired {
     pub network: Vec<NodeNetwork>,
     /// The chain certificates in PEM that each consortium trusts, the one that signs now first.
     pub trust: BTreeMap<ConsortiumName, Vec<String>>,
+    /// The records of travelling bundles ([`Observed::bundles`]).
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub bundles: BTreeMap<crate::name::AgencyName, crate::travel::Record>,
     /// The specs that hold, as JSON, to go back to ([`Observed::accepted`]).
     #[serde(serialize_with = "by_text")]
     pub accepted: BTreeMap<ObjectRef, String>,

@@ -9,7 +9,7 @@ use althing_types::store::StoreStatus;
 use serde::{Deserialize, Serialize};
 
 use crate::governance::ChainView;
-use crate::name::{GroupName, NodeName};
+use crate::name::{AgencyName, GroupName, NodeName};
 use crate::plan::file::{FileRef, ObservedFile};
 use crate::plan::process::{Endpoint, Process};
 use crate::plan::report::{NodeReport, TlsReport};
@@ -73,6 +73,10 @@ pub struct Observed {
     pub problems: BTreeMap<NodeName, PodProblem>,
     /// The specs that were accepted last, as JSON: they hold where a manifest was changed into one that does not work.
     pub accepted: BTreeMap<ObjectRef, String>,
+    /// The stored records of travelling bundles ([`crate::travel::Record`]), verbatim.
+    pub bundles: BTreeMap<AgencyName, String>,
+    /// The bundles that own nodes hold beyond those.
+    pub heard: crate::travel::Heard,
     /// The statuses written last.
     pub statuses: Vec<ObjectStatus>,
 }

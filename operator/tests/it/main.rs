@@ -24,5 +24,6 @@ mod sovereign;
 mod statuses;
 mod stores;
 mod support;
+mod travel;
 mod votes;
 mod wishes;

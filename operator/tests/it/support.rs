@@ -227,6 +227,11 @@ impl Apply for MemoryEdge {
         Ok(())
     }
 
+    fn keep_bundles(&mut self, _: &Namespace, records: BTreeMap<AgencyName, String>) -> Result<(), MemoryError> {
+        self.observed.bundles = records;
+        Ok(())
+    }
+
     fn apply(&mut self, _: &Namespace, step: &Step, _: Timestamp) -> Result<(), MemoryError> {
         match step {
             Step::CreateKey(order) => self.make_key(order)?,

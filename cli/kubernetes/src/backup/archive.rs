@@ -75,14 +75,34 @@ impl Item {
         private_key(identity, &secret.unwrap_or_default()).err()
     }
 
+    /// Reduces a node's ConfigMap to its accepted spec and the genesis of its groups. By those it takes up the groups that it joined later,
+    /// whatever has become of their entries in `spec.agreed`.
+    fn keep_only_membership(&mut self) {
+        if self.is_node_config() {
+            self.data.retain(|file, _| file.ends_with(".genesis"));
+            self.metadata.annotations.retain(|key, _| key == annotation::ACCEPTED);
+        }
+    }
+
+    fn is_node_config(&self) -> bool {
+        self.kind == Kind::ConfigMap && self.metadata.annotations.contains_key(annotation::ACCEPTED)
+    }
+
     /// Other ConfigMaps follow from manifests.
     fn is_kept(&self) -> bool {
-        let is_record = [names::GENESIS_FILE, names::ATTESTATIONS_FILE]
-            .iter()
-            .any(|file| self.data.contains_key(*file));
+        let is_record = [
+            names::GENESIS_FILE,
+            names::ATTESTATIONS_FILE,
+            names::SPEC_FILE,
+            names::BUNDLE_FILE,
+        ]
+        .iter()
+        .any(|file| self.data.contains_key(*file));
         // Kubernetes fills Secrets of other types, for example with a token.
         let is_plain = matches!(self.r#type.as_deref(), None | Some("Opaque" | "kubernetes.io/tls"));
-        is_plain && self.metadata.labels.contains_key(label::OWNER) && (self.kind == Kind::Secret || is_record)
+        is_plain
+            && self.metadata.labels.contains_key(label::OWNER)
+            && (self.kind == Kind::Secret || is_record || self.is_node_config())
     }
 }
 
@@ -127,6 +147,7 @@ impl Archive {
         items.sort_by_key(|item| (item.kind, ranks.get(&item.metadata.name).copied()));
         for item in &mut items {
             item.metadata.annotations.remove(annotation::ALLOW_DELETE);
+            item.keep_only_membership();
         }
         let archive = Self {
             api_version: "v1".to_owned(),
@@ -185,6 +206,30 @@ mod tests {
     #[test]
     fn backup_is_refused_when_it_asks_for_a_token() {
         assert!(archive("a-key", "kubernetes.io/service-account-token").is_err());
+    }
+
+    #[test]
+    fn backup_has_specs_bundles_and_the_groups_of_nodes() {
+        let map = |name: &str, annotations, data| {
+            let metadata = json!({"name": name, "labels": {label::OWNER: "a"}, "annotations": annotations});
+            serde_json::from_value(json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}))
+                .unwrap()
+        };
+        let items = vec![
+            map(
+                "a-config",
+                json!({annotation::ACCEPTED: "{}"}),
+                json!({"config.ini": "", "group.1.genesis": ""}),
+            ),
+            map("group.a.accepted", json!({}), json!({names::SPEC_FILE: ""})),
+            map("agency.a.bundle", json!({}), json!({names::BUNDLE_FILE: ""})),
+            map("other", json!({}), json!({"other": ""})),
+        ];
+        let manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());
+        let written = serde_json::to_vec(&Archive::of(&manifests, items).unwrap().0).unwrap();
+        let read = Archive::parse(&written).unwrap().items.into_iter();
+        let files: Vec<_> = read.flat_map(|item| item.data.into_keys()).collect();
+        assert_eq!(files, ["group.1.genesis", "spec.json", "bundle.json"]);
     }
 
     #[test]

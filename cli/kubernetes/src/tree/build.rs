@@ -206,7 +206,7 @@ fn membership(group: String, group_id: Option<i32>, member: Option<&MemberState>
 }
 
 /// The status message about a quorum at risk. A group too small to tolerate a fault is always at risk, as its numbers already show.
-pub(crate) fn at_risk(group: &Group) -> Option<String> {
+fn at_risk(group: &Group) -> Option<String> {
     let status = group.status.as_ref()?;
     let found = status
         .conditions

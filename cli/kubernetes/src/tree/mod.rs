@@ -19,7 +19,6 @@ use crate::target::Target;
 use crate::tunnels::Tunnels;
 use crate::warnings;
 
-pub(crate) use build::at_risk;
 use model::Tree;
 
 /// Prints the trees of the scope; false when something of it is not as it should be.

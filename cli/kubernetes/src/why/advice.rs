@@ -60,7 +60,7 @@ pub(crate) fn known(reason: &str) -> Option<Reason> {
 }
 
 /// Every reason that an unhealthy object can have.
-const REASONS: [Reason; 46] = [
+const REASONS: [Reason; 48] = [
     Reason::Forked,
     Reason::Standstill,
     Reason::Joining,
@@ -87,6 +87,8 @@ const REASONS: [Reason; 46] = [
     Reason::NotRunning,
     Reason::NotInSync,
     Reason::NoFaultTolerated,
+    Reason::SealersDown,
+    Reason::NotRunHere,
     Reason::GroupUndeclared,
     Reason::Halted,
     Reason::Moving,
@@ -156,8 +158,8 @@ fn of(reason: Reason) -> Advice {
             User,
         ),
         Reason::GenesisUnconfirmed => (
-            "compare the genesis hash with the other agencies' and pin it: spec.genesis.hash",
-            User,
+            "have the named agencies apply the same Group; if no node of theirs is connected, import their bundles, or compare the hash and pin it: spec.genesis.hash",
+            OtherAgencies,
         ),
         Reason::GenesisRecordDiffers => (
             "make spec.genesis match the recorded genesis, which stays in force",
@@ -182,7 +184,7 @@ fn of(reason: Reason) -> Advice {
             OtherAgencies,
         ),
         Reason::RolloverWaits => (
-            "bring the nodes that are named back, or carry the registrar's status.trusted and certificates to their agencies; \
+            "bring the nodes that are named back, or have their agencies copy the registrar's status.trusted; \
              spec.trust.waivers names an agency that is not waited for",
             OtherAgencies,
         ),
@@ -214,7 +216,12 @@ fn of(reason: Reason) -> Advice {
             "have the committee vote the node in (docs/operations/changes.md); it then catches up",
             OtherAgencies,
         ),
-        Reason::NoFaultTolerated => ("bring back the sealers that are down, or add sealers", Operator),
+        Reason::NoFaultTolerated => ("add sealers if the group must go on while one is away", User),
+        Reason::SealersDown => ("bring back the sealers that are down, or call their agencies", Operator),
+        Reason::NotRunHere => (
+            "if an own node is a member, give it its role in spec.agreed.members; else ask a member for the group's state",
+            User,
+        ),
         Reason::GroupUndeclared => (
             "apply the group's manifest again; if the group is to end here, annotate the ConfigMap GROUP-genesis althing.dev/ended=true",
             User,

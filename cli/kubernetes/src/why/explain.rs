@@ -18,7 +18,7 @@ use super::evidence::RelatedObjects;
 use super::subject::{Subject, state_of};
 use crate::snapshot::{NamespaceSnapshot, Presence};
 use crate::state::{ObjectState, Phase};
-use crate::tree::at_risk;
+use crate::warnings::concerns;
 
 /// Whether something is in the way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -105,25 +105,21 @@ fn verdict(state: &ObjectState) -> Verdict {
     }
 }
 
-/// One line for a healthy object. It mentions a group that tolerates no fault.
+/// One line for an object without a problem, with its warnings.
 fn describe_healthy(manifests: &NamespaceManifests, subject: &Subject) -> String {
+    let warnings = concerns(manifests, subject).into_iter().map(|(_, it)| match it.reason {
+        Reason::NoFaultTolerated => "it tolerates no fault: blocks wait while one sealer is away, and its sealers are \
+            restarted only in a pause that spec.local.pauseUntil announces"
+            .to_owned(),
+        _ => it.message,
+    });
+    let warnings: Vec<_> = warnings.collect();
     match subject {
-        ObjectRef::Node(name) => match manifests.nodes.get(name) {
-            Some(node) if node.spec.external.is_some() => "an external node; its facts are in use".to_owned(),
-            _ => "ready and in sync; nothing is in its way".to_owned(),
-        },
-        ObjectRef::Group(name) => {
-            let group = manifests.groups.get(name);
-            if let Some(risk) = group.and_then(at_risk) {
-                return format!("ready, and its quorum is at risk: {risk}");
-            }
-            match group.and_then(|group| group.status.as_ref()?.faults_tolerated) {
-                Some(0) => "ready; it tolerates no fault: blocks wait while one sealer is away, and its sealers are \
-                    restarted only in a pause that spec.local.pauseUntil announces"
-                    .to_owned(),
-                _ => "ready and in sync; nothing is in its way".to_owned(),
-            }
+        _ if !warnings.is_empty() => format!("ready; {}", warnings.join("; ")),
+        ObjectRef::Node(_) if manifests.get(subject).is_some_and(|it| it.is_external()) => {
+            "an external node; its facts are in use".to_owned()
         }
+        ObjectRef::Node(_) | ObjectRef::Group(_) => "ready and in sync; nothing is in its way".to_owned(),
         _ => "ready; nothing is in its way".to_owned(),
     }
 }
@@ -369,10 +365,12 @@ impl EvidenceContext<'_> {
 mod tests {
     use althing_cli::metrics::sample;
     use althing_cli::scene::{Answer, Silence};
+    use althing_operator::status::{ConditionStatus, ConditionType};
 
     use super::super::subject::subjects;
     use super::*;
-    use crate::testing::{condition, healthy, node_name, set_condition};
+    use crate::testing::{condition, healthy, node_name, set_condition, variants};
+    use crate::warnings::notes;
 
     fn node(number: usize) -> Subject {
         ObjectRef::Node(node_name(number))
@@ -389,6 +387,43 @@ mod tests {
                 "{found:?}"
             );
         }
+    }
+
+    #[test]
+    fn no_condition_that_is_not_well_passes_in_silence() {
+        let (mut snapshot, reports) = healthy();
+        let well = snapshot.manifests.nodes["node-0"].clone();
+        for kind in variants::<ConditionType>() {
+            let unwell = variants::<ConditionStatus>().filter(|truth| *truth != kind.when_well());
+            for (truth, reason) in unwell.flat_map(|it| variants::<Reason>().map(move |reason| (it, reason))) {
+                snapshot.manifests.nodes.insert(node_name(0), well.clone());
+                let unwell = condition(
+                    &format!("{kind:?}"),
+                    &format!("{truth:?}"),
+                    reason.as_str(),
+                    "its words",
+                );
+                set_condition(&mut snapshot, 0, unwell);
+                let found = explain(&snapshot, &reports, &RelatedObjects::default(), &node(0));
+                // The doctor lists both.
+                let is_listed = found.verdict != Verdict::Fine || notes(&snapshot.manifests).len() == 1;
+                let is_told = found.what.contains("its words") || reason == Reason::NoFaultTolerated;
+                assert!(is_listed && is_told, "{kind:?} {truth:?} {reason:?}: {found:?}");
+            }
+        }
+        assert!(variants::<Reason>().count() > 50);
+    }
+
+    #[test]
+    fn group_is_a_problem_when_a_partner_s_sealer_is_down() {
+        let (mut snapshot, reports) = healthy();
+        let group = snapshot.manifests.groups.get_mut("group-1").unwrap();
+        let risk = condition("QuorumAtRisk", "True", "SealersDown", "down: node-4 of agency-c");
+        group.status.as_mut().unwrap().conditions.push(risk);
+        let subject = ObjectRef::Group(GroupName::new("group-1").unwrap());
+        let found = explain(&snapshot, &reports, &RelatedObjects::default(), &subject);
+        assert_eq!((found.verdict, found.state), (Verdict::Waits, Phase::AtRisk));
+        assert!(found.what.contains("node-4 of agency-c") && found.unblock.unwrap().contains("their agencies"));
     }
 
     #[test]

@@ -62,6 +62,11 @@ pub(crate) async fn run(target: &Target, args: &WhyArgs, output: Format) -> anyh
             output::line_to_stderr(&format!("no consortium, agency, group or node in {scope}"));
         }
         Format::Table if found.is_empty() && !is_current => {}
+        Format::Table if found.is_empty() && snapshot.iter().any(|it| !warnings::notes(&it.manifests).is_empty()) => {
+            output::text(&format!(
+                "{count} objects in {scope}: all ready, with the warnings above\n"
+            ))?;
+        }
         Format::Table if found.is_empty() => {
             output::text(&format!(
                 "{count} objects in {scope}: all ready and in sync, nothing waits\n"
@@ -88,6 +93,11 @@ pub(crate) async fn findings(client: &Client, snapshot: &NamespaceSnapshot, answ
             finding.mended_by(format!("kubectl althing why {} -n {}", one.object, one.namespace))
         });
     problems.collect()
+}
+
+/// The advice for a reason.
+pub(crate) fn remedy(reason: althing_operator::status::Reason) -> &'static str {
+    advice::advice(reason.as_str()).unblock
 }
 
 fn is_healthy(snapshot: &NamespaceSnapshot, subject: &Subject) -> bool {

@@ -1,6 +1,7 @@
 //! Which object is meant.
 
 use althing_crds::Kind;
+use althing_operator::concern::Concern;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::status::ObjectRef;
 use anyhow::bail;
@@ -8,6 +9,7 @@ use anyhow::bail;
 use crate::snapshot::NamespaceSnapshot;
 use crate::state::{ObjectState, state};
 use crate::target::Scope;
+use crate::warnings::concerns;
 
 /// One object of a namespace.
 pub(crate) type Subject = ObjectRef;
@@ -20,11 +22,15 @@ pub(crate) fn subjects(manifests: &NamespaceManifests) -> Vec<Subject> {
 /// `None` if the object does not exist.
 pub(crate) fn state_of(manifests: &NamespaceManifests, subject: &Subject) -> Option<ObjectState> {
     let it = manifests.get(subject)?;
-    Some(state(
-        it.metadata().generation,
-        it.observed_generation(),
-        it.conditions(),
-    ))
+    let found = state(it.metadata().generation, it.observed_generation(), it.conditions());
+    // An object may be usable and in sync, and still have a problem.
+    let worst = concerns(manifests, subject).into_iter().next();
+    Some(
+        match worst.filter(|(concern, _)| *concern == Concern::Problem && found.is_ready()) {
+            Some((_, condition)) => ObjectState::at_risk(condition),
+            None => found,
+        },
+    )
 }
 
 /// The objects meant by `KIND/NAME` or `NAME`, in every namespace that has one.

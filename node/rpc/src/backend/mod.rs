@@ -5,6 +5,7 @@
 //! and must answer within microseconds; the others are called on blocking threads, a bounded number at a time. Nothing
 //! here may panic; what cannot be answered is a [`BackendError`].
 
+mod bundles;
 mod call;
 mod chain;
 mod lifecycle;
@@ -13,6 +14,7 @@ mod simulation;
 mod status;
 mod trace;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use althing_types::permissions::Grantees;
@@ -21,6 +23,7 @@ use althing_types::{
 };
 use tokio::sync::broadcast;
 
+pub use bundles::{BundleExchange, SignedBundle};
 pub use call::{
     AccessListOutcome, AccountOverride, BlockOverrides, CallContext, CallFailure, CallOutcome, CallRequest, Cancel,
     EstimateOutcome, StateOverrides,
@@ -116,6 +119,10 @@ pub trait NodeBackend: Send + Sync {
     fn lifecycle(&self) -> Option<&dyn GroupLifecycle>;
     /// The exchange of messages between applications. Cheap.
     fn amop(&self) -> &Arc<crate::amop::Amop>;
+    /// Takes bundles from the operator, and returns those of peers whose digests it does not know.
+    fn exchange_bundles(&self, _given: Vec<SignedBundle>, _known: &BTreeSet<B256>) -> BundleExchange {
+        BundleExchange::default()
+    }
 }
 
 /// One group of the node. `height` is always that of a committed block; state questions mean the state after it.

@@ -3,6 +3,7 @@
 mod admission;
 mod backoff;
 mod backoff_key;
+mod bundles;
 mod claim;
 mod context;
 mod endpoints;

@@ -185,6 +185,7 @@ async fn answers(
     let pod = |node: &NodeName| Some((node.clone(), objects.get(&(Kind::Pod, names::pod(node)))?.uid.clone()));
     Some(PollResult {
         pods: reports.keys().filter_map(pod).collect(),
+        heard: super::bundles::exchange(client, manifests, objects, reports.keys().cloned().collect()).await,
         removals: client.removals(manifests, &reports).await,
         reports,
         chains,
@@ -369,7 +370,7 @@ impl<'a> NodeClient<'a> {
         Ok((tls, address))
     }
 
-    fn ok_or_log<T>(self, node: &NodeName, answer: Result<T, RequestError>) -> Option<T> {
+    pub(super) fn ok_or_log<T>(self, node: &NodeName, answer: Result<T, RequestError>) -> Option<T> {
         answer
             .inspect_err(|error| debug!(namespace = %self.namespace, %node, "no answer: {error}"))
             .ok()
@@ -377,7 +378,7 @@ impl<'a> NodeClient<'a> {
 }
 
 /// Runs the queries concurrently and collects the answers of those that succeed.
-async fn collect_concurrently<K: Ord, V>(
+pub(super) async fn collect_concurrently<K: Ord, V>(
     requests: impl Iterator<Item = impl Future<Output = Option<(K, V)>>>,
 ) -> BTreeMap<K, V> {
     stream::iter(requests.collect::<Vec<_>>())

@@ -79,7 +79,7 @@ impl Reconciliation<'_> {
                 let text = "the namespace is not reconciled: the accepted specs of invalid manifests exceed its budget. Correct the manifests that were changed last";
                 return Err(WriteError::OverBudget(text.to_owned()));
             }
-            // An earlier accepted spec is in force, and may refer to other keys and records.
+            // Facts from peers or an earlier accepted spec are in force, and may refer to other keys and records.
             // The old state is dropped first, because each holds a copy of the responses.
             let faults = std::mem::take(&mut state.observed.connection_faults);
             drop(state);

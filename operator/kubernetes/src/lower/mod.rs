@@ -17,6 +17,7 @@
 mod accepted;
 mod attestations;
 mod budget;
+mod bundles;
 mod certificate;
 mod config;
 mod context;
@@ -92,6 +93,7 @@ pub fn lower(
         .certificates()
         .chain(lowering.records())
         .chain(lowering.accepted())
+        .chain(lowering.bundles())
         .chain(genesis)
         .chain(groups)
         .chain(nodes.flat_map(|node| node_children(&node)))

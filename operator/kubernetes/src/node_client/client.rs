@@ -137,6 +137,15 @@ pub async fn fetch_removals(
     Ok(rpc::parse_removals(&answer)?)
 }
 
+/// Sends a request of [`althing_operator::travel::Exchange`].
+pub async fn exchange_bundles(
+    tls: Arc<ClientConfig>,
+    address: &RpcAddress,
+    request: &Value,
+) -> Result<althing_operator::travel::Answer, RequestError> {
+    post(tls, address, "/", request).await
+}
+
 /// Submits transactions to one node.
 pub async fn send(
     tls: Arc<ClientConfig>,

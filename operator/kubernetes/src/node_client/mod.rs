@@ -8,8 +8,8 @@ mod limits;
 mod reports;
 
 pub use client::{
-    AdminCredentials, RequestError, RpcAddress, TlsConfigCache, fetch_chain, fetch_removals, fetch_report, send,
-    tls_over,
+    AdminCredentials, RequestError, RpcAddress, TlsConfigCache, exchange_bundles, fetch_chain, fetch_removals,
+    fetch_report, send, tls_over,
 };
 pub use limits::GroupCounts;
 pub use reports::{PollRate, PollResult, ReportCache};

@@ -11,7 +11,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_operator::manifest::{NamespaceManifests, status};
-use althing_operator::name::{GroupName, NodeName};
+use althing_operator::name::{AgencyName, GroupName, NodeName};
 use althing_operator::plan::report::TlsReport;
 use althing_operator::plan::{Identity, KeyState, Observed, ObservedIdentity};
 use althing_operator::status::ObjectRef;
@@ -73,6 +73,8 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         genesis_room: None,
         orphaned_ledgers: BTreeSet::new(),
         accepted: accepted(input),
+        bundles: bundles(input.objects),
+        heard: input.poll.heard.clone(),
         problems: pods.troubles(),
         statuses: status::read_all(input.manifests),
         genesis,
@@ -132,6 +134,19 @@ fn genesis(objects: &NamespaceObjects) -> BTreeMap<GroupName, String> {
         let object = child(objects, ChildKind::ConfigMap, name)?;
         let document = object.pointer("/data")?.get(names::GENESIS_FILE)?.as_str()?;
         Some((group, document.to_owned()))
+    };
+    children(objects, ChildKind::ConfigMap).filter_map(record).collect()
+}
+
+/// The records of travelling bundles.
+pub(crate) fn bundles(objects: &NamespaceObjects) -> BTreeMap<AgencyName, String> {
+    let record = |name: &str| {
+        let agency = AgencyName::new(name.strip_prefix("agency.")?.strip_suffix(".bundle")?).ok()?;
+        let object = child(objects, ChildKind::ConfigMap, name)?;
+        Some((
+            agency,
+            object.pointer("/data")?.get(names::BUNDLE_FILE)?.as_str()?.to_owned(),
+        ))
     };
     children(objects, ChildKind::ConfigMap).filter_map(record).collect()
 }

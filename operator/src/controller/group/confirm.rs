@@ -37,7 +37,7 @@ pub(super) fn conflicting_hash(
         _ => None,
     };
     let fields = fields.map_or_else(
-        || "compare spec.genesis with theirs, field by field".to_owned(),
+        || "compare spec.genesis with theirs, field by field, or import the file of their bundle export --for, which names the fields".to_owned(),
         |fields| format!("differing fields: {fields}"),
     );
     let cause = if is_other_chain {
@@ -83,7 +83,7 @@ pub(super) fn unconfirmed(
         unsigned.join(", ")
     };
     let text = format!(
-        "the genesis of Group {} has hash {}; Node {external} is another agency's: take the bundle with the signed hash of {unsigned}, or compare the hash with them and pin it in spec.genesis.hash",
+        "the genesis of Group {} has hash {}; Node {external} is another agency's, whose nodes bring its signed hash once it has applied the same manifest. Without a connection, take the bundle with the signed hash of {unsigned}, or compare the hash with them and pin it in spec.genesis.hash",
         group.name, genesis.hash
     );
     Some(Obstacle::new(Reason::GenesisUnconfirmed, text))

@@ -14,6 +14,7 @@
 //!                                 store/{uri,ca.crt,client.pem} (0600)
 //!     processes/<node>.json       what was started: plan, pid, start time, boot
 //!     accepted.json               the specs that worked last
+//!     bundles.json                the newest travelling bundle of each agency
 //!     source                      the path of the manifests that `althing up` was given last
 //!     statuses.json               the statuses written last
 //! ```
@@ -150,6 +151,11 @@ impl Layout {
     /// The specs that worked last.
     pub fn accepted(&self, namespace: &Namespace) -> PathBuf {
         self.namespace(namespace).join("accepted.json")
+    }
+
+    /// The records of travelling bundles.
+    pub fn bundles(&self, namespace: &Namespace) -> PathBuf {
+        self.namespace(namespace).join("bundles.json")
     }
 
     /// The file with the path of the manifests that `althing up` was given last.

@@ -45,7 +45,7 @@ pub use view::{LocalNode, LocalView};
 use super::{Apply, Observe, Place, WriteStatus};
 use crate::governance::ChainView;
 use crate::manifest::Manifests;
-use crate::name::{GroupName, Namespace, NodeName};
+use crate::name::{AgencyName, GroupName, Namespace, NodeName};
 use crate::plan::report::NodeReport;
 use crate::plan::{NamespacePlan, Observed, Placement, Ports, Step};
 use crate::status::{ObjectRef, ObjectStatus};
@@ -111,6 +111,8 @@ pub struct LocalReports {
     pub chains: BTreeMap<GroupName, ChainView>,
     /// The status of each running node.
     pub nodes: BTreeMap<NodeName, NodeReport>,
+    /// The bundles that they hold beyond the stored ones.
+    pub heard: crate::travel::Heard,
 }
 
 /// The local edge. It holds the lock of its state directory.
@@ -224,9 +226,10 @@ impl Observe for LocalEdge {
 
     fn observe(&mut self, namespace: &Namespace) -> Result<Observed, LocalError> {
         self.reap_children();
-        let LocalReports { chains, nodes } = self.reports.get(namespace).cloned().unwrap_or_default();
+        let LocalReports { chains, nodes, heard } = self.reports.get(namespace).cloned().unwrap_or_default();
         Ok(Observed {
             chains,
+            heard,
             protocol_versions: nodes
                 .iter()
                 .map(|(node, report)| (node.clone(), report.protocol_version))
@@ -264,6 +267,13 @@ impl Apply for LocalEdge {
         }
         let pairs: Vec<_> = specs.iter().collect();
         durable::write_json(&self.layout().accepted(namespace), &pairs, Mode::Public)
+    }
+
+    fn keep_bundles(&mut self, namespace: &Namespace, records: BTreeMap<AgencyName, String>) -> Result<(), LocalError> {
+        if observe::bundles(self.layout(), namespace)? == records {
+            return Ok(());
+        }
+        durable::write_json(&self.layout().bundles(namespace), &records, Mode::Public)
     }
 }
 

@@ -34,6 +34,7 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
         files: files(layout, namespace)?,
         data: data(layout, namespace)?,
         processes,
+        bundles: bundles(layout, namespace)?,
         accepted: accepted(layout, namespace)?,
         statuses: durable::read_json(&layout.statuses(namespace))?.unwrap_or_default(),
         ..Observed::default()
@@ -44,6 +45,10 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
 pub(super) fn accepted(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<ObjectRef, String>, LocalError> {
     let pairs: Option<Vec<(ObjectRef, String)>> = durable::read_json(&layout.accepted(namespace))?;
     Ok(pairs.into_iter().flatten().collect())
+}
+
+pub(super) fn bundles(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<AgencyName, String>, LocalError> {
+    Ok(durable::read_json(&layout.bundles(namespace))?.unwrap_or_default())
 }
 
 /// The identity a folder is of; none when its name is no name.

@@ -1,5 +1,6 @@
 //! A read-only view of this machine's state. Takes no lock.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::layout::Layout;
@@ -114,6 +115,11 @@ impl LocalView {
             path: self.layout().key(namespace, &identity),
             why: error.to_string(),
         })
+    }
+
+    /// The records of travelling bundles ([`crate::travel::Record`]), as the last `up` left them.
+    pub fn bundles(&self, namespace: &Namespace) -> Result<BTreeMap<AgencyName, String>, LocalError> {
+        super::observe::bundles(self.layout(), namespace)
     }
 
     /// The statuses written last in a namespace.

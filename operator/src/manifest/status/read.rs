@@ -23,6 +23,7 @@ impl From<&ConsortiumStatus> for StatusFacts {
             fingerprint: status.fingerprint.clone(),
             trusted: status.trusted.clone(),
             revocations: status.revocations.clone(),
+            unknown_agencies: status.unknown_agencies.clone(),
             certificate_not_after: time(status.certificate_not_after.as_ref()),
             ..Self::default()
         }
@@ -40,6 +41,9 @@ impl From<&AgencyStatus> for StatusFacts {
             certificate_signing_request: status.certificate_signing_request.clone(),
             csr_fingerprint: status.csr_fingerprint.clone(),
             trust: status.trust.clone(),
+            bundle: status.bundle,
+            source: status.source,
+            asks: status.wishes.clone(),
             attestation: status.attestation.clone(),
             ..Self::default()
         }
@@ -80,6 +84,7 @@ impl From<&NodeStatus> for StatusFacts {
                 .filter_map(|name| GroupName::new(name.as_str()).ok())
                 .collect(),
             address: status.address.clone(),
+            source: status.source,
             store: status.store,
             blocked_by: status.blocked_by.clone(),
             certificate: status.certificate.clone(),

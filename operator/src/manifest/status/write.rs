@@ -42,6 +42,7 @@ impl From<&StatusFacts> for ConsortiumStatus {
             certificate: pem(facts.certificate.as_ref()),
             fingerprint: facts.fingerprint.clone(),
             revocations: facts.revocations.clone(),
+            unknown_agencies: facts.unknown_agencies.clone(),
             trusted: facts.trusted.iter().filter_map(|text| pem(Some(text))).collect(),
             certificate_not_after: not_after(facts),
             ..Self::default()
@@ -60,6 +61,9 @@ impl From<&StatusFacts> for AgencyStatus {
             governance_account: facts.governance_account.map(|account| account.to_string()),
             certificate_not_after: not_after(facts),
             trust: facts.trust.clone(),
+            bundle: facts.bundle,
+            source: facts.source,
+            wishes: facts.asks.clone(),
             attestation: facts.attestation.clone(),
             ..Self::default()
         }
@@ -96,6 +100,7 @@ impl From<&StatusFacts> for NodeStatus {
             groups: facts.groups.iter().take(GROUPS_MAX).map(ToString::to_string).collect(),
             certificate_not_after: not_after(facts),
             address: facts.address.clone(),
+            source: facts.source,
             store: facts.store,
             blocked_by: facts.blocked_by.clone(),
             certificate: pem(facts.certificate.as_ref()),

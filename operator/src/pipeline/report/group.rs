@@ -75,7 +75,7 @@ impl StatusContext<'_> {
                 facts.changes = vote_plan.changes.clone();
             }
             found.extend([
-                group_in_sync(group, snapshot, chain, vote_plan),
+                group_in_sync(group, snapshot, chain, vote_plan, self.halt(snapshot)),
                 self.quorum_at_risk(&object, snapshot),
             ]);
             facts.voted_out = self.voted_out(name, &facts);
@@ -109,6 +109,9 @@ impl StatusContext<'_> {
             snapshot.sealers.len(),
             snapshot.fault_model.faults_tolerated(snapshot.sealers.len()),
         );
+        if is_not_run(snapshot) {
+            return not_run(ConditionType::QuorumAtRisk);
+        }
         let up = up(snapshot);
         if self.ctx.observed.queries_nodes && up < snapshot.quorum() && !self.had_quorum(object) {
             let text = format!("no quorum has been observed yet: {up} of {count} sealers are live");
@@ -121,7 +124,17 @@ impl StatusContext<'_> {
         }
         let overloaded_machine = self.overloaded_machine(snapshot, tolerated);
         let overloaded_store = self.overloaded_store(snapshot, tolerated);
-        let (truth, reason) = if up <= snapshot.quorum() {
+        let (truth, reason) = if up < count {
+            let is_at_risk = up <= snapshot.quorum();
+            (
+                if is_at_risk {
+                    ConditionStatus::True
+                } else {
+                    ConditionStatus::False
+                },
+                Reason::SealersDown,
+            )
+        } else if up <= snapshot.quorum() {
             (ConditionStatus::True, Reason::NoFaultTolerated)
         } else if overloaded_machine.is_some() {
             (ConditionStatus::False, Reason::SealersShareMachine)
@@ -199,6 +212,21 @@ impl StatusContext<'_> {
         on_machines.into_iter().find(is_overloaded)
     }
 
+    /// The first own member on which the group has halted, as for a corrupt ledger. No waiting for peers brings it back.
+    fn halt(&self, snapshot: &GroupSnapshot) -> Option<Obstacle> {
+        let mut members = snapshot
+            .members
+            .iter()
+            .filter(|node| self.store_obstacle(node).is_none());
+        members.find_map(|node| {
+            let why = self.current_report(node)?.groups.get(&snapshot.id)?.halted.as_deref()?;
+            Some(Obstacle::new(
+                Reason::Halted,
+                format!("not in sync: {node}, on which the group has halted: {why}"),
+            ))
+        })
+    }
+
     /// The advice for a group without a quorum. A new sealer that answers is not live before it has met a quorum.
     fn remedy(&self, snapshot: &GroupSnapshot) -> String {
         let answer = |sealer: &Sealer| {
@@ -274,7 +302,8 @@ impl StatusContext<'_> {
             (Progress::Ready, None) => match snapshot.and_then(|snapshot| snapshot.non_participants.as_ref()) {
                 Some(non_participants) if self.ctx.observed.queries_nodes => {
                     let text = format!("no own node takes part in it: {}", non_participants.why);
-                    Progress::Reconciling(Obstacle::new(Reason::NotInSync, text))
+                    let halt = snapshot.and_then(|snapshot| self.halt(snapshot));
+                    Progress::Reconciling(halt.unwrap_or_else(|| Obstacle::new(Reason::NotInSync, text)))
                 }
                 _ => snapshot
                     .and_then(|snapshot| self.standstill(snapshot))
@@ -283,6 +312,16 @@ impl StatusContext<'_> {
             (progress, _) => progress,
         }
     }
+}
+
+/// Whether the group is only declared here. Its sealers then are those of the genesis or of an old status, and none is seen.
+fn is_not_run(snapshot: &GroupSnapshot) -> bool {
+    snapshot.members.is_empty() && !snapshot.is_reported && snapshot.non_participants.is_none()
+}
+
+fn not_run(kind: ConditionType) -> ConditionUpdate {
+    let text = "no own node runs the group, so its state is not known here; a node that is a member needs its entry in spec.agreed.members";
+    ConditionUpdate::new(kind, ConditionStatus::Unknown, Reason::NotRunHere, text)
 }
 
 fn well_known_key(group: &GroupFacts) -> Option<ConditionUpdate> {
@@ -383,10 +422,16 @@ fn group_in_sync(
     snapshot: &GroupSnapshot,
     chain: Option<&ChainView>,
     vote_plan: Option<&VotePlan>,
+    halt: Option<Obstacle>,
 ) -> ConditionUpdate {
     let in_sync = |truth, reason, text: String| ConditionUpdate::new(ConditionType::InSync, truth, reason, text);
     // A missing recovery goes before the sealers that are not in sync, because it may be the cause.
-    if let Some(difference) = group.difference.clone().or_else(|| missing_recovery(group, chain?)) {
+    if let Some(difference) = group
+        .difference
+        .clone()
+        .or_else(|| missing_recovery(group, chain?))
+        .or(halt)
+    {
         return in_sync(ConditionStatus::False, difference.reason, difference.message);
     }
     let own = snapshot
@@ -412,6 +457,9 @@ fn group_in_sync(
     let differences: Vec<_> = differences.map(String::as_str).collect();
     if !differences.is_empty() {
         return in_sync(ConditionStatus::False, Reason::ChainDiffers, differences.join("; "));
+    }
+    if vote_plan.is_none() && is_not_run(snapshot) {
+        return not_run(ConditionType::InSync);
     }
     if vote_plan.is_none() && !group.entries.is_empty() {
         let text = "no own node that is in sync has reported the chain's state yet".to_owned();

@@ -4,6 +4,7 @@ mod alarms;
 mod group;
 mod node;
 mod store;
+pub(super) mod travel;
 mod voted_out;
 
 use std::collections::BTreeMap;

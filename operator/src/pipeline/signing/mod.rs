@@ -1,6 +1,7 @@
 //! Attestations for other namespaces. Local agencies sign their own facts, their nodes, the genesis of their groups and their requests to
 //! those groups. The chain key signs the revocation list.
 
+mod bundle;
 mod trust;
 mod wishes;
 
@@ -21,6 +22,7 @@ use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::pipeline::outcomes::Outcomes;
 use crate::plan::{Identity, ProcessState};
 use crate::status::ObjectRef;
+use crate::travel::{Contents, SignedBundle};
 
 /// The attestations that are up to date; pending ones are absent.
 #[derive(Debug, Default)]
@@ -31,6 +33,10 @@ pub(crate) struct Signatures {
     pub(crate) groups: BTreeMap<GroupName, BTreeMap<AgencyName, Attestation>>,
     /// The requests of local agencies without a seat.
     pub(crate) wishes: BTreeMap<GroupName, BTreeMap<AgencyName, SignedWishes>>,
+    /// The travelling bundles of own agencies.
+    pub(crate) bundles: BTreeMap<AgencyName, SignedBundle>,
+    /// The reason why an own agency's bundle cannot travel.
+    pub(crate) untravelled: BTreeMap<AgencyName, String>,
     /// Where others dial own nodes.
     pub(crate) addresses: BTreeMap<NodeName, String>,
     /// The registrar's lists, as other namespaces take them.
@@ -63,11 +69,17 @@ fn advertised_address(ctx: &Context<'_>, node: &NodeName, spec: &OwnNodeSpec) ->
 
 impl Outcomes {
     /// Orders the signatures that are missing, and keeps those that are there.
-    pub(crate) fn sign(&self, ctx: &Context<'_>, orders: &mut Orders) -> Signatures {
+    pub(crate) fn sign(
+        &self,
+        ctx: &Context<'_>,
+        echoes: &[(SignedBundle, Contents)],
+        orders: &mut Orders,
+    ) -> Signatures {
         let mut signed = Signatures::default();
         let own = self.agencies.values().flatten().filter(|agency| agency.is_own);
         for agency in own {
             let mut signing = signing_of(ctx, Identity::AgencyCa(agency.name.clone()));
+            bundle::continue_after(&agency.name, echoes, &mut signing);
             sign_agency(ctx, agency, &mut signing, &mut signed);
             for node in self.nodes.values().flatten().filter(|node| node.agency == agency.name) {
                 if let Some(own) = &node.own {
@@ -85,6 +97,7 @@ impl Outcomes {
                 let chain = chain.map(|(_, chain)| &chain.view.governance);
                 wishes::sign(ctx, agency, group, chain, &mut signing, &mut signed);
             }
+            bundle::sign(ctx, self, agency, &mut signing, &mut signed);
             orders.attestations.extend(signing.order());
         }
         for chain in self.chains.values().flatten() {

@@ -1,0 +1,207 @@
+//! The bundles that a node holds, and their way to its peers.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use alloy_primitives::B512;
+use althing_crypto::Suite;
+use althing_types::{B256, Bytes, NodeId};
+
+use super::wire::{AGENCIES_MAX, BUNDLE_BYTES_MAX, Bundle, Listed, Message};
+
+/// How often [`Relay::tick`] is due. In each, the peers of one agency are sent one bundle together.
+pub const TICK_MS: u64 = 200;
+/// The list is sent again after this long, which repairs every loss.
+pub(super) const REPEAT_MS: u64 = 10_000;
+/// The bundles from the peers of one agency that are verified in one tick. The others come again.
+pub(super) const CHECKS_MAX: usize = 4;
+/// An agency that signs without end gets this rate on each connection, and a bundle a second at most.
+const BYTES_PER_MS: u64 = 4;
+const PAUSE_MIN_MS: u64 = 1_000;
+
+/// The hash of the key that vouches for a peer; `None` for all peers right under the chain certificate.
+pub type PeerAgency = Option<[u8; 32]>;
+
+/// The node's trust.
+pub trait Certifier {
+    fn suite(&self) -> &dyn Suite;
+    /// The key of an agency certificate in PEM that holds now, or the reason why it is none.
+    fn agency_key(&self, certificate: &str) -> Result<NodeId, String>;
+}
+
+/// The reasons for which a message changes nothing.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Refusal {
+    #[error("the message is neither a bundle nor a list of bundles: {0}")]
+    Malformed(String),
+    #[error("the bundle has {0} bytes; at most {BUNDLE_BYTES_MAX} are accepted")]
+    Huge(usize),
+    #[error("the bundle's certificate is not that of an agency of this consortium: {0}")]
+    Stranger(String),
+    #[error("the bundle is not signed by the key of its certificate")]
+    Forged,
+    #[error("the bundle has number {found}, and this node holds a newer one with number {held}")]
+    Old { found: u64, held: u64 },
+    #[error("this node holds the bundles of {AGENCIES_MAX} agencies already")]
+    Full,
+}
+
+#[derive(Debug)]
+struct Held {
+    listed: Listed,
+    bundle: Bundle,
+    /// The count of changes when it came.
+    arrival: u64,
+}
+
+#[derive(Debug, Default)]
+struct Peer {
+    agency: PeerAgency,
+    /// By its last list, and what it was sent since. Nothing is sent before its first list.
+    has: Option<BTreeMap<B512, (u64, B256)>>,
+    /// The count of changes and the time at which it was sent our list.
+    told: Option<(u64, u64)>,
+    /// The earliest time for the next bundle of each agency.
+    next_ms: BTreeMap<B512, u64>,
+    served_ms: u64,
+}
+
+/// The state machine.
+#[derive(Debug, Default)]
+pub struct Relay {
+    held: BTreeMap<B512, Held>,
+    changes: u64,
+    peers: BTreeMap<NodeId, Peer>,
+    /// The verifications of this tick.
+    checks: BTreeMap<PeerAgency, usize>,
+}
+
+impl Relay {
+    /// The bundles with their digests, the one that came first in front: an agency that keeps signing goes last.
+    pub fn held(&self) -> Vec<(B256, &Bundle)> {
+        let mut all: Vec<_> = self.held.values().collect();
+        all.sort_by_key(|held| held.arrival);
+        all.iter().map(|held| (held.listed.digest, &held.bundle)).collect()
+    }
+
+    /// Keeps a bundle if it is the newest of its agency.
+    pub fn take(&mut self, bundle: Bundle, certifier: &impl Certifier) -> Result<(), Refusal> {
+        if bundle.bytes() > BUNDLE_BYTES_MAX {
+            return Err(Refusal::Huge(bundle.bytes()));
+        }
+        let key = certifier.agency_key(&bundle.certificate).map_err(Refusal::Stranger)?;
+        let suite = certifier.suite();
+        let hash = suite.hash_fn()(&bundle.signed());
+        let verified = suite.verify_node(key.as_bytes(), &hash, bundle.signature.as_slice());
+        verified.map_err(|_| Refusal::Forged)?;
+        let listed = Listed {
+            key: B512::new(*key.as_bytes()),
+            sequence: bundle.sequence,
+            digest: bundle.digest(),
+        };
+        match self.held.get(&listed.key).map(|held| held.listed) {
+            Some(held) if held == listed => return Ok(()),
+            Some(held) if held.version() > listed.version() => {
+                let (found, held) = (listed.sequence, held.sequence);
+                return Err(Refusal::Old { found, held });
+            }
+            None if self.held.len() >= AGENCIES_MAX => return Err(Refusal::Full),
+            _ => {}
+        }
+        self.changes += 1;
+        let arrival = self.changes;
+        self.held.insert(
+            listed.key,
+            Held {
+                listed,
+                bundle,
+                arrival,
+            },
+        );
+        Ok(())
+    }
+
+    /// A peer is connected, or connected anew. Its list may have come before this event.
+    pub fn peer_up(&mut self, peer: NodeId, agency: PeerAgency) {
+        let known = self.peers.entry(peer).or_default();
+        (known.agency, known.told) = (agency, None);
+    }
+
+    /// Forgets the peers that are gone.
+    pub fn retain_peers(&mut self, is_connected: impl Fn(&NodeId) -> bool) {
+        self.peers.retain(|peer, _| is_connected(peer));
+    }
+
+    /// A message of an authenticated peer.
+    pub fn receive(
+        &mut self,
+        (peer, agency): (NodeId, PeerAgency),
+        bytes: &[u8],
+        certifier: &impl Certifier,
+    ) -> Result<(), Refusal> {
+        match Message::decode(bytes)? {
+            Message::List(list) => {
+                let known = self.peers.entry(peer).or_default();
+                known.agency = agency;
+                known.has = Some(list.iter().map(|it| (it.key, it.version())).collect());
+                Ok(())
+            }
+            // Several peers send the same news.
+            Message::Bundle(bundle) if self.held.values().any(|held| held.bundle == bundle) => Ok(()),
+            Message::Bundle(bundle) => {
+                let checks = self.checks.entry(agency).or_default();
+                if *checks >= CHECKS_MAX {
+                    return Ok(());
+                }
+                *checks += 1;
+                self.take(bundle, certifier)
+            }
+        }
+    }
+
+    /// The messages that are due. One that the network drops needs no care.
+    pub fn tick(&mut self, now_ms: u64) -> Vec<(NodeId, Bytes)> {
+        self.checks.clear();
+        let (mut messages, mut list, mut served) = (vec![], None, BTreeSet::new());
+        let mut peers: Vec<_> = self.peers.iter_mut().collect();
+        peers.sort_by_key(|(_, peer)| peer.served_ms);
+        for (id, peer) in peers {
+            let is_told = |(changes, at_ms): (u64, u64)| changes == self.changes && now_ms < at_ms + REPEAT_MS;
+            // A node that no operator has given a bundle sends one empty list, and is silent afterwards.
+            if !peer
+                .told
+                .is_some_and(|told| is_told(told) || self.held.is_empty() && !peer.has_any())
+            {
+                peer.told = Some((self.changes, now_ms));
+                let make = || Message::List(self.held.values().map(|held| held.listed).collect()).encode();
+                messages.push((*id, list.get_or_insert_with(make).clone()));
+            }
+            if !served.contains(&peer.agency)
+                && let Some(held) = peer.take_turn(&self.held, now_ms)
+            {
+                served.insert(peer.agency);
+                messages.push((*id, Message::Bundle(held.bundle.clone()).encode()));
+            }
+        }
+        messages
+    }
+}
+
+impl Peer {
+    fn has_any(&self) -> bool {
+        self.has.as_ref().is_some_and(|has| !has.is_empty())
+    }
+
+    /// The bundle that it lacks and has waited for longest, which then counts as sent.
+    fn take_turn<'a>(&mut self, held: &'a BTreeMap<B512, Held>, now_ms: u64) -> Option<&'a Held> {
+        let has = self.has.as_mut()?;
+        let next_ms = |held: &Held| self.next_ms.get(&held.listed.key).copied().unwrap_or_default();
+        let lacks = |held: &Held| has.get(&held.listed.key).is_none_or(|it| *it < held.listed.version());
+        let due = held.values().filter(|held| lacks(held) && next_ms(held) <= now_ms);
+        let chosen = due.min_by_key(|held| next_ms(held))?;
+        has.insert(chosen.listed.key, chosen.listed.version());
+        let pause_ms = (chosen.bundle.bytes() as u64 / BYTES_PER_MS).max(PAUSE_MIN_MS);
+        self.next_ms.insert(chosen.listed.key, now_ms + pause_ms);
+        self.served_ms = now_ms;
+        Some(chosen)
+    }
+}

@@ -1,0 +1,146 @@
+//! Connects the relay of bundles to the network, the clock and the operator's calls.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use althing_crypto::Suite;
+use althing_network::{Inbound, NetworkEvent, NetworkHandle};
+use althing_replication::bundles::{Bundle, Certifier, Refusal, Relay, TICK_MS};
+use althing_rpc::backend::{BundleExchange, SignedBundle};
+use althing_types::{B256, NodeId};
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+use tokio::sync::broadcast::error::RecvError;
+use tokio::time::MissedTickBehavior;
+use tokio_util::sync::CancellationToken;
+use tracing::{info, warn};
+
+/// An answer to the operator takes no further bundle from this size on.
+const ANSWER_BYTES: usize = 128 << 10;
+
+/// The bundles of this node. They are in memory only: operator and peers hand them over again after a restart.
+#[derive(Debug)]
+pub struct Bundles {
+    relay: Mutex<Relay>,
+    network: NetworkHandle,
+    suite: Arc<dyn Suite>,
+}
+
+impl Certifier for Bundles {
+    fn suite(&self) -> &dyn Suite {
+        self.suite.as_ref()
+    }
+
+    fn agency_key(&self, certificate: &str) -> Result<NodeId, String> {
+        self.network.verify_agency(certificate)
+    }
+}
+
+impl Bundles {
+    /// Also returns the task that feeds it, which belongs on the clients' threads: peers choose how much work it has.
+    pub(crate) fn connect(
+        network: &NetworkHandle,
+        suite: Arc<dyn Suite>,
+        stop: CancellationToken,
+    ) -> (Arc<Self>, impl Future<Output = ()> + Send + use<>) {
+        let bundles = Arc::new(Self {
+            relay: Mutex::default(),
+            network: network.clone(),
+            suite,
+        });
+        (Arc::clone(&bundles), bundles.feed(stop))
+    }
+
+    /// Takes the operator's bundles, and returns those that it does not know.
+    pub(crate) fn exchange(&self, given: Vec<SignedBundle>, known: &BTreeSet<B256>) -> BundleExchange {
+        let refused = given.into_iter().filter_map(|it| {
+            let bundle = Bundle {
+                certificate: String::from_utf8_lossy(&it.certificate).into_owned(),
+                sequence: it.sequence,
+                body: String::from_utf8_lossy(&it.body).into_owned(),
+                signature: it.signature,
+            };
+            self.relay.lock().take(bundle, self).err()
+        });
+        let refusals = refused.map(|refusal| refusal.to_string()).collect();
+        let relay = self.relay.lock();
+        let (held, mut bytes) = (relay.held(), 0);
+        let unknown = held.iter().filter(|(digest, _)| !known.contains(digest));
+        let fitting = unknown.take_while(|(_, it)| {
+            let before = bytes;
+            bytes += it.bytes();
+            before < ANSWER_BYTES
+        });
+        let bundles = fitting.map(|(_, it)| SignedBundle {
+            certificate: it.certificate.clone().into_bytes().into(),
+            sequence: it.sequence,
+            body: it.body.clone().into_bytes().into(),
+            signature: it.signature,
+        });
+        BundleExchange {
+            bundles: bundles.collect(),
+            held: held.iter().map(|(digest, _)| *digest).collect(),
+            refusals,
+        }
+    }
+
+    async fn feed(self: Arc<Self>, stop: CancellationToken) {
+        let arrived = Arc::new(Notify::new());
+        let waker = Arc::clone(&arrived);
+        let inbox = self.network.register_bundles(move || waker.notify_one());
+        let mut events = self.network.events();
+        let mut ticks = tokio::time::interval(Duration::from_millis(TICK_MS));
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let started = Instant::now();
+        let all_up = || self.network.peers().iter().for_each(|peer| self.peer_up(peer.node_id));
+        all_up();
+        loop {
+            tokio::select! {
+                () = stop.cancelled() => return,
+                _ = ticks.tick() => self.tick(started.elapsed()),
+                // One message at a time, so that a flood holds up neither the timer nor the clients on this thread.
+                () = arrived.notified() => if inbox.serve(|frame| self.receive(&frame)) {
+                    arrived.notify_one();
+                    tokio::task::yield_now().await;
+                },
+                event = events.recv() => match event {
+                    Ok(NetworkEvent::PeerUp { node_id, .. }) => self.peer_up(node_id),
+                    Ok(_) => {}
+                    Err(RecvError::Lagged(_)) => all_up(),
+                    Err(RecvError::Closed) => return,
+                },
+            }
+        }
+    }
+
+    fn peer_up(&self, peer: NodeId) {
+        if let Some(identity) = self.network.identity_of(&peer) {
+            self.relay.lock().peer_up(peer, identity.agency_key);
+        }
+    }
+
+    fn tick(&self, now: Duration) {
+        let mut relay = self.relay.lock();
+        relay.retain_peers(|peer| self.network.identity_of(peer).is_some());
+        for (peer, message) in relay.tick(now.as_millis() as u64) {
+            // The next list repairs a loss.
+            let _ = self.network.send_bundles(&peer, message.0);
+        }
+    }
+
+    /// No refusal cuts the peer off: an honest one may trust another chain certificate, or have another clock.
+    fn receive(&self, frame: &Inbound) {
+        let Some(identity) = self.network.identity_of(&frame.peer) else {
+            return;
+        };
+        let sender = (frame.peer, identity.agency_key);
+        let received = self.relay.lock().receive(sender, &frame.payload, self);
+        let (peer, agency) = (frame.peer.short(), identity.agency);
+        match received {
+            Ok(()) => {}
+            Err(old @ Refusal::Old { .. }) => info!(event = "bundle_refused", peer, agency, "{old}"),
+            Err(refusal) => warn!(event = "bundle_refused", peer, agency, "{refusal}"),
+        }
+    }
+}

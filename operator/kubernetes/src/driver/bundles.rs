@@ -1,0 +1,33 @@
+//! The part of a poll that hands nodes the stored bundles, and fetches those that peers have sent.
+
+use althing_operator::manifest::NamespaceManifests;
+use althing_operator::name::NodeName;
+use althing_operator::travel::{Exchange, Heard};
+
+use super::polling::{NodeClient, collect_concurrently};
+use crate::cache::NamespaceObjects;
+use crate::node_client::exchange_bundles;
+use crate::observe::bundles;
+
+/// `nodes` are those that have just answered, so that a silent one costs no second timeout.
+pub(super) async fn exchange(
+    client: NodeClient<'_>,
+    manifests: &NamespaceManifests,
+    objects: &NamespaceObjects,
+    nodes: Vec<NodeName>,
+) -> Heard {
+    let before = client.context.reports.of(client.namespace).heard.clone();
+    let Some(exchange) = &Exchange::new(manifests, &bundles(objects), &before) else {
+        return Heard::new();
+    };
+    let ask = &exchange.ask();
+    let requests = nodes.into_iter().map(|node| async move {
+        let (tls, address) = client.ok_or_log(&node, client.resolve(&node).await)?;
+        let answer = client.ok_or_log(&node, exchange_bundles(tls.clone(), address, ask).await)?;
+        if let Some(request) = exchange.hand_over(&node, &answer) {
+            client.ok_or_log(&node, exchange_bundles(tls, address, &request).await);
+        }
+        Some((node, answer))
+    });
+    exchange.heard(collect_concurrently(requests).await.into_values().collect())
+}

@@ -1,0 +1,198 @@
+//! The bundle that an own agency hands to its nodes. Only a consortium with an external agency has one.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use alloy_primitives::B512;
+use althing_crds::v1alpha1::{Attestation, ExternalAgency, ExternalNode, Group, SignedGenesis};
+
+use super::Signatures;
+use crate::controller::Context;
+use crate::controller::agency::AgencyFacts;
+use crate::controller::attestation::{AttestationPlanner, Statement};
+use crate::name::{AgencyName, GroupName};
+use crate::pipeline::outcomes::Outcomes;
+use crate::plan::Identity;
+use crate::status::ObjectRef;
+use crate::travel::{BUNDLE_BYTES_MAX, Contents, SignedBundle};
+
+/// The bound of the schema on genesis hashes and on wishes.
+const GROUPS_MAX: usize = 64;
+
+fn object(agency: &AgencyName) -> String {
+    format!("Bundle/{agency}")
+}
+
+/// Partners have accepted the numbers in a bundle that came back, and a restored record may be behind them.
+pub(super) fn continue_after(
+    agency: &AgencyName,
+    echoes: &[(SignedBundle, Contents)],
+    signing: &mut AttestationPlanner,
+) {
+    for (bundle, contents) in echoes.iter().filter(|(_, it)| it.agency == *agency) {
+        let whole = Attestation {
+            sequence: i64::try_from(bundle.sequence).unwrap_or(i64::MAX),
+            signature: alloy_primitives::hex::encode(bundle.signature),
+        };
+        let facts = &contents.facts;
+        let nodes = contents
+            .nodes
+            .iter()
+            .filter_map(|(name, it)| Some((format!("Node/{name}"), it.attestation.as_ref()?)));
+        let genesis = facts
+            .genesis
+            .iter()
+            .map(|it| (format!("Group/{}", it.group), &it.attestation));
+        let wishes = facts
+            .wishes
+            .iter()
+            .map(|it| (format!("Wishes/{}", it.group), &it.attestation));
+        let own = facts.attestation.iter().map(|it| (format!("Agency/{agency}"), it));
+        for (object, attestation) in own
+            .chain(nodes)
+            .chain(genesis)
+            .chain(wishes)
+            .chain([(object(agency), &whole)])
+        {
+            signing.continue_after(object, attestation);
+        }
+    }
+}
+
+/// Signs last, and only when all its parts are signed: each change then makes one bundle.
+pub(super) fn sign(
+    ctx: &Context<'_>,
+    outcomes: &Outcomes,
+    agency: &AgencyFacts,
+    signing: &mut AttestationPlanner,
+    signed: &mut Signatures,
+) -> Option<()> {
+    let mut agencies = ctx.manifests.agencies.values();
+    agencies.find(|it| it.spec.external.is_some() && it.spec.consortium == agency.consortium.as_str())?;
+    if !signing.is_complete() {
+        return None;
+    }
+    let last = signing.last(&object(&agency.name));
+    let mut bundle = SignedBundle {
+        certificate: agency.certificate.pem.clone(),
+        sequence: last.map_or(0, |it| it.sequence.max(0).unsigned_abs()),
+        body: serde_json::to_string(&contents(ctx, outcomes, agency, signing, signed)?).ok()?,
+        signature: B512::ZERO,
+    };
+    if bundle.bytes() > BUNDLE_BYTES_MAX {
+        let why = format!(
+            "its bundle has {} bytes, and nodes pass on {BUNDLE_BYTES_MAX} at most; send partners the file of bundle export",
+            bundle.bytes()
+        );
+        signed.untravelled.insert(agency.name.clone(), why);
+        return None;
+    }
+    if last.is_none_or(|it| it.facts != bundle.digest()) {
+        bundle.sequence += 1;
+    }
+    let sequence = i64::try_from(bundle.sequence).ok()?;
+    bundle.signature = signing
+        .sign(object(&agency.name), sequence, bundle.signed())?
+        .parse()
+        .ok()?;
+    signed.bundles.insert(agency.name.clone(), bundle);
+    Some(())
+}
+
+fn contents(
+    ctx: &Context<'_>,
+    outcomes: &Outcomes,
+    agency: &AgencyFacts,
+    signing: &AttestationPlanner,
+    signed: &Signatures,
+) -> Option<Contents> {
+    let name = &agency.name;
+    let (attestation, trust) = signed.agencies.get(name)?.clone();
+    let nodes = outcomes.nodes.values().flatten().filter(|node| node.agency == *name);
+    let nodes = nodes.filter_map(|node| {
+        let external = ExternalNode {
+            node_id: Some(node.node_id.to_string()),
+            address: signed.addresses.get(&node.name).cloned(),
+            certificate: Some(node.own.as_ref()?.certificate.pem.clone()),
+            attestation: Some(signed.nodes.get(&node.name)?.clone()),
+        };
+        Some((node.name.clone(), external))
+    });
+    let mut shared: Vec<_> = ctx
+        .manifests
+        .groups
+        .iter()
+        .filter(|(_, it)| is_shared(ctx, it))
+        .collect();
+    shared.sort_by_key(|(_, it)| Reverse(it.spec.group_id));
+    let genesis = shared
+        .iter()
+        .filter_map(|(group, _)| signed_genesis(ctx, outcomes, group, signing));
+    let wishes = signed
+        .wishes
+        .values()
+        .filter_map(|of_group| of_group.get(name).cloned());
+    let facts = ExternalAgency {
+        certificate: Some(agency.certificate.pem.clone()),
+        certificate_signing_request: ctx.identity(&Identity::AgencyCa(name.clone()))?.request.clone(),
+        governance_account: Some(agency.governance_account.to_string()),
+        trust,
+        attestation: Some(attestation),
+        genesis: genesis.take(GROUPS_MAX).collect(),
+        wishes: wishes.take(GROUPS_MAX).collect(),
+    };
+    Some(Contents {
+        consortium: agency.consortium.clone(),
+        agency: name.clone(),
+        facts,
+        nodes: nodes.collect(),
+        issued: issued(ctx, outcomes, agency),
+    })
+}
+
+/// Whether a group names an external object. Of other groups not even the name leaves the namespace.
+fn is_shared(ctx: &Context<'_>, group: &Group) -> bool {
+    let (genesis, agreed) = (&group.spec.genesis, group.spec.agreed.iter());
+    let members = agreed.clone().flat_map(|it| &it.members).map(|it| &it.node);
+    let seats = genesis.committee.iter().flat_map(|it| &it.seats).map(|it| &it.agency);
+    let mut seats = seats.chain(agreed.flat_map(|it| &it.committee).map(|it| &it.agency));
+    let (nodes, agencies) = (&ctx.manifests.nodes, &ctx.manifests.agencies);
+    let mut members = genesis.sealers.iter().chain(members);
+    members.any(|it| nodes.get(it.as_str()).is_some_and(|it| it.spec.external.is_some()))
+        || seats.any(|it| agencies.get(it.as_str()).is_some_and(|it| it.spec.external.is_some()))
+}
+
+/// A Group that a partner's other hash has stalled keeps its own in the bundle. Else both sides would release each other, sign again, and
+/// stall again without end.
+fn signed_genesis(
+    ctx: &Context<'_>,
+    outcomes: &Outcomes,
+    group: &GroupName,
+    signing: &AttestationPlanner,
+) -> Option<SignedGenesis> {
+    let hash = match outcomes.groups.get(group)? {
+        Ok(known) => known.genesis.hash,
+        Err(_) => ctx.facts(&ObjectRef::Group(group.clone()))?.genesis_hash?,
+    };
+    let hash = hash.to_string();
+    let statement = Statement::genesis(group.as_str(), &hash);
+    let record = signing
+        .last(&statement.object())
+        .filter(|it| it.facts == statement.fingerprint())?;
+    Some(SignedGenesis {
+        group: group.to_string(),
+        attestation: record.attestation(),
+        document: None,
+        hash,
+    })
+}
+
+/// The certificates that this namespace's chain key has issued to external agencies.
+fn issued(ctx: &Context<'_>, outcomes: &Outcomes, own: &AgencyFacts) -> BTreeMap<AgencyName, String> {
+    let partners = outcomes.agencies.values().flatten();
+    let partners = partners.filter(|it| !it.is_own && it.consortium == own.consortium);
+    let certificate = |it: &AgencyFacts| ctx.identity(&Identity::AgencyCa(it.name.clone()))?.certificate.clone();
+    partners
+        .filter_map(|it| Some((it.name.clone(), certificate(it)?)))
+        .collect()
+}

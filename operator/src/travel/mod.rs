@@ -1,0 +1,16 @@
+//! Bundles as they travel between nodes, and as an edge stores them (spec/governance.md 3, ADR 0090). `pipeline/travel` decides about them.
+//!
+//! ```text
+//! own facts ─▶ SignedBundle ─▶ Record ──Exchange──▶ own nodes ◀─▶ other agencies' nodes
+//!                                ▲ ▼                    │
+//!                  admit ◀───────│──────── Heard ◀──────┘
+//!                                └─▶ overlay: the newer of manifest and record is in force
+//! ```
+
+mod bundle;
+mod exchange;
+mod record;
+
+pub use bundle::{BUNDLE_BYTES_MAX, Contents, SignedBundle};
+pub use exchange::{Answer, Exchange, Heard};
+pub use record::{Record, manifests_of};

@@ -1,0 +1,336 @@
+//! spec/governance.md 3: bundles that travel between the registrar A and agency B, each in a namespace of its own.
+
+use std::sync::Arc;
+
+use alloy_primitives::B512;
+use althing_crds::v1alpha1::FactSource;
+use althing_operator::manifest::{Manifests, SourceFile};
+use althing_operator::name::AgencyName;
+use althing_operator::pki::signature;
+use althing_operator::plan::{Identity, NamespacePlan};
+use althing_operator::status::{ConditionStatus, ConditionType, ObjectStatus, Reason};
+use althing_operator::travel::{BUNDLE_BYTES_MAX, Record, SignedBundle, manifests_of};
+use jiff::{SignedDuration, Timestamp};
+use serde_json::{Value, json};
+
+use crate::support::{EDITION, MemoryEdge, manifests, now};
+
+/// One company. Its documents are in the namespace `default`.
+struct Home {
+    edge: MemoryEdge,
+    documents: Vec<Value>,
+    now: Timestamp,
+}
+
+impl Home {
+    fn new(draws: u64) -> Self {
+        let edge = MemoryEdge {
+            draws,
+            ..MemoryEdge::default()
+        };
+        Self {
+            edge,
+            documents: vec![],
+            now: now(),
+        }
+    }
+
+    fn put(&mut self, kind: &str, name: &str, spec: Value) {
+        self.documents
+            .retain(|it| it["kind"] != kind || it["metadata"]["name"] != name);
+        self.documents.push(
+            json!({"apiVersion": "althing.dev/v1alpha1", "kind": kind, "metadata": {"name": name}, "spec": spec}),
+        );
+    }
+
+    fn manifests(&self) -> Manifests {
+        let texts: Vec<_> = self.documents.iter().map(Value::to_string).collect();
+        manifests(&[SourceFile {
+            name: "home".into(),
+            text: texts.join("\n---\n"),
+        }])
+    }
+
+    /// Twice, because a record is in force from the next plan on.
+    fn settle(&mut self) -> NamespacePlan {
+        let all = self.manifests();
+        self.edge.converge(&all, "default", self.now);
+        self.edge.converge(&all, "default", self.now).1
+    }
+
+    fn status(&mut self, object: &str) -> ObjectStatus {
+        self.settle()
+            .statuses
+            .into_iter()
+            .find(|it| it.object.to_string() == object)
+            .unwrap()
+    }
+
+    fn bundle(&mut self, agency: &str) -> SignedBundle {
+        self.settle();
+        Record::read(&self.edge.observed.bundles[agency])
+            .unwrap()
+            .bundle
+            .unwrap()
+    }
+
+    fn hear(&mut self, bundle: SignedBundle) {
+        self.edge.observed.heard = [(bundle.digest(), Arc::new(bundle))].into();
+        self.settle();
+    }
+
+    /// Puts an agency's stored bundle into the manifests.
+    fn import(&mut self, record: &str) {
+        for document in serde_yaml::from_multiple::<Value>(&manifests_of(record).unwrap()).unwrap() {
+            let (kind, name) = (
+                document["kind"].as_str().unwrap(),
+                document["metadata"]["name"].as_str().unwrap(),
+            );
+            self.put(kind, name, document["spec"].clone());
+        }
+    }
+
+    fn move_to(&mut self, address: &str) {
+        self.put("Node", "b-0", json!({"agency": "b", "p2p": {"advertise": address}}));
+    }
+
+    fn signed(&self, agency: &str, mut bundle: SignedBundle) -> SignedBundle {
+        let key = &self.edge.keys[&Identity::AgencyCa(AgencyName::new(agency).unwrap())];
+        bundle.signature = B512::new(signature::sign(key, &bundle.signed()).unwrap());
+        bundle
+    }
+
+    fn add_group(&mut self, timestamp: &str) {
+        let genesis = json!({"timestamp": timestamp, "sealers": ["a-0", "b-0"]});
+        self.put(
+            "Group",
+            "shared",
+            json!({"consortium": "trade", "groupId": 2, "genesis": genesis}),
+        );
+    }
+}
+
+/// A and B after the first contact, with the nodes a-0 and b-0.
+fn acquainted() -> (Home, Home) {
+    let (mut a, mut b) = (Home::new(0), Home::new(1000));
+    let consortium = |field: &str, value| json!({"chainId": 20260, "cryptography": EDITION.to_string(), field: value});
+    a.put("Consortium", "trade", consortium("registrar", json!({"managed": {}})));
+    a.put("Agency", "a", json!({"consortium": "trade"}));
+    a.put("Node", "a-0", json!({"agency": "a"}));
+    let trusted = a.status("Consortium/trade").facts.trusted;
+    b.put(
+        "Consortium",
+        "trade",
+        consortium("trust", json!({"certificates": trusted})),
+    );
+    b.put("Agency", "b", json!({"consortium": "trade"}));
+    let asked = b.status("Agency/b").facts;
+    let admit = json!([{"agency": "b", "csrFingerprint": asked.csr_fingerprint}]);
+    a.put(
+        "Consortium",
+        "trade",
+        consortium("registrar", json!({"managed": {}, "admit": admit})),
+    );
+    let external = json!({"certificateSigningRequest": asked.certificate_signing_request});
+    a.put("Agency", "b", json!({"consortium": "trade", "external": external}));
+    let certificate = a.status("Agency/b").facts.certificate;
+    b.put(
+        "Agency",
+        "b",
+        json!({"consortium": "trade", "certificate": certificate}),
+    );
+    b.move_to("first:1");
+    b.import(&a.edge.observed.bundles["a"]);
+    b.settle();
+    a.import(&b.edge.observed.bundles["b"]);
+    a.settle();
+    (a, b)
+}
+
+fn address(home: &mut Home) -> (String, Option<FactSource>) {
+    let status = home.status("Node/b-0");
+    assert!(status.is(ConditionType::Ready), "{status:?}");
+    (status.facts.address.unwrap(), status.facts.source)
+}
+
+fn exchange(a: &mut Home, b: &mut Home) {
+    let (of_a, of_b) = (a.bundle("a"), b.bundle("b"));
+    a.hear(of_b);
+    b.hear(of_a);
+}
+
+#[test]
+fn newer_of_manifest_and_stored_bundle_is_in_force() {
+    let (mut a, mut b) = acquainted();
+    let old = b.bundle("b");
+    b.move_to("second:1");
+    exchange(&mut a, &mut b);
+    a.hear(old);
+    a.edge.observed.statuses.clear();
+    assert_eq!(address(&mut a), ("second:1".to_owned(), Some(FactSource::Peers)));
+    assert_eq!(a.settle().desired.network[0].peers[0].address, "second:1");
+    b.move_to("third:1");
+    b.settle();
+    a.import(&b.edge.observed.bundles["b"]);
+    assert_eq!(address(&mut a), ("third:1".to_owned(), Some(FactSource::Manifest)));
+}
+
+#[test]
+fn node_keeps_its_facts_when_a_later_bundle_lacks_it() {
+    let (mut a, mut b) = acquainted();
+    b.move_to("second:1");
+    exchange(&mut a, &mut b);
+    b.documents.retain(|it| it["metadata"]["name"] != "b-0");
+    exchange(&mut a, &mut b);
+    assert_eq!(address(&mut a).0, "second:1");
+}
+
+#[test]
+fn new_group_is_confirmed_without_its_document() {
+    let (mut a, mut b) = acquainted();
+    for home in [&mut a, &mut b] {
+        home.add_group("2026-01-01T00:00:00Z");
+        assert!(!home.status("Group/shared").is(ConditionType::Ready));
+    }
+    let genesis = json!({"timestamp": "2026-01-01T00:00:00Z", "sealers": ["b-0"]});
+    b.put(
+        "Group",
+        "private",
+        json!({"consortium": "trade", "groupId": 3, "genesis": genesis}),
+    );
+    exchange(&mut a, &mut b);
+    assert!(
+        [&mut a, &mut b]
+            .into_iter()
+            .all(|home| home.status("Group/shared").is(ConditionType::Ready))
+    );
+    let body = b.bundle("b").body;
+    assert!(!body.contains("private") && !body.contains("document"), "{body}");
+}
+
+#[test]
+fn differing_groups_stall_both_sides_for_good() {
+    let (mut a, mut b) = acquainted();
+    a.add_group("2026-01-01T00:00:00Z");
+    b.add_group("2026-01-02T00:00:00Z");
+    for _ in 0..3 {
+        exchange(&mut a, &mut b);
+        assert!(
+            [&mut a, &mut b]
+                .into_iter()
+                .all(|home| home.status("Group/shared").is(ConditionType::Stalled))
+        );
+    }
+}
+
+#[test]
+fn renewed_agency_certificate_needs_no_manifest() {
+    let (mut a, mut b) = acquainted();
+    let first = b.status("Agency/b").facts.certificate;
+    (a.now, b.now) = (
+        now() + SignedDuration::from_hours(3 * 365 * 24),
+        now() + SignedDuration::from_hours(3 * 365 * 24),
+    );
+    exchange(&mut a, &mut b);
+    exchange(&mut a, &mut b);
+    let renewed = b.status("Agency/b").facts;
+    assert!(renewed.certificate != first && renewed.source == Some(FactSource::Peers));
+    assert_eq!(renewed.certificate, a.status("Agency/b").facts.certificate);
+}
+
+#[test]
+fn forged_and_huge_bundles_are_refused_with_a_sentence() {
+    let (mut a, mut b) = acquainted();
+    exchange(&mut a, &mut b);
+    let stored = a.edge.observed.bundles.clone();
+    let next = |body: String, b: &mut Home| SignedBundle {
+        sequence: 99,
+        body,
+        ..b.bundle("b")
+    };
+    let body = b.bundle("b").body;
+    let (moved, huge) = (
+        next(body.replace("first:1", "forged:1"), &mut b),
+        next(" ".repeat(BUNDLE_BYTES_MAX), &mut b),
+    );
+    for (bundle, words) in [
+        (a.signed("a", moved.clone()), "not signed by the agency's key"),
+        (b.signed("b", moved), "a signature of another key or over other facts"),
+        (b.signed("b", huge), "at most 131072"),
+    ] {
+        a.hear(bundle);
+        let status = a.status("Agency/b");
+        assert!(status.notes().is_some_and(|it| it.contains(words)), "{status:?}");
+        assert_eq!(a.edge.observed.bundles, stored);
+    }
+}
+
+#[test]
+fn planted_record_hides_no_bundle() {
+    let (mut a, mut b) = acquainted();
+    let mut record = Record::read(&b.edge.observed.bundles["b"]).unwrap();
+    record.bundle.as_mut().unwrap().sequence = 99;
+    a.edge
+        .observed
+        .bundles
+        .insert(AgencyName::new("b").unwrap(), record.to_text());
+    b.move_to("second:1");
+    exchange(&mut a, &mut b);
+    assert_eq!(address(&mut a).0, "second:1");
+}
+
+#[test]
+fn undeclared_agency_is_kept_and_is_not_in_force() {
+    let (mut a, mut b) = acquainted();
+    b.documents.retain(|it| it["spec"]["external"].is_null());
+    b.hear(a.bundle("a"));
+    assert_eq!(b.status("Consortium/trade").facts.unknown_agencies, ["a"]);
+    assert!(b.settle().desired.network[0].peers.is_empty());
+    let record = b.edge.observed.bundles["a"].clone();
+    b.import(&record);
+    assert!(b.status("Node/a-0").is(ConditionType::Ready));
+}
+
+#[test]
+fn new_node_counts_once_a_manifest_names_it() {
+    let (mut a, mut b) = acquainted();
+    b.put("Node", "b-1", json!({"agency": "b"}));
+    exchange(&mut a, &mut b);
+    assert_eq!(a.settle().desired.network[0].peers.len(), 1);
+    a.put("Node", "b-1", json!({"agency": "b", "external": {}}));
+    assert_eq!(a.status("Node/b-1").facts.node_id, b.status("Node/b-1").facts.node_id);
+}
+
+#[test]
+fn restored_agency_continues_above_its_own_numbers() {
+    let (mut a, mut b) = acquainted();
+    let backup = b.edge.observed.clone();
+    for address in ["second:1", "third:1"] {
+        b.move_to(address);
+        exchange(&mut a, &mut b);
+    }
+    b.edge.observed = backup;
+    b.move_to("restored:1");
+    b.hear(a.bundle("b"));
+    a.hear(b.bundle("b"));
+    assert_eq!(address(&mut a).0, "restored:1");
+}
+
+#[test]
+fn group_that_no_own_node_runs_is_unknown() {
+    let (mut a, _) = acquainted();
+    let genesis = json!({"timestamp": "2026-01-01T00:00:00Z", "sealers": ["b-0"]});
+    a.put(
+        "Group",
+        "theirs",
+        json!({"consortium": "trade", "groupId": 3, "genesis": genesis}),
+    );
+    let status = a.status("Group/theirs");
+    for kind in [ConditionType::InSync, ConditionType::QuorumAtRisk] {
+        let found = status.condition(kind).unwrap();
+        assert_eq!(
+            (found.status, found.reason),
+            (ConditionStatus::Unknown, Reason::NotRunHere)
+        );
+    }
+}
