@@ -63,7 +63,7 @@ fn is_outdated(scene: &Scene, status: &ObjectStatus, condition: &Condition) -> b
     match &status.object {
         ObjectRef::Group(name) if condition.reason == Reason::ChainDiffers => is_decided(name),
         // Its agents are asked anew.
-        ObjectRef::Bridge(_) => true,
+        ObjectRef::Bridge(_) => !matches!(condition.reason, Reason::ReferenceMissing | Reason::AwaitingAccount | Reason::NotPermitted),
         _ => is_measured(condition.reason),
     }
 }
