@@ -5,6 +5,7 @@
 //! vote    cast a manual vote      approvals  list open changes      recover  continue after a permanent loss of quorum
 //! console FISCO's console         bundle     exchange public facts between agencies
 //! status  show nodes and groups   doctor     diagnose problems      down     stop the nodes
+//! init, invite, join, admit, accept, approve   found a consortium, and add agencies to it
 //! logs    a node's log
 //! privacy keys, ciphertexts and signatures for the privacy contracts
 //! sdk     the folder that FISCO's SDKs connect with
@@ -16,7 +17,7 @@
 //! Results go to standard output, progress and errors to standard error. Exit codes: 0 success, 1 failure,
 //! 2 an invalid command line or console line.
 //!
-//! The public modules are those that `kubectl-althing` builds on, which asks a cluster: it implements the traits [`scene::Backend`], [`recover::RecoveryBackend`] and
+//! The public modules are those that `kubectl-althing` builds on, which asks a cluster: it implements the traits [`scene::Backend`], [`founding::Site`], [`recover::RecoveryBackend`] and
 //! [`console::ConsoleBackend`], and hands [`bundle`] the manifests of a namespace.
 
 mod args;
@@ -27,6 +28,7 @@ pub mod console;
 pub mod doctor;
 mod down;
 mod first_block;
+pub mod founding;
 mod genesis;
 mod import;
 mod key_file;
@@ -52,6 +54,7 @@ mod testing;
 mod up;
 pub mod vote;
 pub mod wrap;
+pub mod yaml_text;
 
 pub use args::{GLOBAL_OPTIONS, GlobalArgs};
 pub use outcome::{ExitStatus, describe_error, run_to_exit_code};

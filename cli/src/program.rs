@@ -4,12 +4,16 @@ use clap::Subcommand;
 
 use crate::args::GlobalArgs;
 use crate::outcome::ExitStatus;
-use crate::{bundle, console, doctor, down, genesis, import, logs, privacy, recover, sdk, status, store, up, vote};
+use crate::{
+    bundle, console, doctor, down, founding, genesis, import, logs, privacy, recover, sdk, status, store, up, vote,
+};
 
 // A doc comment here would replace the description of the program in its help.
 #[derive(Debug, Subcommand)]
 #[allow(private_interfaces, reason = "other crates only parse and run a command")]
 pub enum Command {
+    #[command(flatten)]
+    Founding(founding::Command<founding::MachineArgs>),
     /// Start or update the consortium that the manifests describe
     Up(up::Options),
     /// Stop every node, keeping keys and data
@@ -53,6 +57,7 @@ impl Command {
     pub async fn run(&self, global: &GlobalArgs) -> anyhow::Result<ExitStatus> {
         let is_success = match self {
             Self::Console(args) => return console::console(global, args).await,
+            Self::Founding(command) => Box::pin(founding::run_on_machine(global, command)).await,
             Self::Up(options) => up::run(global, options).await,
             Self::Down(options) => down::run(global, options),
             Self::Status(options) => status::run(global, options).await,

@@ -95,6 +95,8 @@ fn depth(heading: &str) -> usize {
 pub struct Shell {
     folder: TempDir,
     environment: Vec<(OsString, OsString)>,
+    /// The state directories of further machines.
+    machines: Vec<PathBuf>,
 }
 
 impl Shell {
@@ -104,6 +106,7 @@ impl Shell {
         let mut shell = Self {
             folder,
             environment: Vec::new(),
+            machines: Vec::new(),
         };
         for own in [shell.folder(), shell.programs()] {
             std::fs::create_dir(own)?;
@@ -115,6 +118,20 @@ impl Shell {
             shell.install(program, &binary(program)?)?;
         }
         Ok(shell)
+    }
+
+    /// Another company's machine: gives a program that runs `althing` with a state and ports of its own.
+    pub fn add_machine(&mut self, name: &str) -> anyhow::Result<()> {
+        let (state, offset) = (self.folder.path().join(format!("state-{name}")), ports::free_offset()?);
+        let script = format!(
+            "#!/bin/sh\nALTHING_STATE='{}' ALTHING_PORT_OFFSET={offset} exec althing \"$@\"\n",
+            state.display()
+        );
+        let path = self.programs().join(name);
+        std::fs::write(&path, script)?;
+        std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o755))?;
+        self.machines.push(state);
+        Ok(())
     }
 
     /// Where the commands are typed.
@@ -161,6 +178,7 @@ impl Shell {
 impl Drop for Shell {
     fn drop(&mut self) {
         stop_all(&self.state());
+        self.machines.iter().for_each(|state| stop_all(state));
     }
 }
 

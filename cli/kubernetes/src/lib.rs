@@ -9,7 +9,7 @@
 //!                               └─▶ console FISCO's console commands
 //! ```
 //!
-//! Nothing is written to the cluster but by `bundle import`, `restore` and `sdk`: nodes are asked through the API server, as `kubectl port-forward`
+//! Nothing is written to the cluster but by `init` and the commands of invitations, `bundle import`, `restore` and `sdk`: nodes are asked through the API server, as `kubectl port-forward`
 //! would; `backend` gives access to their RPC and to keys. Only `backup` and `restore` read all private keys: `vote`, `recover` and `console`
 //! sign with the governance key of the agency that votes, and `console` administers groups with the admin key of a node's agency. `sdk` copies the key
 //! of applications.
@@ -20,6 +20,7 @@ mod bundle;
 mod console;
 mod doctor;
 mod extras;
+mod founding;
 mod index;
 mod logs;
 mod program;

@@ -14,7 +14,7 @@ use clap::{Parser, Subcommand};
 use crate::backend::ClusterBackend;
 use crate::target::Target;
 use crate::why::WhyArgs;
-use crate::{backup, bundle, console, doctor, logs, recover, sdk, store, tree, why};
+use crate::{backup, bundle, console, doctor, founding, logs, recover, sdk, store, tree, why};
 
 /// Manage consortium ledgers on a Kubernetes cluster.
 #[derive(Debug, Parser)]
@@ -38,6 +38,8 @@ struct Cli {
 /// Commands for a cluster.
 #[derive(Debug, Subcommand)]
 enum Command {
+    #[command(flatten)]
+    Founding(althing_cli::founding::Command<founding::NoArgs>),
     /// Show the consortium, agencies, nodes and groups: heights, lag, certificates and pending changes
     Status {
         /// Keep running, and show the status again whenever it changes
@@ -92,6 +94,7 @@ async fn run(cli: &Cli) -> anyhow::Result<ExitStatus> {
         Command::Web(args) => {
             return althing_web::serve(ClusterBackend::lookout(target).await?, args, target.selectors()).await;
         }
+        Command::Founding(command) => Box::pin(founding::run(target, command, output)).await,
         Command::Status { watch } => tree::run(target, *watch, output).await,
         Command::Why(args) => why::run(target, args, output).await,
         Command::Doctor => doctor::run(target, output).await,

@@ -29,6 +29,17 @@ pub struct ExportArgs {
     pub(super) recipient: Option<String>,
 }
 
+impl ExportArgs {
+    /// All own agencies, with their signatures over this group.
+    pub(crate) fn of_group(group: &str) -> Self {
+        Self {
+            agencies: vec![],
+            groups: vec![group.to_owned()],
+            recipient: None,
+        }
+    }
+}
+
 /// Arguments of `bundle inspect`.
 #[derive(Debug, Args)]
 pub struct InspectArgs {

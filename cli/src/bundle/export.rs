@@ -14,7 +14,7 @@ use super::facts::{external_agency, external_node, unknown_address};
 use crate::output::{self, Format};
 
 /// A bundle must never contain this text.
-pub(super) const PRIVATE_KEY_MARKER: &str = "PRIVATE KEY";
+pub(crate) const PRIVATE_KEY_MARKER: &str = "PRIVATE KEY";
 
 /// The canonical genesis documents.
 pub type GenesisDocuments = BTreeMap<GroupName, String>;
@@ -244,7 +244,7 @@ fn pinned(group: &Group) -> Option<Value> {
 }
 
 /// A manifest.
-pub(super) fn document(kind: &str, name: &str, mut spec: Value) -> Value {
+pub(crate) fn document(kind: &str, name: &str, mut spec: Value) -> Value {
     without_nulls(&mut spec);
     json!({"apiVersion": API_VERSION, "kind": kind, "metadata": {"name": name}, "spec": spec})
 }

@@ -31,6 +31,12 @@ pub fn plan_import(known: &NamespaceManifests, args: &ImportArgs) -> anyhow::Res
     Ok(ImportPlan { bundle, changes })
 }
 
+/// The reasons for which an import of Agencies and Nodes would be refused.
+pub(crate) fn refusals(known: &NamespaceManifests, bundle: &Manifests, now: Timestamp) -> Vec<String> {
+    let changes = diff(ImportContext { known, joins: &[], now }, bundle);
+    changes.into_iter().flat_map(|change| change.refusals).collect()
+}
+
 impl ImportPlan {
     /// Whether nothing of it is refused.
     pub fn is_accepted(&self) -> bool {

@@ -134,7 +134,7 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
 }
 
 /// Thirty digits, about 100 bits, over the facts that stay when a certificate is renewed. Digits can be read out in any language.
-fn phrase(agency: &str, key: Option<NodeId>, account: Option<&str>) -> String {
+pub(crate) fn phrase(agency: &str, key: Option<NodeId>, account: Option<&str>) -> String {
     let key = key.map(|key| key.to_string()).unwrap_or_default();
     let digest = keccak256(format!(
         "althing/phrase/v1 {agency} {key} {}",

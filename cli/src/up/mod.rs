@@ -1,5 +1,6 @@
 //! `althing up`: starts or updates the consortium that the manifests describe.
 
+mod apply;
 mod clock;
 mod converge;
 mod manifests;
@@ -14,6 +15,7 @@ use althing_operator::edge::local::{LocalEdge, LocalSettings, LocalView};
 use althing_operator::manifest::Manifests;
 use clap::Args;
 
+pub(crate) use apply::apply;
 pub use manifests::files;
 pub(crate) use manifests::read;
 pub(crate) use source::last_source;

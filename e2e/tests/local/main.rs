@@ -18,6 +18,7 @@ mod home_chain;
 mod hostile;
 mod identity;
 mod import;
+mod invitations;
 mod isolation;
 mod java;
 mod lifecycle;

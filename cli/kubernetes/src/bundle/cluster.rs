@@ -17,7 +17,7 @@ use crate::snapshot::{self, describe_api_error};
 use crate::target::{Scope, Target};
 
 /// As `kubectl apply --server-side`: either tool can then update the fields that the other wrote.
-const FIELD_MANAGER: &str = "kubectl";
+pub(crate) const FIELD_MANAGER: &str = "kubectl";
 
 /// Writes a bundle; false when something was left out of it.
 pub(super) async fn export(target: &Target, args: &ExportArgs, output: Format) -> anyhow::Result<bool> {

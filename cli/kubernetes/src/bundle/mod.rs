@@ -1,7 +1,7 @@
 //! The subcommands of `kubectl althing bundle`.
 
 mod balancers;
-mod cluster;
+pub(crate) mod cluster;
 
 use althing_cli::bundle::{ExportArgs, ImportArgs, InspectArgs, inspect};
 use althing_cli::output::Format;

@@ -4,6 +4,8 @@
 
 use std::ops::Range;
 
+pub(super) use althing_cli::yaml_text::documents;
+use althing_cli::yaml_text::to_yaml;
 use althing_crds::v1alpha1::{Agreed, Group};
 use anyhow::{Context, ensure};
 use serde::Serialize;
@@ -11,31 +13,6 @@ use serde_json::{Value, json};
 
 /// The manifest that `kubectl apply` was given last.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
-
-fn to_yaml(value: &impl Serialize) -> anyhow::Result<String> {
-    let options = serde_yaml::ser_options! { compact_list_indent: false };
-    serde_yaml::to_string_with_options(value, options).context("write YAML")
-}
-
-/// The documents of a file that are objects, each with its bytes.
-pub(super) fn documents(text: &str) -> Vec<(Range<usize>, Value)> {
-    let (mut ranges, mut start, mut at) = (vec![], 0, 0);
-    for line in text.split_inclusive('\n') {
-        if line.starts_with("---") {
-            ranges.push(start..at);
-            start = at + line.len();
-        }
-        at += line.len();
-    }
-    ranges.push(start..at);
-    let parsed = |range: Range<usize>| {
-        Some((
-            range.clone(),
-            serde_yaml::from_str(&text[range]).ok().filter(Value::is_object)?,
-        ))
-    };
-    ranges.into_iter().filter_map(parsed).collect()
-}
 
 /// Also one in a list or in a comment, and any text that cannot be read.
 pub(super) fn may_hold_secret(text: &str) -> bool {

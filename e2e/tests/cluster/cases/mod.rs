@@ -16,6 +16,8 @@ mod groups;
 mod home_chain;
 mod hostile;
 mod interrupted;
+#[allow(dead_code, reason = "a fixture")]
+mod invitations;
 mod keys;
 mod kubectl;
 mod leases;
@@ -127,6 +129,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(protocols::raft_survives_a_vote_a_rollout_and_a_killed_leader),
         case!(protocols::aura_survives_a_vote_a_rollout_and_a_killed_leader),
         case!(home_chain::home_chain_has_four_peers_each_and_seals_in_turn),
+        case!(documents::five_commands_found_a_group_and_six_add_a_laptop),
         case!(documents::documented_start_join_rotation_and_revocation_work),
         case!(clock::fast_clock_issues_nothing_and_locks_no_successor_out),
         case!(turns::a_restart_that_a_person_asks_for_waits_for_its_turn),

@@ -248,7 +248,11 @@ impl StatusContext<'_> {
                     (facts.attestation, facts.trust) = (Some(attestation), trust);
                 }
             }
-            Err(_) => found.push(Self::no_certificate()),
+            Err(_) => {
+                found.push(Self::no_certificate());
+                let of_applicant = self.signed.agencies.get(name).map(|(it, _)| it.clone());
+                facts.attestation = of_applicant.or_else(|| facts.attestation.take());
+            }
         }
         self.status(object, found, facts)
     }

@@ -90,6 +90,11 @@ impl StatusContext<'_> {
                 facts.address = external.address.clone();
                 facts.attestation = external.attestation.clone();
             }
+            // Its agency has no certificate yet.
+            (Err(_), None) if signed.nodes.contains_key(name) => {
+                facts.address = signed.addresses.get(name).cloned();
+                facts.attestation = signed.nodes.get(name).cloned();
+            }
             _ => {}
         }
     }

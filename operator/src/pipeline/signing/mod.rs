@@ -1,6 +1,7 @@
 //! Attestations for other namespaces. Local agencies sign their own facts, their nodes, the genesis of their groups and their requests to
 //! those groups. The chain key signs the revocation list.
 
+mod applicant;
 mod trust;
 mod wishes;
 
@@ -9,6 +10,7 @@ use std::collections::BTreeMap;
 use althing_crds::v1alpha1::{
     AgencyTrust, Attestation, ExternalAgency, ExternalNode, Revocations, ServiceType, SignedWishes,
 };
+use althing_types::Address;
 use althing_types::config::PeerAddress;
 
 use crate::controller::Context;
@@ -35,6 +37,12 @@ pub(crate) struct Signatures {
     pub(crate) addresses: BTreeMap<NodeName, String>,
     /// The registrar's lists, as other namespaces take them.
     pub(crate) revocations: BTreeMap<ConsortiumName, Revocations>,
+}
+
+/// An own agency, with or without a certificate.
+struct Signer {
+    name: AgencyName,
+    governance_account: Address,
 }
 
 /// The address of an own node inside its cluster or on its machine, with the port that its process listens on: that is another one than is
@@ -74,19 +82,14 @@ impl Outcomes {
                     sign_node(ctx, node, own, &mut signing, &mut signed);
                 }
             }
-            for group in self
-                .groups
-                .values()
-                .flatten()
-                .filter(|group| self.takes_part(ctx, agency, group))
-            {
-                sign_genesis(ctx, agency, group, &mut signing, &mut signed);
-                let chain = self.chains(ctx).find(|(known, _)| known.group.name == group.group.name);
-                let chain = chain.map(|(_, chain)| &chain.view.governance);
-                wishes::sign(ctx, agency, group, chain, &mut signing, &mut signed);
-            }
+            let signer = Signer {
+                name: agency.name.clone(),
+                governance_account: agency.governance_account,
+            };
+            self.sign_groups(ctx, &signer, &mut signing, &mut signed);
             orders.attestations.extend(signing.order());
         }
+        self.sign_applicants(ctx, orders, &mut signed);
         for chain in self.chains.values().flatten() {
             if let Some(signer) = &chain.issuer {
                 let mut signing = signing_of(ctx, signer.clone());
@@ -97,8 +100,28 @@ impl Outcomes {
         signed
     }
 
+    fn sign_groups(
+        &self,
+        ctx: &Context<'_>,
+        agency: &Signer,
+        signing: &mut AttestationPlanner,
+        signed: &mut Signatures,
+    ) {
+        for group in self
+            .groups
+            .values()
+            .flatten()
+            .filter(|group| self.takes_part(ctx, agency, group))
+        {
+            sign_genesis(ctx, agency, group, signing, signed);
+            let chain = self.chains(ctx).find(|(known, _)| known.group.name == group.group.name);
+            let chain = chain.map(|(_, chain)| &chain.view.governance);
+            wishes::sign(ctx, agency, group, chain, signing, signed);
+        }
+    }
+
     /// An agency attests a group in which it has a seat or a node, or is to have one.
-    fn takes_part(&self, ctx: &Context<'_>, agency: &AgencyFacts, group: &GroupFacts) -> bool {
+    fn takes_part(&self, ctx: &Context<'_>, agency: &Signer, group: &GroupFacts) -> bool {
         let Some(object) = ctx.manifests.groups.get(&group.group.name) else {
             return false;
         };
@@ -171,18 +194,28 @@ fn sign_node(
         certificate: Some(own.certificate.pem.clone()),
         attestation: None,
     };
-    let statement = Statement::node(node.name.as_str(), node.agency.as_str(), &external);
-    let known = ctx.facts(&ObjectRef::Node(node.name.clone()));
+    sign_external_node(ctx, (&node.name, &node.agency), external, signing, signed);
+}
+
+fn sign_external_node(
+    ctx: &Context<'_>,
+    (name, agency): (&NodeName, &AgencyName),
+    external: ExternalNode,
+    signing: &mut AttestationPlanner,
+    signed: &mut Signatures,
+) {
+    let statement = Statement::node(name.as_str(), agency.as_str(), &external);
+    let known = ctx.facts(&ObjectRef::Node(name.clone()));
     let attestation = signing.attest(&statement, known.and_then(|facts| facts.attestation.as_ref()));
-    signed.nodes.extend(attestation.map(|it| (node.name.clone(), it)));
+    signed.nodes.extend(attestation.map(|it| (name.clone(), it)));
     signed
         .addresses
-        .extend(external.address.map(|address| (node.name.clone(), address)));
+        .extend(external.address.map(|address| (name.clone(), address)));
 }
 
 fn sign_genesis(
     ctx: &Context<'_>,
-    agency: &AgencyFacts,
+    agency: &Signer,
     group: &GroupFacts,
     signing: &mut AttestationPlanner,
     signed: &mut Signatures,

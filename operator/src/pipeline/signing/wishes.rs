@@ -3,9 +3,8 @@
 use althing_crds::v1alpha1::{Agreed, AgreedMember, SignedWishes, WishedSeat};
 use althing_governance::Governance;
 
-use super::Signatures;
+use super::{Signatures, Signer};
 use crate::controller::Context;
-use crate::controller::agency::AgencyFacts;
 use crate::controller::attestation::{AttestationPlanner, Statement, wishes_text};
 use crate::controller::group::GroupFacts;
 use crate::governance::Entry;
@@ -14,7 +13,7 @@ use crate::status::ObjectRef;
 /// Signs what an agency asks for, where it asks for anything.
 pub(super) fn sign(
     ctx: &Context<'_>,
-    agency: &AgencyFacts,
+    agency: &Signer,
     group: &GroupFacts,
     chain: Option<&Governance>,
     signing: &mut AttestationPlanner,
@@ -56,7 +55,7 @@ pub(super) fn sign(
 }
 
 /// Whether the agency can vote itself, according to the chain or else the genesis. Without a committee every account can.
-fn is_seated(ctx: &Context<'_>, agency: &AgencyFacts, group: &GroupFacts, chain: Option<&Governance>) -> bool {
+fn is_seated(ctx: &Context<'_>, agency: &Signer, group: &GroupFacts, chain: Option<&Governance>) -> bool {
     if let Some(state) = chain {
         return state.seats().is_empty() || state.seats().contains_key(&agency.governance_account);
     }
@@ -68,7 +67,7 @@ fn is_seated(ctx: &Context<'_>, agency: &AgencyFacts, group: &GroupFacts, chain:
 /// Its own nodes' roles and its own seat, as far as the chain is not known to have decided them.
 fn open_requests(
     ctx: &Context<'_>,
-    agency: &AgencyFacts,
+    agency: &Signer,
     agreed: &Agreed,
     entries: &[Entry],
     chain: Option<&Governance>,

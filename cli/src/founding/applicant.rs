@@ -1,0 +1,279 @@
+//! The invited agency's side: `join` and `accept`. Pure.
+
+use althing_crds::v1alpha1::{ExternalAgency, ExternalNode, SignedGenesis};
+use althing_operator::controller::attestation::{Baseline, FIELD, Statement, check};
+use althing_operator::name::{AgencyName, NodeName};
+use althing_operator::pki::{inspect, request};
+use anyhow::{Context, ensure};
+use serde_json::json;
+
+use super::args::JoinArgs;
+use super::folder::Folder;
+use super::init::{GROUP, Ground, add_agency, nodes_beside};
+use super::letter::{Application, Invitation, Terms, Welcome};
+use super::phrase::Phrase;
+use super::registrar::add_founder;
+use super::view::View;
+use crate::bundle::export::document;
+
+const CONSORTIUM: &str =
+    "The chain. Its key is with the registrar, whose phrase covers the certificates that you trust here.";
+
+/// The folder with the agency's own manifests and the members' facts. Own manifests that are there stay as they are.
+pub(super) fn join(view: &View, invitation: &Invitation, args: &JoinArgs, ground: Ground) -> anyhow::Result<Folder> {
+    let (to, terms) = (&invitation.to, &invitation.terms);
+    let mut own = args.agency.iter().chain(view.own_agencies().map(|(name, _)| name));
+    if let Some(other) = own.find(|it| *it != to) {
+        anyhow::bail!(
+            "the invitation is for {to}, and you are {other}; ask {} for your own",
+            invitation.from
+        );
+    }
+    invitation.check_date(view.now)?;
+    // Entries of `agreed` would become this agency's votes.
+    ensure!(
+        terms.spec["agreed"].is_null()
+            && terms.spec["local"].is_null()
+            && terms.spec["consortium"] == terms.consortium.as_str(),
+        "the Group of the invitation has spec.agreed, spec.local or another consortium; you write these yourself"
+    );
+    let mut folder = view.folder.clone();
+    if view.known.consortiums.is_empty() {
+        add_own(&mut folder, invitation, args, ground)?;
+    } else {
+        check_repeated(view, terms, to)?;
+    }
+    let facts = view.with(folder.clone())?.checked_facts(&invitation.objects)?;
+    folder.take(&facts)?;
+    check_phrases(&view.with(folder.clone())?, &invitation.from, &args.phrases)?;
+    Ok(folder)
+}
+
+fn add_own(folder: &mut Folder, invitation: &Invitation, args: &JoinArgs, ground: Ground) -> anyhow::Result<()> {
+    let (to, terms) = (&invitation.to, &invitation.terms);
+    let spec = json!({
+        "chainId": terms.chain_id,
+        "cryptography": terms.cryptography,
+        "trust": {"certificates": terms.trust.certificates, "issuing": terms.trust.issuing},
+        "revocations": terms.revocations,
+    });
+    folder.add(
+        "consortium.yaml",
+        CONSORTIUM,
+        ("Consortium", terms.consortium.as_str()),
+        spec,
+    )?;
+    let count = nodes_beside(terms.spec["genesis"]["sealers"].as_array().map_or(0, Vec::len));
+    let nodes = add_agency(folder, (terms.consortium.as_str(), to), &args.nodes, count, ground, 0)?;
+    let group = ("Group", terms.group.as_str());
+    folder.add(&format!("{}.yaml", terms.group), GROUP, group, terms.spec.clone())?;
+    folder.manifests()?;
+    if terms.is_founding() {
+        return add_founder(
+            folder,
+            &terms.group,
+            to,
+            &nodes.iter().map(|it| json!(it)).collect::<Vec<_>>(),
+        );
+    }
+    // The keys are new, so the chain has counted no change of them.
+    let members = nodes
+        .iter()
+        .map(|node| json!({"node": node, "role": "Sealer", "change": 1}));
+    folder.merge(
+        group,
+        &["spec", "agreed", "members"],
+        "node",
+        &members.collect::<Vec<_>>(),
+    )?;
+    if terms.spec["genesis"]["committee"].is_null() {
+        return Ok(());
+    }
+    let seat = json!({"agency": to, "weight": 1, "change": 1});
+    folder.merge(group, &["spec", "agreed", "committee"], "agency", &[seat])
+}
+
+fn check_repeated(view: &View, terms: &Terms, to: &AgencyName) -> anyhow::Result<()> {
+    let (name, consortium) = view.consortium()?;
+    let trusted = consortium.spec.trust.as_ref().map(|it| &it.certificates);
+    let group = view.folder.get("Group", terms.group.as_str()).unwrap_or_default();
+    ensure!(
+        view.own_agency()?.1.spec.certificate.is_none(),
+        "the invitation has been used: {to} has its certificate. To wait for its nodes, run `accept` again"
+    );
+    ensure!(
+        *name == terms.consortium
+            && trusted == Some(&terms.trust.certificates)
+            && group["spec"]["genesis"]["timestamp"] == terms.spec["genesis"]["timestamp"]
+            && group["spec"]["genesis"]["hash"] == terms.spec["genesis"]["hash"],
+        "the folder answers an invitation with another chain certificate or genesis; join this one with a new folder and namespace"
+    );
+    Ok(())
+}
+
+/// The phrases that the members must read out.
+pub(super) fn phrases_of_members(view: &View, registrar: &AgencyName) -> anyhow::Result<Vec<(AgencyName, Phrase)>> {
+    let roots = view.consortium()?.1.spec.trust.as_ref();
+    let roots = roots.map(|it| it.certificates.as_slice()).unwrap_or_default();
+    ensure!(!roots.is_empty(), "no chain certificate is given");
+    let mut all = vec![];
+    for (name, agency) in view.known.agencies.iter().filter(|(_, it)| it.spec.external.is_some()) {
+        let roots = if name == registrar { roots } else { &[] };
+        all.push((name.clone(), Phrase::of(name.as_str(), agency, roots)?));
+    }
+    ensure!(
+        all.iter().any(|(name, _)| name == registrar),
+        "the file is from {registrar}, whose facts are not in the invitation"
+    );
+    Ok(all)
+}
+
+/// Refuses a phrase that no member has, and returns the members whose phrases were not given.
+pub(super) fn check_phrases(
+    view: &View,
+    registrar: &AgencyName,
+    given: &[Phrase],
+) -> anyhow::Result<Vec<(AgencyName, Phrase)>> {
+    let mut members = phrases_of_members(view, registrar)?;
+    if let Some(wrong) = given.iter().find(|it| members.iter().all(|(_, phrase)| phrase != *it)) {
+        anyhow::bail!(
+            "no member in the invitation has the phrase {wrong}. Have it read out again; if it still differs, the invitation is forged"
+        );
+    }
+    members.retain(|(_, phrase)| !given.contains(phrase));
+    Ok(members)
+}
+
+/// Fails until the operator has made the keys, and signed the facts and the genesis.
+pub(super) fn application(view: &View, invitation: &Invitation) -> anyhow::Result<Application> {
+    let ((name, agency), group) = (view.own_agency()?, &invitation.terms.group);
+    let status = agency.status.clone().unwrap_or_default();
+    let pem = status.certificate_signing_request.as_deref();
+    let pem = pem.with_context(|| format!("the operator has not made the keys of Agency/{name} yet"))?;
+    let before = Baseline {
+        key: Some(request::verify(pem)?.key()),
+        newest: None,
+    };
+    let hash = view.genesis_hash(group.as_str())?.to_owned();
+    let found = view.known.groups.get(group).context("no Group")?;
+    let of_group = found.status.clone().unwrap_or_default();
+    let signed = of_group.attestations.into_iter().find(|it| it.agency == name.as_str());
+    let signed = signed.with_context(|| format!("the genesis of Group/{group} is not signed yet"))?;
+    let wishes: Vec<_> = of_group.wishes.into_iter().map(|it| it.wishes).collect();
+    let asked = found.spec.agreed.as_ref().filter(|it| !it.committee.is_empty());
+    ensure!(
+        asked.is_none_or(|asked| wishes.iter().any(|it| it.members.len() >= asked.members.len())),
+        "the request for a seat in Group/{group} is not signed yet"
+    );
+    let external = ExternalAgency {
+        certificate: None,
+        certificate_signing_request: Some(pem.to_owned()),
+        governance_account: status.governance_account.clone(),
+        trust: None,
+        attestation: status.attestation.clone(),
+        genesis: vec![SignedGenesis {
+            group: group.to_string(),
+            hash,
+            document: None,
+            attestation: signed.attestation,
+        }],
+        wishes,
+    };
+    let statement = Statement::agency(name.as_str(), &agency.spec.consortium, &external);
+    let is_signed = check(FIELD, external.attestation.as_ref(), &statement, before).is_ok();
+    ensure!(is_signed, "Agency/{name} is not signed yet");
+    let spec = json!({"consortium": agency.spec.consortium, "external": external});
+    let mut objects = vec![document("Agency", name.as_str(), spec)];
+    for (node, object) in view.known.nodes.iter().filter(|(_, it)| it.spec.external.is_none()) {
+        let status = object.status.clone().unwrap_or_default();
+        let external = ExternalNode {
+            node_id: status.node_id,
+            address: status.address,
+            certificate: None,
+            attestation: status.attestation,
+        };
+        let advertised = object.spec.p2p.as_ref().and_then(|it| it.advertise.as_ref());
+        let statement = Statement::node(node.as_str(), name.as_str(), &external);
+        let is_signed = check(FIELD, external.attestation.as_ref(), &statement, before).is_ok()
+            && advertised.is_none_or(|it| {
+                external
+                    .address
+                    .as_ref()
+                    .is_some_and(|signed| signed.eq_ignore_ascii_case(it))
+            });
+        ensure!(is_signed, "Node/{node} is not signed yet");
+        objects.push(document(
+            "Node",
+            node.as_str(),
+            json!({"agency": name, "external": external}),
+        ));
+    }
+    let is_sealer = |node: &&NodeName| found.spec.genesis.sealers.iter().any(|it| it == node.as_str());
+    Ok(Application {
+        from: name.clone(),
+        invitation: invitation.id(),
+        sealers: view.own_nodes().into_iter().filter(is_sealer).cloned().collect(),
+        objects,
+    })
+}
+
+/// The folder with the agency's certificate and the registrar's signed genesis hash.
+pub(super) fn accept(view: &View, welcome: &Welcome, phrases: &[Phrase]) -> anyhow::Result<Folder> {
+    let (from, to, group) = (&welcome.from, &welcome.to, &welcome.group);
+    let roots = view.consortium()?.1.spec.trust.iter().flat_map(|it| &it.certificates);
+    let (name, agency) = view.own_agency()?;
+    ensure!(name == to, "the welcome is for {to}, and you are {name}");
+    check_phrases(view, from, phrases)?;
+    let pem = agency
+        .status
+        .as_ref()
+        .and_then(|it| it.certificate_signing_request.as_deref());
+    let request = request::verify(pem.context("no application was made in this namespace; run `join` first")?)?;
+    let certificate = inspect::first(&welcome.certificate)?;
+    ensure!(
+        certificate.key() == Some(request.key()),
+        "the welcome answers another application than yours: its certificate is over another key"
+    );
+    let mut folder = view.folder.clone();
+    // Repeated. The certificate and the facts may have been renewed since, and must not go back.
+    if agency.spec.certificate.is_some() {
+        return Ok(folder);
+    }
+    ensure!(
+        certificate.is_valid_at(view.now)
+            && roots
+                .into_iter()
+                .any(|root| inspect::verify_issued_by(&welcome.certificate, root).is_ok()),
+        "the certificate in the welcome is not under the chain certificate of the invitation, or does not hold now"
+    );
+    let facts = view.checked_facts(&welcome.objects)?;
+    for name in facts.agencies.keys() {
+        // With the status, the checks above have compared its key with the one that the phrase covers.
+        let known = view
+            .known
+            .agencies
+            .get(name)
+            .and_then(|it| it.status.as_ref()?.certificate.as_ref());
+        ensure!(
+            known.is_some(),
+            "the welcome brings Agency/{name}, which was not in the invitation"
+        );
+    }
+    let hash = view.genesis_hash(group.as_str())?;
+    let signed = facts.agencies.values().filter_map(|it| it.spec.external.as_ref());
+    let mut signed = signed
+        .flat_map(|it| &it.genesis)
+        .filter(|it| it.group == group.as_str())
+        .peekable();
+    ensure!(
+        signed.peek().is_some() && signed.all(|it| it.hash == hash),
+        "{from} has not signed the genesis of {group} that you have, {hash}; compare the two manifests"
+    );
+    folder.take(&facts)?;
+    folder.set(
+        ("Agency", to.as_str()),
+        &["spec", "certificate"],
+        json!(welcome.certificate),
+    )?;
+    Ok(folder)
+}

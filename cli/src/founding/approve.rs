@@ -1,0 +1,162 @@
+//! A seat's part when an agency joins a running group: its signed request becomes entries of `spec.agreed`. Pure.
+
+use althing_crds::v1alpha1::{Agency, AgreedMember, MemberRole, WishedSeat};
+use althing_operator::manifest::NamespaceManifests;
+use anyhow::{Context, bail, ensure};
+use serde_json::{Value, json};
+
+use super::args::ApproveArgs;
+use super::folder::Folder;
+use super::phrase::Phrase;
+use super::view::View;
+
+/// An agency's request to one group.
+#[derive(Clone)]
+pub(super) struct Wishes {
+    pub(super) group: String,
+    pub(super) members: Vec<AgreedMember>,
+    pub(super) seat: Option<WishedSeat>,
+}
+
+/// A request, and the bundle that brought it unless the manifests have it.
+pub(super) struct Asked {
+    agency: Agency,
+    bundle: Option<NamespaceManifests>,
+    wishes: Vec<Wishes>,
+}
+
+/// Fails until the agency's request is here.
+pub(super) fn asked(view: &View, args: &ApproveArgs) -> anyhow::Result<Asked> {
+    let name = &args.agency;
+    let of = |agency: &Agency, bundle: Option<&NamespaceManifests>| {
+        let signed = &agency.spec.external.as_ref()?.wishes;
+        let nodes = bundle.into_iter().flat_map(|it| it.nodes.values());
+        let ids: Vec<_> = nodes
+            .filter_map(|it| it.spec.external.as_ref()?.node_id.as_ref())
+            .collect();
+        let groups = view.known.groups.iter();
+        let groups = groups.filter(|(group, _)| args.group.as_ref().is_none_or(|it| it == *group));
+        let wishes = groups.filter_map(|(group, object)| {
+            let found = signed.iter().find(|it| it.group == group.as_str());
+            // The other seats were enough, and a request that has passed is no longer made. The agency is still to be known here.
+            let mut members = object
+                .status
+                .iter()
+                .flat_map(|it| it.sealers.iter().chain(&it.observers));
+            let has_passed = signed.is_empty() && members.any(|it| ids.contains(&it));
+            (found.is_some() || has_passed).then(|| Wishes {
+                group: group.to_string(),
+                members: found.map(|it| it.members.clone()).unwrap_or_default(),
+                seat: found.and_then(|it| it.seat),
+            })
+        });
+        let wishes: Vec<_> = wishes.collect();
+        (!wishes.is_empty()).then(|| Asked {
+            agency: agency.clone(),
+            bundle: bundle.cloned(),
+            wishes,
+        })
+    };
+    let received = view.checked_facts(&view.received_from(name.as_str()));
+    let newest = received
+        .as_ref()
+        .ok()
+        .and_then(|it| of(it.agencies.get(name)?, Some(it)));
+    if let Some(asked) = newest.or_else(|| of(view.known.agencies.get(name)?, None)) {
+        return Ok(asked);
+    }
+    received?;
+    bail!(
+        "no request of {name} has arrived. Its nodes pass it on once it has run `accept`; if they cannot connect, `bundle import` its \
+         `bundle export --group GROUP`"
+    )
+}
+
+/// The folder with the request declared, and the request.
+pub(super) fn approve(view: &View, asked: &Asked, args: &ApproveArgs) -> anyhow::Result<(Folder, Wishes)> {
+    let name = &args.agency;
+    match &args.phrase {
+        Some(phrase) => ensure!(
+            Phrase::of(name.as_str(), &asked.agency, &[])? == *phrase,
+            "the phrase is not that of the {name} that asks. Have it read out again; if it still differs, somebody else has its name"
+        ),
+        // The registrar's signature is not enough: it could certify a key of its own under any name.
+        None => ensure!(
+            view.known.agencies.contains_key(name),
+            "{name} is new to you: call it, and give the phrase that it reads out to --phrase"
+        ),
+    }
+    let [wishes] = asked.wishes.as_slice() else {
+        let groups: Vec<_> = asked.wishes.iter().map(|it| it.group.as_str()).collect();
+        bail!("which group? --group one of {}", groups.join(", "));
+    };
+    let mut folder = view.folder.clone();
+    if let Some(bundle) = &asked.bundle {
+        folder.take(bundle)?;
+    }
+    let known = view.with(folder.clone())?.known;
+    for member in &wishes.members {
+        let is_its = known
+            .nodes
+            .get(member.node.as_str())
+            .is_some_and(|it| it.spec.agency == name.as_str());
+        ensure!(
+            is_its && !member.force,
+            "{name} asks for a forced change, or for {}, which is not its node; declare that by hand if you agree",
+            member.node
+        );
+    }
+    let sealers = wishes.members.iter().filter(|it| it.role == MemberRole::Sealer).count();
+    let weight = wishes.seat.map_or(0, |it| it.weight);
+    ensure!(
+        args.allow_more || (sealers <= view.own_nodes().len().max(1) && weight <= 1),
+        "{name} asks for {sealers} sealers and a seat of weight {weight}: more sealers than you have nodes, or more weight than 1. If you \
+         agree, add --allow-more"
+    );
+    let members: Vec<_> = wishes.members.iter().map(|it| json!(it)).collect();
+    let seat = wishes
+        .seat
+        .map(|it| json!({"agency": name, "weight": it.weight, "change": it.change}));
+    let group = ("Group", wishes.group.as_str());
+    for (list, key, entries) in [
+        ("members", "node", members),
+        ("committee", "agency", Vec::from_iter(seat)),
+    ] {
+        let object = folder.get(group.0, group.1)?;
+        let declared = object["spec"]["agreed"][list].as_array().into_iter().flatten();
+        let is_later = |old: &&Value| {
+            let is_older =
+                |new: &Value| new[key] == old[key] && new != *old && new["change"].as_i64() <= old["change"].as_i64();
+            entries.iter().any(is_older)
+        };
+        if let Some(later) = declared.into_iter().find(is_later) {
+            bail!(
+                "the request of {name} is older than your entry {later} in spec.agreed.{list}; it must ask again with the next number"
+            );
+        }
+        folder.merge(group, &["spec", "agreed", list], key, &entries)?;
+    }
+    Ok((folder, wishes.clone()))
+}
+
+/// Fails until the operator has accepted the agency and the nodes that it asks for.
+pub(super) fn check_accepted(view: &View, args: &ApproveArgs, wishes: &Wishes) -> anyhow::Result<()> {
+    let applied = view.applied.groups.get(wishes.group.as_str()).map(|it| &it.spec.agreed);
+    let declared = view.known.groups.get(wishes.group.as_str()).map(|it| &it.spec.agreed);
+    let has_all = applied.zip(declared).is_some_and(|(applied, declared)| {
+        let (applied, declared) = (
+            applied.clone().unwrap_or_default(),
+            declared.clone().unwrap_or_default(),
+        );
+        declared.members.iter().all(|it| applied.members.contains(it))
+            && declared.committee.iter().all(|it| applied.committee.contains(it))
+    });
+    has_all
+        .then_some(())
+        .with_context(|| format!("Group/{} is not applied yet", wishes.group))?;
+    view.check_ready("Agency", args.agency.as_str())?;
+    wishes
+        .members
+        .iter()
+        .try_for_each(|it| view.check_ready("Node", &it.node))
+}

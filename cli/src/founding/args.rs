@@ -1,0 +1,216 @@
+//! The command lines. `P` holds the options that only one of the two programs has.
+
+use std::path::PathBuf;
+use std::str::FromStr;
+
+use althing_operator::name::{AgencyName, ConsortiumName, GroupName, NameError, NodeName};
+use clap::{Args, Subcommand};
+
+use super::phrase::Phrase;
+
+// A doc comment here would replace the description of the program in its help.
+#[derive(Debug, Subcommand)]
+#[allow(private_interfaces, reason = "other crates only parse and run a command")]
+pub enum Command<P: Args> {
+    /// Write and apply the manifests of a new consortium
+    ///
+    /// With one agency, the group waits as a draft for the agency that you invite. With several, they all run here and the group starts.
+    Init {
+        #[command(flatten)]
+        args: InitArgs,
+        #[command(flatten)]
+        common: Common<P>,
+    },
+    /// As the registrar, write an invitation for another agency
+    Invite {
+        #[command(flatten)]
+        args: InviteArgs,
+        #[command(flatten)]
+        common: Common<P>,
+    },
+    /// Answer an invitation: make your keys, and write an application
+    Join {
+        #[command(flatten)]
+        args: JoinArgs,
+        #[command(flatten)]
+        common: Common<P>,
+    },
+    /// As the registrar, certify the agency of an application, and write its welcome
+    Admit {
+        #[command(flatten)]
+        args: AdmitArgs,
+        #[command(flatten)]
+        common: Common<P>,
+    },
+    /// Take your certificate from a welcome, and start your nodes
+    Accept {
+        #[command(flatten)]
+        args: AcceptArgs,
+        #[command(flatten)]
+        common: Common<P>,
+    },
+    /// Declare and vote for the sealers and the seat that a new agency asks for
+    Approve {
+        #[command(flatten)]
+        args: ApproveArgs,
+        #[command(flatten)]
+        common: Common<P>,
+    },
+}
+
+impl<P: Args> Command<P> {
+    pub(super) const fn common(&self) -> &Common<P> {
+        match self {
+            Self::Init { common, .. }
+            | Self::Invite { common, .. }
+            | Self::Join { common, .. }
+            | Self::Admit { common, .. }
+            | Self::Accept { common, .. }
+            | Self::Approve { common, .. } => common,
+        }
+    }
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Common<P: Args> {
+    /// Your folder of manifests, for Git
+    #[arg(long, value_name = "DIR", default_value = "manifests")]
+    pub(super) dir: PathBuf,
+    /// Only write the folder; repeat the command when it has been applied
+    #[arg(long)]
+    pub(super) no_apply: bool,
+    /// How long to wait, in seconds
+    #[arg(long, value_name = "SECONDS", default_value_t = 180)]
+    pub(super) timeout: u64,
+    #[command(flatten)]
+    pub(super) place: P,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct InitArgs {
+    /// The name of the consortium
+    #[arg(value_name = "CONSORTIUM", default_value = "trade", value_parser = name::<ConsortiumName>)]
+    pub(super) consortium: ConsortiumName,
+    /// Your agency, or several with commas
+    #[arg(long = "agency", value_name = "NAME", value_delimiter = ',', value_parser = name::<AgencyName>,
+          default_value = "agency-a,agency-b,agency-c,agency-d")]
+    pub(super) agencies: Vec<AgencyName>,
+    /// The chain id [default: a random one]
+    #[arg(long, value_name = "N")]
+    pub(super) chain_id: Option<i64>,
+    /// Use the SM edition of cryptography
+    #[arg(long)]
+    pub(super) sm: bool,
+    /// Start the group with one agency; others then join by vote
+    #[arg(long)]
+    pub(super) alone: bool,
+    #[command(flatten)]
+    pub(super) nodes: NodeArgs,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct NodeArgs {
+    /// The number of an agency's nodes, or their names with commas [default: 2; 1 beside three or more other sealers]
+    #[arg(long, value_name = "N")]
+    pub(super) nodes: Option<Nodes>,
+    /// HOST or HOST:PORT at which other agencies reach a node; {node} stands for its name [default: only this cluster or machine does]
+    #[arg(long, value_name = "HOST")]
+    pub(super) advertise: Option<String>,
+    /// The size of each node's volume on a cluster, such as 100Gi
+    #[arg(long, value_name = "SIZE")]
+    pub(super) storage: Option<String>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Nodes {
+    Count(u8),
+    Named(Vec<NodeName>),
+}
+
+impl FromStr for Nodes {
+    type Err = NameError;
+
+    fn from_str(text: &str) -> Result<Self, NameError> {
+        match text.parse() {
+            Ok(count @ 1..) => Ok(Self::Count(count)),
+            _ => text.split(',').map(name).collect::<Result<_, _>>().map(Self::Named),
+        }
+    }
+}
+
+#[derive(Debug, Args)]
+pub(super) struct InviteArgs {
+    /// The name that the other agency will have
+    #[arg(value_name = "AGENCY", value_parser = name::<AgencyName>)]
+    pub(super) agency: AgencyName,
+    /// The group that it is to join [default: the only one]
+    #[arg(long, value_name = "NAME", value_parser = name::<GroupName>)]
+    pub(super) group: Option<GroupName>,
+    /// The days for which the invitation holds
+    #[arg(long, value_name = "N", default_value_t = 7, value_parser = clap::value_parser!(u16).range(1..=365))]
+    pub(super) days: u16,
+    /// The file to write [default: AGENCY-invitation.yaml]
+    #[arg(long, value_name = "FILE")]
+    pub(super) out: Option<PathBuf>,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct JoinArgs {
+    #[arg(value_name = "INVITATION", help = "The file that the registrar sent")]
+    pub(super) file: PathBuf,
+    /// Refuse an invitation for another agency than this one
+    #[arg(long, value_name = "NAME", value_parser = name::<AgencyName>)]
+    pub(super) agency: Option<AgencyName>,
+    /// The phrase that a member read out to you, if you have called already; may be given several times
+    #[arg(long = "phrase", value_name = "DIGITS")]
+    pub(super) phrases: Vec<Phrase>,
+    #[command(flatten)]
+    pub(super) nodes: NodeArgs,
+    /// The file to write [default: AGENCY-application.yaml]
+    #[arg(long, value_name = "FILE")]
+    pub(super) out: Option<PathBuf>,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct AdmitArgs {
+    #[arg(value_name = "APPLICATION", help = "The file that the invited agency sent")]
+    pub(super) file: PathBuf,
+    /// The phrase that the agency read out to you
+    #[arg(long, value_name = "DIGITS")]
+    pub(super) phrase: Phrase,
+    /// Let a founder have more sealers than you have nodes
+    #[arg(long)]
+    pub(super) allow_more: bool,
+    /// The file to write [default: AGENCY-welcome.yaml]
+    #[arg(long, value_name = "FILE")]
+    pub(super) out: Option<PathBuf>,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct AcceptArgs {
+    #[arg(value_name = "WELCOME", help = "The file that the registrar sent")]
+    pub(super) file: PathBuf,
+    /// The phrase that a member read out to you; give one for each, or compare them by eye with those that join printed
+    #[arg(long = "phrase", value_name = "DIGITS")]
+    pub(super) phrases: Vec<Phrase>,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct ApproveArgs {
+    /// The new agency
+    #[arg(value_name = "AGENCY", value_parser = name::<AgencyName>)]
+    pub(super) agency: AgencyName,
+    /// The phrase that it read out to you; not needed if you have admitted or imported it
+    #[arg(long, value_name = "DIGITS")]
+    pub(super) phrase: Option<Phrase>,
+    /// The group that it joins [default: the only one that it asks for]
+    #[arg(long, value_name = "NAME", value_parser = name::<GroupName>)]
+    pub(super) group: Option<GroupName>,
+    /// Let it have more sealers than you have nodes, or a seat of more weight than 1
+    #[arg(long)]
+    pub(super) allow_more: bool,
+}
+
+fn name<N: TryFrom<String, Error = NameError>>(text: &str) -> Result<N, NameError> {
+    N::try_from(text.to_owned())
+}

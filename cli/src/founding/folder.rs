@@ -1,0 +1,219 @@
+//! An agency's folder for Git, as a value. An object is edited in whichever file has it, and only in the field that changes.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
+use althing_operator::manifest::{FILE_BYTES_MAX, NamespaceManifests, SourceFile, read};
+use althing_operator::name::Namespace;
+use anyhow::{Context, anyhow, ensure};
+use serde_json::{Value, json};
+
+use crate::bundle::export::document;
+use crate::yaml_text::{self, documents, to_yaml};
+
+/// A Group that waits for its second founder. Tools that apply the folder pass over this ending, as over the next.
+pub(super) const DRAFT: &str = "draft";
+/// The registrar's copy of an invitation.
+pub(super) const INVITED: &str = "invited";
+const MANIFESTS: [&str; 3] = ["yaml", "yml", "json"];
+/// In the order in which they are applied.
+const KINDS: [&str; 4] = ["Consortium", "Agency", "Node", "Group"];
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Folder {
+    pub(super) namespace: Namespace,
+    /// Texts by file name.
+    pub(super) files: BTreeMap<String, String>,
+}
+
+fn ending(file: &str) -> &str {
+    file.rsplit_once('.').map_or("", |(_, ending)| ending)
+}
+
+pub(super) fn name_of(object: &Value) -> &str {
+    object["metadata"]["name"].as_str().unwrap_or_default()
+}
+
+/// Checks manifests by the schemas, and types them.
+pub(super) fn parse(objects: &[Value], source: &str, namespace: &Namespace) -> anyhow::Result<NamespaceManifests> {
+    let file = |object: &Value| SourceFile {
+        name: source.to_owned(),
+        text: object.to_string(),
+    };
+    let mut all = read(&objects.iter().map(file).collect::<Vec<_>>(), namespace).map_err(|errors| {
+        let lines: Vec<_> = errors.iter().map(ToString::to_string).collect();
+        anyhow!("{}", lines.join("; "))
+    })?;
+    let found = all.namespaces.remove(namespace);
+    Ok(found.unwrap_or_else(|| NamespaceManifests::new(namespace.clone())))
+}
+
+impl Folder {
+    /// Empty if there is no such directory.
+    pub(super) fn load(path: &Path, namespace: Namespace) -> anyhow::Result<Self> {
+        let mut files = BTreeMap::new();
+        let entries = path.exists().then(|| fs::read_dir(path)).transpose();
+        for entry in entries
+            .with_context(|| format!("read {}", path.display()))?
+            .into_iter()
+            .flatten()
+        {
+            let file = entry?.path();
+            let name = file.file_name().and_then(|it| it.to_str()).unwrap_or_default();
+            let is_manifest = MANIFESTS.contains(&ending(name));
+            if file.is_file() && (is_manifest || [DRAFT, INVITED, "txt"].contains(&ending(name))) {
+                let failed = || format!("read {}", file.display());
+                let is_small = fs::metadata(&file).with_context(failed)?.len() <= FILE_BYTES_MAX as u64;
+                ensure!(is_small, "{} has more than {FILE_BYTES_MAX} bytes", file.display());
+                let text = fs::read_to_string(&file).with_context(failed)?;
+                // An object in a file that cannot be read would be written a second time.
+                if is_manifest {
+                    serde_yaml::from_multiple::<Value>(&text).with_context(failed)?;
+                }
+                files.insert(name.to_owned(), text);
+            }
+        }
+        Ok(Self { namespace, files })
+    }
+
+    /// Writes the difference from `before`, and returns the files that are new or changed. A full disk fails before any is replaced.
+    pub(super) fn save(&self, before: &Self, path: &Path) -> anyhow::Result<Vec<PathBuf>> {
+        let failed = || format!("write into {}", path.display());
+        let changed = self
+            .files
+            .iter()
+            .filter(|(name, text)| before.files.get(*name) != Some(text));
+        let mut written = vec![];
+        for (name, text) in changed {
+            fs::create_dir_all(path).with_context(failed)?;
+            let new = path.join(format!("{name}.new"));
+            fs::write(&new, text).with_context(failed)?;
+            written.push((new, path.join(name)));
+        }
+        for (new, file) in &written {
+            fs::rename(new, file).with_context(failed)?;
+        }
+        for gone in before.files.keys().filter(|name| !self.files.contains_key(*name)) {
+            fs::remove_file(path.join(gone)).with_context(failed)?;
+        }
+        Ok(written.into_iter().map(|(_, file)| file).collect())
+    }
+
+    /// The files with this ending: the name before it, and the text.
+    pub(super) fn with_ending<'a>(&'a self, wanted: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
+        self.files.iter().filter_map(move |(file, text)| {
+            let (name, ending) = file.rsplit_once('.')?;
+            (ending == wanted).then_some((name, text.as_str()))
+        })
+    }
+
+    fn located(&self) -> impl Iterator<Item = (&String, Range<usize>, Value)> {
+        let files = self.files.iter().filter(|(file, _)| MANIFESTS.contains(&ending(file)));
+        let all = files.flat_map(|(file, text)| documents(text).into_iter().map(move |(at, it)| (file, at, it)));
+        all.filter(|(_, _, it)| {
+            let namespace = it["metadata"]["namespace"].as_str();
+            it["apiVersion"] == althing_crds::API_VERSION
+                && KINDS.iter().any(|kind| it["kind"] == *kind)
+                && namespace.is_none_or(|it| it == self.namespace.as_str())
+        })
+    }
+
+    /// The manifests of the four kinds in this namespace.
+    pub(super) fn objects(&self) -> Vec<Value> {
+        let mut all: Vec<_> = self.located().map(|(_, _, it)| it).collect();
+        all.sort_by_key(|it| KINDS.iter().position(|kind| it["kind"] == *kind));
+        all
+    }
+
+    pub(super) fn manifests(&self) -> anyhow::Result<NamespaceManifests> {
+        parse(&self.objects(), "the folder", &self.namespace)
+    }
+
+    fn find(&self, kind: &str, name: &str) -> anyhow::Result<(String, Range<usize>, Value)> {
+        let found = self
+            .located()
+            .find(|(_, _, it)| it["kind"] == kind && name_of(it) == name);
+        let (file, at, object) = found.with_context(|| {
+            format!("{kind}/{name} is not in the folder; give --dir the folder that has your manifests")
+        })?;
+        Ok((file.clone(), at, object))
+    }
+
+    pub(super) fn get(&self, kind: &str, name: &str) -> anyhow::Result<Value> {
+        Ok(self.find(kind, name)?.2)
+    }
+
+    /// Appends an object to a file, below a comment.
+    pub(super) fn add(
+        &mut self,
+        file: &str,
+        comment: &str,
+        (kind, name): (&str, &str),
+        spec: Value,
+    ) -> anyhow::Result<()> {
+        let mut object = document(kind, name, spec);
+        object["metadata"]["namespace"] = json!(self.namespace);
+        let text = self.files.entry(file.to_owned()).or_default();
+        if !text.is_empty() {
+            *text += if text.ends_with('\n') { "---\n" } else { "\n---\n" };
+        }
+        text.extend(comment.lines().map(|line| format!("# {line}\n")));
+        *text += &to_yaml(&object)?;
+        Ok(())
+    }
+
+    pub(super) fn set(&mut self, (kind, name): (&str, &str), path: &[&str], value: Value) -> anyhow::Result<()> {
+        let (file, at, _) = self.find(kind, name)?;
+        let text = self.files.entry(file).or_default();
+        let edited = yaml_text::set(&text[at.clone()], path, value)?;
+        text.replace_range(at, &edited);
+        Ok(())
+    }
+
+    /// Puts items into the list at `path`. Each takes the place of one with the same `key`, or is appended.
+    pub(super) fn merge(
+        &mut self,
+        object: (&str, &str),
+        path: &[&str],
+        key: &str,
+        items: &[Value],
+    ) -> anyhow::Result<()> {
+        if items.is_empty() {
+            return Ok(());
+        }
+        let found = self.get(object.0, object.1)?;
+        let list = path.iter().fold(&found, |value, key| &value[*key]);
+        let mut list = list.as_array().cloned().unwrap_or_default();
+        for item in items {
+            let is_same = |it: &&mut Value| *it == item || (item.is_object() && it[key] == item[key]);
+            match list.iter_mut().find(is_same) {
+                Some(old) => old.clone_from(item),
+                None => list.push(item.clone()),
+            }
+        }
+        self.set(object, path, json!(list))
+    }
+
+    /// Writes the Agencies and Nodes of others, whose checks have passed. Only their signed facts are taken.
+    pub(super) fn take(&mut self, bundle: &NamespaceManifests) -> anyhow::Result<()> {
+        let agencies = bundle.agencies.iter().map(|(name, it)| {
+            let spec = json!({"consortium": it.spec.consortium, "external": it.spec.external});
+            (("Agency", name.as_str()), name.as_str(), spec)
+        });
+        let nodes = bundle.nodes.iter().map(|(name, it)| {
+            let spec = json!({"agency": it.spec.agency, "external": it.spec.external});
+            (("Node", name.as_str()), it.spec.agency.as_str(), spec)
+        });
+        for (object, agency, spec) in agencies.chain(nodes) {
+            if self.get(object.0, object.1).is_ok() {
+                self.set(object, &["spec", "external"], spec["external"].clone())?;
+            } else {
+                let comment = format!("Public facts that {agency} has signed. An edit breaks the signature.");
+                self.add(&format!("from-{agency}.yaml"), &comment, object, spec)?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,150 @@
+//! The manifests of a new consortium, and those of an agency's own nodes. Pure.
+
+use althing_operator::name::{AgencyName, NodeName};
+use anyhow::{Context, ensure};
+use serde_json::{Value, json};
+
+use super::args::{InitArgs, NodeArgs, Nodes};
+use super::folder::{DRAFT, Folder};
+use super::view::View;
+use crate::scene::Place;
+
+pub(super) const FIRST_GROUP: &str = "group-1";
+/// With fewer sealers, one failure stops a group.
+const SEALERS_WANTED: usize = 4;
+const DAY_SECONDS: i64 = 86_400;
+
+const CONSORTIUM: &str = "The chain. This namespace is its registrar: it keeps the chain key, which gives no vote.\n\
+    `admit` lists each agency that it certifies in spec.registrar.admit.";
+const AGENCY: &str =
+    "Your company. Its keys are made where this is applied and never leave: back them up (docs/operations/backup.md).";
+const NODE: &str =
+    "One of your nodes. Other agencies dial spec.p2p.advertise. All fields: docs/reference/manifests.md.";
+pub(super) const GROUP: &str = "A ledger. spec.genesis is the same for all members and never changes.\n\
+    spec.agreed lists the changes that you vote for (docs/operations/changes.md).";
+
+/// The place in which nodes will run, and the peers' port of its first node.
+pub(super) type Ground = (Place, u16);
+
+/// A folder that has the consortium already stays as it is. `chain_id` is used unless the arguments have one.
+pub(super) fn init(view: &View, args: &InitArgs, ground: Ground, chain_id: i64) -> anyhow::Result<Folder> {
+    let mut folder = view.folder.clone();
+    if !view.known.consortiums.is_empty() {
+        let (name, found) = view.consortium()?;
+        let is_same = *name == args.consortium
+            && found.spec.registrar.is_some()
+            && args.chain_id.is_none_or(|id| id == found.spec.chain_id)
+            && args
+                .agencies
+                .iter()
+                .all(|it| view.own_agencies().any(|(own, _)| own == it));
+        ensure!(
+            is_same,
+            "the folder has Consortium/{name} already, with other settings; edit its manifests, or take another folder and namespace"
+        );
+        return Ok(folder);
+    }
+    let spec = json!({
+        "chainId": args.chain_id.unwrap_or(chain_id),
+        "cryptography": if args.sm { "SM" } else { "Standard" },
+        "registrar": {"managed": {"validity": "87600h"}},
+    });
+    folder.add(
+        "consortium.yaml",
+        CONSORTIUM,
+        ("Consortium", args.consortium.as_str()),
+        spec,
+    )?;
+    let is_draft = args.agencies.len() == 1 && !args.alone;
+    let founders = args.agencies.len() + usize::from(is_draft);
+    let count = if founders < SEALERS_WANTED { 2 } else { 1 };
+    let mut sealers = vec![];
+    for agency in &args.agencies {
+        let own = (args.consortium.as_str(), agency);
+        sealers.extend(add_agency(&mut folder, own, &args.nodes, count, ground, sealers.len())?);
+    }
+    // The start of the day: a genesis must not lie in the future of another founder's clock.
+    let day = jiff::Timestamp::from_second((view.now.as_second() - 3600) / DAY_SECONDS * DAY_SECONDS)?;
+    let seats: Vec<_> = args.agencies.iter().map(seat).collect();
+    let spec = json!({
+        "consortium": args.consortium,
+        "groupId": 1,
+        "genesis": {"timestamp": day, "sealers": sealers, "committee": {"seats": seats, "threshold": 50}},
+    });
+    let file = format!("{FIRST_GROUP}.{}", if is_draft { DRAFT } else { "yaml" });
+    folder.add(&file, GROUP, ("Group", FIRST_GROUP), spec)?;
+    Ok(folder)
+}
+
+pub(super) fn seat(agency: &AgencyName) -> Value {
+    json!({"agency": agency, "weight": 1})
+}
+
+/// The default number of a joiner's nodes.
+pub(super) const fn nodes_beside(sealers: usize) -> u8 {
+    if sealers + 1 < SEALERS_WANTED { 2 } else { 1 }
+}
+
+/// Adds an own Agency and its Nodes, and returns their names. `placed` nodes of this namespace come before them.
+pub(super) fn add_agency(
+    folder: &mut Folder,
+    (consortium, agency): (&str, &AgencyName),
+    args: &NodeArgs,
+    default_count: u8,
+    ground: Ground,
+    placed: usize,
+) -> anyhow::Result<Vec<NodeName>> {
+    folder.add(
+        "agency.yaml",
+        AGENCY,
+        ("Agency", agency.as_str()),
+        json!({"consortium": consortium}),
+    )?;
+    // A node has one name in all namespaces. With the agency's in it, two that join at once cannot choose the same.
+    let numbered = |count: u8| (0..count).map(|it| NodeName::new(format!("{agency}-{it}"))).collect();
+    let names: Result<Vec<_>, _> = match &args.nodes {
+        Some(Nodes::Named(names)) => Ok(names.clone()),
+        Some(Nodes::Count(count)) => numbered(*count),
+        None => numbered(default_count),
+    };
+    let names = names?;
+    for (index, name) in names.iter().enumerate() {
+        let p2p = args
+            .advertise
+            .as_deref()
+            .map(|it| p2p(it, name, placed + index, ground));
+        let storage = args.storage.as_ref().map(|size| json!({"size": size}));
+        let spec = json!({"agency": agency, "p2p": p2p.transpose()?, "storage": storage});
+        folder.add("nodes.yaml", NODE, ("Node", name.as_str()), spec)?;
+    }
+    Ok(names)
+}
+
+/// On a cluster each node has a load balancer of its own; on a machine, the next port.
+fn p2p(advertise: &str, node: &NodeName, index: usize, (place, first_port): Ground) -> anyhow::Result<Value> {
+    let (host, port) = match advertise.rsplit_once(':').filter(|_| !advertise.ends_with(']')) {
+        Some((host, port)) => {
+            let port = port.parse::<u16>();
+            (
+                host,
+                port.with_context(|| format!("--advertise {advertise}: accepted are HOST and HOST:PORT"))?,
+            )
+        }
+        None => (advertise, first_port),
+    };
+    let address = |port: usize| format!("{}:{port}", host.replace("{node}", node.as_str()));
+    let port = usize::from(port);
+    Ok(match place {
+        Place::Machine => {
+            let listen = if host.starts_with('[') { "::" } else { "0.0.0.0" };
+            json!({"listen": listen, "port": port + index, "advertise": address(port + index)})
+        }
+        Place::Cluster => {
+            ensure!(
+                index == 0 || host.contains("{node}"),
+                "--advertise {advertise}: each node has its own load balancer, so the host needs {{node}} in it"
+            );
+            json!({"service": "LoadBalancer", "port": port, "advertise": address(port)})
+        }
+    })
+}

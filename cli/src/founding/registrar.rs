@@ -1,0 +1,402 @@
+//! The registrar's side: `invite` and `admit`. Pure.
+
+use std::collections::BTreeMap;
+
+use althing_crds::v1alpha1::{Consortium, Trust};
+use althing_operator::controller::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_wishes};
+use althing_operator::controller::edition;
+use althing_operator::genesis::{self, GenesisDocument, GenesisInputs};
+use althing_operator::manifest::NamespaceManifests;
+use althing_operator::name::{AgencyName, ConsortiumName, GroupName};
+use althing_operator::pki::{Request, request};
+use althing_types::GroupId;
+use anyhow::{Context, bail, ensure};
+use jiff::{SignedDuration, Timestamp};
+use serde_json::{Value, json};
+
+use super::args::{AdmitArgs, InviteArgs};
+use super::folder::{DRAFT, Folder, INVITED, name_of, parse};
+use super::init::seat;
+use super::letter::{Application, Invitation, Letter, Terms, Welcome};
+use super::phrase::Phrase;
+use super::view::{View, error_of};
+use crate::bundle::ExportArgs;
+use crate::bundle::export::{self, GenesisDocuments, document};
+
+fn registrar(view: &View) -> anyhow::Result<(&ConsortiumName, &Consortium)> {
+    let (name, consortium) = view.consortium()?;
+    ensure!(
+        consortium.spec.registrar.is_some(),
+        "the chain key of Consortium/{name} is not in this namespace; only the registrar invites and admits"
+    );
+    Ok((name, consortium))
+}
+
+/// The registrar's phrase, which also covers the chain certificates.
+pub(super) fn phrase(view: &View) -> anyhow::Result<Phrase> {
+    let (name, agency) = view.own_agency()?;
+    Phrase::of(name.as_str(), agency, &trust(view)?.certificates)
+}
+
+fn trust(view: &View) -> anyhow::Result<Trust> {
+    let (name, consortium) = view.consortium()?;
+    let status = consortium.status.as_ref().filter(|it| !it.trusted.is_empty());
+    let status = status.with_context(|| format!("Consortium/{name} has no chain certificate yet"))?;
+    Ok(Trust {
+        certificates: status.trusted.clone(),
+        issuing: status.fingerprint.clone().filter(|_| status.trusted.len() > 1),
+        waivers: vec![],
+    })
+}
+
+/// The registrar's copies of its invitations.
+fn invitations(view: &View) -> impl Iterator<Item = Invitation> {
+    view.folder
+        .with_ending(INVITED)
+        .filter_map(|(_, text)| match Letter::read(text) {
+            Ok(Letter::Invitation(it)) => Some(*it),
+            _ => None,
+        })
+}
+
+/// The draft of a group that has not started.
+fn draft(view: &View, group: &GroupName) -> anyhow::Result<Option<Value>> {
+    let file = format!("{group}.{DRAFT}");
+    let Some(text) = view
+        .folder
+        .files
+        .get(&file)
+        .filter(|_| !view.known.groups.contains_key(group))
+    else {
+        return Ok(None);
+    };
+    let object: Value = serde_yaml::from_str(text).with_context(|| format!("read {file}"))?;
+    let found = parse(std::slice::from_ref(&object), &file, &view.known.namespace)?;
+    ensure!(found.groups.contains_key(group), "{file} does not hold Group/{group}");
+    Ok(Some(object))
+}
+
+/// The group of an invitation, unless the agency cannot be invited.
+pub(super) fn check_invite(view: &View, args: &InviteArgs) -> anyhow::Result<GroupName> {
+    registrar(view)?;
+    let agency = &args.agency;
+    ensure!(
+        !view.known.agencies.contains_key(agency),
+        "{agency} is in the consortium already; a member needs no invitation for a further group (docs/operations/changes.md)"
+    );
+    let drafts = view
+        .folder
+        .with_ending(DRAFT)
+        .filter_map(|(name, _)| GroupName::new(name).ok());
+    let groups: Vec<_> = view.known.groups.keys().cloned().chain(drafts).collect();
+    let group = match (&args.group, groups.as_slice()) {
+        (Some(group), all) if all.contains(group) => group.clone(),
+        (None, [only]) => only.clone(),
+        _ => bail!("which group? --group one of {groups:?}"),
+    };
+    // Each applicant would record a genesis of its own, and all but one would have to delete it.
+    if draft(view, &group)?.is_some() {
+        let is_open = |it: &Invitation| it.to != *agency && it.terms.group == group && view.now <= it.expires;
+        if let Some(Invitation { to, .. }) = invitations(view).find(is_open) {
+            bail!(
+                "{group} is founded by two agencies, and {to} is invited to that. Admit {to} first, and then invite {agency}, which joins \
+                 by vote; or withdraw the invitation by deleting {to}.{INVITED} from the folder"
+            );
+        }
+    }
+    Ok(group)
+}
+
+/// The own Agencies and Nodes, with their signatures over the group if it is applied. Fails until all is signed.
+fn own_facts(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>> {
+    let (args, mut notes) = (ExportArgs::of_group(group.as_str()), vec![]);
+    let mut objects = export::documents(&view.known, &args, &GenesisDocuments::new(), &mut notes);
+    objects.retain(|it| it["kind"] != "Group");
+    notes.retain(|note| !note.starts_with("Group/"));
+    ensure!(notes.is_empty(), "{}", notes.join("; "));
+    Ok(objects)
+}
+
+/// The newest facts of the other certified agencies, without what they signed about other groups.
+fn facts_of_others(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>> {
+    let mut all = vec![];
+    for (name, agency) in view.known.agencies.iter().filter(|(_, it)| it.spec.external.is_some()) {
+        let mut objects = view.received_from(name.as_str());
+        if objects.is_empty() || view.checked_facts(&objects).is_err() {
+            let nodes = view
+                .known
+                .nodes
+                .iter()
+                .filter(|(_, it)| it.spec.agency == name.as_str());
+            objects = vec![document("Agency", name.as_str(), json!(agency.spec))];
+            objects.extend(nodes.map(|(name, it)| document("Node", name.as_str(), json!(it.spec))));
+        }
+        let mut is_certified = false;
+        for object in objects.iter_mut().filter(|it| it["kind"] == "Agency") {
+            let external = object["spec"]["external"].as_object_mut().context("no facts")?;
+            external.remove("wishes");
+            if let Some(Value::Array(signed)) = external.get_mut("genesis") {
+                signed.retain(|it| it["group"] == group.as_str());
+            }
+            is_certified = external.contains_key("certificate");
+        }
+        let is_founder = view.known.groups.get(group).is_some_and(|it| {
+            let mut sealers = it
+                .spec
+                .genesis
+                .sealers
+                .iter()
+                .filter_map(|it| view.known.nodes.get(it.as_str()));
+            let mut seats = it.spec.genesis.committee.iter().flat_map(|it| &it.seats);
+            sealers.any(|it| it.spec.agency == name.as_str()) || seats.any(|it| it.agency == name.as_str())
+        });
+        ensure!(
+            is_certified || !is_founder,
+            "the bundle with the certificate of {name} has not arrived; its nodes pass it on once it has run `accept`"
+        );
+        all.extend(objects.into_iter().filter(|_| is_certified));
+    }
+    Ok(all)
+}
+
+/// Fails until the operator has signed everything. An open invitation with the same terms is given again.
+pub(super) fn invitation(view: &View, args: &InviteArgs, group: &GroupName) -> anyhow::Result<Invitation> {
+    let (name, consortium) = registrar(view)?;
+    let mut spec = match draft(view, group)? {
+        Some(object) => object["spec"].clone(),
+        None => {
+            let mut spec = view.folder.get("Group", group.as_str())?["spec"].clone();
+            spec["genesis"]["hash"] = json!(view.genesis_hash(group.as_str())?);
+            spec
+        }
+    };
+    if let Some(fields) = spec.as_object_mut() {
+        fields.retain(|field, _| field != "agreed" && field != "local");
+    }
+    let terms = Terms {
+        consortium: name.clone(),
+        chain_id: consortium.spec.chain_id,
+        cryptography: consortium.spec.cryptography,
+        trust: trust(view)?,
+        revocations: consortium.status.as_ref().and_then(|it| it.revocations.clone()),
+        group: group.clone(),
+        spec,
+    };
+    if let Some(open) = invitations(view).find(|it| it.to == args.agency && it.terms == terms && view.now <= it.expires)
+    {
+        return Ok(open);
+    }
+    Ok(Invitation {
+        from: view.own_agency()?.0.clone(),
+        to: args.agency.clone(),
+        expires: Timestamp::from_second(view.now.as_second())? + SignedDuration::from_hours(24 * i64::from(args.days)),
+        terms,
+        objects: [own_facts(view, group)?, facts_of_others(view, group)?].concat(),
+    })
+}
+
+/// Checks that an application has one agency and its nodes, all signed by the key of its request.
+fn verified(view: &View, application: &Application) -> anyhow::Result<(NamespaceManifests, Request)> {
+    let (name, (consortium, found)) = (&application.from, registrar(view)?);
+    let facts = view.parse_facts(&application.objects)?;
+    let agency = facts
+        .agencies
+        .get(name)
+        .filter(|it| it.spec.consortium == consortium.as_str());
+    let external = agency.and_then(|it| it.spec.external.as_ref());
+    let external = external.filter(|it| facts.agencies.len() == 1 && it.certificate.is_none());
+    let external = external.with_context(|| format!("the file is not the application of {name} to {consortium}"))?;
+    let request = request::verify(external.certificate_signing_request.as_deref().unwrap_or_default())?;
+    let account = external.governance_account.as_ref().and_then(|it| it.parse().ok());
+    ensure!(
+        request.common_name == name.as_str()
+            && account == Some(request.governance_account)
+            && request.cryptography == edition::declared(found),
+        "the signing request in the file has another name, account or edition than the application"
+    );
+    let (key, newest) = (Some(request.key()), None);
+    let statement = Statement::agency(name.as_str(), consortium.as_str(), external);
+    check(
+        FIELD,
+        external.attestation.as_ref(),
+        &statement,
+        Baseline { key, newest },
+    )
+    .map_err(error_of)?;
+    check_genesis(&external.genesis, key).map_err(error_of)?;
+    let owner = |node: &str| Some(view.known.nodes.get(node)?.spec.agency.as_str());
+    check_wishes(name.as_str(), &external.wishes, key, owner).map_err(error_of)?;
+    for (node, object) in &facts.nodes {
+        let external = object
+            .spec
+            .external
+            .as_ref()
+            .filter(|_| object.spec.agency == name.as_str());
+        let external = external.with_context(|| format!("Node/{node} in the file is not of {name}"))?;
+        let statement = Statement::node(node.as_str(), name.as_str(), external);
+        check(
+            FIELD,
+            external.attestation.as_ref(),
+            &statement,
+            Baseline { key, newest },
+        )
+        .map_err(error_of)?;
+    }
+    Ok((facts, request))
+}
+
+/// The folder with the agency admitted, and the invitation that it answered.
+pub(super) fn admit(view: &View, application: &Application, args: &AdmitArgs) -> anyhow::Result<(Folder, Invitation)> {
+    let (name, (consortium, found)) = (&application.from, registrar(view)?);
+    let invitation = invitations(view).find(|it| it.to == *name);
+    let invitation = invitation.with_context(|| {
+        format!("{name} was not invited from this folder, or its invitation was withdrawn; begin with `invite {name}`")
+    })?;
+    ensure!(
+        invitation.id() == application.invitation,
+        "the application answers another invitation than yours to {name}: an altered one, an older one or another registrar's. Send yours again"
+    );
+    let (facts, request) = verified(view, application)?;
+    let agency = facts.agencies.get(name).context("no Agency")?;
+    ensure!(
+        Phrase::of(name.as_str(), agency, &[])? == args.phrase,
+        "the phrase is not that of this application. Have {name} read it out again; if it still differs, the file is not theirs"
+    );
+    let mut admitted = found.spec.registrar.iter().flat_map(|it| &it.admit);
+    match admitted.find(|it| it.agency == name.as_str()) {
+        Some(it) if it.csr_fingerprint == request.fingerprint => return Ok((view.folder.clone(), invitation)),
+        None if !view.known.agencies.contains_key(name) => {}
+        _ => bail!("the invitation of {name} has been used: an agency of that name is here, with another key"),
+    }
+    invitation.check_date(view.now)?;
+    for (node, object) in &facts.nodes {
+        let id = object.spec.external.as_ref().and_then(|it| it.node_id.as_deref());
+        let id = id.with_context(|| format!("Node/{node} in the file has no nodeID"))?;
+        let mut ids = view
+            .known
+            .nodes
+            .values()
+            .filter_map(|it| it.status.as_ref()?.node_id.as_deref());
+        ensure!(
+            !view.known.nodes.contains_key(node) && !ids.any(|it| it.eq_ignore_ascii_case(id)),
+            "another agency has the name or the key of Node/{node}; {name} needs another node"
+        );
+    }
+    let (mut folder, group) = (view.folder.clone(), &invitation.terms.group);
+    let admission = json!({"agency": name, "csrFingerprint": request.fingerprint});
+    let path = ["spec", "registrar", "admit"];
+    folder.merge(("Consortium", consortium.as_str()), &path, "agency", &[admission])?;
+    folder.take(&facts)?;
+    let hash = if invitation.terms.is_founding() {
+        found_group(view, &mut folder, application, group, args.allow_more)?;
+        computed_hash(&view.with(folder.clone())?, group)?
+    } else {
+        view.genesis_hash(group.as_str())?.to_owned()
+    };
+    let mut signed = agency.spec.external.iter().flat_map(|it| &it.genesis);
+    ensure!(
+        signed.any(|it| it.group == group.as_str() && it.hash == hash),
+        "{name} has not signed the genesis of {group} that you have, {hash}. Compare the two manifests; docs/operations/start.md says how to correct one"
+    );
+    Ok((folder, invitation))
+}
+
+/// Turns the draft into the Group, with the applicant's sealers and seat.
+fn found_group(
+    view: &View,
+    folder: &mut Folder,
+    application: &Application,
+    group: &GroupName,
+    allows_more: bool,
+) -> anyhow::Result<()> {
+    let (name, sealers) = (&application.from, &application.sealers);
+    draft(view, group)?.with_context(|| {
+        format!("{group} has started without {name}; run `invite {name}` again, so that it joins by vote")
+    })?;
+    ensure!(
+        sealers.iter().all(|node| application
+            .objects
+            .iter()
+            .any(|it| it["kind"] == "Node" && name_of(it) == node.as_str())),
+        "the application names sealers that are not its nodes"
+    );
+    ensure!(
+        allows_more || sealers.len() <= view.own_nodes().len(),
+        "{name} asks for {} sealers, more than you have nodes; if you agree, add --allow-more",
+        sealers.len()
+    );
+    let text = folder.files.remove(&format!("{group}.{DRAFT}")).unwrap_or_default();
+    let file = folder.files.entry(format!("{group}.yaml")).or_default();
+    *file += &if file.is_empty() {
+        text
+    } else {
+        format!("\n---\n{text}")
+    };
+    add_founder(
+        folder,
+        group,
+        name,
+        &sealers.iter().map(|it| json!(it)).collect::<Vec<_>>(),
+    )
+}
+
+/// Both founders complete the draft in this way, each in its own folder.
+pub(super) fn add_founder(
+    folder: &mut Folder,
+    group: &GroupName,
+    agency: &AgencyName,
+    sealers: &[Value],
+) -> anyhow::Result<()> {
+    let object = ("Group", group.as_str());
+    folder.merge(object, &["spec", "genesis", "sealers"], "", sealers)?;
+    if folder.get(object.0, object.1)?["spec"]["genesis"]["committee"].is_null() {
+        return Ok(());
+    }
+    folder.merge(
+        object,
+        &["spec", "genesis", "committee", "seats"],
+        "agency",
+        &[seat(agency)],
+    )
+}
+
+/// The hash that the operator will compute. A genesis is recorded once, so a difference must be found before it is applied.
+fn computed_hash(view: &View, group: &GroupName) -> anyhow::Result<String> {
+    let (known, consortium) = (&view.known, view.consortium()?.1);
+    let spec = &known.groups.get(group).context("no Group")?.spec;
+    let ids = known.nodes.iter().filter_map(|(name, it)| {
+        let stated = it.spec.external.as_ref().map(|it| &it.node_id);
+        let id = stated.or_else(|| it.status.as_ref().map(|it| &it.node_id))?;
+        Some((name.clone(), id.as_ref()?.parse().ok()?))
+    });
+    let accounts = known.agencies.iter().filter_map(|(name, it)| {
+        let stated = it.spec.external.as_ref().map(|it| &it.governance_account);
+        let account = stated.or_else(|| it.status.as_ref().map(|it| &it.governance_account))?;
+        Some((name.clone(), account.as_ref()?.parse().ok()?))
+    });
+    let inputs = GenesisInputs {
+        chain_id: u64::try_from(consortium.spec.chain_id)?,
+        cryptography: edition::declared(consortium),
+        group_id: GroupId::try_from(u32::try_from(spec.group_id)?)?,
+        sealers: &ids.collect::<BTreeMap<_, _>>(),
+        accounts: &accounts.collect::<BTreeMap<_, _>>(),
+    };
+    let made = genesis::make(&spec.genesis, &inputs).and_then(GenesisDocument::of);
+    Ok(made.map_err(error_of)?.hash.to_string())
+}
+
+/// Fails until the operator has issued the certificate and signed the genesis.
+pub(super) fn welcome(view: &View, invitation: &Invitation) -> anyhow::Result<Welcome> {
+    let (to, group) = (&invitation.to, &invitation.terms.group);
+    let status = view.known.agencies.get(to).and_then(|it| it.status.as_ref());
+    let certificate = status.and_then(|it| it.certificate.clone());
+    let certificate = certificate.with_context(|| format!("the certificate of {to} is not issued yet"))?;
+    view.genesis_hash(group.as_str())?;
+    Ok(Welcome {
+        from: invitation.from.clone(),
+        to: to.clone(),
+        group: group.clone(),
+        certificate,
+        objects: own_facts(view, group)?,
+    })
+}

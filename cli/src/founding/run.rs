@@ -1,0 +1,432 @@
+//! Carries the commands out: checks first, then the folder, the site, and the file for the other side.
+
+use std::fs::{self, File};
+use std::io::Read;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use althing_operator::manifest::FILE_BYTES_MAX;
+use althing_operator::name::{AgencyName, GroupName};
+use anyhow::{Context, bail, ensure};
+use clap::Args;
+use jiff::Timestamp;
+use serde::Serialize;
+
+use super::args::{AcceptArgs, AdmitArgs, ApproveArgs, Command, InitArgs, InviteArgs, JoinArgs};
+use super::folder::{DRAFT, Folder, INVITED};
+use super::init::FIRST_GROUP;
+use super::letter::{Invitation, Letter};
+use super::phrase::Phrase;
+use super::view::View;
+use super::{Site, applicant, approve, init, registrar};
+use crate::output::{self, Format};
+use crate::progress::Progress;
+use crate::scene::{Approval, Place};
+use crate::wrap::{WIDTH, wrap};
+use crate::yaml_text::documents;
+use crate::{describe_error, vote};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
+/// The agency's own phrase, for the calls with later members.
+const PHRASE_FILE: &str = "phrase.txt";
+
+/// The result of a command.
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Report {
+    /// The files of the folder that are new or changed.
+    written: Vec<PathBuf>,
+    notes: Vec<String>,
+    /// The file for the other side.
+    send: Option<PathBuf>,
+    /// The phrase to read out.
+    phrase: Option<String>,
+    /// The next steps, each with the agency that takes it.
+    next: Vec<String>,
+}
+
+/// With `--no-apply`: the command cannot go on before somebody else has applied the folder.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+struct NotApplied(String);
+
+struct Session<'a, S> {
+    site: &'a S,
+    dir: &'a Path,
+    applies: bool,
+    timeout: Duration,
+    /// The agencies whose bundles the command needs.
+    senders: Vec<AgencyName>,
+    report: Report,
+}
+
+/// Runs a command, and prints the next step.
+pub async fn run<P: Args>(site: &impl Site, command: &Command<P>, format: Format) -> anyhow::Result<bool> {
+    let report = Box::pin(carry_out(site, command)).await?;
+    if format == Format::Json {
+        return output::json(&report).map(|()| true);
+    }
+    let written: Vec<_> = report.written.iter().map(|it| it.display().to_string()).collect();
+    let written = (!written.is_empty()).then(|| format!("Written, for Git: {}", written.join(", ")));
+    let notes = written.iter().chain(&report.notes).flat_map(|note| wrap(note, WIDTH));
+    let phrase = report.phrase.iter().map(|it| format!("Your phrase: {it}"));
+    // Not wrapped, so that a command can be copied.
+    let next = report.next.iter().map(|it| format!("Next, {it}"));
+    let lines = notes.chain(phrase).chain([String::new()]).chain(next);
+    output::text(&lines.map(|line| line + "\n").collect::<String>()).map(|()| true)
+}
+
+pub(super) async fn carry_out<P: Args>(site: &impl Site, command: &Command<P>) -> anyhow::Result<Report> {
+    let common = command.common();
+    let mut session = Session {
+        site,
+        dir: &common.dir,
+        applies: !common.no_apply,
+        timeout: Duration::from_secs(common.timeout),
+        senders: vec![],
+        report: Report::default(),
+    };
+    let done = match command {
+        Command::Init { args, .. } => Box::pin(session.init(args)).await,
+        Command::Invite { args, .. } => Box::pin(session.invite(args)).await,
+        Command::Join { args, .. } => Box::pin(session.join(args)).await,
+        Command::Admit { args, .. } => Box::pin(session.admit(args)).await,
+        Command::Accept { args, .. } => Box::pin(session.accept(args)).await,
+        Command::Approve { args, .. } => Box::pin(session.approve(args)).await,
+    };
+    if let Err(error) = done {
+        let NotApplied(why) = error.downcast()?;
+        session.note(format!("The rest waits: {why}."));
+        session.next(
+            "you",
+            format!("have {} applied, and repeat this command", common.dir.display()),
+        );
+    }
+    Ok(session.report)
+}
+
+fn read_letter(path: &Path) -> anyhow::Result<Letter> {
+    let mut bytes = vec![];
+    let read = File::open(path).and_then(|file| file.take(FILE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes));
+    read.with_context(|| format!("read {}", path.display()))?;
+    Letter::read(&String::from_utf8_lossy(&bytes)).with_context(|| path.display().to_string())
+}
+
+impl<S: Site> Session<'_, S> {
+    fn note(&mut self, text: String) {
+        self.report.notes.push(text);
+    }
+
+    fn next(&mut self, who: impl std::fmt::Display, what: impl std::fmt::Display) {
+        self.report.next.push(format!("{who}: {what}"));
+    }
+
+    async fn view(&self) -> anyhow::Result<View> {
+        let applied = self.site.applied().await?;
+        let folder = Folder::load(self.dir, applied.namespace.clone())?;
+        let mut received = vec![];
+        for agency in &self.senders {
+            let text = self.site.received(agency).await?.unwrap_or_default();
+            received.extend(documents(&text).into_iter().map(|(_, object)| object));
+        }
+        View::new(folder, applied, received, Timestamp::now())
+    }
+
+    /// Writes the edited folder if the schemas accept it, and applies it.
+    async fn commit(&mut self, view: &View, folder: Folder, until_blocks: bool) -> anyhow::Result<()> {
+        let edited = view.with(folder)?;
+        self.report.written.extend(edited.folder.save(&view.folder, self.dir)?);
+        if self.applies {
+            Box::pin(self.site.apply(self.dir, &edited.objects_to_apply(), until_blocks)).await?;
+        }
+        Ok(())
+    }
+
+    /// Looks until `ready` succeeds. Its error says what is waited for.
+    async fn until<T>(&self, ready: impl Fn(&View) -> anyhow::Result<T>) -> anyhow::Result<(View, T)> {
+        let (started, mut progress) = (Instant::now(), Progress::new());
+        let found = loop {
+            let view = self.view().await?;
+            let why = match ready(&view) {
+                Ok(found) => break Ok((view, found)),
+                Err(error) => [vec![describe_error(&error)], view.stalled()].concat().join("; "),
+            };
+            if !self.applies {
+                break Err(NotApplied(why).into());
+            }
+            if started.elapsed() >= self.timeout {
+                let (seconds, program) = (self.timeout.as_secs(), self.site.place().program());
+                break Err(anyhow::anyhow!(
+                    "after {seconds} s this is still waited for: {why}. `{program} doctor` may say why; repeat this command to go on"
+                ));
+            }
+            progress.waiting_since(started, &format!("waiting: {why}"));
+            tokio::time::sleep(POLL_INTERVAL).await;
+            // No operator runs on a machine between two commands.
+            if self.site.place() == Place::Machine {
+                Box::pin(self.site.apply(self.dir, &[], false)).await?;
+            }
+        };
+        progress.finish();
+        found
+    }
+
+    /// Waits for the own nodes, and for a quorum of the group if one is given.
+    async fn until_running(&self, group: Option<&str>) -> anyhow::Result<View> {
+        let is_cluster = self.site.place() == Place::Cluster;
+        let running = self.until(|view| {
+            view.check_ready("Agency", view.own_agency()?.0.as_str())?;
+            if is_cluster {
+                view.own_nodes()
+                    .iter()
+                    .try_for_each(|it| view.check_ready("Node", it.as_str()))?;
+                group.iter().try_for_each(|it| view.check_ready("Group", it))?;
+            }
+            Ok(())
+        });
+        Ok(running.await?.0)
+    }
+
+    /// The path of the file for the other side. In the folder it would be taken for a manifest.
+    fn outbox(&self, given: Option<&Path>, agency: &AgencyName, kind: &str) -> anyhow::Result<PathBuf> {
+        let path = given.map_or_else(|| format!("{agency}-{kind}.yaml").into(), Path::to_owned);
+        let full = |path: &Path| path.canonicalize().or_else(|_| std::path::absolute(path));
+        ensure!(
+            std::path::absolute(&path)?.parent().map(full).transpose()? != Some(full(self.dir)?),
+            "{} would lie among the manifests; give --out a file outside {}",
+            path.display(),
+            self.dir.display()
+        );
+        Ok(path)
+    }
+
+    /// Writes the file, and returns its name for the recipient's command.
+    fn send(&mut self, letter: &Letter, path: PathBuf) -> anyhow::Result<String> {
+        fs::write(&path, letter.to_text()?).with_context(|| format!("write {}", path.display()))?;
+        let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        self.next(
+            "you",
+            format!("send {} to {}, by any channel", path.display(), letter.route().1),
+        );
+        self.report.send = Some(path);
+        Ok(name)
+    }
+
+    /// Shows the own phrase, and writes it into the folder with the other changes.
+    fn keep_phrase(&mut self, view: &View, mut folder: Folder, phrase: &Phrase) -> anyhow::Result<()> {
+        folder.files.insert(PHRASE_FILE.to_owned(), format!("{phrase}\n"));
+        self.report.written.extend(folder.save(&view.folder, self.dir)?);
+        self.report.phrase = Some(phrase.to_string());
+        Ok(())
+    }
+
+    /// A command as its user types it here.
+    fn command(&self, view: &View, words: &str) -> String {
+        let (program, namespace) = (self.site.place().program(), &view.known.namespace);
+        format!("{program} {words} -n {namespace} --dir {}", self.dir.display())
+    }
+
+    fn status_command(&self, view: &View) -> String {
+        match self.site.place() {
+            Place::Machine => "althing status".to_owned(),
+            Place::Cluster => format!("kubectl althing status -n {}", view.known.namespace),
+        }
+    }
+
+    async fn init(&mut self, args: &InitArgs) -> anyhow::Result<()> {
+        let view = self.view().await?;
+        let mut random = [0; 4];
+        getrandom::fill(&mut random).map_err(|error| anyhow::anyhow!("draw a chain id: {error}"))?;
+        let chain_id = 100_000 + i64::from(u32::from_be_bytes(random) % 900_000);
+        let folder = init::init(&view, args, (self.site.place(), self.site.first_port()), chain_id)?;
+        let group = folder.get("Group", FIRST_GROUP).is_ok().then_some(FIRST_GROUP);
+        self.commit(&view, folder, group.is_some()).await?;
+        let view = self.until_running(group).await?;
+        if group.is_some() {
+            self.note(format!("{FIRST_GROUP} runs."));
+            self.next("you", self.status_command(&view));
+            self.next("you, to add another company", self.command(&view, "invite AGENCY"));
+        } else {
+            self.note(format!(
+                "{FIRST_GROUP} waits for a second founder. Until you invite one, you can edit its terms in {FIRST_GROUP}.{DRAFT}."
+            ));
+            self.next("you", self.command(&view, "invite AGENCY"));
+        }
+        Ok(())
+    }
+
+    async fn invite(&mut self, args: &InviteArgs) -> anyhow::Result<()> {
+        let out = self.outbox(args.out.as_deref(), &args.agency, "invitation")?;
+        let view = self.view().await?;
+        let group = registrar::check_invite(&view, args)?;
+        self.senders = view.known.agencies.into_keys().collect();
+        let (view, invitation) = self.until(|view| registrar::invitation(view, args, &group)).await?;
+        self.note(terms(&invitation));
+        let (letter, mut folder) = (Letter::Invitation(Box::new(invitation)), view.folder.clone());
+        folder
+            .files
+            .insert(format!("{}.{INVITED}", args.agency), letter.to_text()?);
+        self.keep_phrase(&view, folder, &registrar::phrase(&view)?)?;
+        let file = self.send(&letter, out)?;
+        self.next(&args.agency, format!("[kubectl] althing join {file} --advertise HOST"));
+        Ok(())
+    }
+
+    async fn join(&mut self, args: &JoinArgs) -> anyhow::Result<()> {
+        let invitation = match read_letter(&args.file)? {
+            Letter::Invitation(it) => it,
+            other => return Err(other.misplaced()),
+        };
+        let out = self.outbox(args.out.as_deref(), &invitation.to, "application")?;
+        let view = self.view().await?;
+        let folder = applicant::join(&view, &invitation, args, (self.site.place(), self.site.first_port()))?;
+        self.note(terms(&invitation));
+        self.commit(&view, folder, false).await?;
+        let (view, application) = self.until(|view| applicant::application(view, &invitation)).await?;
+        let (name, agency) = view.own_agency()?;
+        self.keep_phrase(&view, view.folder.clone(), &Phrase::of(name.as_str(), agency, &[])?)?;
+        let file = self.send(&Letter::Application(application), out)?;
+        for (member, phrase) in applicant::phrases_of_members(&view, &invitation.from)? {
+            self.next(
+                format!("you and {member}"),
+                format!("read out your phrases by telephone; theirs must be {phrase}"),
+            );
+        }
+        self.next(
+            &invitation.from,
+            format!("[kubectl] althing admit {file} --phrase \"YOUR PHRASE\""),
+        );
+        Ok(())
+    }
+
+    async fn admit(&mut self, args: &AdmitArgs) -> anyhow::Result<()> {
+        let application = match read_letter(&args.file)? {
+            Letter::Application(it) => it,
+            other => return Err(other.misplaced()),
+        };
+        let name = &application.from;
+        let out = self.outbox(args.out.as_deref(), name, "welcome")?;
+        let view = self.view().await?;
+        let (folder, invitation) = registrar::admit(&view, &application, args)?;
+        self.commit(&view, folder, false).await?;
+        let (view, welcome) = self.until(|view| registrar::welcome(view, &invitation)).await?;
+        self.note(format!("{name} has its certificate."));
+        self.report.phrase = Some(registrar::phrase(&view)?.to_string());
+        let file = self.send(&Letter::Welcome(welcome), out)?;
+        self.next(
+            name,
+            format!("[kubectl] althing accept {file} --phrase \"YOUR PHRASE\""),
+        );
+        if !invitation.terms.is_founding() {
+            self.next("you, after that", self.command(&view, &format!("approve {name}")));
+        }
+        Ok(())
+    }
+
+    async fn accept(&mut self, args: &AcceptArgs) -> anyhow::Result<()> {
+        let welcome = match read_letter(&args.file)? {
+            Letter::Welcome(it) => it,
+            other => return Err(other.misplaced()),
+        };
+        let (view, group) = (self.view().await?, &welcome.group);
+        let folder = applicant::accept(&view, &welcome, &args.phrases)?;
+        for (member, phrase) in applicant::check_phrases(&view, &welcome.from, &args.phrases)? {
+            self.note(format!("Not checked here: {member} must have read out {phrase}."));
+        }
+        let is_founder = is_founder(&view, group);
+        self.commit(&view, folder, is_founder).await?;
+        let view = self.until_running(is_founder.then_some(group.as_str())).await?;
+        if is_founder {
+            self.note(format!("{group} runs."));
+        } else {
+            self.note(format!("Your nodes run, and wait to be voted into {group}."));
+            let approve = format!("[kubectl] althing approve {} --phrase \"YOUR PHRASE\"", welcome.to);
+            self.next("each agency with a seat", approve);
+        }
+        self.next(
+            "you",
+            format!(
+                "commit the folder, back up your keys, and see {}",
+                self.status_command(&view)
+            ),
+        );
+        Ok(())
+    }
+
+    async fn approve(&mut self, args: &ApproveArgs) -> anyhow::Result<()> {
+        self.view().await?.consortium()?;
+        self.senders = vec![args.agency.clone()];
+        let (view, asked) = self.until(|view| approve::asked(view, args)).await?;
+        let (folder, wishes) = approve::approve(&view, &asked, args)?;
+        let members = wishes.members.iter().map(|it| format!("{} as {:?}", it.node, it.role));
+        let seat = wishes
+            .seat
+            .map(|it| format!("a seat of weight {} for {}", it.weight, args.agency));
+        let declared: Vec<_> = members.chain(seat).collect();
+        if !declared.is_empty() {
+            self.note(format!("You declare in {}: {}.", wishes.group, declared.join(", ")));
+        }
+        self.commit(&view, folder, false).await?;
+        let (view, ()) = self.until(|view| approve::check_accepted(view, args, &wishes)).await?;
+        let mut missing = Box::pin(self.vote(&args.agency, &wishes)).await?;
+        missing.sort();
+        missing.dedup();
+        if missing.is_empty() {
+            self.note("The votes have passed. A node begins to seal once it has caught up.".to_owned());
+            self.next("you", self.status_command(&view));
+        } else {
+            let approve = format!("[kubectl] althing approve {0} --phrase \"PHRASE OF {0}\"", args.agency);
+            self.next(missing.join(", "), approve);
+        }
+        Ok(())
+    }
+
+    /// Casts the own votes that are missing, and returns the seats that have yet to vote.
+    async fn vote(&self, agency: &AgencyName, wishes: &approve::Wishes) -> anyhow::Result<Vec<String>> {
+        let (lookout, started) = (self.site.lookout().await?, Instant::now());
+        let is_asked = |it: &&Approval| {
+            let is_subject =
+                it.subject == agency.as_str() || wishes.members.iter().any(|member| member.node == it.subject);
+            it.group.as_str() == wishes.group && it.declared && is_subject
+        };
+        loop {
+            let scene = lookout.glance().await?;
+            let is_it = |name: &GroupName| name.as_str() == wishes.group;
+            let group = scene.groups.iter().find(|it| it.name.as_ref().is_some_and(is_it));
+            let open = || scene.approvals.iter().filter(is_asked);
+            let why = match open().find_map(|it| Some((it, it.may_vote.first()?))) {
+                _ if group.is_none_or(|it| it.chain.is_none()) => {
+                    format!("no node gives the state of {}", wishes.group)
+                }
+                None => return Ok(open().flat_map(|it| it.missing.clone()).collect()),
+                // The operator may cast the same vote at this moment, so a failure is looked at again.
+                Some((approval, voter)) => match vote::cast(&lookout, &scene, approval, voter, false).await {
+                    Ok(_) => continue,
+                    Err(error) => describe_error(&error),
+                },
+            };
+            if started.elapsed() >= self.timeout {
+                bail!("the votes are not cast: {why}; repeat this command to go on");
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+}
+
+fn is_founder(view: &View, group: &GroupName) -> bool {
+    let mut sealers = view
+        .known
+        .groups
+        .get(group)
+        .into_iter()
+        .flat_map(|it| &it.spec.genesis.sealers);
+    sealers.any(|sealer| view.own_nodes().iter().any(|it| it.as_str() == sealer))
+}
+
+fn terms(invitation: &Invitation) -> String {
+    let (Invitation { from, to, expires, .. }, terms) = (invitation, &invitation.terms);
+    let verb = if terms.is_founding() { "found" } else { "join" };
+    format!(
+        "{from} invites {to} to {verb} {} of {} (chain id {}, {:?} edition), until {expires}.",
+        terms.group, terms.consortium, terms.chain_id, terms.cryptography
+    )
+}

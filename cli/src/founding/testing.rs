@@ -1,0 +1,177 @@
+//! Companies with real keys, folders and planning, whose nodes are never started.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use althing_operator::edge::local::{LocalEdge, LocalSettings, LocalView};
+use althing_operator::edge::{Apply, WriteStatus, plan_once};
+use althing_operator::manifest::{NamespaceManifests, status};
+use althing_operator::name::{AgencyName, Namespace};
+use althing_operator::plan::Step;
+use clap::Parser;
+use jiff::Timestamp;
+use serde_json::Value;
+use tempfile::TempDir;
+
+use super::letter::Letter;
+use super::run::carry_out;
+use super::{Command, MachineArgs, Site};
+use crate::bundle::{ExportArgs, export};
+use crate::scene::{Lookout, Place};
+use crate::yaml_text::to_yaml;
+use crate::{describe_error, up};
+
+#[derive(Parser)]
+struct Line {
+    #[command(subcommand)]
+    command: Command<MachineArgs>,
+}
+
+pub(super) struct Company {
+    root: TempDir,
+    applied: RefCell<NamespaceManifests>,
+    /// The one bundle that its nodes have been given.
+    pub(super) received: RefCell<Option<String>>,
+}
+
+impl Company {
+    pub(super) fn new() -> Self {
+        Self {
+            root: tempfile::tempdir().unwrap(),
+            applied: RefCell::new(NamespaceManifests::new(Namespace::new("default").unwrap())),
+            received: RefCell::default(),
+        }
+    }
+
+    pub(super) fn path(&self, name: &str) -> PathBuf {
+        self.root.path().join(name)
+    }
+
+    pub(super) fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.path(name)).unwrap()
+    }
+
+    pub(super) fn edit(&self, name: &str, from: &str, to: &str) {
+        let text = self.read(name);
+        assert!(text.contains(from), "{text}");
+        fs::write(self.path(name), text.replace(from, to)).unwrap();
+    }
+
+    pub(super) fn phrase(&self) -> String {
+        format!("--phrase '{}'", self.read("git/phrase.txt").trim())
+    }
+
+    /// Every file of its folder and its state.
+    pub(super) fn files(&self) -> BTreeMap<PathBuf, String> {
+        let (mut all, mut open) = (BTreeMap::new(), vec![self.path("git"), self.path("state")]);
+        while let Some(path) = open.pop() {
+            open.extend(fs::read_dir(&path).into_iter().flatten().map(|it| it.unwrap().path()));
+            all.extend(fs::read_to_string(&path).ok().map(|text| (path, text)));
+        }
+        all
+    }
+
+    /// Whether a node has been given the group to run.
+    pub(super) fn has_started(&self) -> bool {
+        self.files().keys().any(|path| path.ends_with("group.1.genesis"))
+    }
+
+    /// Runs a command, in which `FILE` stands for a file with the text `given`. Returns the file that it sends, if any.
+    pub(super) async fn tries(&self, line: &str, given: &str) -> anyhow::Result<String> {
+        fs::write(self.path("in"), given)?;
+        let shown = |name: &str| self.path(name).display().to_string();
+        let mut line = format!(
+            "althing {} --timeout 0 --dir {}",
+            line.replace("FILE", &shown("in")),
+            shown("git")
+        );
+        if ["invite", "join", "admit"]
+            .iter()
+            .any(|it| line.starts_with(&format!("althing {it}")))
+        {
+            line += &format!(" --out {}", shown("out"));
+        }
+        let line = Line::try_parse_from(shlex::split(&line).unwrap())?;
+        Box::pin(carry_out(self, &line.command)).await?;
+        Ok(fs::read_to_string(self.path("out")).unwrap_or_default())
+    }
+
+    pub(super) async fn runs(&self, line: &str, given: &str) -> String {
+        self.tries(line, given).await.unwrap()
+    }
+
+    /// The command must fail with these words, and change nothing.
+    pub(super) async fn refuses(&self, line: &str, given: &str, words: &str) {
+        let before = self.files();
+        let said = describe_error(&self.tries(line, given).await.unwrap_err());
+        assert!(said.contains(words), "{line}: {said}");
+        assert_eq!(self.files(), before, "{line}");
+    }
+
+    /// Its bundle, as its nodes would pass it on.
+    pub(super) fn bundle(&self) -> String {
+        let args = ExportArgs::of_group("group-1");
+        let all = export::documents(&self.applied.borrow(), &args, &BTreeMap::new(), &mut vec![]);
+        let facts = all.iter().filter(|it| it["kind"] != "Group");
+        facts.map(|it| format!("---\n{}", to_yaml(it).unwrap())).collect()
+    }
+}
+
+/// A file as a forger would write it, with a right checksum.
+pub(super) fn forged(text: &str, change: impl FnOnce(&mut Value)) -> String {
+    let mut value = serde_json::to_value(Letter::read(text).unwrap()).unwrap();
+    change(&mut value);
+    serde_json::from_value::<Letter>(value).unwrap().to_text().unwrap()
+}
+
+impl Site for Company {
+    fn place(&self) -> Place {
+        Place::Machine
+    }
+
+    fn first_port(&self) -> u16 {
+        30300
+    }
+
+    async fn applied(&self) -> anyhow::Result<NamespaceManifests> {
+        Ok(self.applied.borrow().clone())
+    }
+
+    async fn received(&self, agency: &AgencyName) -> anyhow::Result<Option<String>> {
+        Ok(self
+            .received
+            .borrow()
+            .clone()
+            .filter(|it| it.contains(&format!("name: {agency}\n"))))
+    }
+
+    async fn apply(&self, folder: &Path, _: &[Value], _: bool) -> anyhow::Result<()> {
+        let all = up::read(folder)?;
+        let mut manifests = all.namespaces.values().next().unwrap().clone();
+        let namespace = manifests.namespace.clone();
+        let mut edge = LocalEdge::open(LocalSettings::new(self.path("state"), "no-node"))?;
+        for _ in 0..20 {
+            let mut plan = plan_once(&mut edge, &all, &manifests, Timestamp::now())?;
+            plan.steps.retain(|step| !matches!(step, Step::StartProcess(_)));
+            for step in &plan.steps {
+                edge.apply(&namespace, step, Timestamp::now())?;
+            }
+            edge.write_statuses(&namespace, &plan.statuses)?;
+            if plan.steps.is_empty() {
+                status::attach(
+                    &mut manifests,
+                    &LocalView::new(&self.path("state")).statuses(&namespace)?,
+                );
+                self.applied.replace(manifests);
+                return Ok(());
+            }
+        }
+        anyhow::bail!("the plan does not converge")
+    }
+
+    async fn lookout(&self) -> anyhow::Result<Lookout> {
+        anyhow::bail!("no node runs")
+    }
+}

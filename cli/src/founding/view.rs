@@ -1,0 +1,199 @@
+//! Everything that a command decides on. Pure.
+
+use std::collections::BTreeMap;
+
+use althing_crds::v1alpha1::{Agency, Consortium};
+use althing_operator::controller::Hold;
+use althing_operator::manifest::{Manifests, NamespaceManifests};
+use althing_operator::name::{AgencyName, ConsortiumName, NodeName};
+use anyhow::{Context, anyhow, bail, ensure};
+use jiff::Timestamp;
+use serde_json::{Value, json};
+
+use super::folder::{Folder, name_of, parse};
+use crate::bundle::import::refusals;
+
+pub(super) struct View {
+    pub(super) folder: Folder,
+    /// The folder's objects with the statuses of the applied ones, and the applied objects that the folder lacks.
+    pub(super) known: NamespaceManifests,
+    pub(super) applied: NamespaceManifests,
+    /// The objects of [`super::Site::received`].
+    pub(super) received: Vec<Value>,
+    pub(super) now: Timestamp,
+}
+
+pub(super) fn error_of(hold: Hold) -> anyhow::Error {
+    let (Hold::Pending(obstacle) | Hold::Stalled(obstacle)) = hold;
+    anyhow!("{}", obstacle.message)
+}
+
+/// The agency that an Agency or a Node belongs to.
+pub(super) fn owner_of(object: &Value) -> &str {
+    object["spec"]["agency"].as_str().unwrap_or_else(|| name_of(object))
+}
+
+fn sequence(object: &Value) -> Option<i64> {
+    object["spec"]["external"]["attestation"]["sequence"].as_i64()
+}
+
+impl View {
+    pub(super) fn new(
+        folder: Folder,
+        applied: NamespaceManifests,
+        received: Vec<Value>,
+        now: Timestamp,
+    ) -> anyhow::Result<Self> {
+        let mut known = folder.manifests()?;
+        macro_rules! merge {
+            ($($objects:ident),*) => {$(
+                for (name, live) in &applied.$objects {
+                    let object = known.$objects.entry(name.clone()).or_insert_with(|| live.clone());
+                    object.status.clone_from(&live.status);
+                    if sequence(&json!(live)) > sequence(&json!(object)) {
+                        object.spec = live.spec.clone();
+                    }
+                }
+            )*};
+        }
+        merge!(consortiums, agencies, nodes, groups);
+        Ok(Self {
+            folder,
+            known,
+            applied,
+            received,
+            now,
+        })
+    }
+
+    /// The same with an edited folder, which is checked by the schemas.
+    pub(super) fn with(&self, folder: Folder) -> anyhow::Result<Self> {
+        Self::new(folder, self.applied.clone(), self.received.clone(), self.now)
+    }
+
+    fn applied_objects(&self) -> impl Iterator<Item = Value> {
+        let all = &self.applied;
+        let consortiums = all.consortiums.values().map(|it| json!(it));
+        let agencies = all.agencies.values().map(|it| json!(it));
+        let nodes = all.nodes.values().map(|it| json!(it));
+        consortiums
+            .chain(agencies)
+            .chain(nodes)
+            .chain(all.groups.values().map(|it| json!(it)))
+    }
+
+    /// The folder's objects, but for facts of which `bundle import` has applied newer ones.
+    pub(super) fn objects_to_apply(&self) -> Vec<Value> {
+        let key = |it: &Value| (it["kind"].to_string(), name_of(it).to_owned());
+        let live: BTreeMap<_, _> = self.applied_objects().map(|it| (key(&it), sequence(&it))).collect();
+        let mut objects = self.folder.objects();
+        objects.retain(|it| live.get(&key(it)).is_none_or(|newest| *newest <= sequence(it)));
+        objects
+    }
+
+    /// The messages of the objects that need a person.
+    pub(super) fn stalled(&self) -> Vec<String> {
+        let message = |object: Value| {
+            let found = condition(&object, "Stalled").filter(|it| it["status"] == "True")?;
+            let (kind, message) = (object["kind"].as_str()?, found["message"].as_str()?);
+            Some(format!("{kind}/{}: {message}", name_of(&object)))
+        };
+        self.applied_objects().filter_map(message).collect()
+    }
+
+    /// Fails with the reason until an object is applied and Ready.
+    pub(super) fn check_ready(&self, kind: &str, name: &str) -> anyhow::Result<()> {
+        let object = self
+            .applied_objects()
+            .find(|it| it["kind"] == kind && name_of(it) == name);
+        let object = object.with_context(|| format!("{kind}/{name} is not applied"))?;
+        let ready = condition(&object, "Ready").with_context(|| format!("no operator has seen {kind}/{name} yet"))?;
+        let message = ready["message"].as_str().unwrap_or_default();
+        ensure!(ready["status"] == "True", "{kind}/{name}: {message}");
+        Ok(())
+    }
+
+    /// The one Consortium, which the folder must have: another folder would overwrite it, or stop its nodes.
+    pub(super) fn consortium(&self) -> anyhow::Result<(&ConsortiumName, &Consortium)> {
+        let namespace = &self.known.namespace;
+        match Vec::from_iter(&self.known.consortiums).as_slice() {
+            [(name, consortium)] => self
+                .folder
+                .get("Consortium", name.as_str())
+                .map(|_| (*name, *consortium)),
+            [] => bail!(
+                "neither the folder nor namespace {namespace} has a Consortium; check --dir and -n, or begin with `init` or `join`"
+            ),
+            _ => bail!("namespace {namespace} has several Consortiums; invitations need a namespace with one"),
+        }
+    }
+
+    pub(super) fn own_agencies(&self) -> impl Iterator<Item = (&AgencyName, &Agency)> {
+        self.known.agencies.iter().filter(|(_, it)| it.spec.external.is_none())
+    }
+
+    /// The agency that speaks for the namespace.
+    pub(super) fn own_agency(&self) -> anyhow::Result<(&AgencyName, &Agency)> {
+        self.own_agencies()
+            .next()
+            .context("the folder has no Agency of your own")
+    }
+
+    pub(super) fn own_nodes(&self) -> Vec<&NodeName> {
+        let own = self.known.nodes.iter().filter(|(_, it)| it.spec.external.is_none());
+        own.map(|(name, _)| name).collect()
+    }
+
+    pub(super) fn genesis_hash(&self, group: &str) -> anyhow::Result<&str> {
+        let status = self.known.groups.get(group).and_then(|it| it.status.as_ref());
+        let hash = status.and_then(|it| it.genesis_hash.as_deref());
+        hash.with_context(|| format!("the genesis of Group/{group} is not computed here yet"))
+    }
+
+    /// Types the objects of a file, which must all be external Agencies and Nodes.
+    pub(super) fn parse_facts(&self, objects: &[Value]) -> anyhow::Result<NamespaceManifests> {
+        let is_fact = |it: &Value| {
+            (it["kind"] == "Agency" || it["kind"] == "Node")
+                && it["spec"]["external"].is_object()
+                && it["metadata"]["namespace"].is_null()
+        };
+        ensure!(
+            objects.iter().all(is_fact),
+            "the file holds other objects than the public facts of agencies and nodes"
+        );
+        parse(objects, "the file", &self.known.namespace)
+    }
+
+    /// The facts of certified agencies, if they pass every check of `bundle import`.
+    pub(super) fn checked_facts(&self, objects: &[Value]) -> anyhow::Result<NamespaceManifests> {
+        let facts = self.parse_facts(objects)?;
+        for (name, agency) in &facts.agencies {
+            let certificate = agency.spec.external.as_ref().and_then(|it| it.certificate.as_ref());
+            ensure!(certificate.is_some(), "Agency/{name} comes without a certificate");
+        }
+        let bundle = Manifests {
+            namespaces: BTreeMap::from([(facts.namespace.clone(), facts.clone())]),
+            ..Manifests::default()
+        };
+        let refused = refusals(&self.known, &bundle, self.now);
+        ensure!(refused.is_empty(), "{}", refused.join("; "));
+        Ok(facts)
+    }
+
+    /// The bundle of an agency that peers have passed on; empty if there is none.
+    pub(super) fn received_from(&self, agency: &str) -> Vec<Value> {
+        self.received
+            .iter()
+            .filter(|it| owner_of(it) == agency)
+            .cloned()
+            .collect()
+    }
+}
+
+/// A condition of the present generation.
+fn condition<'a>(object: &'a Value, kind: &str) -> Option<&'a Value> {
+    let status = &object["status"];
+    let is_current = status["observedGeneration"].as_i64() >= object["metadata"]["generation"].as_i64();
+    let mut conditions = status["conditions"].as_array().filter(|_| is_current)?.iter();
+    conditions.find(|it| it["type"] == kind)
+}

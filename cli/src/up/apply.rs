@@ -1,0 +1,34 @@
+//! `up` as a step of another command, which says itself what is waited for.
+
+use std::path::Path;
+use std::time::Duration;
+
+use althing_operator::edge::local::{LocalEdge, LocalSettings, LocalView};
+
+use super::{clock, converge, manifests, source, wait};
+use crate::progress::Progress;
+
+/// Applies a folder. Without `until_blocks` it waits for no group, whose quorum may need an agency that has yet to answer.
+pub(crate) async fn apply(
+    settings: &LocalSettings,
+    path: &Path,
+    until_blocks: bool,
+    timeout: Duration,
+) -> anyhow::Result<()> {
+    let (view, manifests) = (LocalView::new(&settings.state), manifests::read_whole(path)?);
+    let (mut progress, mut remaining) = (Progress::new(), converge::Remaining::default());
+    let applied = async {
+        let mut edge = LocalEdge::open(settings.clone())?;
+        clock::check(&mut edge, &manifests, false)?;
+        let converged = converge::converge(&mut edge, &manifests, false, timeout, &mut progress, &mut remaining).await;
+        converged.and(source::record(&view, &manifests, path))?;
+        drop(edge);
+        if until_blocks {
+            wait::for_first_blocks(&view, timeout, &mut progress).await?;
+        }
+        anyhow::Ok(())
+    }
+    .await;
+    progress.finish();
+    applied
+}

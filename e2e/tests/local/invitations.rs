@@ -1,0 +1,71 @@
+//! Companies on machines of their own, which share nothing but the files of invitations (docs/operations/start.md).
+
+use std::time::Duration;
+
+use althing_e2e::Shell;
+
+use crate::room;
+
+const PATIENCE: Duration = Duration::from_secs(300);
+
+/// A shell in which `a`, `b` and `c` are `althing` at three companies. The first two run group-1 from the folders agency-a and
+/// agency-b, with node-0 to node-3.
+pub(crate) async fn founded(options_of_init: &str) -> Shell {
+    let mut desk = Shell::new().unwrap();
+    for company in ["a", "b", "c"] {
+        desk.add_machine(company).unwrap();
+    }
+    let commands = format!(
+        r#"a init trade --agency agency-a --nodes node-0,node-1 --dir agency-a {options_of_init}
+        a invite agency-b --dir agency-a
+        b join agency-b-invitation.yaml --nodes node-2,node-3 --dir agency-b
+        a admit agency-b-application.yaml --phrase "$(cat agency-b/phrase.txt)" --dir agency-a
+        b accept agency-b-welcome.yaml --dir agency-b
+        "#
+    );
+    desk.run_commands(&commands, PATIENCE).await.unwrap();
+    desk
+}
+
+/// Waits until the nodes of a company list so many sealers.
+async fn has_sealers(desk: &Shell, company: &str, count: usize) {
+    let listed = format!("[ $({company} console getSealerList | grep -cE '[0-9a-f]{{128}}') = {count} ]");
+    let commands = format!("until {listed}; do sleep 0.5; done\n");
+    desk.run_commands(&commands, Duration::from_secs(90)).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_companies_found_a_group_with_five_commands() {
+    let _room = room::enter().await;
+    let desk = founded("").await;
+    has_sealers(&desk, "a", 4).await;
+    has_sealers(&desk, "b", 4).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn third_company_joins_a_group_of_the_sm_edition() {
+    let _room = room::enter().await;
+    let desk = founded("--sm").await;
+    let commands = r#"a invite agency-c --dir agency-a
+        c join agency-c-invitation.yaml --dir agency-c
+        a admit agency-c-application.yaml --phrase "$(cat agency-c/phrase.txt)" --dir agency-a
+        c accept agency-c-welcome.yaml --phrase "$(cat agency-a/phrase.txt)" --phrase "$(cat agency-b/phrase.txt)" --dir agency-c
+        a approve agency-c --dir agency-a | grep 'Next, agency-b'
+        b approve agency-c --phrase "$(cat agency-c/phrase.txt)" --dir agency-b | grep passed
+        "#;
+    desk.run_commands(commands, PATIENCE).await.unwrap();
+    has_sealers(&desk, "c", 5).await;
+    let repeated = "a approve agency-c --dir agency-a\nb approve agency-c --dir agency-b\n";
+    let said = desk.run_commands(repeated, PATIENCE).await.unwrap();
+    assert_eq!(said.matches("have passed").count(), 2, "{said}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn init_alone_starts_four_agencies() {
+    let _room = room::enter().await;
+    let desk = Shell::new().unwrap();
+    desk.run_commands("althing init\nalthing init\nalthing up\n", PATIENCE)
+        .await
+        .unwrap();
+    has_sealers(&desk, "althing", 4).await;
+}
