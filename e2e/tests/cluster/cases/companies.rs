@@ -166,6 +166,55 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     operator.stop().await
 }
 
+/// Issue 60, fault 3. B joins a group of A, and its folder lacks the entry that made its node a member.
+pub(crate) async fn joiner_is_a_sealer_again_after_a_restore(case: Case) -> anyhow::Result<()> {
+    let homes = super::invitations::founded(&case).await?;
+    let [a, b] = homes.as_slice() else {
+        anyhow::bail!("two agencies")
+    };
+    let mut manifest = group(2, &["node-0", "node-1", "node-3"], &["agency-a"]);
+    for home in [a, b] {
+        home.put("group-2.yaml", &manifest.to_string()).await?;
+    }
+    manifest["spec"] = json!({"agreed": {"members": [{"node": "node-2", "role": "Sealer", "change": 1}]}});
+    for home in [a, b] {
+        home.is_ready("Group", &["group-2"]).await?;
+        home.case
+            .patch("ledgergroup/group-2", &json!({"spec": manifest["spec"]}))
+            .await?;
+    }
+    a.agrees("group-2").await?;
+
+    let folder = tempfile::tempdir()?;
+    let [identity, file] = ["identity", "backup"].map(|name| folder.path().join(name).display().to_string());
+    althing_e2e::run(Command::new("age-keygen").args(["-o", &identity]), CONVERGENCE).await?;
+    let recipient = althing_e2e::run(Command::new("age-keygen").args(["-y", &identity]), CONVERGENCE).await?;
+    succeeds(&b.plugin, &["backup", &file, "--recipient", recipient.trim()]).await?;
+    delete_kept(&b.case, "ledgernode/node-2").await?;
+    gone(&b.case, "pod/node-2-0", CONVERGENCE).await?;
+    doctor_says(a, "node-2 of agency-b").await?;
+    ensure!(a.plugin.run(&["why"]).await?.code == Some(1));
+    delete_kept(&b.case, "ledgernode/node-3").await?;
+    gone(&b.case, "pod/node-3-0", CONVERGENCE).await?;
+
+    // Both nodes come back at other addresses, without their ledgers, so A's nodes must learn where they are.
+    let new = case.within(&case.another_namespace("restored").await?);
+    let operator = Operator::start(&new).await?;
+    succeeds(&Plugin::new(&new)?, &["restore", &file, "--identity", &identity]).await?;
+    new.kubectl(&["apply", "--server-side", "-f", &b.folder().to_string_lossy()])
+        .await?;
+    case.eventually("A to see all sealers, at their new addresses", CONVERGENCE, || async {
+        let node = Object::node(&a.case, "node-2").get().await?;
+        let address = node["status"]["address"].as_str().unwrap_or_default();
+        ensure!(address.contains(new.namespace()), "{}", node["status"]);
+        let conditions = a.status("ledgergroup/group-2", "conditions").await?.to_string();
+        ensure!(conditions.contains("1 of 4 sealers; 0 are down"), "{conditions}");
+        Ok(())
+    })
+    .await?;
+    operator.stop().await
+}
+
 async fn counter(case: &Case) -> anyhow::Result<u64> {
     case.eventually("node-0 to be attested", CONVERGENCE, || async {
         let node = Object::node(case, "node-0").get().await?;
