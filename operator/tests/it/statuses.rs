@@ -302,6 +302,10 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
             let (account, hash, faults, until, changes) = numbers;
             let all = StatusFacts {
                 signers: vec![],
+                source: None,
+                bundle: None,
+                asks: vec![],
+                unknown_agencies: vec![],
                 store: Some(althing_crds::v1alpha1::NodeStoreStatus {
                     engine: None,
                     phase: althing_crds::v1alpha1::StorePhase::MovingOut,
