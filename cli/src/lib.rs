@@ -7,6 +7,7 @@
 //! status  show nodes and groups   doctor     diagnose problems      down     stop the nodes
 //! init, invite, join, admit, accept, approve   found a consortium, and add agencies to it
 //! logs    a node's log
+//! bridge  deploy a token bridge, and carry tokens over it
 //! privacy keys, ciphertexts and signatures for the privacy contracts
 //! sdk     the folder that FISCO's SDKs connect with
 //! store   check a node's database server against the chain
@@ -22,6 +23,7 @@
 
 mod args;
 mod binary;
+pub mod bridge;
 pub mod bundle;
 mod chain;
 pub mod console;

@@ -5,7 +5,7 @@ use clap::Subcommand;
 use crate::args::GlobalArgs;
 use crate::outcome::ExitStatus;
 use crate::{
-    bundle, console, doctor, down, founding, genesis, import, logs, privacy, recover, sdk, status, store, up, vote,
+    bridge, bundle, console, doctor, down, founding, genesis, import, logs, privacy, recover, sdk, status, store, up, vote,
 };
 
 // A doc comment here would replace the description of the program in its help.
@@ -41,6 +41,8 @@ pub enum Command {
     /// Check the database servers that hold the nodes' ledgers
     #[command(subcommand)]
     Store(store::Command),
+    /// Deploy a token bridge, deposit, withdraw, and follow transfers
+    Bridge(bridge::LocalOptions),
     /// Make keys, ciphertexts and anonymous signatures for the privacy contracts (not audited)
     #[command(subcommand)]
     Privacy(privacy::Command),
@@ -68,6 +70,7 @@ impl Command {
             Self::Sdk(options) => sdk::local::run(global, options),
             Self::Bundle(command) => bundle::run(global, command),
             Self::Store(command) => store::run(global, command).await,
+            Self::Bridge(options) => Box::pin(bridge::run_local(global, options)).await,
             Self::Privacy(command) => privacy::run(global, command),
             Self::Genesis(command) => genesis::run(command, global.output),
             Self::Import(command) => import::run(command, global.output),
