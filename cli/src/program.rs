@@ -5,7 +5,8 @@ use clap::Subcommand;
 use crate::args::GlobalArgs;
 use crate::outcome::ExitStatus;
 use crate::{
-    bridge, bundle, console, doctor, down, founding, genesis, import, logs, privacy, recover, sdk, status, store, up, vote,
+    bridge, bundle, console, doctor, down, founding, genesis, import, logs, privacy, recover, sdk, status, store, up,
+    vote,
 };
 
 // A doc comment here would replace the description of the program in its help.

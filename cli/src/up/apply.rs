@@ -21,7 +21,8 @@ pub(crate) async fn apply(
         let mut edge = LocalEdge::open(settings.clone())?;
         clock::check(&mut edge, &manifests, false)?;
         let converged = converge::converge(&mut edge, &manifests, false, timeout, &mut progress, &mut remaining).await;
-        converged.and(source::record(&view, &manifests, path))?;
+        let recorded = source::record(&view, &manifests, path);
+        converged.and(recorded)?;
         drop(edge);
         if until_blocks {
             wait::for_first_blocks(&view, timeout, &mut progress).await?;
