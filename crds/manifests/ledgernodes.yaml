@@ -728,6 +728,15 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              source:
+                description: >-
+                  The origin of the facts that are in force. Of a manifest and a bundle from
+                  peers, the one with the higher number counts.
+                enum:
+                - Manifest
+                - Peers
+                nullable: true
+                type: string
               store:
                 description: The node's relation to its store. Absent while it has none.
                 nullable: true

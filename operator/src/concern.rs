@@ -22,7 +22,7 @@ impl ConditionType {
 }
 
 impl Condition {
-    /// `None` if it is well. Nobody here observes an external node, so its unknown conditions are well.
+    /// `None` if it is well. An external node is not observed from here, so its unknown conditions are well.
     pub fn concern(&self, is_external: bool) -> Option<Concern> {
         use Reason::{NoFaultTolerated, PartlyApplied, SealersDown, SealersShareMachine, SealersShareStore};
         if self.status == self.kind.when_well() {

@@ -443,6 +443,11 @@ spec:
                 - sequence
                 - signature
                 type: object
+              bundle:
+                description: "The number of the agency's newest travelling bundle: the one that was signed here, or for an external agency received from peers."
+                format: int64
+                nullable: true
+                type: integer
               certificate:
                 description: The agency certificate in PEM.
                 maxLength: 16384
@@ -547,6 +552,15 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              source:
+                description: >-
+                  The origin of the facts that are in force. Of a manifest and a bundle from
+                  peers, the one with the higher number counts.
+                enum:
+                - Manifest
+                - Peers
+                nullable: true
+                type: string
               trust:
                 description: "For a local agency: the certificates that all of its running nodes trust and present."
                 nullable: true
@@ -571,6 +585,103 @@ spec:
                 - certificates
                 - issuer
                 type: object
+              wishes:
+                description: "For an external agency whose `source` is `Peers`: its signed requests, in place of `spec.external.wishes`."
+                items:
+                  description: "An agency's requests to one group: roles for its nodes, or a committee seat for itself."
+                  properties:
+                    attestation:
+                      description: The agency's signature over these requests.
+                      properties:
+                        sequence:
+                          description: >-
+                            Increases with every change that the agency signs. A number below the last
+                            accepted one is refused.
+                          format: int64
+                          maximum: 9007199254740991.0
+                          minimum: 1.0
+                          type: integer
+                        signature:
+                          description: r and s of the agency key's signature, 128 hex digits.
+                          maxLength: 128
+                          minLength: 128
+                          pattern: ^[0-9a-f]{128}$
+                          type: string
+                      required:
+                      - sequence
+                      - signature
+                      type: object
+                    group:
+                      description: The name of the Group.
+                      maxLength: 40
+                      minLength: 1
+                      pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                      type: string
+                    members:
+                      description: >-
+                        The requested roles of the agency's nodes, in the format of
+                        `spec.agreed.members`.
+                      items:
+                        description: The role a node should have.
+                        properties:
+                          change:
+                            description: "The sequence number of this change: one more than the chain's count of changes to this node."
+                            format: int64
+                            maximum: 9007199254740991.0
+                            minimum: 1.0
+                            type: integer
+                          force:
+                            description: Skips the liveness checks. Always requires a person's approval.
+                            type: boolean
+                          node:
+                            description: The name of the Node in this namespace.
+                            maxLength: 40
+                            minLength: 1
+                            pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                            type: string
+                          role:
+                            description: The desired role of the node in the group.
+                            enum:
+                            - Sealer
+                            - Observer
+                            - Free
+                            type: string
+                        required:
+                        - change
+                        - node
+                        - role
+                        type: object
+                      maxItems: 256
+                      type: array
+                      x-kubernetes-list-map-keys:
+                      - node
+                      x-kubernetes-list-type: map
+                    seat:
+                      description: The requested committee seat.
+                      nullable: true
+                      properties:
+                        change:
+                          description: "The sequence number of this change: one more than the chain's count of changes to the same subject."
+                          format: int64
+                          maximum: 9007199254740991.0
+                          minimum: 1.0
+                          type: integer
+                        weight:
+                          description: Voting weight of the requested committee seat.
+                          format: int32
+                          maximum: 1000000.0
+                          minimum: 1.0
+                          type: integer
+                      required:
+                      - change
+                      - weight
+                      type: object
+                  required:
+                  - attestation
+                  - group
+                  type: object
+                maxItems: 64
+                type: array
             type: object
         required:
         - spec

@@ -508,6 +508,15 @@ spec:
                   type: string
                 maxItems: 16
                 type: array
+              unknownAgencies:
+                description: >-
+                  Agencies without a manifest here whose bundles have come from peers. Nothing of
+                  them is in force.
+                items:
+                  maxLength: 40
+                  type: string
+                maxItems: 8
+                type: array
             type: object
         required:
         - spec

@@ -12,7 +12,7 @@ use super::SignedBundle;
 use crate::name::{ConsortiumName, NodeName};
 use crate::pki::inspect;
 
-/// All that has travelled of an agency. Whoever may write it is not trusted: its signatures are verified at every use.
+/// All that has travelled of an agency. Its signatures are verified at every use, because others may write it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
     pub consortium: ConsortiumName,
