@@ -1,11 +1,13 @@
 //! `althing up`: starts or updates the consortium that the manifests describe.
 
 mod agents;
+mod apply;
 mod clock;
 mod converge;
 mod manifests;
 mod routine;
 mod source;
+mod travel;
 mod wait;
 
 use std::path::PathBuf;
@@ -15,6 +17,7 @@ use althing_operator::edge::local::{LocalEdge, LocalSettings, LocalView};
 use althing_operator::manifest::Manifests;
 use clap::Args;
 
+pub(crate) use apply::apply;
 pub use manifests::files;
 pub(crate) use manifests::read;
 pub(crate) use source::last_source;

@@ -54,6 +54,7 @@ impl Outcomes {
             network: runtimes().map(|run| run.network.clone()).collect(),
             agents: self.agents(ctx),
             trust: self.trust(),
+            bundles: BTreeMap::new(),
             accepted: accepted::accepted(ctx, self),
         }
     }

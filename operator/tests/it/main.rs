@@ -25,5 +25,6 @@ mod sovereign;
 mod statuses;
 mod stores;
 mod support;
+mod travel;
 mod votes;
 mod wishes;

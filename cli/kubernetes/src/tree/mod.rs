@@ -19,7 +19,6 @@ use crate::tunnels::Tunnels;
 use crate::warnings;
 use crate::{agents, reports};
 
-pub(crate) use build::at_risk;
 use model::Tree;
 
 /// Prints the trees of the scope; false when something of it is not as it should be.

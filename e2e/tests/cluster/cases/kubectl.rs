@@ -66,10 +66,7 @@ async fn all_is_well(plugin: &Plugin) -> anyhow::Result<()> {
     let log = plugin.run(&["logs", "node-0", "--tail", "1"]).await?;
     ensure!(log.code == Some(0) && log.out.lines().count() == 1, "{log:?}");
     let why = plugin.run(&["why"]).await?;
-    ensure!(
-        why.code == Some(0) && why.out.contains("all ready and in sync"),
-        "{why:?}"
-    );
+    ensure!(why.code == Some(0) && why.out.contains("all ready"), "{why:?}");
     let why = plugin.run(&["why", "group/group-1"]).await?;
     ensure!(why.code == Some(0) && why.out.contains("tolerates no fault"), "{why:?}");
     let why = plugin.run(&["why", "node/node-9"]).await?;

@@ -17,6 +17,7 @@ mod groups;
 mod home_chain;
 mod hostile;
 mod interrupted;
+mod invitations;
 mod keys;
 mod kubectl;
 mod leases;
@@ -129,6 +130,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(protocols::raft_survives_a_vote_a_rollout_and_a_killed_leader),
         case!(protocols::aura_survives_a_vote_a_rollout_and_a_killed_leader),
         case!(home_chain::home_chain_has_four_peers_each_and_seals_in_turn),
+        case!(documents::five_commands_found_a_group_and_six_add_a_laptop),
         case!(documents::documented_start_join_rotation_and_revocation_work),
         case!(clock::fast_clock_issues_nothing_and_locks_no_successor_out),
         case!(turns::a_restart_that_a_person_asks_for_waits_for_its_turn),
@@ -142,6 +144,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(neighbours::node_stays_ready_when_a_new_node_wants_its_service_s_name),
         case!(companies::group_recovers_when_a_company_never_returns),
         case!(companies::company_is_told_when_it_is_voted_out),
+        case!(companies::joiner_is_a_sealer_again_after_a_restore),
         case!(companies::identities_return_when_a_backup_is_restored),
         case!(platform::node_runs_when_policies_demand_labels),
         case!(tenants::foreign_objects_are_refused_until_they_consent),

@@ -4,6 +4,7 @@ mod admission;
 mod agents;
 mod backoff;
 mod backoff_key;
+mod bundles;
 mod claim;
 mod context;
 mod endpoints;

@@ -18,6 +18,7 @@ mod accepted;
 mod agent;
 mod attestations;
 mod budget;
+mod bundles;
 mod certificate;
 mod config;
 mod context;
@@ -95,6 +96,7 @@ pub fn lower(
         .certificates()
         .chain(lowering.records())
         .chain(lowering.accepted())
+        .chain(lowering.bundles())
         .chain(genesis)
         .chain(groups)
         .chain(nodes.flat_map(|node| node_children(&node)))

@@ -15,6 +15,7 @@
 //!     processes/<node>.json       what was started: plan, pid, start time, boot
 //!     agents/<bridge>.<agency>/   agent.json, agent.key, urls, process.json (all 0600), log/
 //!     accepted.json               the specs that worked last
+//!     bundles.json                the newest travelling bundle of each agency
 //!     source                      the path of the manifests that `althing up` was given last
 //!     statuses.json               the statuses written last
 //! ```
@@ -161,6 +162,11 @@ impl Layout {
     /// The specs that worked last.
     pub fn accepted(&self, namespace: &Namespace) -> PathBuf {
         self.namespace(namespace).join("accepted.json")
+    }
+
+    /// The records of travelling bundles.
+    pub fn bundles(&self, namespace: &Namespace) -> PathBuf {
+        self.namespace(namespace).join("bundles.json")
     }
 
     /// The file with the path of the manifests that `althing up` was given last.
