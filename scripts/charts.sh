@@ -74,7 +74,7 @@ rendered() {
   for folder in deploy/kustomize/overlays/hosted deploy/kustomize/overlays/per-agency deploy/samples/four-agencies \
     deploy/samples/four-agencies-sm deploy/samples/fisco deploy/samples/fisco-sm deploy/samples/raft \
     deploy/samples/regulator deploy/samples/home-chain deploy/samples/postgresql deploy/samples/mongodb \
-    deploy/gitops/argocd/health; do
+    deploy/samples/cert-manager deploy/gitops/argocd/health; do
     echo ---
     "$KUBECTL" kustomize "$folder"
   done
@@ -94,13 +94,15 @@ module_folder() {
 }
 
 manifests_conform() {
-  local kubernetes flux
+  local kubernetes flux issuer
   kubernetes=$(module_folder kubernetes k8s.io/kubernetes)
   flux=$(module_folder flux github.com/fluxcd/kustomize-controller)
+  issuer=$(module_folder cert-manager github.com/cert-manager/cert-manager)
   (cd deploy/checks && go run ./cmd/schemas "$schemas" "$kubernetes/api/openapi-spec/swagger.json" \
-    "$root/crds/manifests" "$flux/config/crd/bases")
+    "$root/crds/manifests" "$flux/config/crd/bases" "$issuer/deploy/crds")
   rendered | conform -
-  conform crds deploy/gitops/argocd/applications.yaml deploy/gitops/flux deploy/monitoring/network-policy.yaml
+  conform crds deploy/gitops/argocd/applications.yaml deploy/gitops/flux deploy/monitoring/network-policy.yaml \
+    deploy/samples/cert-manager/issuer
   # The check itself: a field nobody knows is found.
   if "$KUBECTL" kustomize deploy/kustomize/overlays/hosted | sed 's/revisionHistoryLimit/revisionHistoryLimits/' |
     conform - >/dev/null; then

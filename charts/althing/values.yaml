@@ -76,11 +76,9 @@ resources:
   limits:
     memory: 512Mi
 
-# Both pass Pod Security "restricted".
+# Both pass Pod Security "restricted". The user is the image's, 65532, unless the platform assigns one.
 podSecurityContext:
   runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
   seccompProfile:
     type: RuntimeDefault
 securityContext:

@@ -1,11 +1,53 @@
-//! Writes secrets to files.
+//! Reads the keys that people name, and writes secrets to files.
 
+use std::env;
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, Write};
+use std::io::{self, IsTerminal, Read, Write};
+use std::os::unix::ffi::OsStringExt;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
-use anyhow::Context;
+use althing_operator::pki::{KeyError, PrivateKey};
+use althing_operator::plan::KeyPurpose;
+use anyhow::{Context, ensure};
+use zeroize::Zeroizing;
+
+const PASSPHRASE_FILE: &str = "ALTHING_PASSPHRASE_FILE";
+const PASSPHRASE: &str = "ALTHING_PASSPHRASE";
+const FILE_BYTES_MAX: u64 = 64 * 1024;
+
+/// Reads a key file of any form. A passphrase is looked for only if the key has one.
+pub(crate) fn read(purpose: KeyPurpose, file: &Path) -> anyhow::Result<PrivateKey> {
+    let bytes = beginning(file)?;
+    Ok(match PrivateKey::read(purpose, &bytes, None) {
+        Err(KeyError::Locked) => PrivateKey::read(purpose, &bytes, Some(&passphrase(file)?)),
+        other => other,
+    }?)
+}
+
+fn beginning(file: &Path) -> io::Result<Zeroizing<Vec<u8>>> {
+    let mut bytes = Zeroizing::new(vec![]);
+    File::open(file)?.take(FILE_BYTES_MAX).read_to_end(&mut bytes)?;
+    Ok(bytes)
+}
+
+/// Never from an argument, which other users of the machine can see.
+fn passphrase(key: &Path) -> anyhow::Result<Zeroizing<Vec<u8>>> {
+    if let Some(file) = env::var_os(PASSPHRASE_FILE) {
+        return beginning(file.as_ref())
+            .with_context(|| format!("read {}, which {PASSPHRASE_FILE} names", file.display()));
+    }
+    if let Some(passphrase) = env::var_os(PASSPHRASE) {
+        return Ok(passphrase.into_vec().into());
+    }
+    ensure!(
+        io::stderr().is_terminal(),
+        "the key is encrypted, and there is no terminal to ask at; set {PASSPHRASE_FILE} or {PASSPHRASE}"
+    );
+    let terminal = ::console::Term::stderr();
+    terminal.write_str(&format!("Passphrase of {}: ", key.display()))?;
+    Ok(terminal.read_secure_line()?.into_bytes().into())
+}
 
 /// Writes a new file that only its owner can read. It never overwrites one.
 pub(crate) fn create(file: &Path, text: &str) -> anyhow::Result<()> {

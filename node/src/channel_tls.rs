@@ -120,7 +120,7 @@ impl Port for ChannelPort {
 }
 
 fn certified(files: &NodeFiles, certificate: &str, key: &str) -> Result<CertifiedKey, RpcTlsError> {
-    let (certificate, key) = (files.pem(certificate)?, files.pem(key)?);
+    let (certificate, key) = (files.pem(certificate)?, files.key_pem(key)?);
     let accepted = "accepted is one secp256k1 key in PEM, unencrypted";
     let scalar = StandardSuite.account_secret(std::str::from_utf8(key.bytes()).unwrap_or_default());
     let scalar = scalar.map_err(|e| content(&key, format!("{e}; {accepted}")))?;

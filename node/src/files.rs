@@ -1,21 +1,25 @@
 //! The files of a node, read into values. Every error names the file and what to do.
 
 use std::collections::BTreeSet;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use alloy_primitives::keccak256;
 use althing_crypto::{NodeKey, Suite};
+use althing_key_files::{Curve, Error as FileError, Key, PASSPHRASE, certificates_pem, key_pem};
 use althing_network::{Blacklist, Lists, PeerAddress, PemText, Settings};
 use althing_types::config::{
     ConfigError, GroupConfig, IdentityFiles, NodeConfig, NodesJsonError, Ports, parse_group_config, parse_node_config,
     parse_nodes_json, without_allowlist,
 };
-use althing_types::genesis::{GenesisError, parse_genesis};
+use althing_types::genesis::{Cryptography, GenesisError, parse_genesis};
 use althing_types::recovery::parse_recovery;
 use althing_types::{B256, Genesis, GroupId, NodeId};
 
 use crate::group::RecoveryFile;
+
+const ISSUED: &str = "put the file there that the agency issued";
 
 #[derive(Debug, thiserror::Error)]
 pub enum FilesError {
@@ -87,6 +91,16 @@ impl NodeFiles {
             config.rpc.listen_port = ports.rpc;
             config.metrics.listen_port = ports.metrics;
         }
+        // Asked once, so that a lack of file descriptors at a reload does not pass for a changed address.
+        static HAS_IPV6: LazyLock<bool> = LazyLock::new(|| UdpSocket::bind((Ipv6Addr::UNSPECIFIED, 0)).is_ok());
+        for ip in [
+            &mut config.p2p.listen_ip,
+            &mut config.rpc.listen_ip,
+            &mut config.rpc.channel_listen_ip,
+            &mut config.metrics.listen_ip,
+        ] {
+            *ip = usable(*ip, || *HAS_IPV6);
+        }
         Ok(config)
     }
 
@@ -120,7 +134,12 @@ impl NodeFiles {
         watched
     }
 
-    /// A PEM file beside `config.ini`.
+    /// A key beside `config.ini`.
+    pub(crate) fn key_pem(&self, file: &str) -> Result<PemText, FilesError> {
+        key_text(&self.base.join(file))
+    }
+
+    /// Certificates beside `config.ini`.
     pub(crate) fn pem(&self, file: &str) -> Result<PemText, FilesError> {
         pem_text(self.base.join(file))
     }
@@ -142,18 +161,28 @@ impl NodeFiles {
     /// The node's private key.
     pub fn key(&self, config: &NodeConfig, suite: &dyn Suite) -> Result<Arc<dyn NodeKey>, FilesError> {
         let file = self.security(config, &config.security.key);
-        let text = read(&file, "the key is made once; restore it from the agency's backup")?;
-        suite.node_key(&text).map_err(|e| FilesError::Value {
-            file,
-            what: format!("{e}; accepted is one PEM block, PKCS#8 or SEC1; restore it from the agency's backup"),
-        })
+        let curve = match config.chain.cryptography {
+            Cryptography::Standard => Curve::P256.name(),
+            Cryptography::Sm => Curve::Sm2.name(),
+        };
+        let wrong = |why: String| FilesError::Value {
+            file: file.clone(),
+            what: format!("{why}; accepted is the node's key on {curve}, as PKCS#8 or SEC1"),
+        };
+        let key = read_key(
+            &file,
+            "the key is made once; restore it from the agency's backup",
+            Key::read,
+            wrong,
+        )?;
+        suite.node_key(&key.to_pem()).map_err(|e| wrong(e.to_string()))
     }
 
     /// The network's reloadable settings: certificates, trust, lists and peers.
     pub fn network_settings(&self, config: &NodeConfig) -> Result<Settings, FilesError> {
         Ok(Settings {
             certificate: self.own_certificate(config)?,
-            key: pem_text(self.security(config, &config.security.key))?,
+            key: key_text(&self.security(config, &config.security.key))?,
             node_id: self.node_id(config)?,
             roots: vec![self.chain_certificates(config)?],
             lists: Lists {
@@ -311,8 +340,56 @@ pub struct GroupFiles {
 }
 
 fn pem_text(path: PathBuf) -> Result<PemText, FilesError> {
-    let text = read(&path, "put the file there that the agency issued")?;
-    Ok(PemText::new(path.display().to_string(), text))
+    match certificates_pem(&read_bytes(&path, ISSUED)?) {
+        Ok(text) => Ok(PemText::new(name(&path), text)),
+        Err(error) => Err(FilesError::Value {
+            file: path,
+            what: format!("{error}; accepted: one or several blocks `-----BEGIN CERTIFICATE-----`, or DER"),
+        }),
+    }
+}
+
+fn key_text(path: &Path) -> Result<PemText, FilesError> {
+    let wrong = |what| FilesError::Value {
+        file: path.to_owned(),
+        what,
+    };
+    Ok(PemText::new(
+        name(path),
+        read_key(path, ISSUED, key_pem, wrong)?.as_str(),
+    ))
+}
+
+/// Opens `node.key` with the passphrase in `node.key.passphrase`, if that exists.
+fn read_key<T>(
+    file: &Path,
+    advice: &'static str,
+    open: fn(&[u8], Option<&[u8]>) -> Result<T, FileError>,
+    wrong: impl Fn(String) -> FilesError,
+) -> Result<T, FilesError> {
+    let beside = file.with_added_extension(PASSPHRASE);
+    let passphrase = beside.exists().then(|| read_bytes(&beside, "make it readable"));
+    open(&read_bytes(file, advice)?, passphrase.transpose()?.as_deref()).map_err(|error| match error {
+        FileError::PassphraseMissing => wrong(format!("{error}; put it into {}", beside.display())),
+        error => wrong(error.to_string()),
+    })
+}
+
+fn read_bytes(file: &Path, advice: &'static str) -> Result<Vec<u8>, FilesError> {
+    std::fs::read(file).map_err(|source| FilesError::Read {
+        file: file.to_path_buf(),
+        source,
+        advice,
+    })
+}
+
+/// On Linux `::` takes IPv4 too. A kernel without IPv6 refuses it, and has only `0.0.0.0` to offer.
+fn usable(ip: IpAddr, has_ipv6: impl Fn() -> bool) -> IpAddr {
+    if ip == Ipv6Addr::UNSPECIFIED && !has_ipv6() {
+        Ipv4Addr::UNSPECIFIED.into()
+    } else {
+        ip
+    }
 }
 
 fn group_of(file_name: &str) -> Option<GroupId> {
@@ -348,6 +425,15 @@ mod tests {
         ] {
             assert_eq!(group_of(other), None, "{other}");
         }
+    }
+
+    #[test]
+    fn every_address_means_ipv4_on_a_kernel_without_ipv6() {
+        let of = |ip: &str, has_ipv6| usable(ip.parse().unwrap(), || has_ipv6).to_string();
+        assert_eq!(
+            [of("::", true), of("::", false), of("::1", false)],
+            ["::", "0.0.0.0", "::1"]
+        );
     }
 
     #[test]

@@ -205,7 +205,7 @@ fn or_keep<T: Clone>(read: Result<T, RpcTlsError>, old: &T, faults: &mut Vec<Rpc
 }
 
 fn usual_pair(files: &NodeFiles, tls: &RpcTls, port: &dyn Port) -> Result<Arc<CertifiedKey>, RpcTlsError> {
-    let (certificate, key) = (files.pem(&tls.certificate)?, files.pem(&tls.key)?);
+    let (certificate, key) = (files.pem(&tls.certificate)?, files.key_pem(&tls.key)?);
     let chain = certificates(&certificate)?;
     let unreadable = |e| content(&key, format!("{e}; accepted is one private key in PEM, unencrypted"));
     let secret = PrivateKeyDer::from_pem_slice(key.bytes()).map_err(unreadable)?;

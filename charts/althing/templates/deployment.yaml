@@ -80,12 +80,16 @@ spec:
             - name: ALTHING_ALLOWED_IMAGES
               value: {{ join "," . | quote }}
             {{- end }}
+            {{- if .Capabilities.APIVersions.Has "security.openshift.io/v1" }}
+            - name: ALTHING_ASSIGNED_IDS
+              value: "true"
+            {{- end }}
             - name: ALTHING_CLUSTER_DOMAIN
               value: {{ .Values.clusterDomain }}
             - name: ALTHING_LEADER_ELECTION
               value: {{ .Values.leaderElection.enabled | quote }}
             - name: ALTHING_LISTEN
-              value: 0.0.0.0:8080
+              value: "[::]:8080"
             - name: ALTHING_LOG
               value: {{ .Values.log.level }}
             - name: ALTHING_LOG_FORMAT

@@ -2,6 +2,12 @@ suite: deployment
 templates: [deployment.yaml]
 release: {name: althing, namespace: althing-system}
 tests:
+  - it: leaves all user ids to OpenShift
+    capabilities:
+      apiVersions: [security.openshift.io/v1]
+    asserts:
+      - notExists: {path: spec.template.spec.securityContext.runAsUser}
+      - contains: {path: "spec.template.spec.containers[0].env", content: {name: ALTHING_ASSIGNED_IDS, value: "true"}}
   - it: passes Pod Security restricted as it comes
     asserts:
       - equal: {path: spec.template.spec.securityContext.runAsNonRoot, value: true}

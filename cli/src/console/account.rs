@@ -1,7 +1,6 @@
 //! Accounts that sign, and their key files. No error repeats a file's content.
 
-use std::fs::{self, DirBuilder, File};
-use std::io::Read;
+use std::fs::{self, DirBuilder};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
@@ -13,13 +12,12 @@ use althing_operator::suite;
 use althing_operator::transaction::{ChainTarget, SignedTransaction, VALID_BLOCKS};
 use althing_types::genesis::Cryptography;
 use althing_types::{Address, FiscoRequest, FiscoSignature};
-use anyhow::{Context, ensure};
+use anyhow::Context;
 
 use crate::{key_file, state};
 
 /// Beside the state of `althing up`, so that `althing down --delete` keeps the keys.
 const FOLDER: &str = "althing-console/accounts";
-const KEY_FILE_BYTES_MAX: u64 = 64 * 1024;
 /// Nominal: the group's limit for each transaction applies.
 const GAS: u64 = 30_000_000;
 
@@ -43,17 +41,9 @@ impl Account {
         Self::new(key?)
     }
 
-    /// Reads an unencrypted PEM file of either edition.
+    /// Reads a key file of either edition, and asks for its passphrase if it has one.
     pub(super) fn load(file: &Path) -> anyhow::Result<Self> {
-        let read = || {
-            ensure!(
-                file.extension().is_none_or(|extension| extension != "p12"),
-                "PKCS#12 is not read; convert it: openssl pkcs12 -nodes -nocerts -in FILE.p12 -out FILE.pem"
-            );
-            let mut text = String::new();
-            File::open(file)?.take(KEY_FILE_BYTES_MAX).read_to_string(&mut text)?;
-            Self::new(PrivateKey::from_pem(KeyPurpose::Account, &text)?)
-        };
+        let read = || Self::new(key_file::read(KeyPurpose::Account, file)?);
         read().with_context(|| format!("read the account's key in {}", file.display()))
     }
 
@@ -157,11 +147,5 @@ mod tests {
         };
         let hash = || account.sign(chain, TxKind::Create, Bytes::new()).unwrap().hash;
         assert_ne!(hash(), hash());
-    }
-
-    #[test]
-    fn a_p12_file_brings_advice_to_convert_it() {
-        let refused = Account::load(Path::new("a.p12")).unwrap_err();
-        assert!(format!("{refused:#}").contains("openssl pkcs12 -nodes"));
     }
 }

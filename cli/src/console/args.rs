@@ -16,7 +16,8 @@ pub struct ConsoleArgs {
     /// The agency that signs, with its governance account [default, except to deploy or call: the only one with a key here]
     #[arg(long = "as", value_name = "AGENCY")]
     pub(super) agency: Option<String>,
-    /// The key file of the account that signs, in place of an agency's
+    /// The key file of the account that signs, in place of an agency's: PEM, DER or a keystore, whose passphrase comes from
+    /// ALTHING_PASSPHRASE_FILE, ALTHING_PASSPHRASE or a prompt
     #[arg(long, value_name = "FILE", conflicts_with = "agency")]
     pub(super) pem: Option<PathBuf>,
     /// The folder of compiled contracts

@@ -67,13 +67,26 @@ fn read(node: &str, path: &Path) -> Result<String, Finding> {
     let length = fs::metadata(path).map(|found| found.len());
     let text = match length {
         Ok(length) if length > FILE_MAX => Err(format!("it has {length} bytes; a certificate has a few thousand")),
-        Ok(_) => fs::read_to_string(path).map_err(|error| error.to_string()),
+        Ok(_) => fs::read(path)
+            .map(|file| as_read(path, &file))
+            .map_err(|error| error.to_string()),
         Err(error) => Err(error.to_string()),
     };
     text.map_err(|why| {
         let location = format!("{node}, {}", path.display());
         Finding::problem(location, Symptom::FileUnreadable, why, "althing up writes certificates again and copies the key from identities; if the key is missing there too, restore it from a copy")
     })
+}
+
+/// The file in the form in which the node reads it; as it is if that fails, so that its examination says why.
+fn as_read(path: &Path, file: &[u8]) -> String {
+    let plain = if path.extension().is_some_and(|it| it == "key") {
+        let passphrase = fs::read(path.with_added_extension(althing_key_files::PASSPHRASE)).ok();
+        althing_key_files::key_pem(file, passphrase.as_deref()).map(|pem| pem.to_string())
+    } else {
+        althing_key_files::certificates_pem(file)
+    };
+    plain.unwrap_or_else(|_| String::from_utf8_lossy(file).into_owned())
 }
 
 /// Calls `visit` with every certificate of a file, the leaf first.

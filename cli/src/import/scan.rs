@@ -9,7 +9,7 @@ use althing_types::genesis::Cryptography;
 use althing_types::ini_file::FILE_BYTES_MAX;
 use althing_types::{Genesis, NodeId};
 use anyhow::{Context, anyhow, bail, ensure};
-use x509_parser::pem::parse_x509_pem;
+use x509_parser::parse_x509_certificate;
 
 use super::render::printable;
 use super::settings::{self, Converted};
@@ -139,8 +139,8 @@ fn read_node(folder: &Path) -> anyhow::Result<NodeFolder> {
 fn read_identity(file: &Path, origin: &Path) -> anyhow::Result<Identity> {
     let text = read(file)?;
     let identity = || {
-        let (_, pem) = parse_x509_pem(text.as_bytes()).ok()?;
-        let certificate = pem.parse_x509().ok()?;
+        let all = althing_key_files::certificates(text.as_bytes()).ok()?;
+        let (_, certificate) = parse_x509_certificate(all.first()?).ok()?;
         let point = certificate.public_key().subject_public_key.data.strip_prefix(&[4])?;
         let agency = certificate
             .issuer()

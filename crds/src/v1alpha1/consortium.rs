@@ -87,8 +87,8 @@ pub struct Registrar {
     /// Have the operator generate the chain key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub managed: Option<ManagedRegistrar>,
-    /// A Secret in this namespace with `tls.key` and `tls.crt` from an external certificate authority. Changing the name rolls the chain
-    /// certificate over: list the new certificate in `spec.trust.certificates` before the change, and the old one after it.
+    /// A Secret in this namespace with `tls.key` and `tls.crt` from an external certificate authority. A new pair in it, or another name,
+    /// rolls the chain certificate over. An encrypted key has its passphrase in the entry `passphrase`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
     pub secret_name: Option<String>,

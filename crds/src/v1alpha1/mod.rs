@@ -39,5 +39,5 @@ pub use node::{
 };
 pub use permissions::{AgreedPermission, GenesisPermissions, PermissionName, PermissionStatus};
 pub use storage::{NodeStorage, NodeStoreStatus, StorageEngine, StoreConnection, StorePhase};
-pub use template::{PullSecret, Template, Toleration};
+pub use template::{Apart, Egress, EgressRule, PullSecret, Template, Toleration};
 pub use timestamp::parse_timestamp;

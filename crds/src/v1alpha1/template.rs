@@ -36,6 +36,55 @@ pub struct Template {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 8))]
     pub image_pull_secrets: Option<Vec<PullSecret>>,
+    /// Where two sealers of one group must not be together. A pod that finds no such place stays pending. Defaults to `Preferred`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sealers_apart: Option<Apart>,
+    /// If set, even to `{}`, pods may reach only DNS, their peers, their stores and what `allow` lists. A change restarts no node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub egress: Option<Egress>,
+}
+
+/// How far apart the sealers of a group stand.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Apart {
+    /// On different machines and in different zones, where the scheduler has the choice.
+    Preferred,
+    /// On different machines.
+    Machines,
+    /// In different zones.
+    Zones,
+}
+
+/// The connections that pods may open.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct Egress {
+    /// The networks in which peers and stores outside the cluster are, such as `192.0.2.0/24`. If empty, their ports are open to every address.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(length(min = 4, max = 43)))]
+    pub networks: Vec<String>,
+    /// Further destinations.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub allow: Vec<EgressRule>,
+}
+
+/// A destination. At least one field is required.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct EgressRule {
+    /// A network, such as `192.0.2.0/24` or `2001:db8::/32`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 4, max = 43))]
+    pub network: Option<String>,
+    /// A namespace, for all of its pods. With neither this nor `network`, the port is open to every address.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 63), regex(pattern = "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))]
+    pub namespace: Option<String>,
+    /// A TCP port. If unset, all ports and protocols.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 65535))]
+    pub port: Option<i32>,
 }
 
 /// A pod toleration, with limits on its values.

@@ -23,8 +23,6 @@ spec:
       # Passes Pod Security "restricted".
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
       containers:
@@ -56,7 +54,7 @@ spec:
             - name: ALTHING_LEADER_ELECTION
               value: "true"
             - name: ALTHING_LISTEN
-              value: 0.0.0.0:8080
+              value: "[::]:8080"
             - name: ALTHING_LOG
               value: info
             - name: ALTHING_LOG_FORMAT

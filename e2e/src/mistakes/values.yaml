@@ -71,10 +71,15 @@ values:
     revocations.serials: {wrong: [0badc0de]}
     revocations.signature: {wrong: *signature}
     template.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}
+    "template.egress.allow[].namespace": {usual: monitoring}
+    "template.egress.allow[].network": {usual: 192.0.2.0/24, wrong: 192.0.2.7/24}
+    "template.egress.allow[].port": {usual: 443}
+    template.egress.networks: {usual: [192.0.2.0/24], wrong: [bank.example]}
     "template.imagePullSecrets[].name": {usual: registry}
     template.labels: {usual: {bank.example/cost-centre: "4711"}, wrong: {owner: a@bank.example}, others: {althing.dev/node: node-1}}
     template.nodeSelector: {usual: {kubernetes.io/os: linux}, wrong: {"no key": x}}
     template.priorityClassName: {usual: system-cluster-critical}
+    template.sealersApart: {usual: Preferred}
     "template.tolerations[].effect": {usual: NoSchedule}
     "template.tolerations[].key": {usual: ledgers, wrong: no key}
     "template.tolerations[].operator": {usual: Exists}
@@ -111,10 +116,15 @@ values:
     "external.wishes[].seat.change": {usual: 1, large: 99}
     "external.wishes[].seat.weight": {usual: 1, large: 1000000}
     template.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}
+    "template.egress.allow[].namespace": {usual: monitoring}
+    "template.egress.allow[].network": {usual: 192.0.2.0/24, wrong: 192.0.2.7/24}
+    "template.egress.allow[].port": {usual: 443}
+    template.egress.networks: {usual: [192.0.2.0/24], wrong: [bank.example]}
     "template.imagePullSecrets[].name": {usual: registry}
     template.labels: {usual: {bank.example/cost-centre: "4711"}, wrong: {owner: a@bank.example}, others: {althing.dev/node: node-1}}
     template.nodeSelector: {usual: {kubernetes.io/os: linux}, wrong: {"no key": x}}
     template.priorityClassName: {usual: system-cluster-critical}
+    template.sealersApart: {usual: Preferred}
     "template.tolerations[].effect": {usual: NoSchedule}
     "template.tolerations[].key": {usual: ledgers, wrong: no key}
     "template.tolerations[].operator": {usual: Exists}
@@ -210,10 +220,15 @@ values:
     storage.size: {usual: 2Gi, small: "1", large: 999999Ti}
     storage.storageClassName: {wrong: none}
     template.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}
+    "template.egress.allow[].namespace": {usual: monitoring}
+    "template.egress.allow[].network": {usual: 192.0.2.0/24, wrong: 192.0.2.7/24}
+    "template.egress.allow[].port": {usual: 443}
+    template.egress.networks: {usual: [192.0.2.0/24], wrong: [bank.example]}
     "template.imagePullSecrets[].name": {usual: registry}
     template.labels: {usual: {bank.example/cost-centre: "4711"}, wrong: {owner: a@bank.example}, others: {althing.dev/node: node-1}}
     template.nodeSelector: {usual: {kubernetes.io/os: linux}, wrong: {"no key": x}}
     template.priorityClassName: {usual: system-cluster-critical}
+    template.sealersApart: {usual: Preferred}
     "template.tolerations[].effect": {usual: NoSchedule}
     "template.tolerations[].key": {usual: ledgers, wrong: no key}
     "template.tolerations[].operator": {usual: Exists}

@@ -20,6 +20,7 @@ mod identity;
 mod import;
 mod isolation;
 mod java;
+mod key_files;
 mod lifecycle;
 mod listen;
 mod lists;

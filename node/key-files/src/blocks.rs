@@ -72,7 +72,10 @@ pub(crate) fn read(file: &[u8]) -> Result<Vec<Block>, Error> {
 
 /// The label in a line such as `-----BEGIN CERTIFICATE-----`. Errors show it, so it must not be able to hold a key.
 fn boundary<'a>(line: &'a [u8], word: &str) -> Option<&'a str> {
-    let inner = str::from_utf8(line).ok()?.strip_prefix("-----")?.strip_suffix("-----")?;
+    let inner = str::from_utf8(line)
+        .ok()?
+        .strip_prefix("-----")?
+        .strip_suffix("-----")?;
     let label = inner.strip_prefix(word)?.strip_prefix(' ')?;
     let is_plain = |c: char| c.is_ascii_uppercase() || c.is_ascii_digit() || c == ' ';
     (label.len() <= 30 && label.chars().all(is_plain)).then_some(label)

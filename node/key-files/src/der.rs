@@ -42,6 +42,10 @@ pub(crate) fn sequence(bytes: &[u8]) -> Option<Vec<Field<'_>>> {
 /// A field of fewer than 256 bytes, as all of a key's are.
 pub(crate) fn write(tag: u8, parts: &[&[u8]]) -> zeroize::Zeroizing<Vec<u8>> {
     let length = u8::try_from(parts.iter().map(|part| part.len()).sum::<usize>()).unwrap_or(u8::MAX);
-    let head: &[u8] = if length < 0x80 { &[tag, length] } else { &[tag, 0x81, length] };
+    let head: &[u8] = if length < 0x80 {
+        &[tag, length]
+    } else {
+        &[tag, 0x81, length]
+    };
     [&[head], parts].concat().concat().into()
 }

@@ -60,7 +60,8 @@ impl Curve {
     fn of(parameters: &[u8]) -> Result<Self, Error> {
         let (named, _) = der::first(parameters).ok_or_else(damaged)?;
         let order = der::sequence(parameters).and_then(|numbers| Some(numbers.get(4)?.value));
-        let is_it = |curve: &Self| (named.tag, named.value) == (OID, curve.identifier()) || order == Some(curve.order());
+        let is_it =
+            |curve: &Self| (named.tag, named.value) == (OID, curve.identifier()) || order == Some(curve.order());
         let found = [Self::P256, Self::Secp256k1, Self::Sm2].into_iter().find(is_it);
         found.ok_or_else(|| {
             let other = OTHERS.iter().find(|(identifier, _)| *identifier == named.value);
@@ -165,7 +166,8 @@ impl Key {
         let (algorithm, key) = match &fields[..] {
             // Version 1 has the public key among the further fields.
             [version, algorithm, key, more @ ..]
-                if key.tag == OCTETS && version.whole == [INTEGER, 1, u8::from(more.iter().any(|it| it.tag == 0x81))] =>
+                if key.tag == OCTETS
+                    && version.whole == [INTEGER, 1, u8::from(more.iter().any(|it| it.tag == 0x81))] =>
             {
                 (algorithm, key)
             }

@@ -33,7 +33,9 @@ pub(crate) fn decrypt(file: &[u8], passphrase: Option<&[u8]>) -> Opened {
     if crypto["cipher"] != "aes-128-ctr" {
         return Err(wrong("cipher"));
     }
-    let start: [u8; 16] = bytes(&crypto["cipherparams"], "iv")?.try_into().map_err(|_| wrong("iv"))?;
+    let start: [u8; 16] = bytes(&crypto["cipherparams"], "iv")?
+        .try_into()
+        .map_err(|_| wrong("iv"))?;
     let (mut secret, mac) = (Zeroizing::new(bytes(crypto, "ciphertext")?), bytes(crypto, "mac")?);
     let derived = derive(crypto, passphrase)?;
     let (cipher_key, mac_key) = derived.split_at(16);

@@ -55,7 +55,11 @@ pub fn certificates(file: &[u8]) -> Result<Vec<Vec<u8>>, Error> {
     let all = blocks::read(file)?;
     let found = all.iter().filter(|block| block.is_certificate());
     // OpenSSL's TRUSTED CERTIFICATE has its settings after the certificate.
-    let alone = |block: &Block| der::first(&block.der).map_or(&block.der[..], |(it, _)| it.whole).to_vec();
+    let alone = |block: &Block| {
+        der::first(&block.der)
+            .map_or(&block.der[..], |(it, _)| it.whole)
+            .to_vec()
+    };
     let found: Vec<_> = found.map(alone).collect();
     if found.is_empty() {
         return Err(blocks::lacks("certificate", &all));
@@ -83,7 +87,12 @@ pub fn certificates_pem(file: &[u8]) -> Result<String, Error> {
 pub fn certificate_over(point: &[u8; 64], file: &[u8]) -> Result<String, Error> {
     let all = certificates(file)?;
     let own = all.iter().find(|der| der.windows(64).any(|bytes| bytes == point));
-    Ok(own.into_iter().chain(&all).take(1).map(|der| certificate_pem(der)).collect())
+    Ok(own
+        .into_iter()
+        .chain(&all)
+        .take(1)
+        .map(|der| certificate_pem(der))
+        .collect())
 }
 
 fn private_block(file: &[u8], passphrase: Option<&[u8]>) -> Result<Block, Error> {

@@ -127,6 +127,13 @@ mod tests {
             assert_eq!(open(b"file", Some(b"wrong"), decrypt), Err(Error::PassphraseWrong));
         }
         assert_eq!(DERIVED.load(Ordering::Relaxed), 2);
-        assert!(REMEMBERED.lock().unwrap().values().flatten().all(|key| **key != [7; 32]));
+        assert!(
+            REMEMBERED
+                .lock()
+                .unwrap()
+                .values()
+                .flatten()
+                .all(|key| **key != [7; 32])
+        );
     }
 }

@@ -189,6 +189,9 @@ fn check_address(address: SocketAddr) -> std::io::Result<SocketAddr> {
         std::net::IpAddr::V4(ip) if ip.is_link_local() => Err(std::io::Error::other(format!(
             "{ip} is link-local, and is never dialled"
         ))),
+        std::net::IpAddr::V6(ip) if ip.is_unicast_link_local() || ip.segments()[..2] == [0xfd00, 0xec2] => Err(
+            std::io::Error::other(format!("{ip} is link-local or the cloud's own, and is never dialled")),
+        ),
         _ => Ok(address),
     }
 }

@@ -69,7 +69,11 @@ pub(crate) async fn run(context: Arc<NetworkContext>, listener: TcpListener) {
             accepted = listener.accept() => accepted,
         };
         match accepted {
-            Ok((tcp, address)) => enter(&context, &pending, tcp, address),
+            Ok((tcp, mut address)) => {
+                // A socket on `::` shows a peer of IPv4 as `::ffff:a.b.c.d`.
+                address.set_ip(address.ip().to_canonical());
+                enter(&context, &pending, tcp, address);
+            }
             Err(error) => {
                 tracing::warn!(%error, "cannot accept a connection");
                 tokio::time::sleep(PAUSE).await;

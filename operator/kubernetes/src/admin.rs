@@ -55,7 +55,11 @@ impl AdminServer {
         timeout: Duration,
         stop: CancellationToken,
     ) -> anyhow::Result<SocketAddr> {
-        let listener = TcpListener::bind(address).await;
+        let mut listener = TcpListener::bind(address).await;
+        // On Linux `::` takes IPv4 too, but a kernel without IPv6 refuses it.
+        if listener.is_err() && address.ip() == std::net::Ipv6Addr::UNSPECIFIED {
+            listener = TcpListener::bind((std::net::Ipv4Addr::UNSPECIFIED, address.port())).await;
+        }
         let listener = listener.with_context(|| format!("listen on {address} for /livez, /readyz and /metrics"))?;
         let local = listener.local_addr()?;
         let router = Router::new()

@@ -39,8 +39,11 @@ pub struct RunArguments {
     /// The DNS domain of the cluster.
     #[arg(long, env = "ALTHING_CLUSTER_DOMAIN", default_value = "cluster.local")]
     pub cluster_domain: String,
+    /// Leave the user and group ids of pods to the platform, as OpenShift demands.
+    #[arg(long, env = "ALTHING_ASSIGNED_IDS", default_value_t = false, action = clap::ArgAction::Set)]
+    pub assigned_ids: bool,
     /// Where /livez, /readyz and /metrics are served.
-    #[arg(long, env = "ALTHING_LISTEN", default_value = "0.0.0.0:8080")]
+    #[arg(long, env = "ALTHING_LISTEN", default_value = "[::]:8080")]
     pub listen: SocketAddr,
     /// Work only while holding the Lease `althing-operator`, so that several replicas may run.
     #[arg(long, env = "ALTHING_LEADER_ELECTION", default_value_t = true, action = clap::ArgAction::Set)]

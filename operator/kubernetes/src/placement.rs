@@ -13,8 +13,8 @@ use crate::lower::{LiveFacts, default_resources, group_names};
 use crate::names;
 use crate::settings::Settings;
 
-/// All addresses of a pod.
-const EVERY_ADDRESS: &str = "0.0.0.0";
+/// All addresses of a pod, of both families. On a kernel without IPv6 the node takes those of IPv4.
+const EVERY_ADDRESS: &str = "::";
 
 /// The endpoints of the local nodes of a namespace. Pure: nothing is chosen that could move later.
 pub fn placement(manifests: &NamespaceManifests, settings: &Settings, live: &LiveFacts) -> Placement {
@@ -24,7 +24,9 @@ pub fn placement(manifests: &NamespaceManifests, settings: &Settings, live: &Liv
     let of_groups = group_names(manifests, settings, live);
     let placed = own.map(|(name, node)| {
         let image = live.images.get(name).unwrap_or(&settings.node_image);
-        let template = template::inherited(manifests, &ObjectRef::Node(name.clone()));
+        let mut template = template::inherited(manifests, &ObjectRef::Node(name.clone()));
+        // It is no part of a pod.
+        template.egress = None;
         let container = Container {
             template: (template != Template::default()).then(|| keccak256(json!(template).to_string())),
             image: Some(image.clone()),

@@ -114,6 +114,7 @@ async fn work(
             allowed_images: arguments.images(),
             cluster_domain: arguments.cluster_domain.clone(),
             operator_namespace: arguments.pod_namespace.clone(),
+            assigned_ids: arguments.assigned_ids,
         },
         leadership: leadership.clone(),
         retry_states: driver::RetryStates::default(),

@@ -10,9 +10,7 @@ use k8s_openapi::api::core::v1::Secret;
 use crate::apply::{CONCURRENCY, WriteError, Writer};
 use crate::cache::{Entry, Item, Kind, NamespaceObjects, SecretMetadata};
 use crate::names::{self, label};
-use crate::secrets::{
-    KeyLocation, PROVIDED_CERTIFICATE_FILE, PublicFiles, SdkDigests, SecretContents, key_state, sdk_digests, texts,
-};
+use crate::secrets::{self, KeyLocation, PublicFiles, SdkDigests, SecretContents, key_state, sdk_digests, texts};
 
 /// Bytes of all certificate Secrets of a namespace. Its budget cannot count them: the watch shows only their metadata.
 const PUBLIC_BYTES_MAX: usize = 16 << 20;
@@ -56,6 +54,7 @@ struct ObservedKey {
     state: KeyState,
     provided_certificate: Option<String>,
     sdk_files: Option<SdkDigests>,
+    is_tls_pair: bool,
 }
 
 impl SecretCache {
@@ -134,6 +133,7 @@ impl SecretCache {
                 contents
                     .sdk_files
                     .extend(found.sdk_files.map(|files| (identity.clone(), files)));
+                contents.tls_pairs.extend(found.is_tls_pair.then(|| identity.clone()));
                 contents.keys.insert(identity, found.state);
             }
         }
@@ -170,13 +170,18 @@ impl SecretCache {
             return Ok(None);
         };
         let entry = Entry::of(&secret.metadata, Item::Secret(SecretMetadata::of(&secret.metadata)));
+        if secrets::entry(&secret, althing_key_files::PASSPHRASE).is_some() {
+            // The first opening can take a second. Its outcome is remembered, so that later ones may run on the runtime's threads.
+            let (identity, secret) = (identity.clone(), secret.clone());
+            let _ = tokio::task::spawn_blocking(move || secrets::private_key(&identity, &secret).is_ok()).await;
+        }
         let state = key_state(identity, location, &secret);
         let is_usable = matches!(state, KeyState::Present(_));
-        let provided_certificate =
-            (location.is_provided && is_usable).then(|| texts(&secret).remove(PROVIDED_CERTIFICATE_FILE));
+        let provided = state.public().filter(|_| location.is_provided);
         let found = ObservedKey {
+            provided_certificate: provided.and_then(|key| secrets::provided_certificate(key, &secret)),
             state,
-            provided_certificate: provided_certificate.flatten(),
+            is_tls_pair: location.is_provided || secrets::entry(&secret, names::key_file(identity)).is_none(),
             sdk_files: sdk_digests(identity, &secret).filter(|_| is_usable),
         };
         let is_adopted = location.is_provided || watched.is_some() || is_labelled(&secret, identity);
@@ -244,6 +249,7 @@ mod tests {
             state: KeyState::Unreadable("as the agency's".to_owned()),
             provided_certificate: None,
             sdk_files: None,
+            is_tls_pair: false,
         };
         let secrets = SecretCache::default();
         secrets.insert("a", &entry, CachedContent::Key(agency.clone(), found));

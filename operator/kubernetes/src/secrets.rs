@@ -1,8 +1,9 @@
 //! Locates the Secret of each key, and decodes keys, certificates and requests. Pure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use althing_key_files::PASSPHRASE;
 use althing_operator::controller::consortium;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::pki::{PrivateKey, inspect};
@@ -103,6 +104,8 @@ pub struct SecretContents {
     pub sdk_files: BTreeMap<Identity, SdkDigests>,
     /// The certificate beside a key that a person provided.
     pub provided_certificate: BTreeMap<Identity, String>,
+    /// The identities whose key is a `tls.key`.
+    pub tls_pairs: BTreeSet<Identity>,
 }
 
 /// The readable text of a Secret's files.
@@ -157,6 +160,16 @@ pub fn private_key(identity: &Identity, secret: &Secret) -> Result<PrivateKey, S
     let files = [names::key_file(identity), names::PROVIDED_KEY_FILE];
     let found = files.iter().find_map(|file| data?.get(*file));
     let bytes = found.ok_or_else(|| format!("it has none of {}", files.join(", ")))?;
-    let text = std::str::from_utf8(&bytes.0).map_err(|_| "it is not text".to_owned())?;
-    PrivateKey::from_pem(identity.purpose(), text).map_err(|error| error.to_string())
+    PrivateKey::in_secret(identity.purpose(), &bytes.0, entry(secret, PASSPHRASE))
+}
+
+pub(crate) fn entry<'a>(secret: &'a Secret, name: &str) -> Option<&'a [u8]> {
+    Some(&secret.data.as_ref()?.get(name)?.0)
+}
+
+/// The certificate over the key of a provided pair. Of a file that has none, its beginning as text, so that the plan says what is wrong.
+pub(crate) fn provided_certificate(key: &PublicKey, secret: &Secret) -> Option<String> {
+    let file = entry(secret, PROVIDED_CERTIFICATE_FILE)?;
+    let found = althing_key_files::certificate_over(key.point()?.as_bytes(), file);
+    Some(found.unwrap_or_else(|_| String::from_utf8_lossy(file).chars().take(16 << 10).collect()))
 }

@@ -13,6 +13,8 @@ pub struct Settings {
     pub cluster_domain: String,
     /// The namespace in which the operator runs.
     pub operator_namespace: String,
+    /// Whether the platform gives pods their user and group ids.
+    pub assigned_ids: bool,
 }
 
 impl Settings {

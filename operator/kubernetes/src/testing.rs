@@ -296,7 +296,7 @@ fn live(child: &Child) -> LiveChild {
         ChildKind::Service => merge(
             &mut body,
             serde_json::json!({"spec": {"clusterIPs": ["10.0.0.7"], "internalTrafficPolicy": "Cluster",
-                "ipFamilies": ["IPv4"], "ipFamilyPolicy": "SingleStack"}, "status": {"loadBalancer": {}}}),
+                "ipFamilies": ["IPv4"]}, "status": {"loadBalancer": {}}}),
         ),
         ChildKind::PersistentVolumeClaim => merge(
             &mut body,

@@ -258,6 +258,8 @@ pub struct AttestationPlanner {
     signer: Identity,
     before: Attestations,
     unsigned: Vec<UnsignedStatement>,
+    /// Set if the signer's key can have changed since the record was written.
+    key: Option<PublicKey>,
 }
 
 impl AttestationPlanner {
@@ -267,7 +269,20 @@ impl AttestationPlanner {
             signer,
             before: record.map(Attestations::read).unwrap_or_default(),
             unsigned: vec![],
+            key: None,
         }
+    }
+
+    /// Has everything signed again whose signature is not by this key.
+    pub fn by_key(self, key: Option<PublicKey>) -> Self {
+        Self { key, ..self }
+    }
+
+    fn is_by_key(&self, signed: &AttestationRecord, message: impl FnOnce() -> Vec<u8>) -> bool {
+        self.key.is_none_or(|key| {
+            let found = alloy_primitives::hex::decode(&signed.signature).unwrap_or_default();
+            signature::verify(&key, &message(), &found)
+        })
     }
 
     /// The latest attestation of an object.
@@ -279,7 +294,9 @@ impl AttestationPlanner {
     /// before: a record that is lost does not make sequences begin again.
     pub fn attest(&mut self, statement: &Statement<'_>, remembered: Option<&Attestation>) -> Option<Attestation> {
         let before = self.last(&statement.object());
-        if let Some(signed) = before.filter(|signed| signed.facts == statement.fingerprint()) {
+        if let Some(signed) = before.filter(|signed| signed.facts == statement.fingerprint())
+            && self.is_by_key(signed, || statement.unsigned(signed.sequence).message.to_vec())
+        {
             return Some(signed.attestation());
         }
         let newest = [
@@ -294,7 +311,9 @@ impl AttestationPlanner {
     /// The signature over a list that has a number of its own; ordered when there is none.
     pub fn sign(&mut self, object: String, sequence: i64, message: Vec<u8>) -> Option<String> {
         let facts = keccak256(&message);
-        if let Some(signed) = self.before.0.get(&object).filter(|signed| signed.facts == facts) {
+        if let Some(signed) = self.before.0.get(&object).filter(|signed| signed.facts == facts)
+            && self.is_by_key(signed, || message.clone())
+        {
             return Some(signed.signature.clone());
         }
         self.unsigned.push(UnsignedStatement {

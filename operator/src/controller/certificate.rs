@@ -40,7 +40,7 @@ pub struct Issuer<'a> {
 /// A certificate that was read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Certificate {
-    /// As it was found.
+    /// As it was found if that is one plain block; otherwise the first certificate alone, so that nodes trust no further one.
     pub pem: String,
     /// The parsed fields of the certificate.
     pub facts: CertificateFacts,
@@ -49,10 +49,19 @@ pub struct Certificate {
 impl Certificate {
     /// Reads one.
     pub fn read(pem: &str) -> Result<Self, inspect::InspectError> {
-        Ok(Self {
-            pem: pem.to_owned(),
-            facts: inspect::first(pem)?,
-        })
+        let facts = inspect::first(pem)?;
+        let first = althing_key_files::certificates(pem.as_bytes()).unwrap_or_default();
+        let plain = first.first().map(|der| althing_key_files::certificate_pem(der));
+        let pem = plain
+            .filter(|plain| plain.trim() != pem.trim())
+            .unwrap_or_else(|| pem.to_owned());
+        Ok(Self { pem, facts })
+    }
+
+    /// Whether the identity's key is here, and is the one that this certificate is over. Only then can it sign under it.
+    pub fn has_key(&self, ctx: &Context<'_>, identity: &Identity) -> bool {
+        let key = ctx.identity(identity).and_then(|found| found.key.public()?.point());
+        key.is_some() && key == self.facts.point()
     }
 }
 
@@ -68,7 +77,8 @@ pub fn ensure(
     let found = found.and_then(|pem| Certificate::read(pem).ok());
     let certifies_key = |certificate: &Certificate| certificate.facts.point() == Some(desired.public_key);
     // A certificate over a key that was made anew is as none.
-    let found = found.filter(|certificate| certifies_key(certificate) || !desired.subject.kind().is_replaceable());
+    let is_replaceable = desired.subject.kind().is_replaceable() || ctx.is_rekeyed_elsewhere(&desired.subject);
+    let found = found.filter(|certificate| certifies_key(certificate) || !is_replaceable);
     if let Some(certificate) = &found
         && !certifies_key(certificate)
     {
@@ -77,6 +87,17 @@ pub fn ensure(
             desired.subject
         );
         return Err(Hold::stalled(Reason::KeyMismatch, text));
+    }
+    if desired
+        .issuer_certificate
+        .is_some_and(|issuer| !issuer.has_key(ctx, &desired.issuer))
+    {
+        let text = format!(
+            "the certificate of {} waits for the key of {}",
+            desired.subject, desired.issuer
+        );
+        let valid = found.filter(|certificate| certificate.facts.is_valid_at(ctx.now));
+        return valid.ok_or_else(|| Hold::pending(Reason::DependencyNotReady, text));
     }
     let (not_before, not_after) = dates(ctx.now, desired)?;
     let reason = match &found {

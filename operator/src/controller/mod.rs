@@ -40,6 +40,12 @@ impl<'a> Context<'a> {
         self.observed.identities.get(identity)
     }
 
+    /// Whether an authority's key is in a TLS Secret, whose issuer may replace it. Every other key is made once (ADR 0092).
+    pub fn is_rekeyed_elsewhere(&self, identity: &Identity) -> bool {
+        matches!(identity, Identity::ChainCa(_) | Identity::AgencyCa(_))
+            && self.identity(identity).is_some_and(|found| found.is_tls_pair)
+    }
+
     /// The facts written last about an object.
     pub fn facts(&self, object: &ObjectRef) -> Option<&'a StatusFacts> {
         self.observed

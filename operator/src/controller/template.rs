@@ -1,8 +1,9 @@
 //! `spec.template`: checked on each object, and inherited from Consortium to Agency to Node.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
-use althing_crds::v1alpha1::{Template, Toleration};
+use althing_crds::v1alpha1::{Egress, EgressRule, Template, Toleration};
 
 use super::{Hold, Outcome};
 use crate::manifest::NamespaceManifests;
@@ -39,6 +40,8 @@ fn merge(base: Template, layer: Template) -> Template {
         tolerations: layer.tolerations.or(base.tolerations),
         priority_class_name: layer.priority_class_name.or(base.priority_class_name),
         image_pull_secrets: layer.image_pull_secrets.or(base.image_pull_secrets),
+        sealers_apart: layer.sealers_apart.or(base.sealers_apart),
+        egress: layer.egress.or(base.egress),
     }
 }
 
@@ -66,7 +69,40 @@ pub(super) fn check(template: Option<&Template>) -> Outcome<()> {
             }
         }
     }
+    template.egress.iter().try_for_each(check_egress)?;
     template.tolerations.iter().flatten().try_for_each(check_toleration)
+}
+
+fn check_egress(egress: &Egress) -> Outcome<()> {
+    let field = "spec.template.egress.allow";
+    if egress.allow.contains(&EgressRule::default()) {
+        return Err(Hold::field(field, "an empty entry", "a network, a namespace or a port"));
+    }
+    let listed = egress.networks.iter().map(|it| ("spec.template.egress.networks", it));
+    let mut all = listed.chain(
+        egress
+            .allow
+            .iter()
+            .filter_map(|rule| Some((field, rule.network.as_ref()?))),
+    );
+    let accepted = "the first address of a network and its length, such as 192.0.2.0/24 or 2001:db8::/32";
+    match all.find(|(_, text)| !is_network(text)) {
+        Some((field, text)) => Err(Hold::field(field, format!("{text:?}"), accepted)),
+        None => Ok(()),
+    }
+}
+
+/// As strict as the API server: no bits beyond the length, and no IPv4 written as IPv6.
+fn is_network(text: &str) -> bool {
+    let Some((address, length)) = text.split_once('/') else {
+        return false;
+    };
+    let (bits, zeros) = match address.parse() {
+        Ok(IpAddr::V4(ip)) => (32, ip.to_bits().trailing_zeros()),
+        Ok(IpAddr::V6(ip)) if ip.to_ipv4_mapped().is_none() => (128, ip.to_bits().trailing_zeros()),
+        _ => return false,
+    };
+    (bits - zeros..=bits).any(|accepted| accepted.to_string() == length)
 }
 
 fn check_toleration(toleration: &Toleration) -> Outcome<()> {
@@ -140,6 +176,24 @@ mod tests {
             assert!(!is_accepted(key, "x"), "{key}");
         }
         assert!(!is_accepted("owner", "a@bank.example"));
+    }
+
+    #[test]
+    fn egress_is_refused_when_the_api_server_would_refuse_it() {
+        let is_accepted = |egress| check(Some(&template(json!({"egress": egress})))).is_ok();
+        assert!(is_accepted(
+            json!({"networks": ["0.0.0.0/0", "192.0.2.7/32", "2001:db8::/32"]})
+        ));
+        for network in [
+            "192.0.2.7",
+            "192.0.2.7/24",
+            "192.0.2.0/33",
+            "::ffff:1.0.0.0/104",
+            "bank.example/24",
+        ] {
+            assert!(!is_accepted(json!({"allow": [{"network": network}]})), "{network}");
+        }
+        assert!(!is_accepted(json!({"allow": [{}]})), "it would allow everything");
     }
 
     #[test]

@@ -44,6 +44,11 @@ pub trait Apply: Observe {
     /// Carries one step out completely or leaves everything as it was. Doing a step twice is harmless.
     fn apply(&mut self, namespace: &Namespace, step: &Step, now: Timestamp) -> Result<(), Self::Error>;
 
+    /// Takes over the keys that Secrets among the manifests bring, where the edge has to do that itself.
+    fn take_keys(&mut self, _all: &Manifests, _manifests: &NamespaceManifests) -> Result<(), Self::Error> {
+        Ok(())
+    }
+
     /// Gives the nodes the Secrets of their stores, where the edge has to do that itself. A plan holds only their names.
     fn write_connections(&mut self, _all: &Manifests, _plan: &NamespacePlan) -> Result<(), Self::Error> {
         Ok(())
@@ -92,6 +97,7 @@ pub fn round<E: Edge>(
     now: Timestamp,
     mut on_step: impl FnMut(&Step),
 ) -> Result<NamespacePlan, E::Error> {
+    edge.take_keys(all, manifests)?;
     let plan = plan_once(edge, all, manifests, now)?;
     // First, because a step that fails leaves the files of these specs behind.
     edge.keep_accepted(&plan.namespace, &plan.desired.accepted)?;

@@ -243,11 +243,13 @@ fn blocks(text: &str) -> Result<Vec<Pem>, InspectError> {
             "found a PRIVATE KEY block; certificates are published, so remove the key from this text".to_owned(),
         ));
     }
-    let blocks: Vec<Pem> = Pem::iter_from_buffer(text.as_bytes())
-        .collect::<Result<_, _>>()
-        .map_err(|e| InspectError::Malformed(e.to_string()))?;
+    let all = althing_key_files::certificates(text.as_bytes()).map_err(|e| InspectError::Malformed(e.to_string()))?;
+    let label = || "CERTIFICATE".to_owned();
+    let blocks = Vec::from_iter(all.into_iter().map(|contents| Pem {
+        label: label(),
+        contents,
+    }));
     match blocks.len() {
-        0 => Err(InspectError::Malformed("no PEM block".to_owned())),
         found if found > CERTIFICATES_MAX => Err(InspectError::TooMuch {
             found,
             unit: "certificates",
@@ -258,9 +260,6 @@ fn blocks(text: &str) -> Result<Vec<Pem>, InspectError> {
 }
 
 fn parse(pem: &Pem) -> Result<X509Certificate<'_>, InspectError> {
-    if pem.label != "CERTIFICATE" {
-        return Err(InspectError::Malformed(format!("found a {} block", pem.label)));
-    }
     pem.parse_x509().map_err(|e| InspectError::Malformed(e.to_string()))
 }
 

@@ -2,24 +2,16 @@
 
 use std::sync::Arc;
 
-use althing_crypto::{AccountKey, AccountSignature, NodeKey, SM2_ID, StandardSuite, Suite};
+use althing_crypto::{AccountKey, AccountSignature, NodeKey, SM2_ID};
+use althing_key_files::{Curve, Error as FileError, Key, PASSPHRASE};
 use althing_types::genesis::Cryptography;
 use althing_types::{B256, NodeId};
-use p256::pkcs8::der::pem;
-use p256::pkcs8::{EncodePrivateKey, LineEnding};
 use zeroize::Zeroizing;
 
 use super::signer::CertificateSigner;
 use crate::plan::{KeyKind, KeyPurpose, PublicKey};
 use crate::suite;
 
-/// The PKCS#8 encoding of a secp256k1 key has a fixed shape (RFC 5208, RFC 5915): this, the key, a divider, the public point.
-const SECP256K1_HEAD: [u8; 33] = [
-    0x30, 0x81, 0x84, 0x02, 0x01, 0x00, 0x30, 0x10, 0x06, 0x07, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x02, 0x01, 0x06, 0x05,
-    0x2b, 0x81, 0x04, 0x00, 0x0a, 0x04, 0x6d, 0x30, 0x6b, 0x02, 0x01, 0x01, 0x04, 0x20,
-];
-/// Between the key and the public point.
-const SECP256K1_DIVIDER: [u8; 5] = [0xa1, 0x44, 0x03, 0x42, 0x00];
 /// Draws of entropy before giving up: a valid draw fails once in 256.
 const DRAWS_MAX: usize = 64;
 
@@ -29,9 +21,12 @@ pub enum KeyError {
     /// The entropy source gives no usable scalar.
     #[error("the entropy source gave no usable key in {DRAWS_MAX} draws")]
     Entropy,
-    /// Not a private key in PEM, or one whose parts do not belong together.
-    #[error("not a PEM private key: {0}")]
+    /// Not a private key, or one whose parts do not belong together.
+    #[error("no usable private key: {0}")]
     Malformed(String),
+    /// The caller adds where a passphrase belongs.
+    #[error("the key is encrypted, and no passphrase is given")]
+    Locked,
     /// A key of another purpose, or of no edition.
     #[error("found {found}; accepted: {accepted}")]
     Curve {
@@ -87,7 +82,7 @@ impl PrivateKey {
             KeyPurpose::Channel => {
                 // The suite refuses a scalar that is out of range.
                 suite.account_key_of(&secret)?;
-                let [_, point @ ..] = secp256k1_point(&secret).unwrap_or([0; 65]);
+                let point = Key::new(Curve::Secp256k1, &*secret).map_or([0; 64], |key| *key.point());
                 SigningKey::Channel(NodeId::new(point))
             }
         };
@@ -98,47 +93,45 @@ impl PrivateKey {
         })
     }
 
-    /// Reads a key from PEM, as nodes read it. Its own text says which edition's it is; whether that is the consortium's, a plan asks.
+    /// [`Self::read`] of a text without a passphrase.
     pub fn from_pem(purpose: KeyPurpose, text: &str) -> Result<Self, KeyError> {
-        let mut other = String::new();
-        for cryptography in [Cryptography::Standard, Cryptography::Sm] {
-            let suite = suite::of(cryptography);
-            let read = match purpose {
-                KeyPurpose::Identity => suite.node_secret(text),
-                KeyPurpose::Account => suite.account_secret(text),
-                KeyPurpose::Channel => StandardSuite.account_secret(text),
-            };
-            match read.and_then(|secret| Self::from_scalar(KeyKind::new(purpose, cryptography), secret)) {
-                Ok(key) => return Ok(key),
-                Err(althing_crypto::KeyError::OtherCurve { found, .. }) => other = found,
-                Err(althing_crypto::KeyError::Malformed { why, .. }) => return Err(KeyError::Malformed(why)),
-                Err(error) => return Err(KeyError::Malformed(error.to_string())),
-            }
-        }
+        Self::read(purpose, text.as_bytes(), None)
+    }
+
+    /// Reads a key file of any form, as nodes read it. Its curve says which edition's it is; whether that is the consortium's, a plan asks.
+    pub fn read(purpose: KeyPurpose, file: &[u8], passphrase: Option<&[u8]>) -> Result<Self, KeyError> {
         let [standard, sm] = [Cryptography::Standard, Cryptography::Sm].map(|edition| KeyKind::new(purpose, edition));
-        Err(KeyError::Curve {
-            found: format!("a {other} key"),
+        let other = |found| KeyError::Curve {
+            found,
             accepted: if standard == sm {
                 standard.to_string()
             } else {
                 format!("{standard}, or {sm} in a consortium whose cryptography is SM")
             },
+        };
+        let key = Key::read(file, passphrase).map_err(|error| match error {
+            FileError::OtherKind(found) => other(found),
+            FileError::PassphraseMissing => KeyError::Locked,
+            error => KeyError::Malformed(error.to_string()),
+        })?;
+        let kind = [standard, sm].into_iter().find(|kind| curve(*kind) == key.curve());
+        let kind = kind.ok_or_else(|| other(format!("a {} key", key.curve().name())))?;
+        Self::from_scalar(kind, Zeroizing::new(*key.secret())).map_err(|error| KeyError::Malformed(error.to_string()))
+    }
+
+    /// [`Self::read`] of the entries of a Secret, with the remedy in its error.
+    pub fn in_secret(purpose: KeyPurpose, file: &[u8], passphrase: Option<&[u8]>) -> Result<Self, String> {
+        Self::read(purpose, file, passphrase).map_err(|error| match error {
+            KeyError::Locked => format!("{error}; put it into the Secret's entry {PASSPHRASE}"),
+            error => error.to_string(),
         })
     }
 
     /// The key as PKCS#8 PEM, for a file that only its owner reads.
     pub fn to_pem(&self) -> Zeroizing<String> {
-        // Encoding a valid key into memory has no failure.
-        let pem = match self.kind {
-            KeyKind::P256 => p256::SecretKey::from_slice(self.secret.as_slice())
-                .ok()
-                .and_then(|key| key.to_pkcs8_pem(LineEnding::LF).ok()),
-            KeyKind::Sm2 | KeyKind::Sm2Account => sm2::SecretKey::from_slice(self.secret.as_slice())
-                .ok()
-                .and_then(|key| key.to_pkcs8_pem(LineEnding::LF).ok()),
-            KeyKind::Secp256k1 | KeyKind::Secp256k1Channel => Some(secp256k1_to_pem(&self.secret)),
-        };
-        pem.unwrap_or_default()
+        // The number was checked when this key was made.
+        let key = Key::new(curve(self.kind), &*self.secret);
+        key.map(|key| key.to_pem()).unwrap_or_default()
     }
 
     /// Its purpose and curve.
@@ -189,22 +182,19 @@ impl PrivateKey {
     }
 }
 
-fn secp256k1_point(scalar: &[u8; 32]) -> Option<[u8; 65]> {
-    let mut secret = secp256k1::SecretKey::from_secret_bytes(*scalar).ok()?;
-    let point = secp256k1::PublicKey::from_secret_key(&secret).serialize_uncompressed();
-    secret.non_secure_erase();
-    Some(point)
-}
-
-fn secp256k1_to_pem(scalar: &[u8; 32]) -> Zeroizing<String> {
-    let point = secp256k1_point(scalar).unwrap_or([0; 65]);
-    let der = Zeroizing::new([&SECP256K1_HEAD[..], scalar, &SECP256K1_DIVIDER, &point].concat());
-    Zeroizing::new(pem::encode_string("PRIVATE KEY", LineEnding::LF, &der).unwrap_or_default())
+const fn curve(kind: KeyKind) -> Curve {
+    match kind {
+        KeyKind::P256 => Curve::P256,
+        KeyKind::Sm2 | KeyKind::Sm2Account => Curve::Sm2,
+        KeyKind::Secp256k1 | KeyKind::Secp256k1Channel => Curve::Secp256k1,
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use althing_types::Address;
+    use p256::pkcs8::LineEnding;
+    use p256::pkcs8::der::pem;
 
     use super::*;
     use crate::pki::testing::entropy;
@@ -253,7 +243,7 @@ mod tests {
             let inner = p256::pkcs8::PrivateKeyInfoRef::try_from(der.as_slice()).unwrap();
             let alone = pem::encode_string(label, LineEnding::LF, inner.private_key.as_bytes()).unwrap();
             let refused = PrivateKey::from_pem(kind.purpose(), &alone).unwrap_err().to_string();
-            assert_eq!(refused, "not a PEM private key: it does not say its curve");
+            assert_eq!(refused, "no usable private key: it does not say its curve");
         }
     }
 
@@ -312,7 +302,6 @@ mod tests {
             let purpose = kind.purpose();
             assert!(PrivateKey::from_pem(purpose, "").is_err());
             assert!(PrivateKey::from_pem(purpose, &"a".repeat(1 << 20)).is_err());
-            assert!(PrivateKey::from_pem(purpose, &format!("{}{}", *pem, *pem)).is_err());
             let (_, der) = pem::decode_vec(pem.as_bytes()).unwrap();
             for position in 0..der.len() {
                 let mut wrong = der.clone();

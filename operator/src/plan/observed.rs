@@ -108,6 +108,36 @@ pub struct PodProblem {
     pub message: String,
 }
 
+impl PodProblem {
+    /// The remedy for a pod that was not admitted, by the words of whatever refused it.
+    pub fn remedy_for_refusal(why: &str) -> &'static str {
+        let mentions = |words: &[&str]| words.iter().any(|word| why.contains(word));
+        if mentions(&["security context constraint", "runAsUser", "runAsGroup", "fsGroup"]) {
+            "the platform chooses the user and group ids of pods: set the operator's ALTHING_ASSIGNED_IDS=true (docs/operations/platform.md)"
+        } else if mentions(&[
+            "quota",
+            "usage per",
+            "limit to request ratio",
+            "must be less than or equal",
+        ]) {
+            "fit spec.resources to the namespace's quota and LimitRange"
+        } else {
+            "correct what the named policy or object objects to, in spec.template, spec.image or spec.resources, or have the policy changed"
+        }
+    }
+
+    /// The remedy for a pod without a machine, by the scheduler's words.
+    pub fn remedy_for_scheduling(why: &str) -> &'static str {
+        if why.contains("anti-affinity") {
+            "the sealers of a group must stand apart: add a machine or zone that has none of them, or relax spec.template.sealersApart"
+        } else if why.contains("node affinity/selector") {
+            "label a machine for spec.template.nodeSelector, or with its zone for spec.template.sealersApart; else uncordon one, or lower spec.resources"
+        } else {
+            "uncordon a machine, make room, or lower spec.resources"
+        }
+    }
+}
+
 /// The causes that keep a pod from running.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum PodProblemKind {
@@ -131,6 +161,8 @@ pub enum PodProblemKind {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ObservedIdentity {
     pub key: KeyState,
+    /// Whether the key is the `tls.key` of a Secret, as cert-manager writes them.
+    pub is_tls_pair: bool,
     /// Its certificate in PEM, the leaf first. [`crate::pki::inspect`] reads it.
     pub certificate: Option<String>,
     /// Its certificate signing request in PEM.

@@ -134,7 +134,7 @@ fn of(reason: Reason) -> Advice {
             User,
         ),
         Reason::KeyUnreadable => (
-            "correct the Secret as the message says, or put it back from a backup; if it has lost the key of applications, administrators or a \
+            "correct the Secret as the message says; if it has lost the key of applications, administrators or a \
              channel, delete the Secret, then restore it or let it be made again",
             User,
         ),
@@ -247,10 +247,13 @@ fn of(reason: Reason) -> Advice {
             OperatorWithBackoff,
         ),
         Reason::PodCannotStart => ("repair the named volume, Secret or network", Kubernetes),
-        Reason::PodRefused => ("look at the namespace's quota and admission policies", Kubernetes),
+        Reason::PodRefused => (
+            "follow the end of the message, which fits the quota or policy that has refused the pod",
+            Kubernetes,
+        ),
         Reason::ContainerCrashes => ("kubectl logs of its pod says why", OperatorWithBackoff),
         Reason::Unschedulable => (
-            "uncordon a machine, make room, or lower spec.resources",
+            "uncordon or add a machine, make room, or ask for less: spec.resources, spec.template.sealersApart",
             OperatorWithBackoff,
         ),
         Reason::NameTaken => (

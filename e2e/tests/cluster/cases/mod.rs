@@ -16,6 +16,7 @@ mod groups;
 mod home_chain;
 mod hostile;
 mod interrupted;
+mod issuer;
 mod keys;
 mod kubectl;
 mod leases;
@@ -24,6 +25,7 @@ mod misoperations;
 mod mistakes;
 mod neighbours;
 mod outages;
+mod placement;
 mod platform;
 mod points;
 mod protocols;
@@ -141,6 +143,10 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(companies::group_recovers_when_a_company_never_returns),
         case!(companies::company_is_told_when_it_is_voted_out),
         case!(companies::identities_return_when_a_backup_is_restored),
+        case!(issuer::renewed_secret_rolls_over_and_a_wrong_one_holds_only_itself),
+        case!(issuer::keys_under_a_passphrase_run_and_an_agency_gets_a_new_key),
+        case!(placement::node_runs_with_the_ids_that_openshift_assigns),
+        case!(placement::sealers_wait_for_a_machine_and_work_with_narrow_egress),
         case!(platform::node_runs_when_policies_demand_labels),
         case!(tenants::foreign_objects_are_refused_until_they_consent),
         case!(tenants::guarded_fields_need_a_second_right),

@@ -24,7 +24,10 @@ impl Folder {
 
     fn run(&self, script: &str) -> Vec<u8> {
         let mut shell = Command::new("bash");
-        let output = shell.args(["-eo", "pipefail", "-c", script]).current_dir(&self.0).output();
+        let output = shell
+            .args(["-eo", "pipefail", "-c", script])
+            .current_dir(&self.0)
+            .output();
         let output = output.unwrap();
         assert!(output.status.success(), "{script}: {output:?}");
         output.stdout
@@ -55,7 +58,8 @@ fn a_key_is_the_same_in_every_form() {
             "openssl pkcs8 -topk8 -in key -v2 aes128 -v2prf hmacWithSHA512 -passout file:pass -outform DER",
             "openssl pkcs8 -topk8 -in key -scrypt -scrypt_N 1024 -passout file:pass",
         ] {
-            let read = key_pem(&folder.run(script), PASSPHRASE).unwrap_or_else(|why| panic!("{curve}, {script}: {why}"));
+            let read =
+                key_pem(&folder.run(script), PASSPHRASE).unwrap_or_else(|why| panic!("{curve}, {script}: {why}"));
             assert_eq!(read.as_bytes(), folder.run("cat key"), "{curve}, {script}");
         }
     }
@@ -71,7 +75,11 @@ fn a_certificate_is_the_same_in_every_form() {
         "openssl x509 -in crt -outform DER",
         "openssl x509 -in crt -addtrust serverAuth -trustout",
     ] {
-        assert_eq!(certificates_pem(&folder.run(script)).unwrap().as_bytes(), plain, "{script}");
+        assert_eq!(
+            certificates_pem(&folder.run(script)).unwrap().as_bytes(),
+            plain,
+            "{script}"
+        );
     }
     let key = Key::read(&folder.run("cat key"), None).unwrap();
     let chain = [Folder::new("prime256v1").run("cat crt"), plain.clone()].concat();
@@ -93,11 +101,20 @@ fn a_refused_key_gets_its_true_reason() {
         ("sed '2s/./!/' key", "not base64"),
         ("echo", "empty"),
         ("iconv -t UTF-16 key", "UTF-16"),
-        ("openssl pkcs12 -export -inkey key -in crt -passout pass:x", "openssl pkcs12 -nodes"),
+        (
+            "openssl pkcs12 -export -inkey key -in crt -passout pass:x",
+            "openssl pkcs12 -nodes",
+        ),
         ("openssl ec -in key -aes256 -passout file:pass", "openssl pkcs8 -topk8"),
         ("openssl pkey -in key -des3 -passout file:pass", "openssl pkcs8 -topk8"),
-        ("openssl pkey -in key -aes256 -passout pass:other", "passphrase is wrong"),
-        ("openssl pkcs8 -topk8 -in key -iter 2000001 -passout file:pass", "2000001 rounds"),
+        (
+            "openssl pkey -in key -aes256 -passout pass:other",
+            "passphrase is wrong",
+        ),
+        (
+            "openssl pkcs8 -topk8 -in key -iter 2000001 -passout file:pass",
+            "2000001 rounds",
+        ),
     ] {
         let refusal = Key::read(&folder.run(script), PASSPHRASE).unwrap_err().to_string();
         assert!(refusal.contains(reason), "{script}: {refusal}");
@@ -122,7 +139,12 @@ fn a_keystore_opens_with_its_passphrase_only() {
 fn a_costly_or_altered_keystore_is_refused() {
     for (file, reason) in [
         (SCRYPT.replace("\"n\":1024", "\"n\":1073741824"), "N=1073741824"),
-        (SCRYPT.replace("\"n\":1024", "\"n\":2").replace("\"r\":8", "\"r\":1000000"), "r=1000000"),
+        (
+            SCRYPT
+                .replace("\"n\":1024", "\"n\":2")
+                .replace("\"r\":8", "\"r\":1000000"),
+            "r=1000000",
+        ),
         (SCRYPT.replace("\"n\":1024", "\"n\":1000"), "look at its n"),
         (PBKDF2.replace("10240", "4000000000"), "4000000000 rounds"),
         (PBKDF2.replace("\"version\":3", "\"version\":1"), "look at its version"),
@@ -142,7 +164,10 @@ fn no_change_of_a_byte_gives_another_key_or_a_panic() {
         let mut changed = der.clone();
         changed[position] ^= 1 << bit;
         let read = Key::read(&changed, None);
-        assert!(read.ok().is_none_or(|read| read.secret() == key.secret()), "byte {position}");
+        assert!(
+            read.ok().is_none_or(|read| read.secret() == key.secret()),
+            "byte {position}"
+        );
         assert!(Key::read(&der[..position], None).is_err());
     }
 }

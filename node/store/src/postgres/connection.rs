@@ -140,8 +140,8 @@ fn tls(files: &Files, mode: SslMode) -> Result<ClientConfig, StoreError> {
     let unusable =
         |path: &Path, expected: &str| StoreError::Refused(format!("{} must hold {expected}, as PEM", path.display()));
     let certificates = |path: &Path| {
-        let found = CertificateDer::pem_file_iter(path).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-        let found = found.ok().filter(|found| !found.is_empty());
+        let found = althing_key_files::certificates(&std::fs::read(path).unwrap_or_default()).ok();
+        let found = found.map(|all| Vec::from_iter(all.into_iter().map(CertificateDer::from)));
         found.ok_or_else(|| unusable(path, "certificates"))
     };
     let mut roots = RootCertStore::empty();
@@ -155,7 +155,9 @@ fn tls(files: &Files, mode: SslMode) -> Result<ClientConfig, StoreError> {
     let Some(path) = files.client() else {
         return Ok(builder.with_no_client_auth());
     };
-    let (chain, key) = (certificates(&path)?, PrivateKeyDer::from_pem_file(&path).ok());
+    let key = althing_key_files::key_pem(&std::fs::read(&path).unwrap_or_default(), None).ok();
+    let key = key.and_then(|pem| PrivateKeyDer::from_pem_slice(pem.as_bytes()).ok());
+    let chain = certificates(&path)?;
     key.and_then(|key| builder.with_client_auth_cert(chain, key).ok())
         .ok_or_else(|| unusable(&path, "a certificate and its private key"))
 }

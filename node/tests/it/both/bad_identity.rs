@@ -28,7 +28,7 @@ fn an_unreadable_key_is_named_and_its_content_is_not() {
             &identity("node.key"),
             edition().curve().as_str(),
             "PKCS#8 or SEC1",
-            "backup",
+            "no PEM block",
         ],
     );
     assert!(!folder.start().line.contains("secret"));

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::B256;
 use althing_operator::name::NodeName;
-use althing_operator::plan::{DisruptionReason, ProcessState, Verdict};
+use althing_operator::plan::{DisruptionReason, PodProblem, ProcessState, Verdict};
 use futures::{StreamExt, stream};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
@@ -175,7 +175,8 @@ async fn lacks_secret(writer: &Writer, snapshot: &NamespaceSnapshot, node: &Node
 async fn refusal(writer: &Writer, namespace: &str, node: &NodeName, pod: &Value) -> Option<String> {
     Some(match dry_run(writer, namespace, node, pod).await.transpose()? {
         Ok(why) => format!(
-            "its next pod would not be admitted: {why}; correct spec.resources, spec.image or spec.template, or the quota or policy that is named"
+            "its next pod would not be admitted: {why}; {}",
+            PodProblem::remedy_for_refusal(&why)
         ),
         // A webhook that does not answer fails the StatefulSet's controller too.
         Err(error) => format!("its next pod cannot be tried in a dry run: {error}"),

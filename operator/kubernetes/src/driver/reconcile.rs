@@ -28,6 +28,8 @@ const ROUNDS_MAX: usize = 16;
 const REQUEUE_IDLE: Duration = Duration::from_secs(600);
 /// While waiting for a change that no watch reports, such as a restored Secret.
 const REQUEUE_UNWATCHED: Duration = Duration::from_secs(5);
+/// With a provided pair, whose issuer may renew it at any time.
+const REQUEUE_PAIR: Duration = Duration::from_secs(15);
 /// While an object is Reconciling: its wait may time out without an event.
 const REQUEUE_WAITING: Duration = Duration::from_secs(30);
 /// While a node starts or waits for a restart, a lease is held, or a dry run is valid.
@@ -190,6 +192,9 @@ impl Reconciliation<'_> {
         });
         if stalled_by_key || awaits_pair || stores::is_waiting(snapshot) {
             next = next.min(REQUEUE_UNWATCHED);
+        }
+        if snapshot.state.locations.values().any(|location| location.is_provided) {
+            next = next.min(REQUEUE_PAIR);
         }
         if !plan.disruptions.is_empty() || poll_rate != PollRate::Idle || !self.dry_runs.is_empty() {
             next = next.min(REQUEUE_BLOCKED);

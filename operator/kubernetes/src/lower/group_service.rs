@@ -51,6 +51,7 @@ fn service(wanted: &GroupService, selector: BTreeMap<String, String>) -> Service
         type_: Some(kind.to_owned()),
         external_traffic_policy: traffic.map(str::to_owned),
         selector: Some(selector),
+        ip_family_policy: service::families(kind),
         // A filter exists only on the node that installed it.
         session_affinity: Some("ClientIP".to_owned()),
         session_affinity_config: Some(SessionAffinityConfig {

@@ -1,17 +1,16 @@
 //! NetworkPolicy of a node: p2p open to all, because TLS decides there; everything else by label.
-//!
-//! All egress is allowed, because peers may be at any address and port. The rule is explicit for namespaces that deny by default.
 
 use std::collections::BTreeMap;
 
 use althing_operator::plan::Ports;
 use k8s_openapi::api::networking::v1::{
-    NetworkPolicyEgressRule, NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort, NetworkPolicySpec,
+    NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort, NetworkPolicySpec,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use serde_json::Value;
 
+use super::egress;
 use super::node::{NodeContext, spec};
 use crate::child::{Child, ChildKind, Retention};
 use crate::names::{self, label};
@@ -49,7 +48,10 @@ pub(super) fn policy(node: &NodeContext<'_>) -> Child {
                 from: Some(vec![clients(), operators(node)]),
             },
         ]),
-        egress: Some(vec![NetworkPolicyEgressRule::default()]),
+        egress: Some(egress::rules(
+            node.builder.template.egress.as_ref(),
+            &egress::ports_of(node),
+        )),
     };
     policy.ingress.get_or_insert_default().extend(elsewhere);
     node.builder.child(
@@ -91,7 +93,7 @@ pub(crate) fn admitted_operator(policy: &Value) -> Option<String> {
     Some(name?.as_str()?.to_owned())
 }
 
-fn named(namespaces: Vec<String>) -> LabelSelector {
+pub(super) fn named(namespaces: Vec<String>) -> LabelSelector {
     LabelSelector {
         match_labels: None,
         match_expressions: Some(vec![LabelSelectorRequirement {

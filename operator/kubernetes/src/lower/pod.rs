@@ -3,20 +3,22 @@
 use std::collections::BTreeMap;
 use std::iter;
 
-use althing_crds::v1alpha1::MemberRole;
+use althing_crds::v1alpha1::{Apart, MemberRole};
+use althing_key_files::PASSPHRASE;
+use althing_operator::plan::Identity;
 use althing_types::config::PORTS_VARIABLE;
 use k8s_openapi::api::core::v1::{
     Affinity, Capabilities, ConfigMapProjection, Container, ContainerPort, EnvVar, HTTPGetAction, KeyToPath,
-    PersistentVolumeClaimVolumeSource, PodAffinityTerm, PodAntiAffinity, PodSecurityContext, PodSpec, Probe,
-    ProjectedVolumeSource, ResourceRequirements, SeccompProfile, SecretProjection, SecurityContext, Sysctl, Volume,
-    VolumeMount, VolumeProjection, WeightedPodAffinityTerm,
+    NodeAffinity, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm, PersistentVolumeClaimVolumeSource,
+    PodAffinityTerm, PodAntiAffinity, PodSecurityContext, PodSpec, Probe, ProjectedVolumeSource, ResourceRequirements,
+    SecretProjection, SecurityContext, Sysctl, Volume, VolumeMount, VolumeProjection, WeightedPodAffinityTerm,
 };
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::node::{NodeContext, json};
-use super::store;
+use super::{security, store};
 use crate::names::{self, MountedIdentity, label};
 
 /// The names of a pod's ports.
@@ -31,14 +33,10 @@ pub(super) mod port {
     pub(in crate::lower) const METRICS: &str = "metrics";
 }
 
-/// The unprivileged user and group of both images.
-const USER: i64 = 65532;
 /// The node's own files; `althing_operator::plan::Folders::in_container` knows them too.
 const CONFIG_FOLDER: &str = "/etc/althing";
 /// The volume.
 const DATA_FOLDER: &str = "/var/lib/althing";
-/// Readable by owner and group only. The files belong to root; the pod reads them through `fsGroup`.
-const FILE_MODE: i32 = 0o440;
 /// Time for the last block to be committed and the databases to be closed.
 const GRACE_SECONDS: i64 = 60;
 
@@ -68,29 +66,19 @@ pub(super) fn pod(node: &NodeContext<'_>, image: &str) -> PodSpec {
         enable_service_links: Some(false),
         termination_grace_period_seconds: Some(GRACE_SECONDS),
         security_context: Some(PodSecurityContext {
-            run_as_non_root: Some(true),
-            run_as_user: Some(USER),
-            run_as_group: Some(USER),
-            fs_group: Some(USER),
             sysctls: has_low_port(node).then(|| {
                 vec![Sysctl {
                     name: "net.ipv4.ip_unprivileged_port_start".to_owned(),
                     value: "0".to_owned(),
                 }]
             }),
-            // A ledger has many files: they are handed over once, not at every start.
-            fs_group_change_policy: Some("OnRootMismatch".to_owned()),
-            seccomp_profile: Some(SeccompProfile {
-                type_: "RuntimeDefault".to_owned(),
-                localhost_profile: None,
-            }),
-            ..PodSecurityContext::default()
+            ..security::context(node.lowering.settings)
         }),
         affinity: node
             .builder
             .consortium
             .as_ref()
-            .map(|consortium| anti_affinity(consortium.as_str(), &sealer_labels(node))),
+            .map(|consortium| anti_affinity(consortium.as_str(), &sealer_labels(node), template.sealers_apart)),
         containers: vec![container(node, image)],
         volumes: Some(volumes(node)),
         ..PodSpec::default()
@@ -124,8 +112,8 @@ pub(super) fn sealer_labels(node: &NodeContext<'_>) -> BTreeMap<String, String> 
 }
 
 /// Sealers of one group prefer different machines and, less, different zones: one machine lost should be one sealer lost. The other nodes
-/// of the consortium matter where that leaves a choice.
-fn anti_affinity(consortium: &str, sealer_labels: &BTreeMap<String, String>) -> Affinity {
+/// of the consortium matter where that leaves a choice. `apart` turns one of the preferences into a demand.
+fn anti_affinity(consortium: &str, sealer_labels: &BTreeMap<String, String>, apart: Option<Apart>) -> Affinity {
     let term = |weight, topology: &str, group: Option<(&String, &String)>| {
         let mut labels = BTreeMap::from([
             (label::NAME.to_owned(), label::ALTHING_NODE.to_owned()),
@@ -148,12 +136,44 @@ fn anti_affinity(consortium: &str, sealer_labels: &BTreeMap<String, String>) -> 
         .iter()
         .flat_map(|group| [term(100, HOSTNAME, Some(group)), term(50, ZONE, Some(group))]);
     let terms = groups.chain([term(10, HOSTNAME, None), term(5, ZONE, None)]);
+    let demanded = match apart.filter(|_| !sealer_labels.is_empty()) {
+        None | Some(Apart::Preferred) => None,
+        Some(Apart::Machines) => Some(HOSTNAME),
+        Some(Apart::Zones) => Some(ZONE),
+    };
+    let demands = |topology| {
+        Vec::from_iter(
+            sealer_labels
+                .iter()
+                .map(|it| term(0, topology, Some(it)).pod_affinity_term),
+        )
+    };
     Affinity {
         pod_anti_affinity: Some(PodAntiAffinity {
             preferred_during_scheduling_ignored_during_execution: Some(terms.collect()),
-            ..PodAntiAffinity::default()
+            required_during_scheduling_ignored_during_execution: demanded.map(demands),
         }),
+        node_affinity: (demanded == Some(ZONE)).then(in_a_zone),
         ..Affinity::default()
+    }
+}
+
+/// The scheduler counts a machine without a zone as apart from all others, and would put every sealer on it.
+fn in_a_zone() -> NodeAffinity {
+    let has_zone = NodeSelectorRequirement {
+        key: ZONE.to_owned(),
+        operator: "Exists".to_owned(),
+        values: None,
+    };
+    let term = NodeSelectorTerm {
+        match_expressions: Some(vec![has_zone]),
+        match_fields: None,
+    };
+    NodeAffinity {
+        required_during_scheduling_ignored_during_execution: Some(NodeSelector {
+            node_selector_terms: vec![term],
+        }),
+        ..NodeAffinity::default()
     }
 }
 
@@ -260,34 +280,38 @@ fn renamed(mounted: &MountedIdentity) -> Option<Vec<KeyToPath>> {
     is_renamed.then(|| mounted.public().map(item).collect())
 }
 
-/// The Secrets with a certificate and with its key; of the latter exactly the key.
-fn secrets(mounted: &MountedIdentity) -> [VolumeProjection; 2] {
-    let secret = |secret: String, items: Option<Vec<KeyToPath>>| VolumeProjection {
+/// The Secrets with a certificate and with its key; of the latter exactly the key, and the passphrase that a node's own key may have.
+fn secrets(mounted: &MountedIdentity, mode: i32) -> Vec<VolumeProjection> {
+    let secret = |secret: String, items: Option<Vec<KeyToPath>>, optional| VolumeProjection {
         secret: Some(SecretProjection {
             name: secret,
             items,
-            optional: None,
+            optional,
         }),
         ..VolumeProjection::default()
     };
     let key = KeyToPath {
         key: names::KEY_FILE.to_owned(),
         path: mounted.key.to_owned(),
-        mode: Some(FILE_MODE),
+        mode: Some(mode),
         ..KeyToPath::default()
     };
-    [
-        secret(
-            names::certificate_secret(&mounted.identity).unwrap_or_default(),
-            renamed(mounted),
-        ),
-        secret(names::key_secret(&mounted.identity), Some(vec![key])),
-    ]
+    let passphrase = KeyToPath {
+        key: PASSPHRASE.to_owned(),
+        path: format!("{}.{PASSPHRASE}", mounted.key),
+        mode: Some(mode),
+        ..KeyToPath::default()
+    };
+    let certificate = names::certificate_secret(&mounted.identity).unwrap_or_default();
+    let private = |item, optional| secret(names::key_secret(&mounted.identity), Some(vec![item]), optional);
+    let mut all = vec![secret(certificate, renamed(mounted), None), private(key, None)];
+    all.extend(matches!(mounted.identity, Identity::Node(_)).then(|| private(passphrase, Some(true))));
+    all
 }
 
 /// One folder of everything the node reads, and its volume. The ConfigMap is taken whole, so that a file more is no other pod.
 fn volumes(node: &NodeContext<'_>) -> Vec<Volume> {
-    let name = &node.process.node;
+    let (name, mode) = (&node.process.node, security::file_mode(node.lowering.settings));
     let public = VolumeProjection {
         config_map: Some(ConfigMapProjection {
             name: names::config(name),
@@ -296,7 +320,7 @@ fn volumes(node: &NodeContext<'_>) -> Vec<Volume> {
         ..VolumeProjection::default()
     };
     let sources = iter::once(public)
-        .chain(node.mounted.iter().flat_map(secrets))
+        .chain(node.mounted.iter().flat_map(|mounted| secrets(mounted, mode)))
         .chain(store::connection(node.store()))
         .collect();
     let empty_dir = store::disposable_disk(node.store(), node.disk_size());
@@ -304,7 +328,7 @@ fn volumes(node: &NodeContext<'_>) -> Vec<Volume> {
         Volume {
             name: CONFIG_VOLUME.to_owned(),
             projected: Some(ProjectedVolumeSource {
-                default_mode: Some(FILE_MODE),
+                default_mode: Some(mode),
                 sources: Some(sources),
                 ..ProjectedVolumeSource::default()
             }),

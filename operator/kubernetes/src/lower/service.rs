@@ -1,7 +1,4 @@
 //! Services of a node: one for other nodes, one for clients, and one for other clusters where its manifest asks for it.
-//!
-//! The IP family is left to the cluster: `PreferDualStack` would give a Service a second address that nodes, which listen on
-//! one family, do not answer.
 
 use althing_crds::v1alpha1::ServiceType;
 use althing_operator::name::NodeName;
@@ -79,8 +76,14 @@ fn common(node: &NodeContext<'_>, kind: &str) -> ServiceSpec {
         type_: Some(kind.to_owned()),
         selector: Some(names::pod_selector(&node.process.node)),
         session_affinity: Some("None".to_owned()),
+        ip_family_policy: families(kind),
         ..ServiceSpec::default()
     }
+}
+
+/// Every family that the cluster has. Some clouds make no load balancer for two, so there an administrator chooses.
+pub(super) fn families(kind: &str) -> Option<String> {
+    (kind != "LoadBalancer").then(|| "PreferDualStack".to_owned())
 }
 
 /// The pod's port is found by its name: a pod that still waits for its restart listens where its own template says.

@@ -89,7 +89,8 @@ fn shown(input: &ObservationInput<'_>) -> BTreeMap<NodeName, TlsReport> {
 fn identities(input: &ObservationInput<'_>) -> BTreeMap<Identity, ObservedIdentity> {
     let mut found: BTreeMap<Identity, ObservedIdentity> = BTreeMap::new();
     for (identity, key) in &input.contents.keys {
-        found.entry(identity.clone()).or_default().key = key.clone();
+        let entry = found.entry(identity.clone()).or_default();
+        (entry.key, entry.is_tls_pair) = (key.clone(), input.contents.tls_pairs.contains(identity));
     }
     let own = crate::secrets::key_locations(input.manifests).into_keys();
     // Certificates that the registrar issued for other agencies' requests are stored here too, without a key.

@@ -360,7 +360,7 @@ impl PodObserver<'_> {
     /// claim's warning is used if the scheduler's message is missing or mentions volumes.
     fn scheduling_failure(&self, node: &NodeName, pod: &ObservedPod) -> Option<PodProblem> {
         let why = pod.unschedulable.as_deref();
-        if let Some(why) = why.filter(|why| !mentions_volumes(why)) {
+        if let Some(why) = why.filter(|why| !mentions_volumes(why) || why.contains("anti-affinity")) {
             return Some(PodProblem {
                 kind: PodProblemKind::Unschedulable,
                 message: why.to_owned(),

@@ -67,7 +67,14 @@ pub fn plan(
             // Two authorities that do not wait for each other.
             let authority = keys.clients.as_ref();
             let authority = authority.map(|key| clients::authority_certificate(ctx, agency, key, orders));
-            let certificate = own_certificate(ctx, agency, chain, &keys, answer.as_ref(), orders)?;
+            let (certificate, keyless) = match own_certificate(ctx, agency, chain, &keys, answer.as_ref(), orders) {
+                Ok(certificate) => (certificate, None),
+                // A wrong or new key stops what the agency signs, and not the care for its nodes (ADR 0092).
+                Err(hold) => match kept_certificate(ctx, agency, chain) {
+                    Ok(kept) if !kept.has_key(ctx, &Identity::AgencyCa(agency.name.clone())) => (kept, Some(hold)),
+                    _ => return Err(hold),
+                },
+            };
             let waits = answer
                 .as_ref()
                 .and_then(|answer| awaits_trust(ctx, chain, &certificate, answer));
@@ -91,7 +98,7 @@ pub fn plan(
                 attestation: None,
                 genesis: vec![],
                 wishes: vec![],
-                held: held.into_iter().flatten().next().or(waits),
+                held: keyless.into_iter().chain(held.into_iter().flatten()).next().or(waits),
             })
         }
         AgencyForm::External {
@@ -127,7 +134,7 @@ fn chain_of<'a>(
 }
 
 struct OwnKeys {
-    agency: NodeId,
+    agency: Outcome<NodeId>,
     /// Of its client authority, where it has one.
     clients: Option<NodeId>,
     /// The client identity of applications and administrators. Nodes do not wait for it.
@@ -151,12 +158,17 @@ fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) ->
     };
     let certified = KeyEvidence {
         found: node_evidence(ctx, agency),
-        recorded: recorded_key,
+        recorded: recorded_key.filter(|_| !ctx.is_rekeyed_elsewhere(&Identity::AgencyCa(name()))),
     };
     let ca = identity(Identity::AgencyCa(name()), certified, orders);
-    if let Err(hold @ Hold::Stalled(_)) = ca {
+    let is_there = |identity: Identity| {
+        ctx.identity(&identity)
+            .is_some_and(|found| found.key.public().is_some())
+    };
+    let has_others = is_there(Identity::Sdk(name())) && is_there(Identity::Admin(name()));
+    if let (Err(hold @ Hold::Stalled(_)), false) = (&ca, has_others) {
         // Of everything that was lost at once, what can be made anew waits: a backup that is put back is to fit.
-        return Err(hold);
+        return Err(hold.clone());
     }
     let seated = KeyEvidence {
         found: seat_evidence(ctx, agency),
@@ -167,10 +179,12 @@ fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) ->
     let authority = authority.map(|authority| identity(authority, clients::evidence(ctx, agency), orders));
     let sdk = identity(Identity::Sdk(name()), KeyEvidence::default(), orders);
     let admin = identity(Identity::Admin(name()), KeyEvidence::default(), orders);
+    // Of several faults, that of the agency's own key is told first.
+    let first = |hold| ca.clone().err().unwrap_or(hold);
     Ok(OwnKeys {
-        agency: ca?,
-        clients: authority.transpose()?,
-        governance_account: governance?,
+        clients: authority.transpose().map_err(first)?,
+        governance_account: governance.map_err(first)?,
+        agency: ca,
         sdk,
         admin,
     })
@@ -221,7 +235,7 @@ fn own_certificate(
     answer: Option<&Certificate>,
     orders: &mut Orders,
 ) -> Outcome<Certificate> {
-    let subject = Identity::AgencyCa(agency.name.clone());
+    let (subject, public_key) = (Identity::AgencyCa(agency.name.clone()), keys.agency.clone()?);
     let Some(issuer) = &chain.issuer else {
         return match chain.consortium.registrar {
             Some(_) => kept_certificate(ctx, agency, chain),
@@ -230,7 +244,7 @@ fn own_certificate(
     };
     let desired = DesiredCertificate {
         subject,
-        public_key: keys.agency,
+        public_key,
         issuer: issuer.clone(),
         issuer_certificate: Some(&chain.issuing),
         profile: agency_profile(agency, keys.governance_account),
@@ -281,10 +295,9 @@ fn certificate_from_elsewhere(
     answer: Option<&Certificate>,
     orders: &mut Orders,
 ) -> Outcome<Certificate> {
-    let identity = Identity::AgencyCa(agency.name.clone());
+    let (identity, key) = (Identity::AgencyCa(agency.name.clone()), keys.agency.clone()?);
     let made = ctx.identity(&identity).and_then(|observed| observed.request.as_deref());
-    let fits =
-        |request: &Request| request.public_key == keys.agency && request.governance_account == keys.governance_account;
+    let fits = |request: &Request| request.public_key == key && request.governance_account == keys.governance_account;
     if !made
         .and_then(|pem| request::verify(pem).ok())
         .is_some_and(|request| fits(&request))
@@ -302,7 +315,11 @@ fn certificate_from_elsewhere(
     };
     let field = "spec.certificate";
     check_under_chain(field, answer, chain)?;
-    if answer.facts.public_key != Some(keys.agency) {
+    if answer.facts.public_key != Some(key) && ctx.is_rekeyed_elsewhere(&identity) {
+        let text = "the agency's Secret has a new key: status.certificateSigningRequest waits for the registrar; put its answer into spec.certificate";
+        return Err(Hold::pending(Reason::AwaitingCertificate, text));
+    }
+    if answer.facts.public_key != Some(key) {
         return Err(Hold::field(
             field,
             "a certificate over another key",

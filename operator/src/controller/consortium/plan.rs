@@ -1,5 +1,6 @@
 //! The chain keys, each once, and their certificates.
 
+use althing_crds::v1alpha1::ConsortiumSpec;
 use althing_types::NodeId;
 use jiff::SignedDuration;
 
@@ -8,6 +9,7 @@ use super::{RegistrarMode, ValidatedConsortium};
 use crate::controller::certificate::{self, Certificate, DesiredCertificate};
 use crate::controller::key::{self, KeyEvidence};
 use crate::controller::{Context, Hold, Outcome, edition};
+use crate::manifest::read_spec;
 use crate::name::ChainKeyName;
 use crate::pki::{Profile, Role, inspect};
 use crate::plan::{CertificateOrder, Identity, KeyOrder, KeyState};
@@ -28,6 +30,8 @@ pub struct ChainFacts {
     pub waiting: Vec<String>,
     /// With several trusted certificates whose keys are elsewhere: the nodes that do not trust them all yet, in words.
     pub untrusting: Option<String>,
+    /// Why the chain key cannot be used. That stops the issuing of agency certificates, and nothing else (ADR 0092).
+    pub held: Option<Hold>,
 }
 
 /// Plans the chain keys and certificates.
@@ -47,11 +51,23 @@ pub fn plan(
             Err(hold) => waiting.push(hold),
         }
     }
-    if own.is_empty() && !waiting.is_empty() {
-        return Err(waiting.remove(0));
+    let mut current: Vec<Certificate> = own.iter().map(|(_, certificate)| certificate.clone()).collect();
+    let held = (own.is_empty() && !waiting.is_empty()).then(|| waiting.remove(0));
+    let former = match held {
+        Some(_) => handed_out(ctx, &consortium),
+        None => former(ctx, &consortium),
+    };
+    if let Some(hold) = &held {
+        let last = former.first().filter(|_| is_fault_of_secret(ctx, &consortium, hold));
+        current.push(last.ok_or_else(|| hold.clone())?.clone());
+        waiting.push(hold.clone());
     }
-    let current: Vec<Certificate> = own.iter().map(|(_, certificate)| certificate.clone()).collect();
-    let rollover = rollover(ctx, &consortium, &current, &former(ctx, &consortium))?;
+    // A Secret that was overwritten no longer has the certificate that `spec.trust.issuing` names.
+    if matches!(consortium.registrar, Some(RegistrarMode::Provided { .. })) {
+        let is_pinned = |it: &&Certificate| consortium.issuing.as_ref() == Some(&it.facts.fingerprint);
+        current.extend(former.iter().find(is_pinned).cloned());
+    }
+    let rollover = rollover(ctx, &consortium, &current, &former)?;
     let issuing = rollover.trusted.first().cloned();
     let issuing =
         issuing.ok_or_else(|| Hold::field("spec.trust.certificates", "nothing", "at least one chain certificate"))?;
@@ -66,6 +82,7 @@ pub fn plan(
         waiting: waiting.chain(rollover.waiting).collect(),
         trusted: rollover.trusted,
         untrusting: rollover.untrusting,
+        held,
         consortium,
     })
 }
@@ -98,6 +115,34 @@ fn own_certificates(
     }
 }
 
+/// The chain certificates that were handed out last, the issuing one first. They come from Secrets, because a status must not add trust.
+fn handed_out(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Vec<Certificate> {
+    let agencies = ctx.manifests.agencies.iter();
+    let agencies = agencies.filter(|(_, agency)| agency.spec.consortium == consortium.name.as_str());
+    let holders = agencies.map(|(name, _)| Identity::AgencyCa(name.clone()));
+    let mut holders = holders.chain([chain_ca(consortium, 1)]);
+    let text = holders.find_map(|holder| ctx.identity(&holder)?.trusted.as_deref());
+    let all = althing_key_files::certificates(text.unwrap_or_default().as_bytes()).unwrap_or_default();
+    let all = all.iter().take(inspect::CERTIFICATES_MAX);
+    all.filter_map(|der| Certificate::read(&althing_key_files::certificate_pem(der)).ok())
+        .collect()
+}
+
+/// Whether the fault is in a Secret that has worked. A spec that names a wrong one is refused as a whole (ADR 0032).
+fn is_fault_of_secret(ctx: &Context<'_>, consortium: &ValidatedConsortium, hold: &Hold) -> bool {
+    let place = |spec: &ConsortiumSpec| spec.registrar.clone().map(|it| (it.managed, it.secret_name));
+    let accepted = ctx
+        .observed
+        .accepted
+        .get(&ObjectRef::Consortium(consortium.name.clone()));
+    let accepted = accepted.and_then(|text| read_spec::<ConsortiumSpec>("Consortium", text));
+    let written = ctx.manifests.consortiums.get(&consortium.name);
+    !matches!(hold, Hold::Pending(obstacle) if obstacle.reason == Reason::Progressing)
+        && accepted
+            .zip(written)
+            .is_some_and(|(accepted, written)| place(&accepted) == place(&written.spec))
+}
+
 fn chain_ca(consortium: &ValidatedConsortium, number: u16) -> Identity {
     Identity::ChainCa(ChainKeyName::new(consortium.name.clone(), number))
 }
@@ -128,10 +173,13 @@ fn managed(
     certificate::ensure(ctx, &desired, certificates)
 }
 
-/// The certificates of managed keys that the spec names no more.
+/// The certificates of managed keys that the spec names no more, or of pairs that were in the Secret before.
 fn former(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Vec<Certificate> {
     let Some(RegistrarMode::Managed { keys, .. }) = &consortium.registrar else {
-        return vec![];
+        return match consortium.registrar {
+            Some(_) => handed_out(ctx, consortium),
+            None => vec![],
+        };
     };
     let older = 1..keys.last().copied().unwrap_or(1);
     let older = older.filter(|number| !keys.contains(number));
@@ -211,6 +259,12 @@ fn provided(
     let certificate = Certificate::read(pem)
         .map_err(|error| Hold::stalled(Reason::CertificateInvalid, format!("{}: {error}", what("tls.crt"))))?;
     edition::check_certificate(&what("tls.crt"), &certificate.facts, consortium.cryptography)?;
+    let is_valid = |it: &Certificate| it.facts.is_valid_at(ctx.now);
+    if !is_valid(&certificate) && handed_out(ctx, consortium).iter().any(is_valid) {
+        let (from, to) = (certificate.facts.not_before, certificate.facts.not_after);
+        let text = format!("{}: is valid from {from} to {to}, and not now", what("tls.crt"));
+        return Err(Hold::stalled(Reason::CertificateExpired, text));
+    }
     if certificate.facts.key() == Some(*key) && certificate.facts.is_ca {
         Ok(certificate)
     } else {

@@ -12,6 +12,7 @@
 //! certificate is read from a status, so write access to a status can delay a step but cannot add trust.
 
 use std::collections::BTreeMap;
+use std::slice;
 
 use althing_crds::v1alpha1::{Agency, ExternalAgency};
 use althing_types::{B256, NodeId};
@@ -26,6 +27,9 @@ use crate::pki::{inspect, trust_hash};
 use crate::plan::report::CertificateReport;
 use crate::plan::{Identity, ProcessState};
 use crate::status::{ObjectRef, Reason};
+
+/// As many as `spec.registrar.managed.keys` can have had beside its newest.
+const FORMER_MAX: usize = 7;
 
 /// The state of a consortium's chain certificates.
 #[derive(Debug)]
@@ -50,7 +54,12 @@ pub(super) fn rollover(
     let (mut trusted, still) = members.certificates_to_trust(&wanted, former)?;
     let desired_issuer = desired_issuer(consortium, own, &wanted)?;
     let (issuing, not_yet) = match members.last_issuer(ctx, consortium, &trusted) {
-        Some(last) if consortium.registrar.is_some() && !has_same_key(last, &desired_issuer) => {
+        // Under an expired certificate no node can report, and none is refused that is not refused already.
+        Some(last)
+            if consortium.registrar.is_some()
+                && !has_same_key(last, &desired_issuer)
+                && last.facts.is_valid_at(ctx.now) =>
+        {
             members.choose_issuer(last, desired_issuer, &trusted)
         }
         _ => (desired_issuer, None),
@@ -228,7 +237,11 @@ impl<'a> Members<'a> {
         if self.all_trust_only(wanted) {
             return Ok((wanted.to_vec(), None));
         }
-        let kept: Vec<&Certificate> = former.iter().filter(|old| !is_among(wanted, old)).collect();
+        let mut kept: Vec<&Certificate> = former.iter().filter(|old| !is_among(wanted, old)).collect();
+        // An issuer may go on making keys while a step waits. Those that an agency is under come first.
+        let agencies = || self.agencies.values().filter_map(|member| member.certificate.as_ref());
+        kept.sort_by_cached_key(|old| !agencies().any(|agency| is_under(agency, slice::from_ref(*old))));
+        kept.truncate(FORMER_MAX);
         if kept.is_empty() {
             self.refuse_disconnection(wanted)?;
             return Ok((wanted.to_vec(), None));
@@ -315,8 +328,7 @@ impl<'a> Members<'a> {
         own.chain(external_nodes).collect()
     }
 
-    /// Without managed keys, a certificate that was removed from the spec is stored nowhere. The whole consortium is therefore held while
-    /// the removal would disconnect nodes.
+    /// Refuses a spec whose certificates would disconnect nodes, so that the last accepted one stays in force.
     fn refuse_disconnection(&self, wanted: &[Certificate]) -> Outcome<()> {
         let is_connected = |member: &Member<'_>| {
             !member.running.is_empty()
@@ -334,7 +346,7 @@ impl<'a> Members<'a> {
         if names.is_empty() {
             Ok(())
         } else {
-            Err(Hold::pending(
+            Err(Hold::stalled(
                 Reason::RolloverWaits,
                 format!(
                     "spec.trust.certificates: the certificate of {} is under none of them, and its nodes are connected; nothing is \

@@ -74,9 +74,9 @@ pub(super) fn private_key(
     layout: &super::Layout,
     namespace: &Namespace,
     identity: &Identity,
-) -> Result<Zeroizing<String>, LocalError> {
+) -> Result<Zeroizing<Vec<u8>>, LocalError> {
     let path = layout.key(namespace, identity);
-    match durable::read_text(&path)? {
+    match durable::read(&path)? {
         Some(pem) => Ok(Zeroizing::new(pem)),
         None => Err(LocalError::KeyMissing {
             identity: identity.clone(),
@@ -104,7 +104,7 @@ fn write_file(supervisor: &Supervisor, namespace: &Namespace, file: &File) -> Re
         FileContent::Text(text) => durable::replace(&path, text.as_bytes(), Mode::Public),
         FileContent::PrivateKey(identity) => {
             let pem = private_key(&supervisor.layout, namespace, identity)?;
-            durable::replace(&path, pem.as_bytes(), Mode::Private)
+            durable::replace(&path, &pem, Mode::Private)
         }
     }
 }

@@ -16,7 +16,7 @@ fn failed(what: &str, why: impl ToString) -> LocalError {
 fn key(layout: &Layout, namespace: &Namespace, identity: &Identity) -> Result<PrivateKey, LocalError> {
     let pem = private_key(layout, namespace, identity)?;
     let path = layout.key(namespace, identity);
-    PrivateKey::from_pem(identity.purpose(), &pem).map_err(|error| LocalError::Malformed {
+    PrivateKey::read(identity.purpose(), &pem, None).map_err(|error| LocalError::Malformed {
         path,
         why: error.to_string(),
     })

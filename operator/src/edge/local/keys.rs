@@ -27,8 +27,7 @@ pub(super) fn make(what: &str, kind: KeyKind) -> Result<Zeroizing<String>, Local
 
 /// The public half of a key file; the error never holds any of it.
 pub(super) fn public_key(purpose: KeyPurpose, bytes: &[u8]) -> Result<PublicKey, String> {
-    let text = std::str::from_utf8(bytes).map_err(|_| "it is not text".to_owned())?;
-    PrivateKey::from_pem(purpose, text)
+    PrivateKey::read(purpose, bytes, None)
         .map(|key| key.public())
         .map_err(|error| error.to_string())
 }

@@ -12,6 +12,7 @@
 //! started are ever signalled, known by pid, start time and boot.
 
 mod apply;
+mod brought;
 mod certificates;
 mod clock;
 mod connection;
@@ -252,6 +253,14 @@ impl Place for LocalEdge {
 impl Apply for LocalEdge {
     fn apply(&mut self, namespace: &Namespace, step: &Step, _now: Timestamp) -> Result<(), LocalError> {
         apply::apply(&self.supervisor, &mut self.children, namespace, step)
+    }
+
+    fn take_keys(
+        &mut self,
+        all: &Manifests,
+        manifests: &crate::manifest::NamespaceManifests,
+    ) -> Result<(), LocalError> {
+        brought::take(self.layout(), all, manifests)
     }
 
     fn write_connections(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {

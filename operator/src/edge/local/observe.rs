@@ -13,7 +13,7 @@ use super::supervise::Supervisor;
 use super::{LocalError, durable, keys, record};
 use crate::name::{AgencyName, ChainKeyName, GroupName, Namespace, NodeName};
 use crate::plan::{FileDigest, FileRef, Identity, IdentityKind, KeyState, Observed, ObservedFile, ObservedIdentity};
-use crate::status::ObjectRef;
+use crate::status::{ObjectRef, ObjectStatus};
 
 /// Everything a plan of the namespace depends on.
 pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<Observed, LocalError> {
@@ -24,8 +24,19 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
         .map(|found| (found.process.node.clone(), supervisor.observe(found)))
         .collect();
     let genesis = genesis(layout, namespace)?;
+    let statuses: Vec<ObjectStatus> = durable::read_json(&layout.statuses(namespace))?.unwrap_or_default();
+    let mut identities = identities(layout, namespace)?;
+    // Here statuses are as private as keys, so they may say what was trusted.
+    for status in statuses.iter().filter(|status| !status.facts.trusted.is_empty()) {
+        if let ObjectRef::Consortium(name) = &status.object
+            && let Some(chain) = identities.get_mut(&Identity::first_chain_ca(name.clone()))
+        {
+            chain.is_tls_pair = true;
+            chain.trusted = Some(status.facts.trusted.join("\n"));
+        }
+    }
     Ok(Observed {
-        identities: identities(layout, namespace)?,
+        identities,
         keeps_group_files: true,
         orphaned_ledgers: orphaned_ledgers(layout, namespace)?,
         // The numbers of groups whose manifests are gone stay used.
@@ -35,7 +46,7 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
         data: data(layout, namespace)?,
         processes,
         accepted: accepted(layout, namespace)?,
-        statuses: durable::read_json(&layout.statuses(namespace))?.unwrap_or_default(),
+        statuses,
         ..Observed::default()
     })
 }
@@ -75,6 +86,7 @@ fn identities(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<Identit
                 certificate: durable::read_text(&layout.certificate(namespace, &identity))?,
                 request: durable::read_text(&layout.request(namespace, &identity))?,
                 trusted: None,
+                is_tls_pair: false,
                 attestations: durable::read_text(&layout.attestations(namespace, &identity))?,
             };
             if observed != ObservedIdentity::default() {

@@ -146,7 +146,8 @@ impl StatusContext<'_> {
 
     fn consortium(&self, name: &ConsortiumName, chain: &Outcome<ChainFacts>) -> ObjectStatus {
         let object = ObjectRef::Consortium(name.clone());
-        let mut found = progress_conditions(&progress(chain)).to_vec();
+        let held = chain.as_ref().ok().and_then(|chain| chain.held.clone());
+        let mut found = progress_conditions(&held.map_or_else(|| progress(chain), Hold::progress)).to_vec();
         let mut facts = self.last_facts(&object);
         match chain {
             Ok(chain) => {

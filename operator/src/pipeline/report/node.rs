@@ -294,7 +294,7 @@ fn problem_progress(problem: &PodProblem) -> Progress {
         PodProblemKind::PodRefused => (
             Reason::PodRefused,
             "its pod was not admitted",
-            "fit spec.resources to the namespace's quota, LimitRange and admission policies",
+            PodProblem::remedy_for_refusal(&problem.message),
         ),
         PodProblemKind::PodCannotStart => (
             Reason::PodCannotStart,
@@ -309,7 +309,7 @@ fn problem_progress(problem: &PodProblem) -> Progress {
         PodProblemKind::Unschedulable => (
             Reason::Unschedulable,
             "its pod cannot be scheduled",
-            "uncordon a machine, make room, or lower spec.resources",
+            PodProblem::remedy_for_scheduling(&problem.message),
         ),
     };
     Progress::Reconciling(Obstacle::new(reason, format!("{what}: {}; {next}", problem.message)))

@@ -85,7 +85,10 @@ impl Outcomes {
                 let chain = chain.map(|(_, chain)| &chain.view.governance);
                 wishes::sign(ctx, agency, group, chain, &mut signing, &mut signed);
             }
-            orders.attestations.extend(signing.order());
+            let can_sign = agency
+                .certificate
+                .has_key(ctx, &Identity::AgencyCa(agency.name.clone()));
+            orders.attestations.extend(signing.order().filter(|_| can_sign));
         }
         for chain in self.chains.values().flatten() {
             if let Some(signer) = &chain.issuer {
@@ -118,7 +121,8 @@ impl Outcomes {
 
 fn signing_of(ctx: &Context<'_>, signer: Identity) -> AttestationPlanner {
     let record = ctx.identity(&signer).and_then(|found| found.attestations.as_deref());
-    AttestationPlanner::new(signer, record)
+    let key = ctx.identity(&signer).filter(|_| ctx.is_rekeyed_elsewhere(&signer));
+    AttestationPlanner::new(signer, record).by_key(key.and_then(|found| found.key.public().copied()))
 }
 
 fn sign_revocations(ctx: &Context<'_>, chain: &ChainFacts, signing: &mut AttestationPlanner, signed: &mut Signatures) {

@@ -1,6 +1,7 @@
 //! The rollover of a chain certificate disconnects no node (spec/governance.md 4).
 
 mod fixture;
+mod rekeyed;
 
 use althing_operator::pki::{inspect, trust_hash};
 use althing_operator::plan::KeyState;

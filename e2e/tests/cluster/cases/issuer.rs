@@ -1,0 +1,148 @@
+//! Keys that others put into Secrets (docs/operations/cert-manager.md). cert-manager does not run: its Secrets are written in its form.
+
+use std::time::Duration;
+
+use althing_e2e::Shell;
+use althing_e2e::cluster::Case;
+use althing_e2e::operator::{Operator, footprints};
+use anyhow::{Context, ensure};
+use serde_json::Value;
+
+use super::consortium::{CONVERGENCE, ledger, manifests, uid, whole};
+
+/// Three refreshes of a pod's files, each of which a kubelet may delay by over a minute.
+const ROLLOVER: Duration = Duration::from_secs(420);
+const P256: &str = "openssl ecparam -name prime256v1 -genkey -noout";
+
+struct Desk<'a>(&'a Case, Shell);
+
+impl<'a> Desk<'a> {
+    fn new(case: &'a Case) -> anyhow::Result<Self> {
+        let mut shell = Shell::new()?;
+        case.install_kubectl(&mut shell)?;
+        Ok(Self(case, shell))
+    }
+
+    /// Runs `script`, then writes the Secret that `kubectl create secret` makes of `arguments`, labelled for its owner.
+    async fn secret(&self, script: &str, arguments: &str, (kind, owner): (&str, &str)) -> anyhow::Result<()> {
+        let commands = format!(
+            "{script}\nkubectl create secret generic {arguments} --dry-run=client -o yaml |
+             kubectl label --local -f - althing.dev/kind={kind} althing.dev/owner={owner} -o yaml |
+             kubectl apply -n {} --server-side --field-manager=issuer -f -",
+            self.0.namespace()
+        );
+        self.1.run_commands(&commands, CONVERGENCE).await.map(drop)
+    }
+
+    /// A new key in SEC1 or PKCS#1, and a certificate of 90 days that signs itself.
+    async fn renew(&self, secret: &str, owner: (&str, &str), make_key: &str) -> anyhow::Result<()> {
+        let script = format!(
+            "{make_key} >tls.key
+             openssl req -x509 -key tls.key -subj /CN=trade -days 90 -addext keyUsage=critical,digitalSignature,keyEncipherment,keyCertSign >tls.crt"
+        );
+        let files = "--type=kubernetes.io/tls --from-file=tls.key --from-file=tls.crt --from-file=ca.crt=tls.crt";
+        self.secret(&script, &format!("{secret} {files}"), owner).await
+    }
+}
+
+async fn status(case: &Case, object: &str) -> anyhow::Result<Value> {
+    Ok(case.get(object).await?.context("the object")?["status"].clone())
+}
+
+pub(crate) async fn renewed_secret_rolls_over_and_a_wrong_one_holds_only_itself(case: Case) -> anyhow::Result<()> {
+    let (desk, owner) = (Desk::new(&case)?, ("Consortium", "trade"));
+    let operator = Operator::start(&case).await?;
+    desk.renew("chain-pair", owner, P256).await?;
+    for mut object in althing_e2e::cluster::documents(&manifests(2))? {
+        if object.metadata.name.as_deref() == Some("trade") {
+            object.data["spec"]["registrar"] = serde_json::json!({"secretName": "chain-pair"});
+        }
+        case.apply(&serde_json::json!(object).to_string()).await?;
+    }
+    whole(&case, CONVERGENCE).await?;
+    let (old, pods) = (status(&case, "consortium/trade").await?, footprints(&case).await?);
+
+    desk.renew("chain-pair", owner, P256).await?;
+    let unready = std::sync::OnceLock::new();
+    case.eventually("the new certificate alone to be trusted", ROLLOVER, || async {
+        let all = case
+            .kubectl(&["get", "consortiums,agencies,ledgernodes,ledgergroups", "--output=json"])
+            .await?;
+        for object in serde_json::from_str::<Value>(&all)?["items"]
+            .as_array()
+            .into_iter()
+            .flatten()
+        {
+            let ready = althing_e2e::operator::condition_of(object, "Ready")?;
+            if ready["status"] != "True" {
+                unready.get_or_init(|| format!("{}: {ready}", object["metadata"]["name"]));
+            }
+        }
+        let now = status(&case, "consortium/trade").await?;
+        ensure!(
+            now["fingerprint"] != old["fingerprint"] && now["trusted"][1].is_null(),
+            "{}",
+            now["conditions"]
+        );
+        Ok(())
+    })
+    .await?;
+    ensure!(unready.get().is_none(), "{unready:?}");
+    ensure!(footprints(&case).await? == pods, "a node was restarted");
+
+    desk.renew("chain-pair", owner, "openssl genrsa -traditional 2048")
+        .await?;
+    case.eventually("the refusal", CONVERGENCE, || async {
+        let said = status(&case, "consortium/trade").await?["conditions"].to_string();
+        ensure!(said.contains("found an RSA key; accepted: a P-256 key"), "{said}");
+        Ok(())
+    })
+    .await?;
+    let service = uid(&case, "service/node-0").await?;
+    case.kubectl(&["delete", "service/node-0"]).await?;
+    case.eventually("the repair", CONVERGENCE, || async {
+        ensure!(
+            uid(&case, "service/node-0")
+                .await?
+                .is_some_and(|new| Some(new) != service)
+        );
+        Ok(())
+    })
+    .await?;
+    ledger(&case, 2).advance(CONVERGENCE).await?;
+    operator.stop().await
+}
+
+pub(crate) async fn keys_under_a_passphrase_run_and_an_agency_gets_a_new_key(case: Case) -> anyhow::Result<()> {
+    let (desk, agency) = (Desk::new(&case)?, ("Agency", "agency-a"));
+    let operator = Operator::start(&case).await?;
+    let keystore = althing_e2e::repository().join("node/key-files/tests/testdata/pbkdf2.json");
+    let script = format!("echo open sesame >passphrase; cp '{}' key.pem", keystore.display());
+    let files = "--from-file=key.pem --from-file=passphrase";
+    desk.secret(&script, &format!("agency-a-governance {files}"), agency)
+        .await?;
+    let script = format!("{P256} | openssl pkcs8 -topk8 -passout file:passphrase -outform DER >key.pem");
+    desk.secret(&script, &format!("node-0-key {files}"), ("Node", "node-0"))
+        .await?;
+    desk.renew("agency-a-ca-key", agency, P256).await?;
+    case.apply(&manifests(1)).await?;
+    whole(&case, CONVERGENCE).await?;
+    let before = status(&case, "agency/agency-a").await?;
+    ensure!(
+        before["governanceAccount"]
+            .to_string()
+            .to_lowercase()
+            .contains("0x9d8a62f656a8d161"),
+        "{before}"
+    );
+
+    desk.renew("agency-a-ca-key", agency, P256).await?;
+    case.eventually("a certificate over the new key", CONVERGENCE, || async {
+        ensure!(status(&case, "agency/agency-a").await?["certificate"] != before["certificate"]);
+        Ok(())
+    })
+    .await?;
+    ledger(&case, 1).advance(ROLLOVER).await?;
+    whole(&case, CONVERGENCE).await?;
+    operator.stop().await
+}

@@ -1,0 +1,115 @@
+//! Pods under a platform's demands (docs/operations/platform.md).
+
+use althing_e2e::cluster::Case;
+use althing_e2e::operator::{Operator, Options};
+use anyhow::{Context, ensure};
+use serde_json::json;
+
+use super::consortium::{CONVERGENCE, ledger, manifests, whole};
+
+/// The first id of the range that OpenShift might give a namespace.
+const ASSIGNED: i64 = 1_000_680_000;
+
+async fn says(case: &Case, objects: &str, words: &[&str]) -> anyhow::Result<()> {
+    case.eventually("the remedy", CONVERGENCE, || async {
+        let said = case
+            .kubectl(&[
+                "get",
+                objects,
+                "--output=jsonpath={.items[*].status.conditions[*].message}",
+            ])
+            .await?;
+        ensure!(words.iter().all(|word| said.contains(word)), "{said}");
+        Ok(())
+    })
+    .await
+}
+
+/// A policy refuses as `restricted-v2` does. It cannot assign, so in the end the case writes the ids itself.
+pub(crate) async fn node_runs_with_the_ids_that_openshift_assigns(case: Case) -> anyhow::Result<()> {
+    let name = case.namespace();
+    let head = format!("apiVersion: admissionregistration.k8s.io/v1\nmetadata: {{name: {name}}}");
+    let policy = format!(
+        "{head}
+kind: ValidatingAdmissionPolicy
+spec:
+  matchConstraints:
+    namespaceSelector: {{matchLabels: {{kubernetes.io/metadata.name: {name}}}}}
+    resourceRules: [{{apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods]}}]
+  validations:
+    - message: unable to validate against any security context constraint
+      expression: >-
+        object.spec.?securityContext.?fsGroup.orValue({ASSIGNED}) == {ASSIGNED}
+        && object.spec.?securityContext.?runAsUser.orValue({ASSIGNED}) >= {ASSIGNED}
+        && object.spec.containers.all(it, it.?securityContext.?runAsUser.orValue({ASSIGNED}) >= {ASSIGNED})
+---
+{head}
+kind: ValidatingAdmissionPolicyBinding
+spec: {{policyName: {name}, validationActions: [Deny]}}
+"
+    );
+    case.apply(&policy).await?;
+    case.eventually("the policy to be in force", CONVERGENCE, || async {
+        let root = r#"--overrides={"spec": {"securityContext": {"fsGroup": 1}}}"#;
+        let tried = case
+            .kubectl(&["run", "probe", "--image=none", root, "--dry-run=server"])
+            .await;
+        ensure!(format!("{tried:?}").contains("context constraint") || format!("{tried:?}").contains("PodSecurity"));
+        Ok(())
+    })
+    .await?;
+    let operator = Operator::start(&case).await?;
+    case.apply(&manifests(1)).await?;
+    says(&case, "ledgernodes", &["ALTHING_ASSIGNED_IDS=true"]).await?;
+    operator.stop().await?;
+
+    let options = Options {
+        environment: vec![("ALTHING_ASSIGNED_IDS".to_owned(), "true".to_owned())],
+        ..Options::default()
+    };
+    let operator = Operator::start_with(&case, options).await?;
+    whole(&case, CONVERGENCE).await?;
+    operator.stop().await?;
+
+    let ids = json!({"securityContext": {"runAsUser": ASSIGNED, "fsGroup": ASSIGNED}});
+    case.patch("statefulset/node-0", &json!({"spec": {"template": {"spec": ids}}}))
+        .await?;
+    case.kubectl(&["delete", "pod/node-0-0"]).await?;
+    ledger(&case, 1).advance(CONVERGENCE).await?;
+    let pod = case.get("pod/node-0-0").await?.context("the pod")?;
+    ensure!(pod["spec"]["securityContext"]["runAsUser"] == ASSIGNED);
+    let policies = "validatingadmissionpolicybinding,validatingadmissionpolicy";
+    case.kubectl(&["delete", policies, name]).await.map(drop)
+}
+
+pub(crate) async fn sealers_wait_for_a_machine_and_work_with_narrow_egress(case: Case) -> anyhow::Result<()> {
+    let operator = Operator::start(&case).await?;
+    // One more than the cluster has machines.
+    let sealers = case.kubectl(&["get", "nodes", "--output=name"]).await?.lines().count() + 1;
+    let egress = json!({"networks": ["2001:db8::/32"], "allow": [{"network": "192.0.2.0/24", "port": 443}]});
+    for mut object in althing_e2e::cluster::documents(&manifests(sealers))? {
+        if object.metadata.name.as_deref() == Some("trade") {
+            object.data["spec"]["template"] = json!({"sealersApart": "Machines", "egress": egress});
+        }
+        case.apply(&json!(object).to_string()).await?;
+    }
+    says(
+        &case,
+        "ledgernodes",
+        &["must stand apart", "spec.template.sealersApart"],
+    )
+    .await?;
+    case.patch(
+        "consortium/trade",
+        &json!({"spec": {"template": {"sealersApart": null}}}),
+    )
+    .await?;
+    case.patch(
+        "ledgergroup/group-1",
+        &json!({"spec": {"local": {"pauseUntil": "2999-01-01T00:00:00Z"}}}),
+    )
+    .await?;
+    whole(&case, CONVERGENCE).await?;
+    ledger(&case, sealers).advance(CONVERGENCE).await?;
+    operator.stop().await
+}

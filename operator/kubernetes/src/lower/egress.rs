@@ -1,0 +1,140 @@
+//! The connections that a pod may open: all, or with `spec.template.egress` those that it needs.
+//!
+//! A NetworkPolicy knows no host names, and the operator does not read the address of a store. So both are allowed by their ports.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use althing_crds::v1alpha1::{Egress, EgressRule, StorageEngine};
+use k8s_openapi::api::networking::v1::{IPBlock, NetworkPolicyEgressRule, NetworkPolicyPeer, NetworkPolicyPort};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+
+use super::network::{matching, named};
+use super::node::NodeContext;
+use super::pod::port;
+use crate::names::label;
+
+/// OpenShift's name servers listen on the second.
+const DNS_PORTS: [i32; 2] = [53, 5353];
+const POSTGRESQL_PORT: u16 = 5432;
+const MONGODB_PORT: u16 = 27017;
+
+/// The ports of a node's store, and of its peers in other namespaces.
+pub(super) fn ports_of(node: &NodeContext<'_>) -> BTreeSet<u16> {
+    let (lowering, name) = (node.lowering, &node.process.node);
+    let is_external = |peer| {
+        lowering
+            .manifests
+            .nodes
+            .get(peer)
+            .is_none_or(|it| it.spec.external.is_some())
+    };
+    let own = lowering.desired.network.iter().filter(|network| network.node == *name);
+    let peers = own
+        .flat_map(|network| &network.peers)
+        .filter(|peer| is_external(&peer.node));
+    let peers = peers.filter_map(|peer| peer.address.rsplit_once(':')?.1.parse().ok());
+    let store: &[u16] = match node.store().map(|store| store.storage.engine) {
+        None => &[],
+        Some(Some(StorageEngine::PostgreSQL)) => &[POSTGRESQL_PORT],
+        Some(Some(StorageEngine::MongoDB)) => &[MONGODB_PORT],
+        // The spec of a node that moves out no longer names the server's kind.
+        Some(_) => &[POSTGRESQL_PORT, MONGODB_PORT],
+    };
+    peers.chain(store.iter().copied()).collect()
+}
+
+/// The rules of a pod that dials these ports outside its namespace. In a rule, no destination or no port means all.
+pub(super) fn rules(egress: Option<&Egress>, ports: &BTreeSet<u16>) -> Vec<NetworkPolicyEgressRule> {
+    // Explicit, for namespaces that deny by default.
+    let Some(egress) = egress else {
+        return vec![rule(vec![], vec![])];
+    };
+    let dns = DNS_PORTS
+        .into_iter()
+        .flat_map(|it| ["UDP", "TCP"].map(|protocol| on(protocol, IntOrString::Int(it))));
+    let nodes = NetworkPolicyPeer {
+        pod_selector: Some(matching(BTreeMap::from([(
+            label::NAME.to_owned(),
+            label::ALTHING_NODE.to_owned(),
+        )]))),
+        ..NetworkPolicyPeer::default()
+    };
+    // A policy sees a connection after a Service has translated it, so a partner in this cluster has its pod's port.
+    let partners = NetworkPolicyPeer {
+        namespace_selector: Some(every_namespace()),
+        ..nodes.clone()
+    };
+    let mut rules = vec![
+        rule(vec![], dns.collect()),
+        rule(vec![nodes], vec![]),
+        rule(
+            vec![partners],
+            vec![on("TCP", IntOrString::String(port::P2P.to_owned()))],
+        ),
+    ];
+    if !ports.is_empty() {
+        let cluster = (!egress.networks.is_empty()).then(|| pods_in(every_namespace()));
+        let to = egress.networks.iter().map(|cidr| network(cidr)).chain(cluster);
+        rules.push(rule(
+            to.collect(),
+            ports.iter().map(|port| tcp((*port).into())).collect(),
+        ));
+    }
+    rules.extend(egress.allow.iter().map(allowed));
+    rules
+}
+
+fn allowed(wanted: &EgressRule) -> NetworkPolicyEgressRule {
+    let pods = wanted.namespace.clone().map(|name| pods_in(named(vec![name])));
+    let to = wanted.network.as_deref().map(network).into_iter().chain(pods);
+    rule(to.collect(), Vec::from_iter(wanted.port.map(tcp)))
+}
+
+fn rule(to: Vec<NetworkPolicyPeer>, ports: Vec<NetworkPolicyPort>) -> NetworkPolicyEgressRule {
+    NetworkPolicyEgressRule {
+        to: Some(to).filter(|it| !it.is_empty()),
+        ports: Some(ports).filter(|it| !it.is_empty()),
+    }
+}
+
+/// Not `{}`, which the comparison with the live object could not tell from an absent selector.
+fn every_namespace() -> LabelSelector {
+    LabelSelector {
+        match_labels: None,
+        match_expressions: Some(vec![LabelSelectorRequirement {
+            key: "kubernetes.io/metadata.name".to_owned(),
+            operator: "Exists".to_owned(),
+            values: None,
+        }]),
+    }
+}
+
+fn pods_in(namespaces: LabelSelector) -> NetworkPolicyPeer {
+    NetworkPolicyPeer {
+        namespace_selector: Some(namespaces),
+        ..NetworkPolicyPeer::default()
+    }
+}
+
+fn network(cidr: &str) -> NetworkPolicyPeer {
+    NetworkPolicyPeer {
+        ip_block: Some(IPBlock {
+            cidr: cidr.to_owned(),
+            except: None,
+        }),
+        ..NetworkPolicyPeer::default()
+    }
+}
+
+fn tcp(port: i32) -> NetworkPolicyPort {
+    on("TCP", IntOrString::Int(port))
+}
+
+fn on(protocol: &str, port: IntOrString) -> NetworkPolicyPort {
+    NetworkPolicyPort {
+        port: Some(port),
+        protocol: Some(protocol.to_owned()),
+        end_port: None,
+    }
+}

@@ -1,0 +1,95 @@
+//! Children under a platform's demands: assigned ids, both IP families, narrow egress, sealers apart.
+
+use althing_operator::plan::{Peer, PodProblem};
+use serde_json::{Value, json};
+
+use crate::child::ChildKind;
+use crate::testing::{Fixture, node};
+
+fn with_template(template: Value) -> Fixture {
+    let mut fixture = Fixture::four_agencies();
+    fixture.manifests.consortiums.values_mut().next().unwrap().spec.template =
+        serde_json::from_value(template).unwrap();
+    fixture.converge();
+    fixture
+}
+
+fn pod(fixture: &Fixture, name: &str) -> Value {
+    fixture.child(ChildKind::StatefulSet, name).body["spec"]["template"].clone()
+}
+
+#[test]
+fn pods_name_no_id_where_the_platform_assigns_them() {
+    let mut fixture = Fixture::four_agencies();
+    let has_id =
+        |pod: &Value| ["\"runAsUser\"", "\"runAsGroup\"", "\"fsGroup\""].map(|it| pod.to_string().contains(it));
+    assert_eq!(has_id(&pod(&fixture, "node-0")), [true; 3]);
+    fixture.settings.assigned_ids = true;
+    let pod = pod(&fixture, "node-0");
+    assert_eq!(has_id(&pod), [false; 3]);
+    assert_eq!(pod["spec"]["securityContext"]["runAsNonRoot"], true);
+    assert!(
+        !pod.to_string().contains(&format!("ode\":{}", 0o440)),
+        "any user reads the files"
+    );
+}
+
+#[test]
+fn the_remedy_fits_the_refusal() {
+    for (why, remedy) in [
+        (
+            "unable to validate against any security context constraint: [provider restricted-v2: …]",
+            "ALTHING_ASSIGNED_IDS",
+        ),
+        ("exceeded quota: pods", "fit spec.resources"),
+        ("maximum memory usage per Container is 512Mi", "fit spec.resources"),
+        (
+            "ValidatingAdmissionPolicy 'registries' denied request",
+            "the named policy",
+        ),
+    ] {
+        assert!(PodProblem::remedy_for_refusal(why).contains(remedy), "{why}");
+    }
+}
+
+#[test]
+fn sealers_are_required_to_stand_apart_only_on_demand() {
+    let required = "requiredDuringSchedulingIgnoredDuringExecution";
+    for (apart, topology, needs_zone) in [
+        ("Preferred", Value::Null, false),
+        ("Machines", json!("kubernetes.io/hostname"), false),
+        ("Zones", json!("topology.kubernetes.io/zone"), true),
+    ] {
+        let affinity = &pod(&with_template(json!({"sealersApart": apart})), "node-0")["spec"]["affinity"];
+        let term = &affinity["podAntiAffinity"][required][0];
+        assert_eq!(term["topologyKey"], topology);
+        assert_eq!(
+            term.to_string().contains("seals.althing.dev/group-1"),
+            !topology.is_null()
+        );
+        assert_eq!(affinity["nodeAffinity"][required].is_object(), needs_zone);
+    }
+}
+
+#[test]
+fn narrowed_egress_follows_peers_and_changes_no_pod() {
+    let egress = json!({"networks": ["2001:db8::/32"], "allow": [{"namespace": "vault", "port": 8200}]});
+    let mut fixture = with_template(json!({"egress": egress}));
+    assert_eq!(pod(&fixture, "node-0"), pod(&Fixture::four_agencies(), "node-0"));
+    let rules = |fixture: &Fixture| fixture.child(ChildKind::NetworkPolicy, "node-0").body["spec"]["egress"].clone();
+    let alone = rules(&fixture);
+    let is_narrow = |rule: &Value| rule["to"].is_array() || rule["ports"][0]["port"] == 53;
+    assert!(alone.as_array().unwrap().iter().all(is_narrow), "{alone}");
+    assert_eq!(
+        (alone[3]["ports"][0]["port"].as_u64(), &alone[4]),
+        (Some(8200), &Value::Null)
+    );
+    fixture.plan.as_mut().unwrap().desired.network[0].peers.push(Peer {
+        node: node("theirs"),
+        node_id: None,
+        address: "[2001:db8::7]:31000".to_owned(),
+    });
+    let peers = &rules(&fixture)[3];
+    assert_eq!(peers["ports"], json!([{"port": 31000, "protocol": "TCP"}]));
+    assert_eq!(peers["to"][0]["ipBlock"]["cidr"], "2001:db8::/32");
+}

@@ -1,0 +1,212 @@
+//! An authority whose Secret is overwritten, as cert-manager does at each renewal (ADR 0092).
+
+use althing_operator::name::AgencyName;
+use althing_operator::pki::{IssuerMaterial, PrivateKey, Profile, Role, inspect, issue};
+use althing_operator::plan::{CertificateOrder, Identity, IssueReason, KeyState, NamespacePlan};
+use althing_operator::status::ConditionType;
+use jiff::SignedDuration;
+use serde_json::json;
+
+use super::fixture::{Fixture, chain_key, consortium, fingerprint, signs, waits_for};
+use crate::support::{changed, identity_file, node, now};
+
+fn agency_a() -> Identity {
+    Identity::AgencyCa(AgencyName::new("agency-a").unwrap())
+}
+
+fn not_ready(plan: &NamespacePlan) -> Vec<String> {
+    let statuses = plan.statuses.iter().filter(|status| !status.is(ConditionType::Ready));
+    statuses.map(|status| status.object.to_string()).collect()
+}
+
+impl Fixture {
+    fn with_provided_pair() -> Self {
+        let mut fixture = Self::new();
+        fixture.spec(|spec| {
+            let registrar = spec.registrar.as_mut().unwrap();
+            (registrar.managed, registrar.secret_name) = (None, Some("issued".to_owned()));
+        });
+        fixture.step();
+        fixture
+    }
+
+    /// Plans to rest, and keeps the trusted certificates beside an agency's, as the Kubernetes edge does.
+    fn step(&mut self) -> NamespacePlan {
+        let plan = self.converge();
+        let trusted = plan.desired.trust.values().next().unwrap().concat();
+        self.edge.observed.identities.get_mut(&agency_a()).unwrap().trusted = Some(trusted);
+        plan
+    }
+
+    /// Nodes reload one by one, and `reload` fails if one would refuse another. Everything stays ready.
+    fn follow(&mut self) -> NamespacePlan {
+        for node in [self.nodes(), self.nodes(), self.nodes(), self.nodes()].concat() {
+            assert_eq!(not_ready(&self.step()), [""; 0]);
+            self.reload(&node);
+        }
+        self.step()
+    }
+
+    fn rekey(&mut self, identity: &Identity, seed: u8) {
+        let key = PrivateKey::generate(self.edge.keys[identity].kind(), &mut |bytes| bytes.fill(seed)).unwrap();
+        let observed = self.edge.observed.identities.get_mut(identity).unwrap();
+        (observed.key, observed.is_tls_pair) = (KeyState::Present(key.public()), true);
+        self.edge.keys.insert(identity.clone(), key);
+    }
+
+    /// A new key and a certificate of the same name, valid for so many more days.
+    fn renew_chain(&mut self, seed: u8, days: i64) -> String {
+        self.rekey(&chain_key(1), seed);
+        let order = CertificateOrder {
+            subject: chain_key(1),
+            issuer: chain_key(1),
+            profile: Profile {
+                role: Role::Chain,
+                organization: "trade".into(),
+                governance_account: None,
+            },
+            common_name: "trade".into(),
+            not_before: now() - SignedDuration::from_hours(48),
+            not_after: now() + SignedDuration::from_hours(24 * days),
+            dns_names: vec![],
+            request: None,
+            reason: IssueReason::First,
+        };
+        let key = &self.edge.keys[&chain_key(1)];
+        let issuer = IssuerMaterial { key, certificate: None };
+        let pem = issue(&order, &key.public(), &issuer, &mut |bytes| bytes.fill(seed)).unwrap();
+        self.edge
+            .observed
+            .identities
+            .get_mut(&chain_key(1))
+            .unwrap()
+            .certificate = Some(pem.clone());
+        pem
+    }
+
+    /// Whether a lost file of a node is written again.
+    fn repairs(&mut self) -> bool {
+        let count = self.edge.observed.files.len();
+        self.edge.observed.files.pop_first();
+        self.step();
+        self.edge.observed.files.len() == count
+    }
+}
+
+#[test]
+fn a_new_pair_in_the_secret_rolls_over_by_itself() {
+    let mut fixture = Fixture::with_provided_pair();
+    let revocations = json!({"sequence": 1, "serials": ["abc"]});
+    fixture.spec(|spec| spec.revocations = serde_json::from_value(revocations).unwrap());
+    for seed in [1, 2] {
+        let before = consortium(&fixture.step()).facts.clone();
+        let new = fixture.renew_chain(seed, 90);
+        let plan = fixture.step();
+        assert_eq!(Some(signs(&plan)), before.fingerprint.as_deref());
+        assert!(waits_for(&plan).unwrap().contains("does not sign yet") && fixture.repairs());
+        let plan = fixture.follow();
+        let after = &consortium(&plan).facts;
+        assert_eq!((&after.trusted, waits_for(&plan)), (&vec![new], None));
+        assert!(
+            after.revocations.is_some() && after.revocations != before.revocations,
+            "the new key signs the list"
+        );
+    }
+}
+
+#[test]
+fn the_old_certificate_signs_on_for_a_partner_or_a_pin() {
+    for is_pinned in [false, true] {
+        let mut fixture = Fixture::with_provided_pair();
+        let old = fingerprint(&fixture.chain(1));
+        if is_pinned {
+            fixture.spec(|spec| spec.trust = serde_json::from_value(json!({"issuing": old})).unwrap());
+        } else {
+            fixture.set_bundle_trust_of_e(1, &[&fixture.chain(1)], &fixture.certify_e(1));
+        }
+        fixture.step();
+        fixture.renew_chain(1, 90);
+        fixture.step();
+        fixture.reload_all();
+        let plan = fixture.step();
+        assert_eq!((signs(&plan), consortium(&plan).facts.trusted.len()), (old.as_str(), 2));
+        assert!(consortium(&plan).is(ConditionType::Ready) && fixture.repairs());
+    }
+}
+
+#[test]
+fn a_wrong_pair_holds_only_the_consortium() {
+    let faults: [fn(&mut Fixture); 4] = [
+        |it| it.edge.observed.identities.get_mut(&chain_key(1)).unwrap().key = KeyState::Unreadable("RSA".to_owned()),
+        |it| drop(it.edge.observed.identities.remove(&chain_key(1))),
+        |it| it.rekey(&chain_key(1), 1),
+        |it| drop(it.renew_chain(1, -1)),
+    ];
+    for fault in faults {
+        let mut fixture = Fixture::with_provided_pair();
+        let old = fingerprint(&fixture.chain(1));
+        fault(&mut fixture);
+        let plan = fixture.step();
+        assert_eq!(
+            (not_ready(&plan), signs(&plan)),
+            (vec!["Consortium/trade".to_owned()], old.as_str())
+        );
+        assert!(fixture.repairs());
+    }
+}
+
+#[test]
+fn a_certificate_removed_too_early_stays_in_force() {
+    let mut fixture = Fixture::new();
+    let (old, other) = (fixture.chain(1), Fixture::new().renew_chain(1, 90));
+    fixture.all = changed(&fixture.all, "trade", |namespace| {
+        for (name, agency) in &mut namespace.agencies {
+            let identity = Identity::AgencyCa(name.clone());
+            agency.spec.certificate = fixture.edge.observed.identities[&identity].certificate.clone();
+        }
+    });
+    for pem in [&old, &other] {
+        fixture.spec(|spec| {
+            (spec.registrar, spec.trust) = (None, serde_json::from_value(json!({"certificates": [pem]})).unwrap())
+        });
+        assert_eq!(signs(&fixture.step()), fingerprint(&old));
+    }
+    assert_eq!(not_ready(&fixture.step()), ["Consortium/trade"]);
+}
+
+#[test]
+fn a_new_key_of_an_agency_gets_new_certificates() {
+    let mut fixture = Fixture::new();
+    let signed = |plan: &NamespacePlan| {
+        let all = plan
+            .statuses
+            .iter()
+            .flat_map(|status| status.facts.attestations.get("agency-a"));
+        all.map(|it| it.sequence).min().unwrap()
+    };
+    let before = signed(&fixture.step());
+    fixture.rekey(&agency_a(), 1);
+    let plan = fixture.follow();
+    let agency = &fixture.loaded[&node("node-0")].agency;
+    assert_eq!(
+        inspect::first(agency).unwrap().key(),
+        Some(fixture.edge.keys[&agency_a()].public())
+    );
+    inspect::verify_issued_by(&fixture.file(&node("node-0"), &identity_file("node.crt")), agency).unwrap();
+    assert_eq!(signed(&plan), before + 1, "the new key signs the genesis hashes");
+}
+
+#[test]
+fn a_wrong_key_of_an_agency_holds_only_the_agency() {
+    for is_readable in [false, true] {
+        let mut fixture = Fixture::new();
+        fixture.rekey(&agency_a(), 1);
+        let observed = fixture.edge.observed.identities.get_mut(&agency_a()).unwrap();
+        observed.is_tls_pair = false;
+        if !is_readable {
+            observed.key = KeyState::Unreadable("RSA".to_owned());
+        }
+        assert_eq!(not_ready(&fixture.step()), ["Agency/agency-a"]);
+        assert!(fixture.repairs());
+    }
+}
