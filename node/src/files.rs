@@ -364,7 +364,7 @@ fn key_text(path: &Path) -> Result<PemText, FilesError> {
 fn read_key<T>(
     file: &Path,
     advice: &'static str,
-    open: fn(&[u8], Option<&[u8]>) -> Result<T, FileError>,
+    open: impl Fn(&[u8], Option<&[u8]>) -> Result<T, FileError>,
     wrong: impl Fn(String) -> FilesError,
 ) -> Result<T, FilesError> {
     let beside = file.with_added_extension(PASSPHRASE);

@@ -11,7 +11,7 @@ use zeroize::Zeroizing;
 use super::layout::Layout;
 use super::supervise::Supervisor;
 use super::{LocalError, durable, keys, record};
-use crate::name::{AgencyName, ChainKeyName, GroupName, Namespace, NodeName};
+use crate::name::{AgencyName, AgentName, ChainKeyName, GroupName, Namespace, NodeName};
 use crate::plan::{FileDigest, FileRef, Identity, IdentityKind, KeyState, Observed, ObservedFile, ObservedIdentity};
 use crate::status::{ObjectRef, ObjectStatus};
 
@@ -45,6 +45,7 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
         files: files(layout, namespace)?,
         data: data(layout, namespace)?,
         processes,
+        agents: supervisor.observe_agents(namespace)?,
         accepted: accepted(layout, namespace)?,
         statuses,
         ..Observed::default()
@@ -70,6 +71,7 @@ fn identity_of(kind: IdentityKind, owner: &str) -> Option<Identity> {
         IdentityKind::ClientAuthority => agency().map(Identity::ClientAuthority),
         IdentityKind::Listener => NodeName::new(owner).ok().map(Identity::Listener),
         IdentityKind::Channel => NodeName::new(owner).ok().map(Identity::Channel),
+        IdentityKind::Agent => AgentName::try_from(owner.to_owned()).ok().map(Identity::Agent),
     }
 }
 
