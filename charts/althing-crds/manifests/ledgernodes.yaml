@@ -509,6 +509,53 @@ spec:
                     description: Annotations of every created object, each at most 1,024 bytes.
                     maxProperties: 32
                     type: object
+                  egress:
+                    description: >-
+                      If set, even to `{}`, pods may reach only DNS, their peers, their stores and
+                      what `allow` lists. A change restarts no node.
+                    nullable: true
+                    properties:
+                      allow:
+                        description: Further destinations.
+                        items:
+                          description: A destination. At least one field is required.
+                          properties:
+                            namespace:
+                              description: >-
+                                A namespace, for all of its pods. With neither this nor `network`, the port is
+                                open to every address.
+                              maxLength: 63
+                              minLength: 1
+                              nullable: true
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                              type: string
+                            network:
+                              description: A network, such as `192.0.2.0/24` or `2001:db8::/32`.
+                              maxLength: 43
+                              minLength: 4
+                              nullable: true
+                              type: string
+                            port:
+                              description: A TCP port. If unset, all ports and protocols.
+                              format: int32
+                              maximum: 65535.0
+                              minimum: 1.0
+                              nullable: true
+                              type: integer
+                          type: object
+                        maxItems: 16
+                        type: array
+                      networks:
+                        description: >-
+                          The networks in which peers and stores outside the cluster are, such as
+                          `192.0.2.0/24`. If empty, their ports are open to every address.
+                        items:
+                          maxLength: 43
+                          minLength: 4
+                          type: string
+                        maxItems: 64
+                        type: array
+                    type: object
                   imagePullSecrets:
                     description: Secrets with credentials for the registry of the image.
                     items:
@@ -544,6 +591,14 @@ spec:
                     minLength: 1
                     nullable: true
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                    type: string
+                  sealersApart:
+                    description: How far apart the sealers of a group stand.
+                    enum:
+                    - Preferred
+                    - Machines
+                    - Zones
+                    nullable: true
                     type: string
                   tolerations:
                     description: Taints of machines that pods tolerate.

@@ -76,6 +76,7 @@ impl Fixture {
             observed: Observed::default(),
             plan: None,
             settings: Settings {
+                assigned_ids: false,
                 bridge_image: "localhost/althing/bridge:0.1.0".to_owned(),
                 allowed_images: vec![],
                 node_image: "localhost/althing/node:0.1.0".to_owned(),
