@@ -23,6 +23,7 @@ mod import;
 mod invitations;
 mod isolation;
 mod java;
+mod key_files;
 mod lifecycle;
 mod listen;
 mod lists;

@@ -76,6 +76,7 @@ impl Fixture {
             observed: Observed::default(),
             plan: None,
             settings: Settings {
+                assigned_ids: false,
                 bridge_image: "localhost/althing/bridge:0.1.0".to_owned(),
                 allowed_images: vec![],
                 node_image: "localhost/althing/node:0.1.0".to_owned(),
@@ -297,7 +298,7 @@ fn live(child: &Child) -> LiveChild {
         ChildKind::Service => merge(
             &mut body,
             serde_json::json!({"spec": {"clusterIPs": ["10.0.0.7"], "internalTrafficPolicy": "Cluster",
-                "ipFamilies": ["IPv4"], "ipFamilyPolicy": "SingleStack"}, "status": {"loadBalancer": {}}}),
+                "ipFamilies": ["IPv4"]}, "status": {"loadBalancer": {}}}),
         ),
         ChildKind::PersistentVolumeClaim => merge(
             &mut body,

@@ -1,7 +1,7 @@
 //! The children of a bridge's agent. A StatefulSet never has two pods of one name, and two agents with one key would take each other's nonces.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{Ipv6Addr, SocketAddr};
 
 use althing_bridge_types::{CONFIG_FILE, PORT};
 use althing_operator::name::AgentName;
@@ -15,6 +15,7 @@ use super::context::LoweringContext;
 use super::network::{clients, matching, operators, tcp};
 use super::node::spec;
 use super::pod::{self, port};
+use super::{egress, security};
 use crate::child::{Child, ChildBuilder, ChildKind, Retention};
 use crate::names::{self, label};
 
@@ -90,13 +91,14 @@ impl AgentContext<'_> {
         labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into()
     }
 
-    /// All egress is allowed: the foreign endpoints are in a Secret that the operator does not read.
+    /// The foreign endpoints are in a Secret that the operator does not read, so narrowed egress assumes the port of HTTPS.
     fn policy(&self) -> Value {
+        let ports = BTreeSet::from_iter(self.agent.endpoints_secret.as_ref().map(|_| 443));
         json!({
             "podSelector": matching(self.selector()),
             "policyTypes": ["Ingress", "Egress"],
             "ingress": [{"ports": [tcp(PORT)], "from": [clients(), operators(self.lowering.settings)]}],
-            "egress": [{}],
+            "egress": egress::rules(self.builder.template.egress.as_ref(), &ports),
         })
     }
 
@@ -140,7 +142,7 @@ impl AgentContext<'_> {
 
     fn pod(&self) -> Value {
         let template = &self.builder.template;
-        let listen = SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), PORT);
+        let listen = SocketAddr::new(Ipv6Addr::UNSPECIFIED.into(), PORT);
         let mut pod = json!({
             "nodeSelector": Some(&template.node_selector).filter(|it| !it.is_empty()),
             "tolerations": template.tolerations,
@@ -150,9 +152,7 @@ impl AgentContext<'_> {
             "automountServiceAccountToken": false,
             "enableServiceLinks": false,
             "terminationGracePeriodSeconds": 10,
-            "securityContext": {
-                "runAsNonRoot": true, "runAsUser": 65532, "runAsGroup": 65532, "fsGroup": 65532, "seccompProfile": {"type": "RuntimeDefault"},
-            },
+            "securityContext": security::context(self.lowering.settings),
             "containers": [{
                 "name": AGENT_CONTAINER,
                 "image": self.lowering.settings.bridge_image,
@@ -165,7 +165,7 @@ impl AgentContext<'_> {
                 "terminationMessagePolicy": "FallbackToLogsOnError",
                 "volumeMounts": [{"name": "config", "mountPath": FOLDER, "readOnly": true}],
             }],
-            "volumes": [{"name": "config", "projected": {"defaultMode": 0o440, "sources": self.files()}}],
+            "volumes": [{"name": "config", "projected": {"defaultMode": security::file_mode(self.lowering.settings), "sources": self.files()}}],
         });
         if let Value::Object(fields) = &mut pod {
             fields.retain(|_, value| !value.is_null());

@@ -175,7 +175,7 @@ impl Supervisor {
     ) -> Result<bool, LocalError> {
         let key = apply::private_key(&self.layout, namespace, &Identity::Agent(name.clone()))?;
         let config = agent.config.render();
-        let mut files = vec![(KEY_FILE, key.as_bytes()), (CONFIG_FILE, config.as_bytes())];
+        let mut files = vec![(KEY_FILE, key.as_slice()), (CONFIG_FILE, config.as_bytes())];
         // An earlier spec may be in force, whose Secret is gone: the agent then keeps its file.
         let secret = agent
             .endpoints_secret

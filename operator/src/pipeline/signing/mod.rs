@@ -100,7 +100,10 @@ impl Outcomes {
             };
             self.sign_groups(ctx, &signer, &mut signing, &mut signed);
             bundle::sign(ctx, self, agency, &mut signing, &mut signed);
-            orders.attestations.extend(signing.order());
+            let can_sign = agency
+                .certificate
+                .has_key(ctx, &Identity::AgencyCa(agency.name.clone()));
+            orders.attestations.extend(signing.order().filter(|_| can_sign));
         }
         self.sign_applicants(ctx, orders, &mut signed);
         for chain in self.chains.values().flatten() {
@@ -154,7 +157,8 @@ impl Outcomes {
 
 fn signing_of(ctx: &Context<'_>, signer: Identity) -> AttestationPlanner {
     let record = ctx.identity(&signer).and_then(|found| found.attestations.as_deref());
-    AttestationPlanner::new(signer, record)
+    let key = ctx.identity(&signer).filter(|_| ctx.is_rekeyed_elsewhere(&signer));
+    AttestationPlanner::new(signer, record).by_key(key.and_then(|found| found.key.public().copied()))
 }
 
 fn sign_revocations(ctx: &Context<'_>, chain: &ChainFacts, signing: &mut AttestationPlanner, signed: &mut Signatures) {

@@ -2,6 +2,7 @@
 
 mod agents;
 mod hostile;
+mod platform;
 mod pods;
 mod stores;
 
