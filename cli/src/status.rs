@@ -1,5 +1,6 @@
 //! `althing status`: tables of the nodes and groups of this machine.
 
+use std::collections::BTreeMap;
 use std::io::{IsTerminal, stdout};
 use std::time::Duration;
 
@@ -30,7 +31,7 @@ pub(crate) struct Options {
     /// Keep running, and show the status again whenever it changes
     #[arg(short, long)]
     watch: bool,
-    /// Also show each node's view, nodeID and addresses
+    /// Also show each node's view, nodeID, addresses and program
     #[arg(long)]
     wide: bool,
 }
@@ -63,7 +64,7 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
             Format::Json => json(&scenes)?,
             Format::Table => tables(&scenes, options.wide, Painter::for_stdout()),
         };
-        let is_ready = own_nodes(&scenes).all(|node| node.state == NodeHealth::Ready);
+        let is_ready = own_nodes(&scenes).all(|node| node.state.is_as_declared());
         Ok((text, is_ready))
     };
     if global.output == Format::Table
@@ -156,12 +157,33 @@ fn tables(scenes: &[Scene], is_wide: bool, paint: Painter) -> String {
         nodes,
         group_tables(scenes, width, paint),
         store_table(scenes).fitted(width, paint),
+        program_table(scenes, is_wide).fitted(width, paint),
         permission_table(scenes).fitted(usize::MAX, paint),
     ];
     all.into_iter()
         .filter(|it| !it.is_empty())
         .collect::<Vec<_>>()
         .join("\n")
+}
+
+/// Without `is_wide` it is empty unless an upgrade is under way, or has stopped.
+fn program_table(scenes: &[Scene], is_wide: bool) -> Table {
+    let mut programs: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for node in own_nodes(scenes).filter(|node| node.pid.is_some()) {
+        if let Some(program) = &node.image {
+            programs
+                .entry(program)
+                .or_default()
+                .push(qualified(scenes, &node.namespace, node.name.as_str()));
+        }
+    }
+    let mut table = Table::new(&["PROGRAM", "NODES"]);
+    if is_wide || programs.len() > 1 {
+        for (program, nodes) in programs {
+            table.row(vec![program.to_owned(), nodes.join(", ")]);
+        }
+    }
+    table
 }
 
 fn store_table(scenes: &[Scene]) -> Table {
@@ -266,6 +288,7 @@ fn node_state(node: &NodeState, member: Option<&MemberState>) -> (&'static str, 
         (Some(MemberHealth::NotMember), NodeHealth::Ready) => ("not serving", Style::Waiting),
         (_, state @ NodeHealth::Ready) => (state.as_str(), Style::Good),
         (_, state @ NodeHealth::Stopped) => (state.as_str(), Style::Bad),
+        (_, state @ NodeHealth::Suspended) => (state.as_str(), Style::Dim),
         (_, state) => (state.as_str(), Style::Waiting),
     }
 }
@@ -302,6 +325,7 @@ pub const fn verdict_style(verdict: Verdict) -> Style {
         Verdict::Well => Style::Good,
         Verdict::AtRisk | Verdict::Unknown => Style::Waiting,
         Verdict::StandsStill => Style::Bad,
+        Verdict::Suspended => Style::Dim,
     }
 }
 

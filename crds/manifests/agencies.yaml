@@ -32,6 +32,11 @@ spec:
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - description: The image for the nodes of the agency
+      jsonPath: .spec.image
+      name: Image
+      priority: 1
+      type: string
     - description: The earliest expiry of the agency's certificates
       jsonPath: .status.certificateNotAfter
       name: Expires
@@ -312,6 +317,17 @@ spec:
                 x-kubernetes-validations:
                 - message: certificate or certificateSigningRequest must be given
                   rule: has(self.certificate) || has(self.certificateSigningRequest)
+              image:
+                description: >-
+                  The container image of the agency's nodes that name none; overrides the
+                  Consortium's. Ignored by `althing up`.
+                maxLength: 512
+                minLength: 1
+                nullable: true
+                type: string
+              suspend:
+                description: Suspends all nodes of the agency, as `spec.suspend` of each would.
+                type: boolean
               template:
                 description: |-
                   Metadata and scheduling of the objects created for the agency and its nodes; overrides the Consortium's. A change restarts nodes one
@@ -413,6 +429,8 @@ spec:
               rule: has(self.external) == has(oldSelf.external)
             - message: "spec.external excludes spec.certificate and spec.approval: they apply only to a local agency"
               rule: "!has(self.external) || (!has(self.certificate) && !has(self.approval))"
+            - message: "spec.external excludes spec.image and spec.suspend: they apply only to a local agency"
+              rule: "!has(self.external) || !(has(self.image) || has(self.suspend))"
             - message: "spec.external excludes spec.template: another company does not choose this cluster's metadata"
               rule: "!has(self.external) || !has(self.template)"
           status:
@@ -470,7 +488,9 @@ spec:
                 nullable: true
                 type: string
               conditions:
-                description: The condition types are Ready, Reconciling, Stalled, CertificatesValid.
+                description: >-
+                  The condition types are Ready, Reconciling, Stalled, CertificatesValid,
+                  Suspended.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API

@@ -36,6 +36,11 @@ spec:
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - description: The image that the node runs
+      jsonPath: .status.image
+      name: Image
+      priority: 1
+      type: string
     - description: The expiry of the node's certificate
       jsonPath: .status.certificateNotAfter
       name: Expires
@@ -147,9 +152,9 @@ spec:
                     type: string
                 type: object
               image:
-                description: >-
-                  The container image. Defaults to the operator's own version. Ignored by
-                  `althing up`.
+                description: |-
+                  The container image. Defaults to the Agency's, else the Consortium's, else the one that the node ran last, else the operator's own
+                  version. Ignored by `althing up`.
                 maxLength: 512
                 minLength: 1
                 nullable: true
@@ -497,6 +502,11 @@ spec:
                 x-kubernetes-validations:
                 - message: "spec.storage.engine: PostgreSQL and MongoDB need spec.storage.connection.secretName, a Secret with the key uri"
                   rule: "!has(self.engine) || self.engine == 'RocksDB' || has(self.connection)"
+              suspend:
+                description: >-
+                  Stops the node and keeps its keys and data. It waits for its turn like a
+                  restart, unless all sealers of its groups are suspended.
+                type: boolean
               template:
                 description: |-
                   Metadata and scheduling of the objects created for the node; overrides the Agency's. A change restarts nodes one at a time. Ignored
@@ -598,6 +608,8 @@ spec:
               rule: has(self.external) == has(oldSelf.external)
             - message: "spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, log, settings and deletionPolicy: they apply only to a local node"
               rule: "!has(self.external) || !(has(self.image) || has(self.resources) || has(self.storage) || has(self.p2p) || has(self.rpc) || has(self.channel) || has(self.metrics) || has(self.log) || has(self.settings) || has(self.deletionPolicy))"
+            - message: "spec.external excludes spec.suspend: only its own agency stops a node"
+              rule: "!has(self.external) || !has(self.suspend)"
             - message: "spec.external excludes spec.template: another company does not choose this cluster's metadata"
               rule: "!has(self.external) || !has(self.template)"
             - message: "spec.resources: at most 16 entries each in limits, requests and claims"
@@ -661,7 +673,7 @@ spec:
               conditions:
                 description: >-
                   The condition types are Ready, Reconciling, Stalled, CertificatesValid, InSync,
-                  RestartPending.
+                  RestartPending, Suspended, CrashLoop.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API
@@ -718,6 +730,11 @@ spec:
                   type: string
                 maxItems: 1024
                 type: array
+              image:
+                description: "The image of the node's pod, or of its last one, by the name that the operator asked for. For `althing up`: the digest of its program."
+                maxLength: 512
+                nullable: true
+                type: string
               nodeId:
                 description: The node's public key, 128 hex digits.
                 maxLength: 128
@@ -728,6 +745,11 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              previousImage:
+                description: The image before the last upgrade. The node goes back to it without a trial.
+                maxLength: 512
+                nullable: true
+                type: string
               store:
                 description: The node's relation to its store. Absent while it has none.
                 nullable: true

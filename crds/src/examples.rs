@@ -28,6 +28,8 @@ pub fn consortium() -> Consortium {
         registrar: Some(registrar),
         trust: None,
         revocations: None,
+        image: None,
+        suspend: false,
         template: None,
     };
     Consortium::new("trade", spec)
@@ -41,6 +43,8 @@ pub fn agency() -> Agency {
         external: None,
         template: None,
         approval: Some(Approval::Manifest),
+        image: None,
+        suspend: false,
     };
     Agency::new("agency-a", spec)
 }
@@ -61,6 +65,8 @@ pub fn external_agency() -> Agency {
         external: Some(external),
         template: None,
         approval: None,
+        image: None,
+        suspend: false,
     };
     Agency::new("agency-b", spec)
 }

@@ -123,6 +123,52 @@ status:
   observedGeneration: 3
   conditions:
     - {type: Ready, status: "True", message: runs, observedGeneration: 2}`, "Progressing", "runs"},
+		{"a group has lost its quorum", `
+status:
+  conditions:
+    - {type: Reconciling, status: "True", reason: NoQuorum, message: no block}
+    - {type: QuorumAtRisk, status: "True"}`, "Degraded", "no block"},
+		{"a group has had no quorum yet", `
+status:
+  conditions:
+    - {type: Reconciling, status: "True", reason: NoQuorum, message: no block}
+    - {type: QuorumAtRisk, status: Unknown}`, "Progressing", "no block"},
+		{"a ledger is corrupt", `
+status:
+  conditions:
+    - {type: Reconciling, status: "True", reason: Halted, message: has halted}`, "Degraded", "has halted"},
+		{"a container has crashed", `
+status:
+  conditions:
+    - {type: Reconciling, status: "True", reason: ContainerCrashes, message: exit code 1}`, "Degraded", "exit code 1"},
+		{"between two crashes", `
+status:
+  conditions:
+    - {type: Ready, status: "True"}
+    - {type: CrashLoop, status: "True", message: keeps ending}`, "Degraded", "keeps ending"},
+		{"an upgrade has stopped", `
+status:
+  blockedBy: UpgradeStopped
+  conditions:
+    - {type: Ready, status: "True"}
+    - {type: RestartPending, status: "True", message: has ended on node-1}`, "Degraded", "node-1"},
+		{"an image is on trial", `
+status:
+  blockedBy: NewImageProvenFirst
+  conditions:
+    - {type: Ready, status: "True"}
+    - {type: RestartPending, status: "True", message: on trial}`, "Progressing", "on trial"},
+		{"suspended", `
+status:
+  conditions:
+    - {type: Ready, status: "True"}
+    - {type: Suspended, status: "True", message: data kept}`, "Suspended", "data kept"},
+		{"a suspension waits", `
+status:
+  conditions:
+    - {type: Ready, status: "True"}
+    - {type: Suspended, status: "False"}
+    - {type: RestartPending, status: "True", message: quorum first}`, "Progressing", "quorum first"},
 		{"neither ready nor anything else", `
 metadata: {generation: 1}
 status:

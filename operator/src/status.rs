@@ -41,6 +41,10 @@ pub enum ConditionType {
     Forked,
     /// An account of a group's genesis has a published private key. The condition is absent otherwise.
     WellKnownKey,
+    /// The object's nodes are stopped on request; false while one has yet to stop. The condition is absent without such a request.
+    Suspended,
+    /// A node's container keeps ending, even if it runs at this moment. The condition is absent otherwise.
+    CrashLoop,
 }
 
 /// Whether a condition holds.
@@ -99,6 +103,10 @@ pub enum Reason {
     GenesisRecordDiffers,
     /// The disruption rules make it wait.
     DisruptionBlocked,
+    /// The new image has ended on a node, so no further node gets it.
+    UpgradeStopped,
+    /// It is stopped on request, with its data kept.
+    Suspended,
     /// A process does not run.
     NotRunning,
     /// A process runs and is not ready.
@@ -194,6 +202,8 @@ impl Reason {
             Self::GenesisUnconfirmed => "GenesisUnconfirmed",
             Self::GenesisRecordDiffers => "GenesisRecordDiffers",
             Self::DisruptionBlocked => "DisruptionBlocked",
+            Self::UpgradeStopped => "UpgradeStopped",
+            Self::Suspended => "Suspended",
             Self::NotRunning => "NotRunning",
             Self::NotInSync => "NotInSync",
             Self::InSync => "InSync",
@@ -483,6 +493,12 @@ pub struct StatusFacts {
     /// Node: its identity. Kept once known: another key under the same name is refused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node_id: Option<NodeId>,
+    /// Node: the image or program that it runs, or ran last.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub image: Option<String>,
+    /// Node: the one before its last upgrade.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub previous_image: Option<String>,
     /// Node: where its ledgers are. Kept while it does not answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<NodeStoreStatus>,

@@ -32,6 +32,11 @@ spec:
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - description: The image for the local nodes
+      jsonPath: .spec.image
+      name: Image
+      priority: 1
+      type: string
     - description: The expiry of the chain certificate
       jsonPath: .status.certificateNotAfter
       name: Expires
@@ -70,6 +75,14 @@ spec:
                 enum:
                 - Standard
                 - SM
+                type: string
+              image:
+                description: >-
+                  The container image of the local nodes for which neither Node nor Agency names
+                  one. Ignored by `althing up`.
+                maxLength: 512
+                minLength: 1
+                nullable: true
                 type: string
               registrar:
                 description: >-
@@ -202,6 +215,11 @@ spec:
                 required:
                 - sequence
                 type: object
+              suspend:
+                description: >-
+                  Suspends all nodes of the consortium in this namespace, as `spec.suspend` of
+                  each would.
+                type: boolean
               template:
                 description: |-
                   Metadata and scheduling of the objects created for the consortium and its agencies, groups and nodes. A change restarts nodes one at
@@ -385,7 +403,7 @@ spec:
               conditions:
                 description: >-
                   The condition types are Ready, Reconciling, Stalled, CertificatesValid, InSync,
-                  RenewalNeeded.
+                  RenewalNeeded, Suspended.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API

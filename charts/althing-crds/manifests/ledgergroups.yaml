@@ -696,7 +696,7 @@ spec:
               conditions:
                 description: |-
                   The condition types are Ready, Reconciling, Stalled, QuorumAtRisk, InSync; VotedOut while `votedOut` is not empty; Forked during a fork;
-                  WellKnownKey if an account of the genesis has a published key.
+                  WellKnownKey if an account of the genesis has a published key, Suspended.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API

@@ -5,7 +5,9 @@ use althing_cli::output::Format;
 use althing_cli::scene::{Answer, Answers};
 use althing_kubernetes::lower::CONTAINER;
 use althing_kubernetes::names;
+use althing_operator::manifest::status;
 use althing_operator::name::NodeName;
+use althing_operator::status::{ConditionType, ObjectRef};
 use anyhow::ensure;
 use futures::{StreamExt, stream};
 use k8s_openapi::api::core::v1::Pod;
@@ -83,8 +85,13 @@ async fn examine_namespace(client: &Client, snapshot: &NamespaceSnapshot) -> Vec
 async fn examine_nodes(client: &Client, snapshot: &NamespaceSnapshot, answers: &Answers) -> Vec<Finding> {
     let namespace = snapshot.manifests.namespace.as_str();
     let pods = Api::<Pod>::namespaced(client.clone(), namespace);
+    let is_suspended = |node: &NodeName| {
+        let status = status::read(&snapshot.manifests, &ObjectRef::Node(node.clone()));
+        status.is_some_and(|status| status.is(ConditionType::Suspended))
+    };
     let examined = answers
         .iter()
+        .filter(|(node, _)| !is_suspended(node))
         .map(|(node, answer)| examine_node(&pods, namespace, node, answer));
     stream::iter(examined.collect::<Vec<_>>())
         .buffered(CONCURRENCY)

@@ -11,6 +11,8 @@ use serde::Serialize;
 pub(crate) enum Phase {
     /// Its part is done.
     Ready,
+    /// It is stopped on request.
+    Suspended,
     /// It is usable, but not in sync.
     NotInSync,
     /// It goes on by itself.
@@ -28,6 +30,7 @@ impl Phase {
     pub(crate) const fn as_str(self) -> &'static str {
         match self {
             Self::Ready => "Ready",
+            Self::Suspended => "Suspended",
             Self::NotInSync => "Not in sync",
             Self::Reconciling => "Reconciling",
             Self::Stalled => "Stalled",
@@ -40,6 +43,7 @@ impl Phase {
     pub(crate) const fn style(self) -> Style {
         match self {
             Self::Ready => Style::Good,
+            Self::Suspended => Style::Dim,
             Self::NotInSync | Self::Reconciling | Self::NotSeen => Style::Waiting,
             Self::Stalled | Self::Missing => Style::Bad,
         }
@@ -95,17 +99,18 @@ impl ObjectState {
 
     /// Whether the object is as it should be.
     pub(crate) fn is_ready(&self) -> bool {
-        self.state == Phase::Ready
+        matches!(self.state, Phase::Ready | Phase::Suspended)
     }
 }
 
 /// The conditions that mean a problem, the most severe first.
-const PROBLEMS: [(&str, &str, Phase); 9] = [
+const PROBLEMS: [(&str, &str, Phase); 10] = [
     ("Forked", "True", Phase::Stalled),
     ("Stalled", "True", Phase::Stalled),
     ("VotedOut", "True", Phase::NotInSync),
     ("Ready", "False", Phase::Reconciling),
     ("Ready", "Unknown", Phase::Reconciling),
+    ("CrashLoop", "True", Phase::Reconciling),
     ("RestartPending", "True", Phase::Reconciling),
     ("RenewalNeeded", "True", Phase::Reconciling),
     ("InSync", "False", Phase::NotInSync),
@@ -137,6 +142,12 @@ pub(crate) fn state(generation: Option<i64>, observed: Option<i64>, conditions: 
         return ObjectState {
             further: problems.map(|(_, found)| found.message.clone()).collect(),
             ..ObjectState::of(phase, worst)
+        };
+    }
+    if let Some(suspended) = of_kind("Suspended").filter(|found| found.status == "True") {
+        return ObjectState {
+            reason: None,
+            ..ObjectState::of(Phase::Suspended, suspended)
         };
     }
     ObjectState {

@@ -8,7 +8,7 @@ use super::snapshot::NodeSnapshot;
 use super::symptom::Symptom;
 use super::{genesis, log, store, undeclared};
 use crate::metrics::{FORK, HALTED, RECOVERY_REFUSED, Sample, named};
-use crate::scene::{ChainRole, GroupState, MemberState, Place, Scene};
+use crate::scene::{ChainRole, GroupState, MemberState, NodeHealth, Place, Scene};
 
 /// How far the median of all clocks in a group is ahead of the node's, milliseconds.
 const CLOCK_OFFSET: &str = "althing_clock_offset_milliseconds";
@@ -107,11 +107,12 @@ fn standstill(scene: &Scene, group: &GroupState) -> Option<Finding> {
 
 /// The step that brings back each sealer that is down.
 fn quorum_advice(scene: &Scene, group: &GroupState) -> String {
-    let sealers = scene
-        .hosts(group.id)
-        .filter(|(_, member)| member.role == ChainRole::Sealer);
+    let sealers = scene.members(group.id).filter(|(node, member)| {
+        member.role == ChainRole::Sealer && (member.is_hosted() || node.state == NodeHealth::Suspended)
+    });
     let steps = sealers.filter_map(|(node, member)| {
         let step = match (node.pid, member.height) {
+            _ if node.state == NodeHealth::Suspended => "is suspended: remove spec.suspend, then althing up",
             (None, _) => "is stopped: althing up starts it",
             _ if member.abstains && member.store.is_some() => "has lost its votes, as after a restore of its store, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has made two more blocks",
             _ if member.abstains => "has lost its votes, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has made two more blocks. If it had a data folder, put that back",

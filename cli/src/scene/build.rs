@@ -177,7 +177,9 @@ impl Observation {
         let (own, answer) = (self.nodes.get(name), self.answers.get(name));
         let report = answer.and_then(|answer| answer.report.as_ref().ok());
         let node_id = self.index.nodes.get(name).copied();
-        let facts = self.status(&ObjectRef::Node(name.clone())).map(|status| &status.facts);
+        let status = self.status(&ObjectRef::Node(name.clone()));
+        let facts = status.map(|status| &status.facts);
+        let is_suspended = report.is_none() && status.is_some_and(|status| status.is(ConditionType::Suspended));
         let spec = self
             .manifests
             .as_ref()
@@ -195,8 +197,9 @@ impl Observation {
                 .and_then(|own| own.agency.clone())
                 .or_else(|| AgencyName::new(&*spec?.agency).ok()),
             node_id,
-            is_own: own.is_some(),
+            is_own: own.is_some() || is_suspended,
             state: match own {
+                _ if is_suspended => NodeHealth::Suspended,
                 Some(own) => own.state,
                 None if is_unstarted => NodeHealth::Stopped,
                 None if node_id.is_some_and(is_peer) => NodeHealth::Connected,
@@ -206,6 +209,7 @@ impl Observation {
             silence: answer.and_then(|answer| answer.report.as_ref().err().cloned()),
             not_ready: own.and_then(|own| Some(self.with_names(own.not_ready.as_ref()?))),
             version: report.map(|report| report.version.clone()),
+            image: facts.and_then(|facts| facts.image.clone()),
             pid: own.and_then(|own| own.pid),
             peers: report.map(|report| report.tls.peers.keys().copied().collect()),
             certificate_not_after: facts.and_then(|facts| facts.certificate_not_after),
@@ -317,7 +321,11 @@ impl Observation {
             member.role == ChainRole::Sealer && matches!(node.state, NodeHealth::Running | NodeHealth::Stopped)
         });
         let is_doubtful = group.sealers.len().saturating_sub(unready.count()) < group.quorum;
+        let is_suspended = self
+            .group_status(id)
+            .is_some_and(|status| status.is(ConditionType::Suspended));
         group.verdict = match group.live.len() {
+            0 if is_suspended => Verdict::Suspended,
             _ if group.forked || group.stands_still || group.lacks_quorum() => Verdict::StandsStill,
             live if live > group.quorum => Verdict::Well,
             live if live == group.quorum => Verdict::AtRisk,

@@ -82,6 +82,9 @@ pub struct NodeState {
     pub not_ready: Option<String>,
     /// The version of its program.
     pub version: Option<String>,
+    /// The image that it runs or ran last; on this machine the digest of its program.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub image: Option<String>,
     /// On this machine, while it runs.
     pub pid: Option<u32>,
     /// The nodes that it is connected to; `None` without a report.
@@ -104,6 +107,8 @@ pub enum NodeHealth {
     Running,
     /// An own node without a process.
     Stopped,
+    /// An own node that has stopped because a manifest says so.
+    Suspended,
     /// An external node that an own one is connected to.
     Connected,
     /// An external node that none of the answering own nodes is connected to.
@@ -240,6 +245,8 @@ pub enum Verdict {
     AtRisk,
     /// Fewer are live, transactions wait without a block, or the group has forked.
     StandsStill,
+    /// All of its own nodes are suspended.
+    Suspended,
     Unknown,
 }
 
@@ -326,11 +333,17 @@ impl GroupState {
 }
 
 impl NodeHealth {
+    /// Whether an own node is as its manifests ask.
+    pub const fn is_as_declared(self) -> bool {
+        matches!(self, Self::Ready | Self::Suspended)
+    }
+
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Ready => "ready",
             Self::Running => "not ready",
             Self::Stopped => "stopped",
+            Self::Suspended => "suspended",
             Self::Connected => "connected",
             Self::Unreached => "not reached",
             Self::Unknown => "unknown",
@@ -344,6 +357,7 @@ impl Verdict {
             Self::Well => "well",
             Self::AtRisk => "one more failure stops it",
             Self::StandsStill => "stands still",
+            Self::Suspended => "suspended",
             Self::Unknown => "unknown",
         }
     }

@@ -9,7 +9,7 @@ use althing_operator::governance::Stage;
 use althing_operator::manifest::Manifests;
 use althing_operator::name::NodeName;
 use althing_operator::plan::disruption::Rule;
-use althing_operator::plan::{NamespacePlan, Step, Verdict};
+use althing_operator::plan::{DisruptionReason, NamespacePlan, Step, Verdict};
 use althing_operator::status::{ConditionStatus, ConditionType, ObjectRef, Reason};
 use anyhow::bail;
 use jiff::Timestamp;
@@ -80,6 +80,7 @@ pub(super) async fn converge(
     let mut voted = BTreeSet::new();
     let mut copies = vec![];
     let mut routine = Routine::default();
+    let mut is_upgrade = false;
     loop {
         let mut plans = Vec::new();
         for namespace in manifests.namespaces.values() {
@@ -105,6 +106,18 @@ pub(super) async fn converge(
         }
         *remaining = Remaining::of(&plans);
         let disruptions = plans.iter().flat_map(|plan| &plan.disruptions);
+        let has_new_program = disruptions
+            .clone()
+            .any(|it| it.reason == DisruptionReason::ContainerChanged);
+        if has_new_program && !std::mem::replace(&mut is_upgrade, true) {
+            progress.done("the node's program has changed: nodes restart with it in turn");
+        }
+        let waits_for = |wanted| {
+            disruptions
+                .clone()
+                .any(|it| matches!(it.verdict, Verdict::Blocked { rule, .. } if rule == wanted))
+        };
+        let (is_stopped, is_on_trial) = (waits_for(Rule::UpgradeStopped), waits_for(Rule::NewImageProvenFirst));
         let (blocked, needs_pause) = blocked(disruptions.map(|it| (&it.node, &it.verdict)));
         if let Some(step) = plans.iter().find_map(|plan| plan.steps.last()) {
             rounds_with_steps += 1;
@@ -134,11 +147,25 @@ pub(super) async fn converge(
         if passing.is_empty() && blocked.is_empty() {
             return Ok(());
         }
-        if passing.is_empty() && needs_person {
-            bail!("this is still waited for, and needs you:\n{}", blocked.join("\n"));
+        if is_stopped || (passing.is_empty() && needs_person) {
+            let all_at_once = if has_new_program && !is_stopped {
+                "\nor give all nodes the new program at once: althing down, then althing up"
+            } else {
+                ""
+            };
+            bail!(
+                "this is still waited for, and needs you:\n{}{all_at_once}",
+                blocked.join("\n")
+            );
         }
         // A refused store is no reason to wait, but may be why others do.
         let waits = [blocked, passing, waiting_for(&plans, &[Reason::StoreRefused])].concat();
+        let timeout = timeout
+            + if is_on_trial {
+                edge.trial().unsigned_abs()
+            } else {
+                Duration::ZERO
+            };
         if last_step.elapsed() > timeout {
             bail!(
                 "after {} s this is still waited for:\n{}",
@@ -213,7 +240,9 @@ fn in_progress(plans: &[NamespacePlan]) -> Vec<String> {
                 format!("{} becomes {} in {}: {why}", change.subject, change.to, status.object)
             });
             let silent = status.condition(ConditionType::InSync).filter(|found| {
-                found.status == ConditionStatus::Unknown && matches!(status.object, ObjectRef::Group(_))
+                found.status == ConditionStatus::Unknown
+                    && found.reason != Reason::Suspended
+                    && matches!(status.object, ObjectRef::Group(_))
             });
             approved
                 .chain(silent.map(|found| format!("{}: {}", status.object, found.message)))

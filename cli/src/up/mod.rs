@@ -12,7 +12,9 @@ use std::time::Duration;
 
 use althing_operator::edge::local::{LocalEdge, LocalSettings, LocalView};
 use althing_operator::manifest::Manifests;
+use althing_operator::plan::disruption::TRIAL_SECONDS;
 use clap::Args;
+use jiff::SignedDuration;
 
 pub use manifests::files;
 pub(crate) use manifests::read;
@@ -40,6 +42,9 @@ pub(crate) struct Options {
     /// How long to wait for the groups' first blocks and for each node's turn to restart, in seconds
     #[arg(long, value_name = "SECONDS", default_value_t = 120)]
     timeout: u64,
+    /// How long one node runs a new althing-node before the others follow, in seconds; with 0 they follow even if it ends there
+    #[arg(long, value_name = "SECONDS", env = "ALTHING_TRIAL_SECONDS", default_value_t = TRIAL_SECONDS)]
+    trial_seconds: u32,
     /// Renew certificates even if the clock has jumped since the last run
     #[arg(long)]
     accept_clock: bool,
@@ -49,6 +54,7 @@ pub(crate) struct Options {
 pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
     let mut settings = LocalSettings::new(state::directory(global)?, binary::find(options.node_binary.as_deref())?);
     settings.port_offset = options.port_offset;
+    settings.trial = SignedDuration::from_secs(options.trial_seconds.into());
     let view = LocalView::new(&settings.state);
     let path = options.file.clone().map_or_else(|| source::only(&view), Ok)?;
     let manifests = manifests::read_whole(&path)?;
@@ -111,7 +117,16 @@ fn summary(scenes: &[Scene]) -> String {
     let ready = status::own_nodes(scenes).filter(|node| node.state == NodeHealth::Ready);
     let (ready, all) = (ready.count(), status::own_nodes(scenes).count());
     let groups = status::group_tables(scenes, COLUMNS, Painter::for_stdout());
-    format!("\n{groups}\n{ready} of {all} nodes are ready. Details: althing status. In a browser: althing web\n")
+    let suspended = match status::own_nodes(scenes)
+        .filter(|node| node.state == NodeHealth::Suspended)
+        .count()
+    {
+        0 => String::new(),
+        count => format!(", {count} suspended"),
+    };
+    format!(
+        "\n{groups}\n{ready} of {all} nodes are ready{suspended}. Details: althing status. In a browser: althing web\n"
+    )
 }
 
 /// Such a chain is compared with `spec.recovery` once more, because nodes that had just started did not answer before.

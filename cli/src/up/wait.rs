@@ -127,7 +127,7 @@ async fn send(view: &LocalView, group: &GroupState, height: u64) -> bool {
 
 /// Describes the conditions that are not met yet.
 fn missing<'a>(scenes: &[Scene], groups: impl Iterator<Item = &'a GroupState>) -> Vec<String> {
-    let nodes = status::own_nodes(scenes).filter(|node| node.state != NodeHealth::Ready);
+    let nodes = status::own_nodes(scenes).filter(|node| !node.state.is_as_declared());
     let nodes = nodes.map(|node| match &node.not_ready {
         Some(why) if !why.is_empty() => format!("{} is not ready: {why}", node.name),
         _ => format!("{} is {}", node.name, node.state.as_str()),

@@ -26,6 +26,7 @@ pub fn verdict(cx: &Context, verdict: Verdict) -> State {
         Verdict::Well => (Tone::Good, t!(cx, "Well", "运行正常")),
         Verdict::AtRisk => (Tone::Warning, t!(cx, "One more failure stops it", "再有一个故障即停止")),
         Verdict::StandsStill => (Tone::Bad, t!(cx, "Stands still", "已停止出块")),
+        Verdict::Suspended => (Tone::Neutral, t!(cx, "Suspended", "已暂停")),
         Verdict::Unknown => (Tone::Unknown, t!(cx, "Unknown", "状态未知")),
     };
     State { tone, text }
@@ -38,6 +39,7 @@ pub fn node(cx: &Context, node: &NodeState) -> State {
         NodeHealth::Connected => (Tone::Good, t!(cx, "Connected", "已连接")),
         NodeHealth::Running => (Tone::Warning, t!(cx, "Not ready", "未就绪")),
         NodeHealth::Stopped => (Tone::Bad, t!(cx, "Stopped", "已停止")),
+        NodeHealth::Suspended => (Tone::Neutral, t!(cx, "Suspended", "已暂停")),
         NodeHealth::Unreached => (Tone::Bad, t!(cx, "Not reached", "无法连接")),
         NodeHealth::Unknown => (Tone::Unknown, t!(cx, "Unknown", "状态未知")),
     };

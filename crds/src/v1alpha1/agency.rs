@@ -40,6 +40,7 @@ const ACCOUNT_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.spe
     printcolumn(name = "Account", type_ = "string", json_path = ".status.governanceAccount", description = "The governance account of the agency"),
     printcolumn(name = "Ready", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].status", description = "Whether the object is reconciled in this namespace"),
     printcolumn(name = "Reason", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].reason", description = "The reason of the Ready condition"),
+    printcolumn(name = "Image", type_ = "string", json_path = ".spec.image", description = "The image for the nodes of the agency", priority = "1"),
     printcolumn(name = "Expires", type_ = "string", json_path = ".status.certificateNotAfter", description = "The earliest expiry of the agency's certificates", priority = "1"),
     printcolumn(name = "Message", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].message", description = "The message of the Ready condition", priority = "1"),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp", description = "Time since creation")
@@ -50,6 +51,7 @@ const ACCOUNT_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.spe
         .message("spec.external: an agency cannot change between local and external"),
     validation = Rule::new("!has(self.external) || (!has(self.certificate) && !has(self.approval))")
         .message("spec.external excludes spec.certificate and spec.approval: they apply only to a local agency"),
+    validation = Rule::new("!has(self.external) || !(has(self.image) || has(self.suspend))").message("spec.external excludes spec.image and spec.suspend: they apply only to a local agency"),
     validation = Rule::new("!has(self.external) || !has(self.template)").message("spec.external excludes spec.template: another company does not choose this cluster's metadata"),
 )]
 #[serde(rename_all = "camelCase")]
@@ -68,6 +70,13 @@ pub struct AgencySpec {
     /// Selects the changes that the agency votes for automatically. Defaults to `Manifest`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approval: Option<Approval>,
+    /// The container image of the agency's nodes that name none; overrides the Consortium's. Ignored by `althing up`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 512))]
+    pub image: Option<String>,
+    /// Suspends all nodes of the agency, as `spec.suspend` of each would.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub suspend: bool,
     /// Metadata and scheduling of the objects created for the agency and its nodes; overrides the Consortium's. A change restarts nodes one
     /// at a time. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -187,7 +196,7 @@ pub struct AgencyStatus {
     /// The generation this status was computed from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// The condition types are Ready, Reconciling, Stalled, CertificatesValid.
+    /// The condition types are Ready, Reconciling, Stalled, CertificatesValid, Suspended.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]

@@ -27,6 +27,7 @@ use super::template::Template;
     printcolumn(name = "Cryptography", type_ = "string", json_path = ".spec.cryptography", description = "The cryptographic edition"),
     printcolumn(name = "Ready", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].status", description = "Whether the object is reconciled in this namespace"),
     printcolumn(name = "Reason", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].reason", description = "The reason of the Ready condition"),
+    printcolumn(name = "Image", type_ = "string", json_path = ".spec.image", description = "The image for the local nodes", priority = "1"),
     printcolumn(name = "Expires", type_ = "string", json_path = ".status.certificateNotAfter", description = "The expiry of the chain certificate", priority = "1"),
     printcolumn(name = "Message", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].message", description = "The message of the Ready condition", priority = "1"),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp", description = "Time since creation")
@@ -63,6 +64,13 @@ pub struct ConsortiumSpec {
     /// The registrar's signed list of revoked nodes, agencies and certificates. Entries cannot be removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revocations: Option<Revocations>,
+    /// The container image of the local nodes for which neither Node nor Agency names one. Ignored by `althing up`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 512))]
+    pub image: Option<String>,
+    /// Suspends all nodes of the consortium in this namespace, as `spec.suspend` of each would.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub suspend: bool,
     /// Metadata and scheduling of the objects created for the consortium and its agencies, groups and nodes. A change restarts nodes one at
     /// a time. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -203,7 +211,7 @@ pub struct ConsortiumStatus {
     /// The generation this status was computed from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// The condition types are Ready, Reconciling, Stalled, CertificatesValid, InSync, RenewalNeeded.
+    /// The condition types are Ready, Reconciling, Stalled, CertificatesValid, InSync, RenewalNeeded, Suspended.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]

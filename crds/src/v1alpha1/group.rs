@@ -461,7 +461,7 @@ pub struct GroupStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// The condition types are Ready, Reconciling, Stalled, QuorumAtRisk, InSync; VotedOut while `votedOut` is not empty; Forked during a fork;
-    /// WellKnownKey if an account of the genesis has a published key.
+    /// WellKnownKey if an account of the genesis has a published key, Suspended.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]

@@ -56,6 +56,7 @@ const IDENTITY_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.sp
     printcolumn(name = "Ready", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].status", description = "Whether the object is reconciled in this namespace"),
     printcolumn(name = "In sync", type_ = "string", json_path = ".status.conditions[?(@.type==\"InSync\")].status", description = "Whether the node is in sync and connected"),
     printcolumn(name = "Reason", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].reason", description = "The reason of the Ready condition"),
+    printcolumn(name = "Image", type_ = "string", json_path = ".status.image", description = "The image that the node runs", priority = "1"),
     printcolumn(name = "Expires", type_ = "string", json_path = ".status.certificateNotAfter", description = "The expiry of the node's certificate", priority = "1"),
     printcolumn(name = "Store", type_ = "string", json_path = ".status.store.phase", description = "Whether the ledgers are in a store or on their way", priority = "1"),
     printcolumn(name = "Node ID", type_ = "string", json_path = ".status.nodeId", description = "The public key of the node", priority = "1"),
@@ -68,6 +69,7 @@ const IDENTITY_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.sp
         .message("spec.external: a node cannot change between local and external"),
     validation = Rule::new("!has(self.external) || !(has(self.image) || has(self.resources) || has(self.storage) || has(self.p2p) || has(self.rpc) || has(self.channel) || has(self.metrics) || has(self.log) || has(self.settings) || has(self.deletionPolicy))")
         .message("spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, log, settings and deletionPolicy: they apply only to a local node"),
+    validation = Rule::new("!has(self.external) || !has(self.suspend)").message("spec.external excludes spec.suspend: only its own agency stops a node"),
     validation = Rule::new("!has(self.external) || !has(self.template)").message("spec.external excludes spec.template: another company does not choose this cluster's metadata"),
     validation = Rule::new(RESOURCES_ARE_BOUNDED).message("spec.resources: at most 16 entries each in limits, requests and claims"),
     validation = Rule::new(PORTS_DIFFER).message("spec.p2p.port (30300 unless given), rpc.port (8545), channel.port (20200) and metrics.port (9545) must differ"),
@@ -77,10 +79,14 @@ pub struct NodeSpec {
     /// The name of the Agency in this namespace that owns the node. Immutable.
     #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub agency: String,
-    /// The container image. Defaults to the operator's own version. Ignored by `althing up`.
+    /// The container image. Defaults to the Agency's, else the Consortium's, else the one that the node ran last, else the operator's own
+    /// version. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
+    /// Stops the node and keeps its keys and data. It waits for its turn like a restart, unless all sealers of its groups are suspended.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub suspend: bool,
     /// Resource requests and limits of the node's container. Without this field it requests `100m` and `256Mi`, and is limited to 2 cores and
     /// `1Gi`; with it, none of these defaults applies. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -127,6 +133,7 @@ impl NodeSpec {
         Self {
             agency: agency.into(),
             image: None,
+            suspend: false,
             resources: None,
             template: None,
             storage: None,
@@ -284,7 +291,7 @@ pub struct NodeStatus {
     /// The generation this status was computed from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// The condition types are Ready, Reconciling, Stalled, CertificatesValid, InSync, RestartPending.
+    /// The condition types are Ready, Reconciling, Stalled, CertificatesValid, InSync, RestartPending, Suspended, CrashLoop.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]
@@ -297,6 +304,14 @@ pub struct NodeStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 1024))]
     pub groups: Vec<String>,
+    /// The image of the node's pod, or of its last one, by the name that the operator asked for. For `althing up`: the digest of its program.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 512))]
+    pub image: Option<String>,
+    /// The image before the last upgrade. The node goes back to it without a trial.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 512))]
+    pub previous_image: Option<String>,
     /// The node's relation to its store. Absent while it has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<NodeStoreStatus>,

@@ -66,6 +66,20 @@ spec:
   # althing.dev/allow-delete: the Kustomization turns not ready and says so.
   prune: true
   wait: true
+  # Without these, Flux reports such faults only after its timeout.
+  healthCheckExprs:
+    - apiVersion: althing.dev/v1alpha1
+      kind: Group
+      current: status.conditions.exists(c, c.type == 'Ready' && c.status == 'True') && !status.conditions.exists(c, c.type == 'Reconciling' && c.status == 'True')
+      failed: >-
+        status.conditions.exists(c, c.status == 'True' && (c.type == 'Stalled' || c.reason in ['Forked', 'Standstill']
+        || (c.reason == 'NoQuorum' && status.conditions.exists(r, r.type == 'QuorumAtRisk' && r.status == 'True'))))
+    - apiVersion: althing.dev/v1alpha1
+      kind: Node
+      current: status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')
+      failed: >-
+        status.conditions.exists(c, c.status == 'True' && (c.type == 'Stalled'
+        || c.reason in ['ContainerCrashes', 'Fenced', 'Halted', 'ImageCannotBePulled', 'StoreRefused', 'UpgradeStopped']))
   # Never true: Flux would delete what the API server refuses to change, and make it again.
   force: false
   # Deleting this Kustomization leaves the consortium alone.

@@ -452,3 +452,19 @@ tests:
       - eval_time: 130m
         alertname: AlthingSealerEquivocated
         exp_alerts: []
+
+  - name: an upgrade stops
+    interval: 1m
+    input_series:
+      - series: althing_disruption_blocked{namespace="trade", node="node-2", rule="UpgradeStopped"}
+        values: 1x5
+      - series: althing_disruption_blocked{namespace="trade", node="node-3", rule="NewImageProvenFirst"}
+        values: 1x5
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: AlthingUpgradeStopped
+        exp_alerts:
+          - exp_labels: {namespace: trade, node: node-2, severity: warning}
+            exp_annotations:
+              summary: "An upgrade has stopped before trade/node-2"
+              description: "The new image has ended on another node. `kubectl althing why -n trade node-2` names it and the way back. See docs/operations/alerts.md#althingupgradestopped"

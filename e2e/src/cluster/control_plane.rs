@@ -47,6 +47,8 @@ pub(super) fn api_server(network: Network) -> Program {
              --authorization-mode=Node,RBAC
              --enable-admission-plugins=NodeRestriction
              --allow-privileged=true
+             --feature-gates=MutatingAdmissionPolicy=true
+             --runtime-config=admissionregistration.k8s.io/v1beta1=true
              --client-ca-file={ETC}/pki/ca.crt
              --tls-cert-file={ETC}/pki/kube-apiserver.crt
              --tls-private-key-file={ETC}/pki/kube-apiserver.key

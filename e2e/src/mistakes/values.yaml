@@ -50,15 +50,18 @@ lasting:
   Node: [storage.size, external.nodeId]
 
 unseen:
-  Consortium: [registrar.admit, registrar.managed.validity, revocations.sequence, trust.waivers]
-  Agency: [approval]
+  Consortium: [registrar.admit, registrar.managed.validity, revocations.sequence, trust.waivers, image, suspend]
+  Agency: [approval, image, suspend]
   Group: [local.pauseUntil]
-  Node: [deletionPolicy, p2p.listen, storage.engine]
+  Node: [deletionPolicy, p2p.listen, storage.engine, suspend]
 
 values:
   Consortium:
     chainId: {usual: 30304, others: 20260}
     cryptography: {usual: SM}
+    image: {usual: &image "localhost/althing/node:0.1.0"}
+    # A suspension restarts pods when it is taken back, so it has a case of its own.
+    suspend: {usual: false}
     "registrar.admit[].agency": {wrong: nobody, others: agency-a}
     "registrar.admit[].csrFingerprint": {wrong: *fingerprint}
     registrar.managed.keys: {wrong: [2, 1]}
@@ -87,6 +90,8 @@ values:
 
   Agency:
     approval: {usual: Manual}
+    image: {usual: *image}
+    suspend: {usual: false}
     certificate: {wrong: &nothing "-----BEGIN CERTIFICATE-----\nbm90aGluZyBvZiB0aGUga2luZCwgcmVhbGx5\n-----END CERTIFICATE-----\n", others: "$agency/agency-b/spec/external/certificate"}
     consortium: {wrong: nobody}
     external.attestation.sequence: {usual: 2, large: 9007199254740991}
@@ -183,6 +188,7 @@ values:
     external.certificate: {wrong: *nothing, others: "$ledgernode/node-0/status/certificate"}
     external.nodeId: {wrong: *stranger, others: "$ledgernode/node-0/status/nodeId"}
     image: {wrong: "localhost/althing/node:0.1.O", others: "localhost/althing/operator:0.1.0"}
+    suspend: {usual: false}
     log.level: {usual: Debug}
     log.maxFileSizeMb: {usual: 100, small: 1, large: 4096}
     metrics.port: {usual: 9546, small: 1, large: 65535, others: 8545}

@@ -75,7 +75,7 @@ impl<'a> Object<'a> {
     }
 
     /// Waits until the condition is `True` for this reason and for its present generation, while it is not Ready (but for
-    /// `RestartPending`: it works meanwhile), and an event has told so. Returns the message.
+    /// `RestartPending` and a suspension, which are no faults), and an event has told so. Returns the message.
     pub async fn wait_for_condition(&self, condition: &str, reason: &str, bound: Duration) -> anyhow::Result<String> {
         let what = format!("{} {} to say {condition} for {reason}", self.plural, self.name);
         let message = self
@@ -85,7 +85,11 @@ impl<'a> Object<'a> {
                 ensure!(is_current(&object), "status {}", object["status"]);
                 let found = condition_of(&object, condition)?;
                 let ready = condition_of(&object, "Ready")?;
-                let is_ready = if condition == "RestartPending" { "True" } else { "False" };
+                let is_ready = if condition == "RestartPending" || reason == "Suspended" {
+                    "True"
+                } else {
+                    "False"
+                };
                 ensure!(
                     found["status"] == "True" && found["reason"] == reason && ready["status"] == is_ready,
                     "conditions {}",

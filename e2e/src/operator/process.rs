@@ -69,6 +69,8 @@ impl Operator {
             .env("ALTHING_LOG", "info,althing_kubernetes=debug")
             // Cases about wrong images need the kubelet to see them.
             .env("ALTHING_ALLOWED_IMAGES", "*")
+            // Only the cases about trials wait for one.
+            .env("ALTHING_TRIAL_SECONDS", "0")
             .env("POD_NAMESPACE", case.namespace())
             .env("POD_NAME", replica)
             .envs(options.environment)

@@ -41,5 +41,6 @@ mod store_verify;
 mod stores;
 mod torture;
 mod undeclared;
+mod upgrades;
 mod web;
 mod web_changes;

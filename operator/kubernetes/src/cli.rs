@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use althing_operator::plan::disruption::TRIAL_SECONDS;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
 /// The Althing operator: manifests of consortiums, agencies, groups and nodes become running ledgers.
@@ -33,6 +34,9 @@ pub struct RunArguments {
     /// always allowed.
     #[arg(long, env = "ALTHING_ALLOWED_IMAGES", value_delimiter = ',')]
     pub allowed_images: Vec<String>,
+    /// Seconds for which one node runs a new image before a second gets it. With 0, an upgrade does not stop at a restart either.
+    #[arg(long, env = "ALTHING_TRIAL_SECONDS", default_value_t = TRIAL_SECONDS)]
+    pub trial_seconds: u32,
     /// Mebibytes of JSON that the watched objects of one namespace may have. A namespace with more is not reconciled.
     #[arg(long, env = "ALTHING_NAMESPACE_MIB", default_value_t = 16, value_parser = clap::value_parser!(u16).range(1..))]
     pub namespace_mib: u16,

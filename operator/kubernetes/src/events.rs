@@ -108,7 +108,7 @@ fn reference(namespace: &str, uid: &str, object: &ObjectRef) -> ObjectReference 
 }
 
 /// The conditions whose transitions are reported. Ready and Stalled report what Reconciling would repeat.
-const PUBLISHED_CONDITIONS: [ConditionType; 10] = [
+const PUBLISHED_CONDITIONS: [ConditionType; 11] = [
     ConditionType::Ready,
     ConditionType::Stalled,
     ConditionType::InSync,
@@ -119,6 +119,7 @@ const PUBLISHED_CONDITIONS: [ConditionType; 10] = [
     ConditionType::VotedOut,
     ConditionType::Forked,
     ConditionType::WellKnownKey,
+    ConditionType::Suspended,
 ];
 
 /// The events of one change.
@@ -132,6 +133,7 @@ fn transitions(before: Option<&ObjectStatus>, after: &ObjectStatus) -> Vec<Event
             // A new object gets events only for faults and for being ready.
             None => {
                 (is_abnormal(condition) && condition.reason != Reason::Progressing)
+                    || condition.kind == ConditionType::Suspended
                     || (condition.kind == ConditionType::Ready && condition.status == ConditionStatus::True)
             }
         }
@@ -162,14 +164,16 @@ fn is_abnormal(condition: &Condition) -> bool {
         | ConditionType::RenewalNeeded
         | ConditionType::Forked
         | ConditionType::WellKnownKey
+        | ConditionType::CrashLoop
         | ConditionType::VotedOut => condition.status == ConditionStatus::True,
         ConditionType::Ready | ConditionType::CertificatesValid => condition.status == ConditionStatus::False,
-        ConditionType::InSync | ConditionType::Reconciling => false,
+        ConditionType::InSync | ConditionType::Reconciling | ConditionType::Suspended => false,
     }
 }
 
 fn event(condition: &Condition) -> Event {
-    let is_usual = matches!(condition.kind, ConditionType::Ready | ConditionType::RestartPending);
+    let is_usual = matches!(condition.kind, ConditionType::Ready | ConditionType::RestartPending)
+        && condition.reason != Reason::UpgradeStopped;
     let type_ = if is_abnormal(condition) && !is_usual {
         EventType::Warning
     } else {

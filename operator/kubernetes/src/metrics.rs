@@ -283,7 +283,8 @@ impl Metrics {
                 now.blocked.insert(labels);
             }
         }
-        for Process { node, .. } in &plan.desired.processes {
+        let processes = plan.desired.processes.iter();
+        for Process { node, .. } in processes.filter(|it| !plan.desired.suspended.contains(&it.node)) {
             let labels = NodeLabels {
                 namespace: namespace.to_owned(),
                 node: node.to_string(),

@@ -63,6 +63,7 @@ fn endpoint(
         rpc_security: RpcSecurity::Tls,
         log: LogTarget::Console,
         container: Some(container),
+        program: None,
         allowed_images: settings.allowed_images.clone(),
     }
 }

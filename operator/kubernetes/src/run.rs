@@ -112,6 +112,7 @@ async fn work(
         settings: Settings {
             node_image: arguments.node_image.clone(),
             allowed_images: arguments.images(),
+            trial: jiff::SignedDuration::from_secs(arguments.trial_seconds.into()),
             cluster_domain: arguments.cluster_domain.clone(),
             operator_namespace: arguments.pod_namespace.clone(),
         },

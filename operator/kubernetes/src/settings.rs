@@ -1,6 +1,7 @@
 //! The operator's startup settings.
 
 use althing_operator::name::Namespace;
+use jiff::SignedDuration;
 
 /// The operator's startup settings that affect children.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -9,6 +10,8 @@ pub struct Settings {
     pub node_image: String,
     /// The images that nodes may run; all when empty.
     pub allowed_images: Vec<String>,
+    /// How long one node runs a new image before a second gets it.
+    pub trial: SignedDuration,
     /// The DNS domain of the cluster, such as `cluster.local`.
     pub cluster_domain: String,
     /// The namespace in which the operator runs.

@@ -77,6 +77,7 @@ impl Fixture {
             plan: None,
             settings: Settings {
                 allowed_images: vec![],
+                trial: jiff::SignedDuration::ZERO,
                 node_image: "localhost/althing/node:0.1.0".to_owned(),
                 cluster_domain: "cluster.local".to_owned(),
                 operator_namespace: "althing-system".to_owned(),

@@ -11,6 +11,7 @@ pub mod consortium;
 pub mod duration;
 pub mod edition;
 pub mod group;
+pub mod inherited;
 pub mod key;
 pub mod node;
 mod settings;

@@ -1,6 +1,6 @@
 //! Lists everything that should exist, and the steps that create the missing keys, records and files.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::accepted;
 use super::outcomes::Outcomes;
@@ -50,6 +50,8 @@ impl Outcomes {
             genesis: self.groups.values().flatten().map(record).collect(),
             files: runtimes().flat_map(|run| run.files.files.clone()).collect(),
             processes: runtimes().map(|run| run.process.clone()).collect(),
+            // Known once the turns are decided.
+            suspended: BTreeSet::new(),
             stores: runtimes().filter_map(|run| self.store(&run.process.node)).collect(),
             network: runtimes().map(|run| run.network.clone()).collect(),
             trust: self.trust(),

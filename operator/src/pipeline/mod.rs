@@ -8,7 +8,7 @@
 //! | `cut_off` | the revoked identities that nodes refuse |
 //! | `runtimes` | the files, groups and peers of each own node |
 //! | `desired` | everything that should exist, and the writes that are missing |
-//! | `processes` | the nodes to start, restart or stop; [`decide`] gives them their turns |
+//! | `processes` | the nodes to start, restart, suspend or stop; [`decide`] gives them their turns |
 //! | `votes` | the votes of own agencies |
 //! | `report` | the statuses |
 
@@ -68,7 +68,7 @@ pub fn plan(
     let signed = outcomes.sign(ctx, &mut orders);
     let cut_offs = cut_off::cut_offs(ctx, outcomes);
     let runtimes = outcomes.runtimes(ctx, &cut_offs);
-    let desired = outcomes.desired(ctx, &runtimes);
+    let mut desired = outcomes.desired(ctx, &runtimes);
     let mut steps = desired::writes(ctx, outcomes, &desired, orders);
     let process_plan = ProcessPlan::of(ctx, outcomes, &runtimes, &desired.processes);
     let voters: Vec<Voter> = outcomes.voters(ctx).collect();
@@ -79,6 +79,7 @@ pub fn plan(
     let lease_plan = leases.finish();
     let disruptions = process_plan.with_undeclared(disruptions);
     steps.extend(process_plan.steps(&disruptions));
+    desired.suspended = process_plan.suspended(&steps);
     let vote_plans = outcomes.vote_plans(ctx, &voters);
     let report = StatusContext {
         vote_plans: &vote_plans,
@@ -91,6 +92,7 @@ pub fn plan(
         snapshot: &process_plan.snapshot,
         disruptions: &disruptions,
         steps: &steps,
+        suspended: &desired.suspended,
     };
     let statuses = report.statuses();
     NamespacePlan {

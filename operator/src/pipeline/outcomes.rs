@@ -9,9 +9,9 @@ use crate::controller::agency::{self, AgencyFacts, Orders};
 use crate::controller::consortium::{self, ChainFacts};
 use crate::controller::group::{self, GroupFacts};
 use crate::controller::node::{self, Acceptance, NodeFacts, ValidatedNode};
-use crate::controller::{Context, Hold, Outcome};
+use crate::controller::{Context, Hold, Outcome, inherited};
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
-use crate::status::Reason;
+use crate::status::{ObjectRef, Reason};
 
 /// The outcome of every object.
 #[derive(Debug)]
@@ -31,10 +31,12 @@ impl Outcomes {
         let manifests = ctx.manifests;
         let chains = each(&manifests.consortiums, |name, object| {
             let valid = consortium::validate(name, object)?;
+            inherited::check_new_image(ctx, &ObjectRef::Consortium(name.clone()))?;
             consortium::plan(ctx, valid, &mut orders.keys, &mut orders.certificates)
         });
         let mut accounts = BTreeMap::new();
         let agencies = each(&manifests.agencies, |name, object| {
+            inherited::check_new_image(ctx, &ObjectRef::Agency(name.clone()))?;
             agency::plan(ctx, &agency::validate(name, object)?, &chains, &mut accounts, orders)
         });
         let mut index = NodeIndex::default();

@@ -5,16 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_crds::v1alpha1::Group;
 
 use crate::controller::group::inventory;
-use crate::controller::{Context, Hold};
+use crate::controller::{Context, Hold, inherited};
 use crate::name::{GroupName, NodeName};
 use crate::pipeline::membership::{has_taken_number, own_nodes};
 use crate::pipeline::outcomes::Outcomes;
 use crate::pipeline::runtimes::NodeRuntimes;
 use crate::plan::disruption::{Candidate, DeclaredGroup, DesiredNode, NamespaceSnapshot, Rule, take_snapshot};
 use crate::plan::{
-    Disruption, DisruptionReason, GroupReport, ObservedProcess, Process, ProcessGroup, ProcessState, Step, Verdict,
+    Disruption, DisruptionReason, GroupReport, ObservedProcess, ObstructionKind, Process, ProcessGroup, ProcessState,
+    Step, Verdict,
 };
-use crate::status::Reason;
+use crate::status::{ObjectRef, Reason};
 
 /// The pending work on a namespace's processes.
 #[derive(Debug)]
@@ -42,7 +43,10 @@ impl ProcessPlan {
             container: process.container.clone(),
             is_met: is_met(process),
         };
-        let wanted = desired.iter().map(|process| (process.node.clone(), wanted(process)));
+        let is_suspended =
+            |node: &NodeName| inherited::suspended_by(ctx.manifests, &ObjectRef::Node(node.clone())).is_some();
+        let (suspended, active): (Vec<_>, Vec<_>) = desired.iter().partition(|process| is_suspended(&process.node));
+        let wanted = active.iter().map(|process| (process.node.clone(), wanted(process)));
         let wanted: BTreeMap<_, _> = wanted.collect();
         let own = own_nodes(ctx);
         let groups = declared_groups(ctx, outcomes, &own);
@@ -53,7 +57,11 @@ impl ProcessPlan {
             evictions: BTreeMap::new(),
             undeclared: vec![],
         };
-        for process in desired {
+        work.snapshot.suspended = suspended.iter().map(|process| process.node.clone()).collect();
+        for process in suspended {
+            work.suspend(ctx, &process.node);
+        }
+        for process in active {
             work.compare(ctx, found(&process.node), process);
         }
         for (name, run) in runtimes {
@@ -94,6 +102,39 @@ impl ProcessPlan {
         {
             self.immediate.push(Step::AmendProcess(wanted.clone()));
         }
+    }
+
+    /// A suspension takes no turn where no group misses the node, or where the edge has begun it.
+    fn suspend(&mut self, ctx: &Context<'_>, name: &NodeName) {
+        let Some(found) = self.snapshot.nodes.get(name) else {
+            return;
+        };
+        let mut groups = self.snapshot.groups.values();
+        let is_missed = groups.any(|group| group.involves(name) && !self.snapshot.suspends(group));
+        let holds_volume = found
+            .obstruction
+            .as_ref()
+            .is_some_and(|it| it.kind == ObstructionKind::VolumeDeleted);
+        let stop = Step::StopProcess(name.clone());
+        if (is_missed || holds_volume) && !ctx.observed.stopping.contains(name) {
+            self.disruptive
+                .insert(name.clone(), (DisruptionReason::Suspended, stop));
+        } else {
+            self.immediate.push(stop);
+        }
+    }
+
+    /// The suspended nodes that have no process, or lose it by these steps.
+    pub(crate) fn suspended(&self, steps: &[Step]) -> BTreeSet<NodeName> {
+        let stops = |node: &NodeName| {
+            steps
+                .iter()
+                .any(|step| matches!(step, Step::StopProcess(it) if it == node))
+        };
+        let all = self.snapshot.suspended.iter();
+        all.filter(|node| !self.snapshot.nodes.contains_key(*node) || stops(node))
+            .cloned()
+            .collect()
     }
 
     /// A node that runs an undeclared group is brought back as it was, and not touched while it runs.

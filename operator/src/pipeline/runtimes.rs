@@ -169,11 +169,7 @@ impl Outcomes {
                     settings_digest: files.settings_digests.get(&g.group.id).copied().unwrap_or_default(),
                 })
                 .collect(),
-            container: own
-                .endpoint
-                .container
-                .as_ref()
-                .map(|usual| own.spec.container.clone().over(usual)),
+            container: own.endpoint.container_for(&own.spec.container),
             restart_digest: files.restart_digest,
         };
         let network = NodeNetwork {

@@ -21,7 +21,7 @@ pub mod process;
 pub mod report;
 pub mod step;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::{NodeStorage, StorePhase};
 use althing_types::{B256, GroupId};
@@ -35,7 +35,7 @@ pub use identity::{
 };
 pub use observed::{
     KeyState, Observed, ObservedIdentity, ObservedProcess, Obstruction, ObstructionKind, Placement, PodProblem,
-    PodProblemKind, ProcessState,
+    PodProblemKind, ProcessState, Run,
 };
 pub use process::{
     Container, Endpoint, Folders, LogTarget, NodeNetwork, Peer, Ports, Process, ProcessGroup, RpcSecurity,
@@ -91,6 +91,9 @@ pub struct Desired {
     pub files: Vec<File>,
     /// Every own node that can run.
     pub processes: Vec<Process>,
+    /// Those of them that are suspended and have had their turn to stop. They keep everything but their process.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub suspended: BTreeSet<NodeName>,
     /// Those of them that have a connection to a store.
     pub stores: BTreeMap<NodeName, DesiredStore>,
     /// The network around them.

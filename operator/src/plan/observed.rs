@@ -6,6 +6,7 @@ use althing_crds::v1alpha1::StoreConnection;
 use althing_governance::logs::Removals;
 use althing_types::GroupId;
 use althing_types::store::StoreStatus;
+use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use crate::governance::ChainView;
@@ -43,6 +44,12 @@ pub struct Observed {
     pub connection_faults: BTreeMap<(NodeName, StoreConnection), String>,
     /// Processes that run or ran.
     pub processes: BTreeMap<NodeName, ObservedProcess>,
+    /// How long those processes have lasted.
+    pub runs: BTreeMap<NodeName, Run>,
+    /// How long one node runs a new image before a second gets it. Zero turns trials off.
+    pub trial: SignedDuration,
+    /// Nodes that the edge has told to stop, whether or not their processes have ended yet.
+    pub stopping: BTreeSet<NodeName>,
     /// The reports of running nodes. Omits nodes that were not queried or did not answer.
     pub reports: BTreeMap<NodeName, NodeReport>,
     /// The certificates that running nodes and their peers present to each other.
@@ -169,6 +176,18 @@ pub struct ObservedProcess {
     /// The settings with which the process was started.
     pub process: Process,
     pub state: ProcessState,
+}
+
+/// The history of a node's process since it was given its image.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Run {
+    /// When it started last; none while it does not run.
+    pub since: Option<Timestamp>,
+    /// How it ended last without being asked to, if it did.
+    pub ended: Option<String>,
+    /// Whether it ends again and again.
+    pub is_looping: bool,
 }
 
 /// Whether a process is alive and well.

@@ -23,7 +23,7 @@ pub struct Process {
     pub ports: Ports,
     /// The groups it takes part in, ascending. A running node takes up new ones from its files.
     pub groups: Vec<ProcessGroup>,
-    /// The container around it; none where nodes run as plain processes.
+    /// The container around it, or the program of a plain process ([`Endpoint::container_for`]).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub container: Option<Container>,
     /// Digest of what it reads only at its start beside its groups' files: `config.ini` without its lists. Certificates,
@@ -32,6 +32,11 @@ pub struct Process {
 }
 
 impl Process {
+    /// Its image or program.
+    pub fn image(&self) -> Option<&String> {
+        self.container.as_ref()?.image.as_ref()
+    }
+
     /// Why a node that runs as `self` must be restarted to become `wanted`; none when it becomes so by itself.
     pub fn needs_restart(&self, wanted: &Self) -> Option<DisruptionReason> {
         if self.container != wanted.container {
@@ -117,6 +122,9 @@ pub struct Endpoint {
     pub log: LogTarget,
     /// The default container settings; `None` where nodes run as plain processes.
     pub container: Option<Container>,
+    /// Identifies the program where nodes run as plain processes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub program: Option<String>,
     /// The images that it may run, each in full or as a prefix before `*`; all when empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub allowed_images: Vec<String>,
@@ -136,7 +144,20 @@ impl Endpoint {
             rpc_security: RpcSecurity::Plain,
             log: LogTarget::Folder,
             container: None,
+            program: None,
             allowed_images: Vec::new(),
+        }
+    }
+
+    /// The container of a node whose manifests ask for this one. A plain process has its program as its image, so that both are upgraded
+    /// by the same rules.
+    pub fn container_for(&self, declared: &Container) -> Option<Container> {
+        match &self.container {
+            Some(usual) => Some(declared.clone().over(usual)),
+            None => self.program.clone().map(|program| Container {
+                image: Some(program),
+                ..Container::default()
+            }),
         }
     }
 }

@@ -38,7 +38,7 @@ pub enum Step {
     /// Keep this as what runs: the node has taken up new groups from its files by itself. Where the record of what runs is
     /// the process itself, nothing is to be done.
     AmendProcess(Process),
-    /// Stop a node that no manifest names any more. Its folder stays (spec/safety.md 2).
+    /// Stop a node that is suspended, or that no manifest names any more. Its folder stays (spec/safety.md 2).
     StopProcess(NodeName),
 }
 

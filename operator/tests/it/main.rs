@@ -24,5 +24,7 @@ mod sovereign;
 mod statuses;
 mod stores;
 mod support;
+mod suspension;
+mod upgrades;
 mod votes;
 mod wishes;

@@ -60,6 +60,7 @@ fn in_cluster(node: &NodeName) -> Endpoint {
             resources: Some(USUAL_RESOURCES.to_owned()),
             template: None,
         }),
+        program: None,
         allowed_images: vec![],
     }
 }
@@ -256,11 +257,7 @@ impl Apply for MemoryEdge {
             Step::AmendProcess(process) => {
                 self.observed.processes.get_mut(&process.node).unwrap().process = process.clone();
             }
-            Step::StopProcess(node) => {
-                if let Some(found) = self.observed.processes.get_mut(node) {
-                    found.state = ProcessState::Stopped;
-                }
-            }
+            Step::StopProcess(node) => drop(self.observed.processes.remove(node)),
         }
         Ok(())
     }

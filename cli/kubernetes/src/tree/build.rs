@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_cli::scene::{Answers, ChainRole, MemberHealth, MemberState, Scene, Verdict};
+use althing_cli::scene::{Answers, ChainRole, MemberHealth, MemberState, NodeHealth, Scene, Verdict};
 use althing_crds::v1alpha1::{Agency, Group, Node};
 use althing_operator::name::{GroupName, NodeName};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -149,6 +149,7 @@ impl<'a> Builder<'a> {
             state: state_of!(object),
             external: object.spec.external.is_some(),
             node_id: status.and_then(|status| status.node_id.clone()),
+            image: status.and_then(|status| status.image.clone()),
             certificate_not_after: timestamp(status.and_then(|status| status.certificate_not_after.as_ref())),
             groups,
         }
@@ -176,7 +177,12 @@ impl<'a> Builder<'a> {
     /// Lists the nodes that could not be queried, one line per cause.
     fn unknown(&self) -> Vec<String> {
         let mut causes: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-        for node in &self.scene.nodes {
+        for node in self
+            .scene
+            .nodes
+            .iter()
+            .filter(|node| node.state != NodeHealth::Suspended)
+        {
             if let Some(why) = &node.silence {
                 causes.entry(why.message()).or_default().push(node.name.as_str());
             }

@@ -54,6 +54,9 @@ pub(crate) struct NodeBranch {
     /// Whether it has `spec.external`.
     pub external: bool,
     pub node_id: Option<String>,
+    /// The image that it runs, or ran last.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub image: Option<String>,
     /// End of its certificate.
     pub certificate_not_after: Option<Timestamp>,
     pub groups: Vec<Membership>,

@@ -1,5 +1,6 @@
 //! The tree → text of at most 80 columns. Pure.
 
+use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use althing_cli::paint::{Painter, Style};
@@ -42,6 +43,7 @@ pub(crate) fn text(tree: &Tree, paint: Painter) -> String {
         }
     }
     group_lines(tree, paint, &mut lines);
+    image_lines(tree, &mut lines);
     unknown_lines(tree, paint, &mut lines);
     lines.join("\n") + "\n"
 }
@@ -228,6 +230,21 @@ fn line(name: (&str, Style), first: usize, columns: &[usize], cells: &[Cell], pa
         padding += width - word.chars().count() + GAP;
     }
     text
+}
+
+/// Each image with the nodes that run it.
+fn image_lines(tree: &Tree, lines: &mut Vec<String>) {
+    let agencies = tree.consortiums.iter().flat_map(|consortium| &consortium.agencies);
+    let mut images: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for node in agencies.flat_map(|agency| &agency.nodes) {
+        if let Some(image) = &node.image {
+            images.entry(image).or_default().push(&node.name);
+        }
+    }
+    lines.extend((!images.is_empty()).then(String::new));
+    for (image, nodes) in images {
+        lines.extend(wrap(&format!("image {image}: {}", nodes.join(", ")), WIDTH));
+    }
 }
 
 fn group_lines(tree: &Tree, paint: Painter, lines: &mut Vec<String>) {

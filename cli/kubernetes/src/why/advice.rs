@@ -60,7 +60,8 @@ pub(crate) fn known(reason: &str) -> Option<Reason> {
 }
 
 /// Every reason that an unhealthy object can have.
-const REASONS: [Reason; 46] = [
+const REASONS: [Reason; 47] = [
+    Reason::UpgradeStopped,
     Reason::Forked,
     Reason::Standstill,
     Reason::Joining,
@@ -115,7 +116,8 @@ pub(crate) const fn rule_remedy(rule: Rule) -> &'static str {
         Rule::SuccessorFirst => "remove the cause that would keep its new pod from starting",
         Rule::OneAtATime => "wait until the other node is back",
         Rule::InSyncFirst => "wait until the named node is in sync, or repair it",
-        Rule::NewImageProvenFirst => "wait until one node is healthy with the new image, or correct the image",
+        Rule::NewImageProvenFirst => "wait until one node has run the new image for its trial, or correct the image",
+        Rule::UpgradeStopped => "go back to the former image, or try the new one again",
         Rule::QuorumFirst => "bring back the sealers that are down, or set spec.local.pauseUntil on the Group",
         Rule::AnnouncedPauseOnly => "set spec.local.pauseUntil on the Group",
         Rule::LeaseFirst => "wait until the chain grants the lease (docs/operations/restarts.md)",
@@ -164,6 +166,7 @@ fn of(reason: Reason) -> Advice {
             User,
         ),
         Reason::DisruptionBlocked => ("follow the message", Operator),
+        Reason::UpgradeStopped => (rule_remedy(Rule::UpgradeStopped), User),
         Reason::NotRunning => ("check the status and events of its pod", Operator),
         Reason::NotInSync => (
             "bring back the members that are not connected, or retire this node if it is revoked; a node that is behind catches up; for a sealer that abstains, follow its message",
@@ -267,6 +270,7 @@ fn of(reason: Reason) -> Advice {
         ),
         Reason::Done
         | Reason::NotStalled
+        | Reason::Suspended
         | Reason::PartlyApplied
         | Reason::CertificatesCurrent
         | Reason::InSync

@@ -83,7 +83,9 @@ pub(crate) fn explain(
         since: state.since,
     };
     if state.is_ready() {
-        explanation.what = describe_healthy(&snapshot.manifests, subject);
+        explanation.what = state
+            .message
+            .unwrap_or_else(|| describe_healthy(&snapshot.manifests, subject));
         return explanation;
     }
     explanation.what = state.message.clone().unwrap_or_default();
@@ -99,7 +101,7 @@ pub(crate) fn explain(
 
 fn verdict(state: &ObjectState) -> Verdict {
     match state.state {
-        Phase::Ready => Verdict::Fine,
+        Phase::Ready | Phase::Suspended => Verdict::Fine,
         Phase::Stalled | Phase::Missing => Verdict::Stuck,
         _ => Verdict::Waits,
     }

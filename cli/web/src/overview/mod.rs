@@ -59,6 +59,8 @@ fn figures(cx: &Context) -> Markup {
         _ if all == 0 => (Tone::Neutral, t!(cx, "No group yet", "尚无群组")),
         _ if unknown == all => (Tone::Unknown, t!(cx, "Unknown", "状态未知")),
         (0, 1..) => (Tone::Unknown, t!(cx, "Partly unknown", "部分状态未知")),
+        _ if with(Verdict::Suspended) == all => (Tone::Neutral, t!(cx, "Suspended", "已暂停")),
+        _ if with(Verdict::Suspended) > 0 => (Tone::Neutral, t!(cx, "Partly suspended", "部分群组已暂停")),
         (0, 0) => (Tone::Good, t!(cx, "All groups run", "所有群组均在运行")),
     };
     let remark = match (scene.findings.len(), with(Verdict::AtRisk)) {

@@ -27,13 +27,39 @@ local function message_of(name, otherwise)
   return otherwise
 end
 
+-- Faults that a person should hear of, although the operator goes on trying.
+local faults = {
+  ContainerCrashes = true, Fenced = true, Forked = true, Halted = true, ImageCannotBePulled = true, Standstill = true, StoreRefused = true,
+}
+local function has_fault()
+  local reason = conditions["Reconciling"].reason
+  -- A group that is starting has had no quorum yet, and its risk is unknown.
+  return faults[reason] or (reason == "NoQuorum" and holds("QuorumAtRisk"))
+end
+
 if is_old(status.observedGeneration) then
   health.message = "the operator has not seen the newest manifest yet"
 elseif holds("Stalled") then
   health.status = "Degraded"
   health.message = message_of("Stalled", "the manifest must change")
+elseif holds("Reconciling") and has_fault() then
+  health.status = "Degraded"
+  health.message = message_of("Reconciling", "it does not work")
+elseif holds("CrashLoop") then
+  health.status = "Degraded"
+  health.message = message_of("CrashLoop", "its container keeps ending")
+elseif holds("RestartPending") and status.blockedBy == "UpgradeStopped" then
+  health.status = "Degraded"
+  health.message = message_of("RestartPending", "the upgrade has stopped")
 elseif holds("Reconciling") then
   health.message = message_of("Reconciling", "the operator is at work")
+elseif holds("Suspended") then
+  health.status = "Suspended"
+  health.message = message_of("Suspended", "suspended")
+elseif conditions["Suspended"] ~= nil then
+  health.message = message_of("RestartPending", message_of("Suspended", "it is being suspended"))
+elseif holds("RestartPending") and status.blockedBy == "NewImageProvenFirst" then
+  health.message = message_of("RestartPending", "a new image is on trial")
 elseif holds("Ready") then
   health.status = "Healthy"
   health.message = message_of("Ready", "ready")

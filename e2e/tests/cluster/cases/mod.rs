@@ -39,6 +39,7 @@ mod sovereign;
 mod stores;
 mod tenants;
 mod turns;
+mod upgrades;
 mod votes;
 mod waiting;
 mod web;
@@ -122,6 +123,9 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(rollout::the_leader_is_restarted_last),
         case!(rollout::a_group_without_a_fault_to_spare_waits_for_its_pause),
         case!(rollout::a_broken_image_stops_after_one_pod),
+        case!(upgrades::upgrade_stops_at_a_restart_and_passes_a_mirror_policy),
+        case!(upgrades::suspended_node_and_consortium_keep_their_ledgers),
+        case!(upgrades::budget_opens_for_a_machine_that_karpenter_finds_drifted),
         case!(rollout::another_operator_restarts_no_pod),
         case!(rollout::a_drain_opens_one_budget_at_a_time),
         case!(protocols::raft_survives_a_vote_a_rollout_and_a_killed_leader),

@@ -193,7 +193,13 @@ impl Writer {
     }
 
     /// Server-side apply, forced.
-    pub async fn apply(&self, namespace: &str, target: &Target, name: &str, body: &Value) -> Result<(), WriteError> {
+    async fn apply(
+        &self,
+        namespace: &str,
+        target: &Target,
+        name: &str,
+        body: &Value,
+    ) -> Result<Unparsed<DynamicObject>, WriteError> {
         let what = describe("apply", target, body);
         let parameters = PatchParams::apply(MANAGER).force();
         let api = self.api(namespace, target);
@@ -205,17 +211,24 @@ impl Writer {
                 api.patch(name, &parameters, &Patch::Apply(body)),
             )
             .await?;
-        self.put_written(
-            namespace,
-            target,
-            &applied.map_err(|error| WriteError::of(&what, &error))?,
-        );
-        Ok(())
+        let applied = applied.map_err(|error| WriteError::of(&what, &error))?;
+        self.put_written(namespace, target, &applied);
+        Ok(applied)
     }
 
     /// Applies a child. `known` is the object that has its name, as far as the watches show one: before the first write the API
     /// server is asked, because an object that is not the operator's is never written over.
     pub async fn child(&self, namespace: &str, child: &Child, known: Option<&LiveChild>) -> Result<(), WriteError> {
+        self.child_as_stored(namespace, child, known).await.map(drop)
+    }
+
+    /// The same; returns the object as admission has left it.
+    pub async fn child_as_stored(
+        &self,
+        namespace: &str,
+        child: &Child,
+        known: Option<&LiveChild>,
+    ) -> Result<Value, WriteError> {
         let target = Target::of(Kind::from(child.kind));
         let fetched = match known {
             Some(_) => None,
@@ -226,7 +239,7 @@ impl Writer {
             .or(fetched.as_ref())
             .map_or(Ownership::Owned, |live| ownership(child, live))
         {
-            Ownership::Owned => self.apply(namespace, &target, &child.name, &child.body).await,
+            Ownership::Owned => Ok(stored(&self.apply(namespace, &target, &child.name, &child.body).await?)),
             Ownership::Foreign(by) => Err(WriteError::NameTaken {
                 what: what(),
                 by,
@@ -249,6 +262,17 @@ impl Writer {
 
     /// A JSON merge patch; `patch.metadata` names the uid or resourceVersion it holds for.
     pub async fn merge(&self, namespace: &str, target: &Target, name: &str, patch: &Value) -> Result<(), WriteError> {
+        self.merge_as_stored(namespace, target, name, patch).await.map(drop)
+    }
+
+    /// The same; returns the object as admission has left it.
+    pub async fn merge_as_stored(
+        &self,
+        namespace: &str,
+        target: &Target,
+        name: &str,
+        patch: &Value,
+    ) -> Result<Value, WriteError> {
         let what = format!("patch {} {name}", target.resource.kind);
         let parameters = PatchParams {
             field_manager: Some(MANAGER.to_owned()),
@@ -263,12 +287,9 @@ impl Writer {
                 api.patch(name, &parameters, &Patch::Merge(patch)),
             )
             .await?;
-        self.put_written(
-            namespace,
-            target,
-            &merged.map_err(|error| WriteError::of(&what, &error))?,
-        );
-        Ok(())
+        let merged = merged.map_err(|error| WriteError::of(&what, &error))?;
+        self.put_written(namespace, target, &merged);
+        Ok(stored(&merged))
     }
 
     /// Server-side apply of the status.
@@ -417,6 +438,11 @@ impl Writer {
     pub async fn secret(&self, namespace: &str, name: &str) -> Result<Option<Secret>, WriteError> {
         self.read(namespace, &(), name).await
     }
+}
+
+/// Null if the response cannot be parsed.
+fn stored(response: &Unparsed<DynamicObject>) -> Value {
+    response.parse().map(|object| json!(object)).unwrap_or_default()
 }
 
 fn is_object_name(name: &str) -> bool {

@@ -8,7 +8,7 @@ use althing_crds::Kind as ManifestKind;
 use althing_operator::manifest::Manifest;
 use althing_operator::name::NodeName;
 use althing_operator::status::ObjectRef;
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod, Toleration};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
@@ -222,6 +222,8 @@ pub struct ObservedStatefulSet {
     pub revision: Option<String>,
     /// When a person restarted it last, as `kubectl rollout restart` notes it on the template.
     pub restarted_at: Option<String>,
+    /// Whether it is to have no pod.
+    pub is_scaled_down: bool,
     /// Its finalizers, while it is being deleted.
     pub deletion_waits_for: Option<Vec<String>>,
 }
@@ -235,6 +237,7 @@ impl ObservedStatefulSet {
             is_observed: observed.is_some() && observed >= set.metadata.generation,
             revision: set.status.as_ref().and_then(|status| status.update_revision.clone()),
             restarted_at: set.spec.template.metadata.as_ref().and_then(restarted_at),
+            is_scaled_down: set.spec.replicas == Some(0),
             deletion_waits_for: deleted.map(|_| set.metadata.finalizers.clone().unwrap_or_default()),
         }
     }
@@ -272,6 +275,10 @@ pub struct ObservedPod {
     pub has_disposable_disk: bool,
     /// Whether its container runs, as far as the kubelet has reported.
     pub is_running: bool,
+    /// When its container started, if it runs.
+    pub running_since: Option<Timestamp>,
+    /// Whether its container was restarted several times, and its last complete run was short.
+    pub ends_early: bool,
     /// Whether it is ready.
     pub is_ready: bool,
     /// Why its container waits or ended: reason and message.
@@ -287,6 +294,9 @@ pub struct ObservedPod {
     /// Why it has no machine.
     pub unschedulable: Option<String>,
 }
+
+/// After so long a run, a kubelet no longer delays the next start of a container.
+pub(crate) const STEADY_RUN: SignedDuration = SignedDuration::from_mins(10);
 
 /// The reported length of a container's last log line.
 const LOG_LINE_CHARS_MAX: usize = 300;
@@ -340,6 +350,8 @@ impl ObservedPod {
                 .map(|due| due.0),
             has_disposable_disk: volumes.any(|volume| volume.name == DATA_VOLUME && volume.empty_dir.is_some()),
             is_running: state.is_some_and(|state| state.running.is_some()),
+            running_since: state.and_then(|state| Some(state.running.as_ref()?.started_at.as_ref()?.0)),
+            ends_early: container.is_some_and(ends_early),
             is_ready: condition("Ready").is_some_and(|ready| ready.status == "True"),
             waiting: state.and_then(waiting),
             revision: labels.and_then(|labels| labels.get(REVISION)).cloned(),
@@ -369,6 +381,15 @@ fn selecting_labels(metadata: &ObjectMeta) -> BTreeMap<String, String> {
     let mut labels = metadata.labels.clone().unwrap_or_default();
     labels.retain(|key, _| key == names::label::NAME || key == names::label::NODE);
     labels
+}
+
+fn ends_early(container: &ContainerStatus) -> bool {
+    let last = container
+        .last_state
+        .as_ref()
+        .and_then(|state| state.terminated.as_ref());
+    let length = last.and_then(|it| Some(it.finished_at.as_ref()?.0.duration_since(it.started_at.as_ref()?.0)));
+    container.restart_count >= 2 && length.is_some_and(|length| length < STEADY_RUN)
 }
 
 /// The last end of a container, in words that stay the same while it ends in the same way again and again.

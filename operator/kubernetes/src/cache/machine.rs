@@ -20,6 +20,8 @@ const DRAIN_TAINTS: [&str; 4] = [
 pub struct ObservedMachine {
     /// Whether it is cordoned or about to be drained.
     pub is_drained: bool,
+    /// Whether Karpenter wants to replace it. Its NodeClaim says so, not the machine.
+    pub is_drifted: bool,
     /// Its taints that keep pods away which do not tolerate them.
     pub taints: Vec<Taint>,
     /// The resources that it has for all its pods.
@@ -38,6 +40,7 @@ impl ObservedMachine {
             .collect();
         Self {
             is_drained: is_cordoned || taints.iter().any(|taint| DRAIN_TAINTS.contains(&taint.key.as_str())),
+            is_drifted: false,
             taints,
             allocatable: machine
                 .status

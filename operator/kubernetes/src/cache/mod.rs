@@ -5,6 +5,7 @@
 
 mod budget;
 mod item;
+mod karpenter;
 mod list_throttle;
 mod list_watch;
 mod machine;
@@ -17,6 +18,7 @@ mod warning;
 mod watch;
 
 pub use budget::MemoryBudget;
+pub(crate) use item::STEADY_RUN;
 pub use item::{
     Entry, Item, Kind, LogicalTime, NamespaceObjects, ObservedPod, ObservedStatefulSet, SecretMetadata, child_entry,
 };

@@ -253,15 +253,32 @@ impl ObjectCache {
     }
 
     /// Returns whether the machine has changed.
-    pub fn set_machine(&self, machine: &str, facts: ObservedMachine) -> bool {
+    pub fn set_machine(&self, machine: &str, mut facts: ObservedMachine) -> bool {
         let mut machines = self.machines.lock().unwrap_or_else(PoisonError::into_inner);
         let machines = Arc::make_mut(&mut machines);
+        facts.is_drifted = machines.get(machine).is_some_and(|known| known.is_drifted);
         let before = if facts == ObservedMachine::default() {
             machines.remove(machine)
         } else {
             machines.insert(machine.to_owned(), facts.clone())
         };
         before.unwrap_or_default() != facts
+    }
+
+    /// Marks exactly these machines as drifted. Returns those that have changed.
+    pub(super) fn set_drifted(&self, drifted: &std::collections::BTreeSet<String>) -> Vec<String> {
+        let mut machines = self.machines.lock().unwrap_or_else(PoisonError::into_inner);
+        let machines = Arc::make_mut(&mut machines);
+        let mut changed = vec![];
+        for (name, facts) in machines
+            .iter_mut()
+            .filter(|(name, it)| it.is_drifted != drifted.contains(*name))
+        {
+            facts.is_drifted = !facts.is_drifted;
+            changed.push(name.clone());
+        }
+        machines.retain(|_, facts| *facts != ObservedMachine::default());
+        changed
     }
 
     /// The machines; none where they are not watched.

@@ -100,6 +100,8 @@ pub fn start(
     }
     if options.machines {
         builder.machines();
+        let claims = super::karpenter::follow(client.clone(), Arc::clone(cache), Arc::clone(queue));
+        builder.watches.tasks.spawn(claims);
     }
     builder.watches
 }

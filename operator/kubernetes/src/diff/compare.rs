@@ -10,9 +10,17 @@ use crate::names::annotation::INHERITED;
 
 /// The paths of the fields that differ, sorted; empty when nothing need be written.
 pub(super) fn differences(child: &Child, live: &Value) -> Vec<String> {
+    let mut found = compare(child, live).differs;
+    found.sort();
+    found.dedup();
+    found
+}
+
+pub(super) fn compare<'a>(child: &Child, live: &'a Value) -> Comparison<'a> {
     let mut found = Comparison {
         kind: child.kind,
         differs: vec![],
+        values: vec![],
     };
     found.compare("", &child.body, Some(live));
     if is_wrongly_owned(child, live) {
@@ -22,9 +30,7 @@ pub(super) fn differences(child: &Child, live: &Value) -> Vec<String> {
     found
         .differs
         .extend(stale.map(|(map, key)| format!("metadata.{map}.{key}")));
-    found.differs.sort();
-    found.differs.dedup();
-    found.differs
+    found
 }
 
 /// A JSON merge patch that removes the unwanted fields that server-side apply would leave; `None` if there are none.
@@ -91,13 +97,21 @@ fn is_to(reference: &Value, uid: &str) -> bool {
     reference.get("uid").and_then(Value::as_str) == Some(uid)
 }
 
-struct Comparison {
+pub(super) struct Comparison<'a> {
     kind: ChildKind,
-    differs: Vec<String>,
+    /// The paths that differ.
+    pub(super) differs: Vec<String>,
+    /// The live values at those of them that have any.
+    pub(super) values: Vec<&'a Value>,
 }
 
-impl Comparison {
-    fn compare(&mut self, path: &str, desired: &Value, live: Option<&Value>) {
+impl<'a> Comparison<'a> {
+    fn note(&mut self, path: String, values: impl IntoIterator<Item = &'a Value>) {
+        self.differs.push(path);
+        self.values.extend(values);
+    }
+
+    fn compare(&mut self, path: &str, desired: &Value, live: Option<&'a Value>) {
         if shape::is_identity(path) {
             return;
         }
@@ -112,24 +126,24 @@ impl Comparison {
             (wanted, Some(found)) => wanted == found,
         };
         if !is_right {
-            self.differs.push(path.to_owned());
+            self.note(path.to_owned(), live);
         }
     }
 
-    fn maps(&mut self, path: &str, wanted: &Map<String, Value>, found: &Map<String, Value>) {
+    fn maps(&mut self, path: &str, wanted: &Map<String, Value>, found: &'a Map<String, Value>) {
         for (key, value) in wanted {
             self.compare(&below(path, key), value, found.get(key));
         }
         for key in extra_keys(self.kind, path, wanted, found) {
-            self.differs.push(below(path, key));
+            self.note(below(path, key), found.get(key));
         }
     }
 
-    fn lists(&mut self, path: &str, wanted: &[Value], found: &[Value]) {
+    fn lists(&mut self, path: &str, wanted: &[Value], found: &'a [Value]) {
         let element = format!("{path}[]");
         let Some(keys) = shape::list_keys(self.kind, path) else {
             if wanted.len() != found.len() {
-                self.differs.push(path.to_owned());
+                self.note(path.to_owned(), found);
                 return;
             }
             for (wanted, found) in wanted.iter().zip(found) {
@@ -140,11 +154,11 @@ impl Comparison {
         for value in wanted {
             match matching(keys, value, found) {
                 Some(found) => self.compare(&element, value, Some(found)),
-                None => self.differs.push(element.clone()),
+                None => self.note(element.clone(), found),
             }
         }
         if has_extra_elements(self.kind, path, keys, wanted, found) {
-            self.differs.push(element);
+            self.note(element, found);
         }
     }
 }

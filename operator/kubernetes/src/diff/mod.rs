@@ -10,9 +10,11 @@
 //!
 //! Invariants:
 //! - Unchanged objects are not written, so a converged cluster receives no writes.
+//! - Changes by admission are left as they are, once a write has proved them to be that (`admitted`).
 //! - Objects of other owners are never overwritten.
 //! - No Secret, genesis, StatefulSet or bound claim is ever deleted here: keys and data outlive manifests, and only the plan stops a node.
 
+mod admitted;
 mod compare;
 mod immutable;
 mod incomplete;
@@ -29,6 +31,7 @@ use althing_operator::status::ObjectRef;
 use serde::Serialize;
 use serde_json::Value;
 
+pub use admitted::{Admitted, Deviation, Effect};
 pub use compare::metadata_patch;
 pub use live::{LiveChild, LiveChildren};
 

@@ -122,7 +122,7 @@ fn due_nodes<'a>(snapshot: &'a NamespaceSnapshot, refused: &BTreeMap<NodeName, S
         |node: &NodeName| Some(snapshot.state.observed.processes.get(node)?.state == ProcessState::Stopped);
     let running = snapshot.plan.disruptions.iter().filter(|it| {
         (it.verdict == Verdict::Allowed || !refused.is_empty())
-            && it.reason != DisruptionReason::Removed
+            && !matches!(it.reason, DisruptionReason::Removed | DisruptionReason::Suspended)
             && is_stopped(&it.node)
                 .is_some_and(|is_stopped| !is_stopped || it.reason == DisruptionReason::MachineDrained)
     });

@@ -9,7 +9,7 @@ use super::admission::DryRuns;
 use super::backoff::Backoff;
 use crate::apply::Writer;
 use crate::cache::ObjectCache;
-use crate::diff::IncompleteNode;
+use crate::diff::{Admitted, IncompleteNode};
 use crate::events::Events;
 use crate::leader::Leadership;
 use crate::metrics::Metrics;
@@ -57,6 +57,8 @@ pub struct RetryState {
     pub incomplete: BTreeMap<NodeName, IncompleteNode>,
     /// Pods that were tried against admission.
     pub dry_runs: DryRuns,
+    /// Children that admission changes.
+    pub admitted: Admitted,
 }
 
 impl RetryStates {
@@ -68,7 +70,11 @@ impl RetryStates {
 
     /// Keeps it until the next reconciliation.
     pub fn put(&self, namespace: &str, state: RetryState) {
-        if !(state.backoff.is_empty() && state.incomplete.is_empty() && state.dry_runs.is_empty()) {
+        if !(state.backoff.is_empty()
+            && state.incomplete.is_empty()
+            && state.dry_runs.is_empty()
+            && state.admitted.is_empty())
+        {
             let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
             all.insert(namespace.to_owned(), state);
         }

@@ -185,6 +185,7 @@ mod tests {
             incomplete: Default::default(),
             dry_runs: DryRuns::passed(&snapshot, &node("node-0")),
             written: Default::default(),
+            admitted: Default::default(),
         };
         replace(&mut reconciliation, &snapshot).await;
         let is_refused = !reconciliation.dry_runs.refusals().is_empty();

@@ -55,6 +55,7 @@ pub async fn reconcile(context: &Context, namespace: &str) -> Option<Duration> {
         backoff,
         incomplete,
         dry_runs,
+        admitted,
     } = context.retry_states.take(namespace);
     let mut reconciliation = Reconciliation {
         context,
@@ -63,6 +64,7 @@ pub async fn reconcile(context: &Context, namespace: &str) -> Option<Duration> {
         failures: Failures::default(),
         incomplete,
         dry_runs,
+        admitted,
         written: WrittenChildren::default(),
     };
     let next = match reconciliation.run().await {
@@ -80,6 +82,7 @@ pub async fn reconcile(context: &Context, namespace: &str) -> Option<Duration> {
         backoff,
         incomplete,
         dry_runs,
+        admitted,
         ..
     } = reconciliation;
     context.retry_states.put(
@@ -88,6 +91,7 @@ pub async fn reconcile(context: &Context, namespace: &str) -> Option<Duration> {
             backoff,
             incomplete,
             dry_runs,
+            admitted,
         },
     );
     next
@@ -99,7 +103,7 @@ impl Reconciliation<'_> {
         let mut was_refused = false;
         for _ in 0..ROUNDS_MAX {
             let Some(snapshot) = self.take_snapshot().await? else {
-                (self.backoff, self.incomplete, self.dry_runs) = Default::default();
+                (self.backoff, self.incomplete, self.dry_runs, self.admitted) = Default::default();
                 return Ok(None);
             };
             // Before the writes, which open a budget for a drain.
@@ -194,7 +198,8 @@ impl Reconciliation<'_> {
         if !plan.disruptions.is_empty() || poll_rate != PollRate::Idle || !self.dry_runs.is_empty() {
             next = next.min(REQUEUE_BLOCKED);
         }
-        let is_waiting = |status: &ObjectStatus| status.is(ConditionType::Reconciling);
+        let is_waiting =
+            |status: &ObjectStatus| status.is(ConditionType::Reconciling) || status.is(ConditionType::CrashLoop);
         if plan.statuses.iter().any(is_waiting) {
             next = next.min(REQUEUE_WAITING);
         }

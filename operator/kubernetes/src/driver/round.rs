@@ -45,6 +45,10 @@ fn opens_budget(child: &Child) -> bool {
     child.kind == ChildKind::PodDisruptionBudget && is_open(&child.body)
 }
 
+fn ends_pod(apply: &Apply) -> bool {
+    apply.child.body["spec"]["replicas"] == 0 && apply.differs.iter().any(|field| field == "spec.replicas")
+}
+
 /// Whether a child is written now.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Turn {
@@ -83,8 +87,8 @@ impl<'a> Round<'a> {
     pub(super) fn turn(&mut self, apply: &Apply) -> Turn {
         let child = &apply.child;
         let object = &child.owner.object;
-        // After a write, which may have waited for the rate limit, the snapshot is too old to allow an eviction.
-        if self.write_count > 0 && opens_budget(child) {
+        // After a write, which may have waited for the rate limit, the snapshot is too old to allow an eviction or a suspension.
+        if self.write_count > 0 && (opens_budget(child) || ends_pod(apply)) {
             return Turn::Wait;
         }
         // A pod is not made from half of what it needs.
@@ -112,6 +116,10 @@ impl<'a> Round<'a> {
     pub(super) fn record_write(&mut self, child: &Child) {
         self.write_count += 1;
         self.written.note(child);
+    }
+
+    pub(super) fn allow_repeat(&mut self, child: &Child) {
+        self.written.allow_repeat(child);
     }
 
     pub(super) fn record_failure(&mut self, child: &Child, error: &WriteError) {

@@ -21,7 +21,7 @@ use super::stores;
 use super::written::WrittenChildren;
 use crate::apply::WriteError;
 use crate::cache::NamespaceObjects;
-use crate::diff::IncompleteNode;
+use crate::diff::{Admitted, IncompleteNode};
 use crate::lower::LiveFacts;
 use crate::observe::{ObservationInput, collect_manifests, live_children, observe, proven_images};
 use crate::placement::placement;
@@ -40,6 +40,7 @@ pub(super) struct Reconciliation<'a> {
     /// Nodes of which something could not be written, and why: they are not restarted.
     pub(super) incomplete: BTreeMap<NodeName, IncompleteNode>,
     pub(super) dry_runs: DryRuns,
+    pub(super) admitted: Admitted,
     pub(super) written: WrittenChildren,
 }
 
@@ -125,6 +126,7 @@ impl Reconciliation<'_> {
             refused: &self.dry_runs.refusals(),
             now,
         });
+        observed.trial = context.settings.trial;
         observed.genesis_room = Some(context.cache.budget.genesis_room(objects));
         observed.connection_faults = stores::connection_faults(&context.writer, objects, manifests).await?;
         let live = live_children(objects, &contents);

@@ -17,7 +17,7 @@ use super::state::Reconciliation;
 use crate::apply::{CONCURRENCY, StepExecutor, Target, WriteError, object_of};
 use crate::cache::Kind;
 use crate::child::Child;
-use crate::diff::{self, Apply, LiveChildren, Writes};
+use crate::diff::{self, Apply, Deviation, Effect, LiveChildren, Writes};
 use crate::lower::{LoweringContext, lower};
 use crate::metrics::Failure;
 
@@ -48,7 +48,8 @@ impl Reconciliation<'_> {
             .withdraw_refusal(self.namespace.as_str(), &snapshot.objects)
             .await;
         children.retain(|child| !snapshot.cached.terminating.contains(&child.owner.object));
-        let writes = diff::writes(&children, live);
+        let mut writes = diff::writes(&children, live);
+        self.admitted.excuse(&mut writes, &children, live);
         let has_written = self.write_children(snapshot, writes).await > 0
             || keys::patch_metadata(self, snapshot, &lowering).await > 0;
         Ok((!has_written).then_some(children))
@@ -145,10 +146,18 @@ impl Reconciliation<'_> {
             while let Some((apply, result)) = results.next().await {
                 let (kind, object) = (apply.child.kind, &apply.child.owner.object);
                 match result {
-                    Ok(()) => {
+                    Ok(effect) => {
                         context.metrics.count_write();
                         debug!(%namespace, "applied {kind} {}: {}", apply.child.name, describe_difference(apply));
                         round.record_write(&apply.child);
+                        match effect {
+                            Effect::AsWritten => {}
+                            Effect::Unclear => round.allow_repeat(&apply.child),
+                            Effect::Admitted(deviation) => {
+                                info!(%namespace, "admission changes {kind} {}, and that is left as it is", apply.child.name);
+                                self.admitted.insert(&apply.child, deviation);
+                            }
+                        }
                     }
                     Err(error) => {
                         warn!(%namespace, %object, "{error}");
@@ -186,14 +195,26 @@ impl Reconciliation<'_> {
     }
 }
 
-async fn apply_one(context: &Context, namespace: &str, apply: &Apply, live: &LiveChildren) -> Result<(), WriteError> {
+async fn apply_one(
+    context: &Context,
+    namespace: &str,
+    apply: &Apply,
+    live: &LiveChildren,
+) -> Result<Effect, WriteError> {
     let child = &apply.child;
+    let mut results = vec![];
     if let Some(removal) = &apply.removal {
         let target = Target::of(Kind::from(child.kind));
-        context.writer.merge(namespace, &target, &child.name, removal).await?;
+        let stored = context
+            .writer
+            .merge_as_stored(namespace, &target, &child.name, removal)
+            .await?;
+        results.push(Deviation::of(child, &stored));
     }
     let known = live.get(&(child.kind, child.name.clone()));
-    context.writer.child(namespace, child, known).await
+    let stored = context.writer.child_as_stored(namespace, child, known).await?;
+    results.push(Deviation::of(child, &stored));
+    Ok(Effect::of(child, known, &results))
 }
 
 fn describe_difference(apply: &Apply) -> String {

@@ -1,25 +1,36 @@
 //! The children that one reconciliation has written, so that a child which somebody changes back is not written in a loop.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::B256;
 
 use crate::child::{Child, ChildKind};
 use crate::json;
 
-/// The digest of the last body that was written of each child.
 #[derive(Debug, Default)]
-pub(super) struct WrittenChildren(BTreeMap<(ChildKind, String), B256>);
+pub(super) struct WrittenChildren {
+    /// The digest of the last body that was written of each child.
+    bodies: BTreeMap<(ChildKind, String), B256>,
+    /// The digests of the bodies that were given a second write.
+    repeated: BTreeSet<B256>,
+}
 
 impl WrittenChildren {
     pub(super) fn note(&mut self, child: &Child) {
-        self.0
+        self.bodies
             .insert((child.kind, child.name.clone()), json::digest(&child.body));
+    }
+
+    /// Lets the body be written once more, which shows whether admission changes it.
+    pub(super) fn allow_repeat(&mut self, child: &Child) {
+        if self.repeated.insert(json::digest(&child.body)) {
+            self.take(child);
+        }
     }
 
     /// Forgets the child; whether this very body was written. Another body follows from a newer plan, not from somebody's edit.
     pub(super) fn take(&mut self, child: &Child) -> bool {
-        self.0.remove(&(child.kind, child.name.clone())) == Some(json::digest(&child.body))
+        self.bodies.remove(&(child.kind, child.name.clone())) == Some(json::digest(&child.body))
     }
 }
 

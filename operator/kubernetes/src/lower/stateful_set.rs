@@ -1,4 +1,4 @@
-//! StatefulSet of a node: one pod, replaced only when the plan deletes it.
+//! StatefulSet of a node: one pod, replaced only when the plan deletes it; none while the node is suspended.
 
 use std::collections::BTreeMap;
 
@@ -42,7 +42,7 @@ pub(super) fn stateful_set(node: &NodeContext<'_>) -> Child {
     };
     let set = StatefulSetSpec {
         service_name: Some(names::p2p_service(name)),
-        replicas: Some(1),
+        replicas: Some(i32::from(!node.lowering.desired.suspended.contains(name))),
         pod_management_policy: Some("Parallel".to_owned()),
         update_strategy: Some(StatefulSetUpdateStrategy {
             type_: Some("OnDelete".to_owned()),

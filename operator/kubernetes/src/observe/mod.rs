@@ -1,5 +1,6 @@
 //! Converts observations into the planner's input. Pure: the caller has already read the watches, Secrets and nodes.
 
+mod drift;
 mod files;
 mod input;
 mod live;
@@ -49,6 +50,10 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         // The driver reads these Secrets.
         connection_faults: BTreeMap::new(),
         processes: pods.processes(),
+        runs: pods.runs(),
+        // The driver knows the settings.
+        trial: jiff::SignedDuration::ZERO,
+        stopping: pods.stopping(),
         reports: input.poll.reports.clone(),
         tls: shown(input),
         protocol_versions: input

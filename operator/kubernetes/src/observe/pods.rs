@@ -7,7 +7,7 @@ use althing_operator::name::{AgencyName, GroupName, NodeName};
 use althing_operator::plan::report::{GroupReport, NodeReport};
 use althing_operator::plan::{
     DisruptionReason, Identity, ObservedProcess, Obstruction, ObstructionKind, PodProblem, PodProblemKind, Ports,
-    ProcessGroup, ProcessState,
+    ProcessGroup, ProcessState, Run,
 };
 use althing_types::store::{StoreState, StoreStatus};
 use althing_types::{B256, GroupId};
@@ -15,8 +15,9 @@ use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
 use serde_json::Value;
 
+use super::drift;
 use super::input::{ObservationInput, child};
-use crate::cache::{Item, Kind, ObservedPod, ObservedStatefulSet, WarningEvent, WarningKind};
+use crate::cache::{Item, Kind, ObservedPod, ObservedStatefulSet, STEADY_RUN, WarningEvent, WarningKind};
 use crate::child::ChildKind;
 use crate::diff::IncompleteNode;
 use crate::lower::PodProcess;
@@ -112,7 +113,25 @@ impl PodObserver<'_> {
         groups
     }
 
-    /// Nodes on machines that are to be drained, and nodes whose manifests ask for it.
+    /// A pod that is being deleted is left out: its container ends on request.
+    pub(super) fn runs(&self) -> BTreeMap<NodeName, Run> {
+        self.each(|node| {
+            let pod = self.pod(node).filter(|pod| !pod.is_terminating)?;
+            let is_young = |since| self.input.now.duration_since(since) < STEADY_RUN;
+            Some(Run {
+                since: pod.running_since,
+                ended: pod.last_termination.clone(),
+                is_looping: pod.ends_early && pod.running_since.is_none_or(is_young),
+            })
+        })
+    }
+
+    pub(super) fn stopping(&self) -> BTreeSet<NodeName> {
+        let is_stopping = |node: &&NodeName| self.stateful_set(node).is_some_and(|set| set.is_scaled_down);
+        self.input.manifests.nodes.keys().filter(is_stopping).cloned().collect()
+    }
+
+    /// Nodes on machines that are to be drained, and nodes whose manifests ask for it. Without any, one that Karpenter may want to move.
     pub(super) fn evictions(&self) -> BTreeMap<NodeName, DisruptionReason> {
         let is_requested = |node: &NodeName| {
             let manifest = self.input.manifests.nodes.get(node);
@@ -122,9 +141,14 @@ impl PodObserver<'_> {
             let machine = machine.and_then(|machine| self.input.machines.get(machine));
             by_manifest || machine.is_some_and(|machine| machine.is_drained)
         };
-        let nodes = self.input.manifests.nodes.keys().filter(|node| is_requested(node));
+        let nodes = self.input.manifests.nodes.keys();
+        let mut nodes: Vec<_> = nodes.filter(|node| is_requested(node)).cloned().collect();
+        if nodes.is_empty() {
+            nodes.extend(drift::offered(&self.machines(), self.input.machines, self.input.now));
+        }
         nodes
-            .map(|node| (node.clone(), DisruptionReason::MachineDrained))
+            .into_iter()
+            .map(|node| (node, DisruptionReason::MachineDrained))
             .collect()
     }
 

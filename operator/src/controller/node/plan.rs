@@ -10,7 +10,7 @@ use super::{NodeForm, OwnNodeSpec, ValidatedNode, store};
 use crate::controller::agency::{AgencyFacts, Orders};
 use crate::controller::certificate::{self, Certificate, DesiredCertificate, Issuer};
 use crate::controller::key::{self, KeyEvidence};
-use crate::controller::{Context, Hold, Outcome, edition};
+use crate::controller::{Context, Hold, Outcome, edition, inherited};
 use crate::name::{AgencyName, NodeName};
 use crate::pki::{Profile, Role};
 use crate::plan::{Endpoint, Identity};
@@ -162,7 +162,12 @@ pub fn plan(
         by_authority.as_ref().unwrap_or(&by_agency),
     );
     // After the orders, so that a node that runs an image which is no longer allowed still gets its renewals.
-    check_image(spec, &endpoint)?;
+    let mut spec = spec.clone();
+    spec.container.image = inherited::image(ctx.manifests, &node.name).cloned();
+    let usual = endpoint.container.as_ref().and_then(|usual| usual.image.as_ref());
+    if let Some(image) = spec.container.image.as_ref().or(usual) {
+        inherited::check_allowed(image, &endpoint.allowed_images)?;
+    }
     let (certificate, listener) = (certificate?, listener.transpose()?);
     Ok(facts(Some(OwnNode {
         certificate,
@@ -170,31 +175,9 @@ pub fn plan(
         listener,
         channel: channel?,
         endpoint,
-        spec: spec.clone(),
         store: store::plan(ctx, &node.name, &spec.storage)?,
+        spec,
     })))
-}
-
-/// An image reads the node's key, which the writer of a Node may have no right to.
-fn check_image(spec: &OwnNodeSpec, endpoint: &Endpoint) -> Outcome<()> {
-    let usual = endpoint.container.as_ref().and_then(|usual| usual.image.as_ref());
-    let Some(image) = spec.container.image.as_ref().or(usual) else {
-        return Ok(());
-    };
-    let allowed = &endpoint.allowed_images;
-    let matches = |pattern: &String| {
-        pattern
-            .strip_suffix('*')
-            .map_or(pattern == image, |prefix| image.starts_with(prefix))
-    };
-    if allowed.is_empty() || allowed.iter().any(matches) {
-        return Ok(());
-    }
-    let accepted = format!(
-        "{}. The operator's administrator adds others (chart value nodeImage.allowed, ALTHING_ALLOWED_IMAGES)",
-        allowed.join(", ")
-    );
-    Err(Hold::field("spec.image", format!("{image:?}"), &accepted))
 }
 
 /// A certificate with the names that the node is reached by.

@@ -24,6 +24,7 @@ mod observe;
 mod place;
 mod ports;
 mod process;
+mod program;
 mod record;
 mod supervise;
 #[cfg(test)]
@@ -46,6 +47,7 @@ use super::{Apply, Observe, Place, WriteStatus};
 use crate::governance::ChainView;
 use crate::manifest::Manifests;
 use crate::name::{GroupName, Namespace, NodeName};
+use crate::plan::disruption::TRIAL_SECONDS;
 use crate::plan::report::NodeReport;
 use crate::plan::{NamespacePlan, Observed, Placement, Ports, Step};
 use crate::status::{ObjectRef, ObjectStatus};
@@ -73,6 +75,8 @@ pub struct LocalSettings {
     pub node_binary: PathBuf,
     /// Moves the first ports up, for a second consortium on one machine. Only of effect before the first node is placed.
     pub port_offset: u16,
+    /// How long one node runs a new program before a second gets it.
+    pub trial: SignedDuration,
     /// How long a start is watched for an early end.
     pub start_timeout: Duration,
     /// How long a node may take to end before it is killed.
@@ -88,6 +92,7 @@ impl LocalSettings {
             state: state.into(),
             node_binary: node_binary.into(),
             port_offset: 0,
+            trial: SignedDuration::from_secs(TRIAL_SECONDS.into()),
             start_timeout: Duration::from_secs(10),
             stop_timeout: Duration::from_secs(30),
             reap_timeout: Duration::from_secs(30),
@@ -118,6 +123,9 @@ pub struct LocalReports {
 pub struct LocalEdge {
     supervisor: Supervisor,
     first: Ports,
+    trial: SignedDuration,
+    /// Read once, when the first node is placed.
+    program: Option<String>,
     children: Children,
     reap_timeout: Duration,
     reports: BTreeMap<Namespace, LocalReports>,
@@ -145,6 +153,8 @@ impl LocalEdge {
         Ok(Self {
             supervisor,
             first,
+            trial: settings.trial,
+            program: None,
             children: Children::new(),
             reap_timeout: settings.reap_timeout,
             reports: BTreeMap::new(),
@@ -156,6 +166,11 @@ impl LocalEdge {
     /// Where everything is.
     pub const fn layout(&self) -> &Layout {
         &self.supervisor.layout
+    }
+
+    /// How long one node runs a new program before a second gets it.
+    pub const fn trial(&self) -> SignedDuration {
+        self.trial
     }
 
     /// Stores node reports for the next observation, because this edge makes no RPC calls itself.
@@ -226,6 +241,7 @@ impl Observe for LocalEdge {
         self.reap_children();
         let LocalReports { chains, nodes } = self.reports.get(namespace).cloned().unwrap_or_default();
         Ok(Observed {
+            trial: self.trial,
             chains,
             protocol_versions: nodes
                 .iter()
@@ -245,7 +261,14 @@ impl Observe for LocalEdge {
 impl Place for LocalEdge {
     fn place(&mut self, all: &Manifests, namespace: &Namespace) -> Result<Placement, LocalError> {
         self.connection_faults = connection::faults(all, namespace);
-        place::place(&self.supervisor.layout, self.first, all, namespace)
+        let mut placement = place::place(&self.supervisor.layout, self.first, all, namespace)?;
+        for endpoint in placement.values_mut() {
+            if self.program.is_none() {
+                self.program = Some(program::name(&self.supervisor.binary)?);
+            }
+            endpoint.program.clone_from(&self.program);
+        }
+        Ok(placement)
     }
 }
 

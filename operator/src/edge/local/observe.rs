@@ -12,17 +12,24 @@ use super::layout::Layout;
 use super::supervise::Supervisor;
 use super::{LocalError, durable, keys, record};
 use crate::name::{AgencyName, ChainKeyName, GroupName, Namespace, NodeName};
-use crate::plan::{FileDigest, FileRef, Identity, IdentityKind, KeyState, Observed, ObservedFile, ObservedIdentity};
+use crate::plan::{
+    FileDigest, FileRef, Identity, IdentityKind, KeyState, Observed, ObservedFile, ObservedIdentity, ProcessState,
+};
 use crate::status::ObjectRef;
 
 /// Everything a plan of the namespace depends on.
 pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<Observed, LocalError> {
     let layout = &supervisor.layout;
-    let processes = record::all(layout, namespace)?;
-    let processes = processes
-        .iter()
-        .map(|found| (found.process.node.clone(), supervisor.observe(found)))
-        .collect();
+    let (mut processes, mut runs) = (BTreeMap::new(), BTreeMap::new());
+    for record in record::all(layout, namespace)? {
+        let found = supervisor.observe(&record);
+        let run = match found.state {
+            ProcessState::Stopped => record.ended(),
+            ProcessState::Running | ProcessState::Ready => record.run,
+        };
+        runs.insert(record.process.node.clone(), run);
+        processes.insert(record.process.node, found);
+    }
     let genesis = genesis(layout, namespace)?;
     Ok(Observed {
         identities: identities(layout, namespace)?,
@@ -34,6 +41,7 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
         files: files(layout, namespace)?,
         data: data(layout, namespace)?,
         processes,
+        runs,
         accepted: accepted(layout, namespace)?,
         statuses: durable::read_json(&layout.statuses(namespace))?.unwrap_or_default(),
         ..Observed::default()

@@ -7,7 +7,7 @@ use super::durable::{self, Mode};
 use super::layout::Layout;
 use super::process::ProcessId;
 use crate::name::{Namespace, NodeName};
-use crate::plan::Process;
+use crate::plan::{Process, Run};
 
 /// The persistent record of a started process.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,6 +17,19 @@ pub(super) struct ProcessRecord {
     pub process: Process,
     /// Which process it became; none between the decision to start it and its start.
     pub id: Option<ProcessId>,
+    /// As it was at the start.
+    #[serde(default)]
+    pub run: Run,
+}
+
+impl ProcessRecord {
+    /// The history of a process that is found dead. A stop removes the record, so this end was not asked for.
+    pub(super) fn ended(&self) -> Run {
+        Run {
+            ended: Some("its process was found dead".to_owned()),
+            ..Run::default()
+        }
+    }
 }
 
 pub(super) fn read(

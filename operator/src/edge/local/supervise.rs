@@ -5,13 +5,15 @@ use std::path::PathBuf;
 use std::process::Child;
 use std::time::{Duration, Instant};
 
+use jiff::Timestamp;
+
 use super::LocalError;
 use super::durable;
 use super::layout::Layout;
 use super::process::{ProcessId, health, pid, port, start, stop};
 use super::record::{self, ProcessRecord};
 use crate::name::{Namespace, NodeName};
-use crate::plan::{ObservedProcess, Process, ProcessState};
+use crate::plan::{ObservedProcess, Process, ProcessState, Run};
 
 /// Lines of a node's output that an error repeats.
 const LAST_LINES: usize = 10;
@@ -66,33 +68,25 @@ impl Supervisor {
     pub(super) fn start(&self, process: &Process, children: &mut Children) -> Result<(), LocalError> {
         let (namespace, node) = (&process.namespace, &process.node);
         let before = record::read(&self.layout, namespace, node)?;
-        if let Some(id) = before.as_ref().and_then(|found| self.live(found)) {
-            return record::write(
-                &self.layout,
-                &ProcessRecord {
-                    process: process.clone(),
-                    id: Some(id),
-                },
-            );
+        if before.as_ref().is_some_and(|found| self.live(found).is_some()) {
+            return self.amend(process);
         }
         self.check_ports(process)?;
         durable::make_folder(&self.layout.data(namespace, node))?;
-        record::write(
-            &self.layout,
-            &ProcessRecord {
-                process: process.clone(),
-                id: None,
+        let crashed = before.filter(|found| found.process.image() == process.image());
+        let mut record = ProcessRecord {
+            process: process.clone(),
+            id: None,
+            run: Run {
+                since: Some(Timestamp::now()),
+                ..crashed.map(|found| found.ended()).unwrap_or_default()
             },
-        )?;
+        };
+        record::write(&self.layout, &record)?;
         let output = self.layout.output(namespace, node);
         let (child, id) = start::start(&self.binary, &self.layout.node(namespace, node), &output)?;
-        let recorded = record::write(
-            &self.layout,
-            &ProcessRecord {
-                process: process.clone(),
-                id: Some(id.clone()),
-            },
-        );
+        record.id = Some(id.clone());
+        let recorded = record::write(&self.layout, &record);
         if let Err(error) = recorded {
             stop::stop(&id, self.stop_timeout);
             return Err(error);
@@ -104,7 +98,7 @@ impl Supervisor {
     /// to the next plan.
     pub(super) fn amend(&self, process: &Process) -> Result<(), LocalError> {
         let before = record::read(&self.layout, &process.namespace, &process.node)?;
-        let Some(id) = before.and_then(|found| self.live(&found)) else {
+        let Some((id, run)) = before.and_then(|found| Some((self.live(&found)?, found.run))) else {
             return Ok(());
         };
         record::write(
@@ -112,6 +106,7 @@ impl Supervisor {
             &ProcessRecord {
                 process: process.clone(),
                 id: Some(id),
+                run,
             },
         )
     }

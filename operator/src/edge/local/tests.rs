@@ -308,6 +308,7 @@ fn unrecorded_process_is_found_by_its_folder() {
     let half = record::ProcessRecord {
         process: process.clone(),
         id: None,
+        run: Default::default(),
     };
     record::write(edge.layout(), &half).unwrap();
     assert_eq!(fixture.pid(), Some(pid));

@@ -81,6 +81,8 @@ impl From<&NodeStatus> for StatusFacts {
                 .collect(),
             address: status.address.clone(),
             store: status.store,
+            image: status.image.clone(),
+            previous_image: status.previous_image.clone(),
             blocked_by: status.blocked_by.clone(),
             certificate: status.certificate.clone(),
             attestation: status.attestation.clone(),

@@ -97,6 +97,8 @@ impl From<&StatusFacts> for NodeStatus {
             certificate_not_after: not_after(facts),
             address: facts.address.clone(),
             store: facts.store,
+            image: facts.image.clone(),
+            previous_image: facts.previous_image.clone(),
             blocked_by: facts.blocked_by.clone(),
             certificate: pem(facts.certificate.as_ref()),
             attestation: facts.attestation.clone(),

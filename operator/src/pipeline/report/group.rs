@@ -31,6 +31,7 @@ impl StatusContext<'_> {
         // The sealers of the other branch look as if they were down, and the advice for that would do harm.
         let progress = match self.group_progress(group, snapshot) {
             stalled @ Progress::Stalled(_) => stalled,
+            _ if self.is_group_suspended(name) => group_progress(group, snapshot),
             progress => fork.clone().map_or(progress, Progress::Reconciling),
         };
         let [mut ready, mut reconciling, stalled] = progress_conditions(&progress);
@@ -75,7 +76,7 @@ impl StatusContext<'_> {
                 facts.changes = vote_plan.changes.clone();
             }
             found.extend([
-                group_in_sync(group, snapshot, chain, vote_plan),
+                group_in_sync(group, snapshot, self.suspended, chain, vote_plan),
                 self.quorum_at_risk(&object, snapshot),
             ]);
             facts.voted_out = self.voted_out(name, &facts);
@@ -163,6 +164,9 @@ impl StatusContext<'_> {
             let node = sealer.node.as_ref().and_then(|node| self.ctx.manifests.nodes.get(node));
             match node.filter(|_| !sealer.is_own) {
                 Some(node) => format!("{} of {}", name_of(sealer), node.spec.agency),
+                None if sealer.node.as_ref().is_some_and(|node| self.suspended.contains(node)) => {
+                    format!("{} (suspended)", name_of(sealer))
+                }
                 None => name_of(sealer),
             }
         });
@@ -381,6 +385,7 @@ fn missing_recovery(group: &GroupFacts, chain: &ChainView) -> Option<Obstacle> {
 fn group_in_sync(
     group: &GroupFacts,
     snapshot: &GroupSnapshot,
+    suspended: &BTreeSet<NodeName>,
     chain: Option<&ChainView>,
     vote_plan: Option<&VotePlan>,
 ) -> ConditionUpdate {
@@ -398,6 +403,7 @@ fn group_in_sync(
     let own = own.filter(|sealer| !is_short || !is_up(snapshot, sealer));
     let mut down: Vec<_> = own
         .filter_map(|sealer| sealer.node.as_ref())
+        .filter(|node| !suspended.contains(*node))
         .map(NodeName::as_str)
         .collect();
     down.sort_unstable();

@@ -4,9 +4,10 @@ mod alarms;
 mod group;
 mod node;
 mod store;
+mod suspension;
 mod voted_out;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
 
 use jiff::Timestamp;
@@ -16,7 +17,7 @@ use crate::controller::certificate::Certificate;
 use crate::controller::consortium::{ChainFacts, RegistrarMode, RevocationList};
 use crate::controller::{Context, Hold, Outcome, progress};
 use crate::governance::VotePlan;
-use crate::name::{AgencyName, ConsortiumName, GroupName};
+use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::pipeline::accepted::Refusals;
 use crate::pipeline::cut_off::CutOffs;
 use crate::pipeline::outcomes::Outcomes;
@@ -43,6 +44,8 @@ pub(crate) struct StatusContext<'a> {
     pub(crate) vote_plans: &'a BTreeMap<GroupName, VotePlan>,
     pub(crate) disruptions: &'a [Disruption],
     pub(crate) steps: &'a [Step],
+    /// The nodes that are suspended and have had their turn to stop.
+    pub(crate) suspended: &'a BTreeSet<NodeName>,
 }
 
 /// The bound of the schema.
@@ -88,6 +91,7 @@ impl StatusContext<'_> {
         mut found: Vec<ConditionUpdate>,
         facts: StatusFacts,
     ) -> ObjectStatus {
+        self.note_suspension(&object, &mut found);
         if let Some(hold) = self.refused.get(&object) {
             let (Hold::Pending(mut obstacle) | Hold::Stalled(mut obstacle)) = hold.clone();
             obstacle

@@ -7,7 +7,7 @@ use crate::controller::group::inventory;
 use crate::controller::node::NodeFacts;
 use crate::controller::{Outcome, progress};
 use crate::name::{GroupName, NodeName};
-use crate::plan::disruption::NodeSnapshot;
+use crate::plan::disruption::{NodeSnapshot, Rule, images};
 use crate::plan::report::GroupRole;
 use crate::plan::{
     Disruption, GroupReport, NodeReport, ObstructionKind, PodProblem, PodProblemKind, ProcessState, Step, Verdict,
@@ -45,8 +45,10 @@ impl StatusContext<'_> {
             .filter(|it| it.node == *name)
             .find_map(waiting)
             .unzip();
-        facts.blocked_by = rule.map(str::to_owned);
-        found.extend([self.node_in_sync(name), Self::restart_pending(message)]);
+        facts.blocked_by = rule.map(|rule| rule.id().to_owned());
+        (facts.image, facts.previous_image) = images(self.ctx.observed, name);
+        found.extend([self.node_in_sync(name), Self::restart_pending(rule, message)]);
+        found.extend(self.crash_loop(name));
         let mut status = self.status(object, found, facts);
         if let Some(Ok(run)) = self.runtimes.get(name) {
             let of_store = self.store_note(name, status.facts.store);
@@ -110,6 +112,10 @@ impl StatusContext<'_> {
             return Progress::Stalled(Obstacle::new(Reason::VolumeDeleted, lost.message.clone()));
         }
         let found = self.snapshot.nodes.get(name);
+        if self.suspended.contains(name) {
+            let stopping = Obstacle::new(Reason::Progressing, "it is suspended, and its process is ending");
+            return found.map_or(Progress::Ready, |_| Progress::Reconciling(stopping));
+        }
         let state = found.map(|node| node.state);
         match obstruction.filter(|_| state == Some(ProcessState::Stopped)) {
             Some(it) if it.kind == ObstructionKind::PodRefused => {
@@ -147,8 +153,9 @@ impl StatusContext<'_> {
     }
 
     /// A restart or an eviction that waits for its turn. The node works meanwhile, so that it is Ready.
-    fn restart_pending(waiting: Option<String>) -> ConditionUpdate {
-        let (truth, reason) = match waiting {
+    fn restart_pending(rule: Option<Rule>, waiting: Option<String>) -> ConditionUpdate {
+        let (truth, reason) = match rule {
+            Some(Rule::UpgradeStopped) => (ConditionStatus::True, Reason::UpgradeStopped),
             Some(_) => (ConditionStatus::True, Reason::DisruptionBlocked),
             None => (ConditionStatus::False, Reason::Done),
         };
@@ -158,6 +165,21 @@ impl StatusContext<'_> {
             reason,
             waiting.unwrap_or_default(),
         )
+    }
+
+    /// `Ready` is true between two crashes, because the node serves then.
+    fn crash_loop(&self, name: &NodeName) -> Option<ConditionUpdate> {
+        let run = self.ctx.observed.runs.get(name).filter(|run| run.is_looping)?;
+        let text = format!(
+            "its container keeps ending: {}; kubectl logs --previous {name}-0 says why",
+            run.ended.as_ref()?
+        );
+        Some(ConditionUpdate::new(
+            ConditionType::CrashLoop,
+            ConditionStatus::True,
+            Reason::ContainerCrashes,
+            text,
+        ))
     }
 
     /// The report of a node that runs; that of another is stale.
@@ -262,14 +284,11 @@ impl StatusContext<'_> {
     }
 }
 
-/// The identifier of the rule that blocks a disruption, and a message with the remedy.
-fn waiting(disruption: &Disruption) -> Option<(&'static str, String)> {
+/// The rule that blocks a disruption, and a message with the remedy.
+fn waiting(disruption: &Disruption) -> Option<(Rule, String)> {
     match &disruption.verdict {
         Verdict::Allowed => None,
-        Verdict::Blocked { rule, why } => Some((
-            rule.id(),
-            format!("{} waits: {rule}: {why}", disruption.reason.as_str()),
-        )),
+        Verdict::Blocked { rule, why } => Some((*rule, format!("{} waits: {rule}: {why}", disruption.reason.as_str()))),
     }
 }
 

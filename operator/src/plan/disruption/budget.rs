@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 
-use super::{DisruptionReason, GroupSnapshot, LeaseDecision, Leases, NamespaceSnapshot, Rule, Sealer};
+use super::{DisruptionReason, GroupSnapshot, LeaseDecision, Leases, NamespaceSnapshot, Rule, Sealer, trial};
 use crate::name::{GroupName, NodeName};
 use crate::plan::ProcessState;
 
@@ -39,7 +39,12 @@ impl<'a> Budget<'a> {
     ) -> impl Iterator<Item = (&'a GroupName, &'a GroupSnapshot)> + use<'a> {
         let DisruptionRequest { node, reason, .. } = request;
         let groups = self.groups_of(node);
-        groups.filter(move |(_, group)| reason != DisruptionReason::GroupHalted || group.in_sync.contains(node))
+        let snapshot = self.snapshot;
+        groups.filter(move |(_, group)| match reason {
+            DisruptionReason::GroupHalted => group.in_sync.contains(node),
+            DisruptionReason::Suspended => !snapshot.suspends(group),
+            _ => true,
+        })
     }
 
     /// A group that tolerates no fault makes no block while a sealer is down, so it requires an announced pause.
@@ -128,7 +133,7 @@ impl<'a> Budget<'a> {
         }
         let image = wanted.image.as_deref().unwrap_or("the new image");
         let why = format!(
-            "{other} is the first to run {image} with these resources and is not ready; {node} follows when one node is ready with it, or when spec.image and spec.resources of {node} are put back"
+            "{other} is the first to run {image} with these resources and is not ready; {node} follows when one node is ready with it, or when the change is taken back"
         );
         Some((Rule::NewImageProvenFirst, why))
     }
@@ -152,6 +157,7 @@ impl<'a> Budget<'a> {
             .filter(|sealer| !counts(sealer) && sealer.node.as_ref() != Some(node));
         let down: Vec<_> = others
             .map(|sealer| match (&sealer.node, &sealer.id) {
+                (Some(name), _) if self.snapshot.suspended.contains(name) => format!("{name} (suspended)"),
                 (Some(name), _) => name.to_string(),
                 (None, Some(id)) => format!("{}…", id.short()),
                 (None, None) => "one that is not known yet".to_owned(),
@@ -179,10 +185,12 @@ impl Leases for Budget<'_> {
 impl<'a> Budget<'a> {
     /// Refusals that need a user's action take precedence over those that resolve by themselves.
     fn decide(self, request: DisruptionRequest<'a>) -> LeaseDecision {
-        let refusal = self
-            .announced_pause_only(request)
+        let DisruptionRequest { node, now, .. } = request;
+        let refusal = trial::stopped(self.snapshot, node, now)
+            .or_else(|| self.announced_pause_only(request))
             .or_else(|| self.in_sync_first(request))
             .or_else(|| self.new_image_proven_first(request))
+            .or_else(|| trial::under_way(self.snapshot, node, now))
             .or_else(|| self.quorum_first(request));
         match refusal {
             None => LeaseDecision::Granted,

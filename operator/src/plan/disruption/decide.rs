@@ -57,8 +57,9 @@ impl Turn {
         let is_stopped = found.is_none_or(|found| found.state == ProcessState::Stopped);
         let blocked = |rule, why| Verdict::Blocked { rule, why };
         let obstruction = found.and_then(|found| found.obstruction.as_ref());
+        let frees_claim = is_drain || *reason == DisruptionReason::Suspended;
         // The pod of a stopped node still holds a claim that is being deleted: its eviction would destroy the ledger.
-        if let Some(obstruction) = obstruction.filter(|it| prevents(it, *reason) && (is_drain || !is_stopped)) {
+        if let Some(obstruction) = obstruction.filter(|it| prevents(it, *reason) && (frees_claim || !is_stopped)) {
             return blocked(Rule::SuccessorFirst, obstruction.message.clone());
         }
         // A node that is proven stopped contributes to no quorum, so it needs no turn.
@@ -115,10 +116,12 @@ impl Turn {
     }
 }
 
-/// A drain moves the node to another machine, so only a lost volume or a refused pod prevents it. A removed node needs no successor.
+/// A drain moves the node to another machine, so only a lost volume or a refused pod prevents it. A removed or suspended node needs no
+/// successor.
 const fn prevents(obstruction: &Obstruction, reason: DisruptionReason) -> bool {
     match reason {
         DisruptionReason::Removed => false,
+        DisruptionReason::Suspended => matches!(obstruction.kind, ObstructionKind::VolumeDeleted),
         DisruptionReason::MachineDrained => matches!(
             obstruction.kind,
             ObstructionKind::VolumeDeleted | ObstructionKind::PodRefused

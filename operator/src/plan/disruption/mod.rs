@@ -15,6 +15,7 @@ mod lease;
 mod reports;
 mod rule;
 mod snapshot;
+mod trial;
 
 use serde::{Deserialize, Serialize};
 
@@ -24,6 +25,7 @@ pub use lease::{ChainLeases, GroupChain, HeldLease, LeaseContext, LeaseNode, Lea
 pub use reports::{DeclaredGroup, take_snapshot};
 pub use rule::{LeaseDecision, Leases, Rule};
 pub use snapshot::{DesiredNode, GroupSnapshot, NamespaceSnapshot, NodeSnapshot, NonParticipants, Sealer};
+pub use trial::{TRIAL_SECONDS, images};
 
 use crate::name::NodeName;
 
@@ -53,19 +55,22 @@ pub enum DisruptionReason {
     GroupHalted,
     /// Its machine is drained: the node may be evicted while the plan allows it.
     MachineDrained,
+    /// A manifest suspends it.
+    Suspended,
     /// No manifest names it any more.
     Removed,
 }
 
 impl DisruptionReason {
     /// Every reason.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::ConfigurationChanged,
         Self::ContainerChanged,
         Self::SettingsChanged,
         Self::RestartRequested,
         Self::GroupHalted,
         Self::MachineDrained,
+        Self::Suspended,
         Self::Removed,
     ];
 
@@ -90,6 +95,7 @@ impl DisruptionReason {
             Self::RestartRequested => "RestartRequested",
             Self::GroupHalted => "GroupHalted",
             Self::MachineDrained => "MachineDrained",
+            Self::Suspended => "Suspended",
             Self::Removed => "Removed",
         }
     }
@@ -103,6 +109,7 @@ impl DisruptionReason {
             Self::RestartRequested => "the restart that a person asked for",
             Self::GroupHalted => "a restart for a group that has halted",
             Self::MachineDrained => "the drain of its machine",
+            Self::Suspended => "its suspension",
             Self::Removed => "its removal",
         }
     }

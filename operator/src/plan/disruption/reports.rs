@@ -9,7 +9,7 @@ use althing_types::{B256, FaultModel, GroupId, NodeId};
 use jiff::Timestamp;
 
 use super::snapshot::DesiredNode;
-use super::{GroupSnapshot, NamespaceSnapshot, NodeSnapshot, NonParticipants, Sealer};
+use super::{GroupSnapshot, NamespaceSnapshot, NodeSnapshot, NonParticipants, Sealer, images};
 use crate::name::{GroupName, NodeName};
 use crate::plan::{GroupReport, GroupRole, Identity, NodeReport, Observed, ProcessState};
 use crate::status::ObjectRef;
@@ -45,6 +45,8 @@ pub fn take_snapshot(
             state: found.state,
             container: found.process.container.clone(),
             wanted: wanted.remove(name),
+            run: observed.runs.get(name).cloned().unwrap_or_default(),
+            previous_image: images(observed, name).1,
             obstruction: observed.obstructed.get(name).cloned(),
         };
         (name.clone(), node)
@@ -64,7 +66,11 @@ pub fn take_snapshot(
             .iter()
             .map(|group| (group.name.clone(), index.group(group)))
             .collect(),
-        evictable: observed.evictable.clone(),
+        // A process that was told to stop can end at any moment, like one that may be evicted.
+        evictable: &observed.evictable | &observed.stopping,
+        suspended: BTreeSet::new(),
+        trial: observed.trial,
+        has_pods: observed.queries_nodes,
         unanswered: unanswered.chain(&observed.unconfirmed).cloned().collect(),
     }
 }

@@ -20,6 +20,8 @@ pub enum Rule {
     InSyncFirst,
     /// One node runs a new image well before a second gets it.
     NewImageProvenFirst,
+    /// An image that has ended on a node reaches no further one.
+    UpgradeStopped,
     /// The sealers that remain reach quorum in every group of the node.
     QuorumFirst,
     /// A group that tolerates no fault stands still only in a pause its owner announced.
@@ -32,11 +34,12 @@ pub enum Rule {
 
 impl Rule {
     /// Every rule.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::SuccessorFirst,
         Self::OneAtATime,
         Self::InSyncFirst,
         Self::NewImageProvenFirst,
+        Self::UpgradeStopped,
         Self::QuorumFirst,
         Self::AnnouncedPauseOnly,
         Self::LeaseFirst,
@@ -50,6 +53,7 @@ impl Rule {
             Self::OneAtATime => "OneAtATime",
             Self::InSyncFirst => "InSyncFirst",
             Self::NewImageProvenFirst => "NewImageProvenFirst",
+            Self::UpgradeStopped => "UpgradeStopped",
             Self::QuorumFirst => "QuorumFirst",
             Self::AnnouncedPauseOnly => "AnnouncedPauseOnly",
             Self::LeaseFirst => "LeaseFirst",
@@ -64,6 +68,7 @@ impl Rule {
             Self::OneAtATime => "one node at a time",
             Self::InSyncFirst => "back in sync first",
             Self::NewImageProvenFirst => "a new image runs on one node first",
+            Self::UpgradeStopped => "an upgrade stops at a restart",
             Self::QuorumFirst => "quorum first",
             Self::AnnouncedPauseOnly => "only in an announced pause",
             Self::LeaseFirst => "a lease on the chain first",

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_types::{B256, FaultModel, GroupId, NodeId};
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 
 use crate::name::{GroupName, NodeName};
-use crate::plan::{Container, Obstruction, ProcessState};
+use crate::plan::{Container, Obstruction, ProcessState, Run};
 
 /// Everything a verdict depends on, the clock apart.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -21,6 +21,12 @@ pub struct NamespaceSnapshot {
     pub evictable: BTreeSet<NodeName>,
     /// Nodes without a present answer of their own. Statuses overlook one lost answer; a disruption does not.
     pub unanswered: BTreeSet<NodeName>,
+    /// The own nodes that manifests suspend, whether they have stopped or not.
+    pub suspended: BTreeSet<NodeName>,
+    /// How long one node runs a new image before a second gets it.
+    pub trial: SignedDuration,
+    /// Whether nodes run in pods; the remedies differ.
+    pub has_pods: bool,
 }
 
 /// One own node.
@@ -30,6 +36,9 @@ pub struct NodeSnapshot {
     pub state: ProcessState,
     /// The node's current container.
     pub container: Option<Container>,
+    pub run: Run,
+    /// Its image before its last upgrade.
+    pub previous_image: Option<String>,
     /// The desired state; `None` while it cannot be determined, or when the node is no longer desired.
     pub wanted: Option<DesiredNode>,
     /// Why it could not come back if it were taken away now.
@@ -94,6 +103,12 @@ pub struct Sealer {
 }
 
 impl NamespaceSnapshot {
+    /// Whether all sealers of the group are suspended, so that there is no quorum to keep.
+    pub fn suspends(&self, group: &GroupSnapshot) -> bool {
+        let mut nodes = group.sealers.iter().map(|sealer| sealer.node.as_ref());
+        nodes.all(|node| node.is_some_and(|node| self.suspended.contains(node)))
+    }
+
     /// Another node that runs this container or is about to; `None` once any node is ready with it.
     pub fn first_to_run(&self, container: &Container, node: &NodeName) -> Option<&NodeName> {
         let is_it = |found: &Option<Container>| found.as_ref() == Some(container);

@@ -1,5 +1,6 @@
 //! Tests of converged objects, and a fake API server.
 
+mod admission;
 mod drifts;
 mod random;
 mod refusals;

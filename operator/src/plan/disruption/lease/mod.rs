@@ -150,9 +150,15 @@ impl<'a> ChainLeases<'a> {
     }
 
     /// The groups in which the node needs a lease, ascending by number; or in words why it can get none in one of them.
-    fn shared(&self, node: &NodeName) -> Result<Vec<SharedGroup<'a>>, String> {
+    fn shared(
+        &self,
+        node: &NodeName,
+        is_exempt: impl Fn(&GroupSnapshot) -> bool,
+    ) -> Result<Vec<SharedGroup<'a>>, String> {
         let groups = self.context.snapshot.groups.iter();
-        let mut groups: Vec<_> = groups.filter(|(_, group)| needs_lease(group, node)).collect();
+        let mut groups: Vec<_> = groups
+            .filter(|(_, group)| needs_lease(group, node) && !is_exempt(group))
+            .collect();
         // All operators acquire leases in this order, which prevents deadlock. Names may differ between namespaces; numbers cannot.
         groups.sort_by_key(|(_, group)| group.id);
         let shared = groups.into_iter().map(|(name, group)| {
@@ -255,7 +261,9 @@ impl<'a> ChainLeases<'a> {
     }
 
     fn acquire_all(&mut self, node: &NodeName, reason: DisruptionReason, now: Timestamp) -> Result<(), LeaseWait> {
-        for shared in self.shared(node).map_err(LeaseWait::blocked)? {
+        // The chain grants no lease that would cost the quorum, so an agency could never suspend all of its sealers.
+        let is_exempt = |group: &GroupSnapshot| reason == DisruptionReason::Suspended && group.is_paused(now);
+        for shared in self.shared(node, is_exempt).map_err(LeaseWait::blocked)? {
             // The first missing lease ends the loop, so leases of higher groups are not `needed` and can be released.
             self.needed.insert((shared.name.clone(), node.clone()));
             self.acquire(shared, node, reason, now)?;

@@ -1,0 +1,97 @@
+//! A new program on one machine, and suspension.
+
+use std::io::Write;
+use std::path::Path;
+use std::time::Duration;
+
+use althing_e2e::{Consortium, Manifests, binary, run, until};
+
+use crate::room;
+
+const SOON: Duration = Duration::from_secs(60);
+
+/// The node's program with other contents, as a new release has them.
+fn release(path: &Path) -> anyhow::Result<()> {
+    std::fs::copy(binary("althing-node")?, path)?;
+    Ok(std::fs::File::options().append(true).open(path)?.write_all(b"next")?)
+}
+
+/// The nodes that run this file.
+fn running(consortium: &Consortium, program: &Path) -> Vec<String> {
+    let members = consortium.members().unwrap_or_default().into_iter();
+    let runs_it = |pid| std::fs::read_link(format!("/proc/{pid}/exe")).is_ok_and(|it| it == program);
+    members.filter(|it| runs_it(it.pid)).map(|it| it.name).collect()
+}
+
+async fn althing(consortium: &Consortium, command: &str) -> anyhow::Result<String> {
+    run(consortium.althing()?.arg(command), SOON).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn new_program_stops_where_it_ends_and_else_reaches_all() -> anyhow::Result<()> {
+    let _room = room::enter().await;
+    let consortium = Consortium::start(&Manifests::uniform(4, 1)).await?;
+    let next = consortium.scratch().canonicalize()?.join("althing-node");
+    release(&next)?;
+    let path = next.to_string_lossy();
+    let options = |seconds| ["--node-binary", &path, "--trial-seconds", seconds];
+
+    let kill_first = async {
+        until("a node is ready with the new program", SOON, || async {
+            let first = running(&consortium, &next).pop();
+            let member = consortium
+                .members()
+                .unwrap_or_default()
+                .into_iter()
+                .find(|it| Some(&it.name) == first.as_ref());
+            match member {
+                Some(member) => member.page("/readyz").await.is_some() && member.kill().await.is_ok(),
+                None => false,
+            }
+        })
+        .await
+    };
+    let long = options("600");
+    let (stopped, killed) = tokio::join!(consortium.up_with(&long), kill_first);
+    killed?;
+    let said = stopped.unwrap_err().to_string();
+    assert!(
+        said.contains("has ended on") && said.contains("former program"),
+        "{said}"
+    );
+    assert_eq!(running(&consortium, &next).len(), 1);
+    let status = consortium.althing()?.arg("status").output().await?;
+    assert_eq!(String::from_utf8(status.stdout)?.matches("althing-node@").count(), 2);
+
+    let said = consortium.up_with(&["--trial-seconds", "600"]).await?;
+    assert_eq!(said.matches("restart node-").count(), 1, "{said}");
+    consortium.up_with(&options("1")).await?;
+    assert_eq!(running(&consortium, &next).len(), 4);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn suspended_nodes_are_no_fault_and_keep_their_ledgers() -> anyhow::Result<()> {
+    let _room = room::enter().await;
+    let manifests = Manifests::uniform(4, 1);
+    let consortium = Consortium::start(&manifests).await?;
+    let first = consortium.agreed(&consortium.members()?, 1, 1, SOON).await?;
+    let declare = |text: String| std::fs::write(consortium.manifests().join("consortium.yaml"), text);
+    for (before, after, left) in [
+        ("{name: node-2}\nspec: {", "suspend: true, ", 3),
+        ("  chainId: 20260\n", "  suspend: true\n", 0),
+    ] {
+        declare(manifests.render().replace(before, &format!("{before}{after}")))?;
+        consortium.up().await?;
+        assert_eq!(consortium.members()?.len(), left);
+        assert_eq!(
+            althing(&consortium, "status").await?.matches("suspended").count(),
+            4 - left
+        );
+        althing(&consortium, "doctor").await?;
+    }
+    declare(manifests.render())?;
+    consortium.up().await?;
+    assert_eq!(consortium.agreed(&consortium.members()?, 1, 1, SOON).await?, first);
+    Ok(())
+}

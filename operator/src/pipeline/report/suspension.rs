@@ -1,0 +1,64 @@
+//! The statuses of suspended objects. A suspension is no fault, so they are ready.
+
+use super::StatusContext;
+use crate::controller::inherited::suspended_by;
+use crate::name::{GroupName, NodeName};
+use crate::status::{ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, Reason, abridge_list};
+
+impl StatusContext<'_> {
+    /// Adds `Suspended` where a manifest asks for it, and replaces the findings that would call a stopped object broken.
+    pub(super) fn note_suspension(&self, object: &ObjectRef, found: &mut Vec<ConditionUpdate>) {
+        let Some((text, running)) = self.suspension(object) else {
+            return;
+        };
+        let update = |kind, truth, text: &str| ConditionUpdate::new(kind, truth, Reason::Suspended, text);
+        if !running.is_empty() {
+            let text = format!("not stopped yet: {}", abridge_list(running.into_iter()).join(", "));
+            let (kind, reason) = (ConditionType::Suspended, Reason::Progressing);
+            found.push(ConditionUpdate::new(kind, ConditionStatus::False, reason, text));
+            return;
+        }
+        let has_ledger = matches!(object, ObjectRef::Node(_) | ObjectRef::Group(_));
+        for finding in found.iter_mut() {
+            match finding.kind {
+                ConditionType::Ready if finding.reason == Reason::Done => {
+                    *finding = update(finding.kind, ConditionStatus::True, &text);
+                }
+                // An unknown risk also makes the group start like a new one, whose lack of a quorum is no loss.
+                ConditionType::InSync | ConditionType::QuorumAtRisk if has_ledger => {
+                    *finding = update(finding.kind, ConditionStatus::Unknown, &text);
+                }
+                _ => {}
+            }
+        }
+        found.push(update(ConditionType::Suspended, ConditionStatus::True, &text));
+    }
+
+    /// The message of a suspended object, and its nodes that still have a process.
+    fn suspension(&self, object: &ObjectRef) -> Option<(String, Vec<&NodeName>)> {
+        if let ObjectRef::Group(name) = object {
+            let text = "all of its nodes here are suspended".to_owned();
+            return self.is_group_suspended(name).then_some((text, vec![]));
+        }
+        let manifests = self.ctx.manifests;
+        let by = suspended_by(manifests, object)?;
+        let is_its = |node: &&NodeName| match object {
+            ObjectRef::Node(name) => name == *node,
+            ObjectRef::Agency(name) => manifests
+                .nodes
+                .get(*node)
+                .is_some_and(|it| it.spec.agency == name.as_str()),
+            _ => manifests
+                .consortium_of(&ObjectRef::Node((*node).clone()))
+                .is_some_and(|it| it.as_str() == object.name()),
+        };
+        let text = format!("suspended, with keys and data kept; to resume, remove spec.suspend from {by}");
+        Some((text, self.snapshot.nodes.keys().filter(is_its).collect()))
+    }
+
+    /// Whether all own members have stopped or are stopping.
+    pub(super) fn is_group_suspended(&self, name: &GroupName) -> bool {
+        let members = self.snapshot.groups.get(name).map(|group| &group.members);
+        members.is_some_and(|members| !members.is_empty() && members.is_subset(self.suspended))
+    }
+}

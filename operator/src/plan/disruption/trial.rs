@@ -1,0 +1,108 @@
+//! A new image is on trial on one node before a second gets it, and an upgrade stops where the image ends (ADR 0091).
+
+use jiff::{SignedDuration, Timestamp};
+
+use super::{NamespaceSnapshot, NodeSnapshot, Rule};
+use crate::name::NodeName;
+use crate::plan::{Container, Observed};
+use crate::status::ObjectRef;
+
+/// The usual length of a trial: twice the minute after which a liveness probe ends a node that hangs.
+pub const TRIAL_SECONDS: u32 = 120;
+/// After so long a run, an earlier end is put down to the machine.
+const END_FORGOTTEN_AFTER: SignedDuration = SignedDuration::from_hours(1);
+
+/// The image that a node runs or ran last, and the one before its last upgrade. The status remembers both while the node has no process.
+pub fn images(observed: &Observed, node: &NodeName) -> (Option<String>, Option<String>) {
+    let object = ObjectRef::Node(node.clone());
+    let status = observed.statuses.iter().find(|status| status.object == object);
+    let last = status.and_then(|status| status.facts.image.as_ref());
+    let previous = status.and_then(|status| status.facts.previous_image.as_ref());
+    let current = observed
+        .processes
+        .get(node)
+        .and_then(|found| found.process.image())
+        .or(last);
+    let previous = if current == last {
+        previous
+    } else {
+        // The image that a node has gone back from is tried again like a new one.
+        last.filter(|_| current != previous)
+    };
+    (current.cloned(), previous.cloned())
+}
+
+/// A node that is to get another image.
+struct Upgrade<'a> {
+    from: &'a str,
+    to: &'a str,
+}
+
+fn image(container: Option<&Container>) -> Option<&str> {
+    container?.image.as_deref()
+}
+
+impl<'a> Upgrade<'a> {
+    /// None for a node that goes back to its previous image.
+    fn of(snapshot: &'a NamespaceSnapshot, node: &NodeName) -> Option<Self> {
+        let found = snapshot.nodes.get(node).filter(|_| snapshot.trial.is_positive())?;
+        let from = image(found.container.as_ref())?;
+        let to = image(found.wanted.as_ref()?.container.as_ref())?;
+        (to != from && Some(to) != found.previous_image.as_deref()).then_some(Self { from, to })
+    }
+
+    /// The nodes that have the new image.
+    fn upgraded(&self, snapshot: &'a NamespaceSnapshot) -> impl Iterator<Item = (&'a NodeName, &'a NodeSnapshot)> {
+        let all = snapshot.nodes.iter();
+        all.filter(|(_, found)| image(found.container.as_ref()) == Some(self.to))
+    }
+}
+
+/// Refuses an image that has lately ended on any node, also after its trial.
+pub(super) fn stopped(snapshot: &NamespaceSnapshot, node: &NodeName, now: Timestamp) -> Option<(Rule, String)> {
+    let upgrade = Upgrade::of(snapshot, node)?;
+    let is_recent = |since: Timestamp| now.duration_since(since) < END_FORGOTTEN_AFTER;
+    let (other, ended) = upgrade.upgraded(snapshot).find_map(|(name, found)| {
+        let ended = found.run.ended.as_ref()?;
+        found.run.since.is_none_or(is_recent).then_some((name, ended))
+    })?;
+    let Upgrade { from, to } = upgrade;
+    let remedy = if snapshot.has_pods {
+        format!(
+            "read kubectl logs --previous {other}-0, then set spec.image back to {from}, or try again with kubectl rollout restart statefulset/{other}"
+        )
+    } else {
+        format!(
+            "read althing logs {other}, then put the former program back and run althing up, or go on with --trial-seconds 0"
+        )
+    };
+    Some((
+        Rule::UpgradeStopped,
+        format!("{to} has ended on {other} ({ended}); {remedy}"),
+    ))
+}
+
+/// Refuses an image that others have, until one has run it for the whole trial.
+///
+/// The time counts from the start and not from readiness: the first node may need the second for a quorum.
+pub(super) fn under_way(snapshot: &NamespaceSnapshot, node: &NodeName, now: Timestamp) -> Option<(Rule, String)> {
+    let upgrade = Upgrade::of(snapshot, node)?;
+    let ends = upgrade.upgraded(snapshot).map(|(name, found)| {
+        let end = found.run.since.and_then(|since| since.checked_add(snapshot.trial).ok());
+        (name, end)
+    });
+    let missing = snapshot.missing.iter();
+    let missing = missing.filter(|(_, container)| image(container.as_ref()) == Some(upgrade.to));
+    let all = ends.chain(missing.map(|(name, _)| (name, None)));
+    let (first, end) = all.min_by_key(|(_, end)| end.unwrap_or(Timestamp::MAX))?;
+    let until = match end {
+        Some(end) if end <= now => return None,
+        Some(end) => format!("until {end:.0}"),
+        None => format!("for {:#} from its start", snapshot.trial),
+    };
+    let why = format!(
+        "{} is on trial on {first} {until}; the others follow unless it ends there",
+        upgrade.to
+    );
+    Some((Rule::NewImageProvenFirst, why))
+}
