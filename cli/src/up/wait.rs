@@ -8,7 +8,7 @@ use anyhow::bail;
 
 use crate::progress::Progress;
 use crate::rpc::NodeClient;
-use crate::scene::{GroupState, NodeHealth, Scene};
+use crate::scene::{GroupState, Scene};
 use crate::{first_block, status};
 
 /// The pause between two polls.

@@ -334,6 +334,8 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
                     change: until,
                 }],
                 blocked_by: Some("QuorumFirst".to_owned()),
+                image: Some("node:2".to_owned()),
+                previous_image: Some("node:1".to_owned()),
                 changes,
                 groups: groups.into_iter().map(|name| GroupName::new(name).unwrap()).collect(),
             };
@@ -443,6 +445,8 @@ fn only(object: &ObjectRef, all: StatusFacts) -> StatusFacts {
             certificate_not_after: all.certificate_not_after,
             groups: all.groups,
             blocked_by: all.blocked_by,
+            image: all.image,
+            previous_image: all.previous_image,
             store: all.store,
             address: all.address,
             certificate: all.certificate,

@@ -344,6 +344,14 @@ spec:
           annotations:
             summary: "{{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} has not been ready for 15 minutes"
             description: "`kubectl -n {{ $labels.namespace }} describe {{ $labels.kind }}.althing.dev {{ $labels.name }}` says what it waits for. See docs/operations/alerts.md#althingobjectnotready"
+        - alert: AlthingUpgradeStopped
+          expr: max by (namespace, node) (althing_disruption_blocked{rule="UpgradeStopped"}) == 1
+          for: 1m
+          labels:
+            severity: warning
+          annotations:
+            summary: "An upgrade has stopped before {{ $labels.namespace }}/{{ $labels.node }}"
+            description: "The new image has ended on another node. `kubectl althing why -n {{ $labels.namespace }} {{ $labels.node }}` names it and the way back. See docs/operations/alerts.md#althingupgradestopped"
         - alert: AlthingRestartBlocked
           expr: max by (namespace, node, rule) (althing_disruption_blocked) == 1
           for: 1h
