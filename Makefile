@@ -21,9 +21,7 @@ up: ## Build and start the sample consortium on this machine
 	@if grep -rqs '^kind: Bridge' $(SAMPLE); then scripts/setup.sh bridge; fi
 	@echo; echo '=== building althing, althing-node and althing-bridge'
 	@scripts/build.py -p althing-local -p althing-node -p althing-bridge
-	@# Nodes that run a program which has been replaced since are stopped, so that the new one starts.
-	@if [ -n "$$(find /proc/[0-9]*/exe -maxdepth 0 -lname "$$(realpath $(BIN))/althing-node (deleted)" -o -lname "$$(realpath $(BIN))/althing-bridge (deleted)" 2>/dev/null)" ]; then $(BIN)/althing down; fi
-	@$(BIN)/althing up -f $(SAMPLE)
+	@$(BIN)/althing up -f $(SAMPLE) --trial-seconds 3
 
 down: ## Stop the sample consortium; keys and ledgers are kept
 	@if [ -x $(BIN)/althing ]; then $(BIN)/althing down; else echo 'nothing was built here, so nothing runs'; fi

@@ -25,6 +25,10 @@ impl Condition {
     /// `None` if it is well. An external node is not observed from here, so its unknown conditions are well.
     pub fn concern(&self, is_external: bool) -> Option<Concern> {
         use Reason::{NoFaultTolerated, PartlyApplied, SealersDown, SealersShareMachine, SealersShareStore};
+        // A suspension is no fault. One that waits shows in `RestartPending`.
+        if self.kind == ConditionType::Suspended || self.reason == Reason::Suspended {
+            return None;
+        }
         if self.status == self.kind.when_well() {
             let has_remark = matches!(
                 self.reason,

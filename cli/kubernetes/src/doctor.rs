@@ -6,8 +6,9 @@ use althing_cli::scene::{Answer, Answers};
 use althing_crds::KEEP_LABEL;
 use althing_kubernetes::lower::CONTAINER;
 use althing_kubernetes::names;
+use althing_operator::manifest::status;
 use althing_operator::name::NodeName;
-use althing_operator::status::Reason;
+use althing_operator::status::{ConditionType, ObjectRef, Reason};
 use anyhow::ensure;
 use futures::{StreamExt, stream};
 use k8s_openapi::api::core::v1::{Namespace, Pod};
@@ -105,8 +106,13 @@ async fn unprotected(client: &Client, namespace: &str) -> Option<Finding> {
 async fn examine_nodes(client: &Client, snapshot: &NamespaceSnapshot, answers: &Answers) -> Vec<Finding> {
     let namespace = snapshot.manifests.namespace.as_str();
     let pods = Api::<Pod>::namespaced(client.clone(), namespace);
+    let is_suspended = |node: &NodeName| {
+        let status = status::read(&snapshot.manifests, &ObjectRef::Node(node.clone()));
+        status.is_some_and(|status| status.is(ConditionType::Suspended))
+    };
     let examined = answers
         .iter()
+        .filter(|(node, _)| !is_suspended(node))
         .map(|(node, answer)| examine_node(&pods, namespace, node, answer));
     stream::iter(examined.collect::<Vec<_>>())
         .buffered(CONCURRENCY)

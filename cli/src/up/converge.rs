@@ -9,7 +9,7 @@ use althing_operator::governance::Stage;
 use althing_operator::manifest::Manifests;
 use althing_operator::name::NodeName;
 use althing_operator::plan::disruption::Rule;
-use althing_operator::plan::{NamespacePlan, Step, Verdict};
+use althing_operator::plan::{DisruptionReason, NamespacePlan, Step, Verdict};
 use althing_operator::status::{ConditionStatus, ConditionType, ObjectRef, Reason};
 use althing_operator::travel::Heard;
 use anyhow::bail;
@@ -88,6 +88,7 @@ pub(super) async fn converge(
     let mut copies = vec![];
     let mut routine = Routine::default();
     let (mut heard, mut founded, mut repeats) = (BTreeMap::<_, Heard>::new(), vec![], 0);
+    let mut is_upgrade = false;
     loop {
         let (mut plans, mut has_new_records) = (Vec::new(), false);
         for namespace in manifests.namespaces.values() {
@@ -121,6 +122,18 @@ pub(super) async fn converge(
         }
         *remaining = Remaining::of(&plans);
         let disruptions = plans.iter().flat_map(|plan| &plan.disruptions);
+        let has_new_program = disruptions
+            .clone()
+            .any(|it| it.reason == DisruptionReason::ContainerChanged);
+        if has_new_program && !std::mem::replace(&mut is_upgrade, true) {
+            progress.done("the node's program has changed: nodes restart with it in turn");
+        }
+        let waits_for = |wanted| {
+            disruptions
+                .clone()
+                .any(|it| matches!(it.verdict, Verdict::Blocked { rule, .. } if rule == wanted))
+        };
+        let (is_stopped, is_on_trial) = (waits_for(Rule::UpgradeStopped), waits_for(Rule::NewImageProvenFirst));
         let (blocked, needs_pause) = blocked(disruptions.map(|it| (&it.node, &it.verdict)));
         if let Some(step) = plans.iter().find_map(|plan| plan.steps.last()) {
             rounds_with_steps += 1;
@@ -162,11 +175,25 @@ pub(super) async fn converge(
             tokio::time::sleep(POLL_INTERVAL).await;
             continue;
         }
-        if passing.is_empty() && needs_person {
-            bail!("this is still waited for, and needs you:\n{}", blocked.join("\n"));
+        if is_stopped || (passing.is_empty() && needs_person) {
+            let all_at_once = if has_new_program && !is_stopped {
+                "\nor give all nodes the new program at once: althing down, then althing up"
+            } else {
+                ""
+            };
+            bail!(
+                "this is still waited for, and needs you:\n{}{all_at_once}",
+                blocked.join("\n")
+            );
         }
         // A refused store is no reason to wait, but may be why others do.
         let waits = [blocked, passing, waiting_for(&plans, &[Reason::StoreRefused])].concat();
+        let timeout = timeout
+            + if is_on_trial {
+                edge.trial().unsigned_abs()
+            } else {
+                Duration::ZERO
+            };
         if last_step.elapsed() > timeout {
             bail!(
                 "after {} s this is still waited for:\n{}",

@@ -46,6 +46,7 @@ mod stores;
 mod torture;
 mod travel;
 mod undeclared;
+mod upgrades;
 mod web;
 mod web_bridge;
 mod web_changes;

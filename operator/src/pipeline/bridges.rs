@@ -6,7 +6,7 @@ use althing_crds::v1alpha1::Bridge;
 
 use super::outcomes::Outcomes;
 use crate::controller::bridge::{self, BridgeDependencies, BridgeFacts, recorded_agents};
-use crate::controller::{Context, Hold, Outcome};
+use crate::controller::{Context, Hold, Outcome, inherited};
 use crate::name::{AgentName, BridgeName, GroupName, NodeName};
 use crate::plan::KeyOrder;
 use crate::plan::agent::{AGENTS_MAX, Agents};
@@ -65,6 +65,7 @@ impl Outcomes {
                 }
             }
         }
+        agents.retain(|agent, _| !inherited::suspends_agency(ctx.manifests, agent.agency()));
         agents
     }
 }

@@ -10,7 +10,7 @@
 //! | `cut_off` | the revoked identities that nodes refuse |
 //! | `runtimes` | the files, groups and peers of each own node |
 //! | `desired` | everything that should exist, and the writes that are missing |
-//! | `processes` | the nodes to start, restart or stop; [`decide`] gives them their turns |
+//! | `processes` | the nodes to start, restart, suspend or stop; [`decide`] gives them their turns |
 //! | `votes` | the votes of own agencies |
 //! | `report` | the statuses |
 
@@ -85,6 +85,7 @@ pub fn plan(
     let lease_plan = leases.finish();
     let disruptions = process_plan.with_undeclared(disruptions);
     steps.extend(process_plan.steps(&disruptions));
+    desired.suspended = process_plan.suspended(&steps);
     let vote_plans = outcomes.vote_plans(ctx, &voters);
     let report = StatusContext {
         vote_plans: &vote_plans,
@@ -97,6 +98,7 @@ pub fn plan(
         snapshot: &process_plan.snapshot,
         disruptions: &disruptions,
         steps: &steps,
+        suspended: &desired.suspended,
     };
     let mut statuses = report.statuses();
     for status in &mut statuses {

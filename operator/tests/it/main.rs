@@ -25,6 +25,8 @@ mod sovereign;
 mod statuses;
 mod stores;
 mod support;
+mod suspension;
 mod travel;
+mod upgrades;
 mod votes;
 mod wishes;

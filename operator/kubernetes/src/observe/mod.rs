@@ -1,6 +1,7 @@
 //! Converts observations into the planner's input. Pure: the caller has already read the watches, Secrets and nodes.
 
 mod agents;
+mod drift;
 mod files;
 mod input;
 mod live;
@@ -54,6 +55,10 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         // The driver has their answers.
         agents: BTreeMap::new(),
         processes: pods.processes(),
+        runs: pods.runs(),
+        // The driver knows the settings.
+        trial: jiff::SignedDuration::ZERO,
+        stopping: pods.stopping(),
         reports: input.poll.reports.clone(),
         tls: shown(input),
         protocol_versions: input

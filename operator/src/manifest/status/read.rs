@@ -86,6 +86,8 @@ impl From<&NodeStatus> for StatusFacts {
             address: status.address.clone(),
             source: status.source,
             store: status.store,
+            image: status.image.clone(),
+            previous_image: status.previous_image.clone(),
             blocked_by: status.blocked_by.clone(),
             certificate: status.certificate.clone(),
             attestation: status.attestation.clone(),

@@ -102,6 +102,8 @@ impl From<&StatusFacts> for NodeStatus {
             address: facts.address.clone(),
             source: facts.source,
             store: facts.store,
+            image: facts.image.clone(),
+            previous_image: facts.previous_image.clone(),
             blocked_by: facts.blocked_by.clone(),
             certificate: pem(facts.certificate.as_ref()),
             attestation: facts.attestation.clone(),

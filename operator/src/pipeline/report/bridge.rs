@@ -7,7 +7,7 @@ use althing_types::permissions::{Grantee, Permission, Permissions};
 
 use super::StatusContext;
 use crate::controller::bridge::{BridgeFacts, Foreign};
-use crate::controller::{Hold, Outcome, progress};
+use crate::controller::{Hold, Outcome, inherited, progress};
 use crate::name::{AgencyName, AgentName, BridgeName};
 use crate::plan::agent::{AgentReport, InForce, ObservedAgent};
 use crate::plan::{PodProblem, PodProblemKind, RpcSecurity};
@@ -36,7 +36,9 @@ impl StatusContext<'_> {
                 .iter()
                 .find(|(it, _)| *it == agency)
                 .map(|(_, hold)| obstacle(hold));
-            let reason = found.map_or(Reason::Done, |it| it.reason);
+            let is_suspended = inherited::suspends_agency(self.ctx.manifests, agency);
+            let idle = if is_suspended { Reason::Suspended } else { Reason::Done };
+            let reason = found.map_or(idle, |it| it.reason);
             BridgeSignerStatus {
                 agency: agency.to_string(),
                 account: format!("{account:#x}"),
@@ -76,8 +78,11 @@ impl StatusContext<'_> {
         }
     }
 
-    /// None while the agent works.
+    /// None while the agent works, or is suspended.
     fn agent_hold(&self, facts: &BridgeFacts, agency: &AgencyName) -> Option<Hold> {
+        if inherited::suspends_agency(self.ctx.manifests, agency) {
+            return None;
+        }
         let reported = self.agent_report(facts, agency).and_then(|it| it.obstacle.as_ref());
         // An agent that is kept as it is still sees the chains.
         if let Some(grave) = reported.filter(|it| it.cause <= Cause::Unreconciled) {
