@@ -17,7 +17,7 @@ use crate::api::{Lane, MAX_GROUPS, MAX_SOFTWARE_BYTES, ServedGroup};
 use crate::refusal::{Refusal, RefusalReason};
 
 /// The version of everything after TLS.
-pub(crate) const PROTOCOL: u16 = 13;
+pub(crate) const PROTOCOL: u16 = 14;
 
 /// The longest text of a refusal on the wire, bytes.
 const MAX_REFUSAL_BYTES: usize = 400;
