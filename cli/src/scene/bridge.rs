@@ -1,6 +1,6 @@
 //! The bridges of a scene, from the reports of the own agents. Nothing here asks a foreign chain, so its URLs are never known. Pure.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use althing_bridge_types::{Cause, ChainStatus, Change, Problem, Sides, Status, Sums, Token, Transfer};
@@ -16,17 +16,6 @@ use crate::wrap::shortened;
 const SYMBOL_CHARS_MAX: usize = 12;
 const NAME_CHARS_MAX: usize = 48;
 const SENTENCE_CHARS_MAX: usize = 600;
-
-/// The own agents of a namespace that run or should.
-pub type Agents = BTreeMap<AgentName, OwnAgent>;
-
-/// An own agent, and its answer.
-#[derive(Clone, Debug)]
-pub struct OwnAgent {
-    /// On this machine: the file with its output.
-    pub log: Option<PathBuf>,
-    pub report: Result<Status, Silence>,
-}
 
 /// A bridge, over all own agents. Its texts are escaped and cut, because contracts and endpoints choose them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -264,13 +253,14 @@ fn sentence(text: &str) -> String {
 
 #[cfg(test)]
 pub(crate) mod tests {
+    use std::collections::BTreeMap;
     use std::sync::Arc;
 
     use althing_operator::manifest::NamespaceManifests;
     use serde_json::json;
 
     use super::*;
-    use crate::scene::Scene;
+    use crate::scene::{OwnAgent, Scene};
 
     /// A bridge of three own agents, of which two must sign. Each reports these causes, or is stopped.
     pub(crate) fn scene(causes: [Option<&[Cause]>; 3]) -> Scene {

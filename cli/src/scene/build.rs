@@ -11,10 +11,8 @@ use althing_operator::plan::{GroupReport, GroupRole, NodeReport};
 use althing_operator::status::{ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
 use althing_types::{GroupId, NodeId};
 
-use super::model::{
-    AgencyState, ChainRole, GroupState, MemberHealth, MemberState, NodeHealth, NodeState, Scene, Verdict,
-};
-use super::observation::{Listeners, Observation, Place};
+use super::model::{AgencyState, ChainRole, GroupState, MemberHealth, MemberState, NodeState, Scene, Verdict};
+use super::observation::{Listeners, NodeHealth, Observation, Place};
 use super::{approval, bridge, certificate};
 use crate::metrics::{ABSTAINING, BEHIND, HALTED};
 

@@ -22,10 +22,11 @@ use futures::future::join_all;
 use serde_json::{Value, json};
 
 use super::backend::{ABI_FILE_BYTES_MAX, ABI_FILES_MAX, AbiFile, Backend, Pending};
-use super::bridge::OwnAgent;
 use super::index::NamespaceIndex;
-use super::model::{NodeHealth, Scene};
-use super::observation::{Answer, Gap, KnownGroup, Listeners, Observation, OwnNode, Place, Silence};
+use super::model::Scene;
+use super::observation::{
+    Answer, Gap, KnownGroup, Listeners, NodeHealth, Observation, OwnAgent, OwnNode, Place, Silence,
+};
 use crate::args::GlobalArgs;
 use crate::doctor::{self, Finding};
 use crate::rpc::{self, NodeClient};

@@ -11,8 +11,8 @@ use futures::future::join_all;
 use serde_json::Value;
 
 use super::backend::Backend;
-use super::model::{ChainRole, MemberHealth, NodeHealth, Scene, Verdict};
-use super::observation::{Gap, Observation};
+use super::model::{ChainRole, MemberHealth, Scene, Verdict};
+use super::observation::{Gap, NodeHealth, Observation};
 use crate::describe_error;
 use crate::doctor::{Finding, Symptom};
 

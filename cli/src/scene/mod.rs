@@ -21,12 +21,14 @@ pub(crate) mod tests;
 
 pub use approval::Approval;
 pub use backend::{ABI_FILE_BYTES_MAX, ABI_FILES_MAX, AbiFile, Backend, Pending};
-pub use bridge::{AgentHealth, Agents, BridgeState, BridgeVerdict, OwnAgent, SignerState};
+pub use bridge::{AgentHealth, BridgeState, BridgeVerdict, SignerState};
 pub use certificate::Certificate;
 pub use index::NamespaceIndex;
 pub use local::LocalBackend;
 pub use lookout::Lookout;
 pub use model::{
-    AgencyState, ChainRole, GroupState, MemberHealth, MemberState, NodeHealth, NodeState, Scene, Verdict, protocol_name,
+    AgencyState, ChainRole, GroupState, MemberHealth, MemberState, NodeState, Scene, Verdict, protocol_name,
 };
-pub use observation::{Answer, Answers, Gap, KnownGroup, Listeners, Observation, OwnNode, Place, Silence};
+pub use observation::{
+    Agents, Answer, Answers, Gap, KnownGroup, Listeners, NodeHealth, Observation, OwnAgent, OwnNode, Place, Silence,
+};

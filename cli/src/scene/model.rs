@@ -19,7 +19,7 @@ use super::approval::Approval;
 use super::bridge::BridgeState;
 use super::certificate::Certificate;
 use super::index::NamespaceIndex;
-use super::observation::{Gap, Listeners, Place, Silence};
+use super::observation::{Gap, Listeners, NodeHealth, Place, Silence};
 use crate::doctor::Finding;
 
 /// A namespace at one moment. It holds no time of its own, so two looks at a namespace at rest are equal.
@@ -98,26 +98,6 @@ pub struct NodeState {
     pub listeners: Listeners,
     /// The groups that it runs, should run, or is listed in; ascending by number.
     pub groups: Vec<MemberState>,
-}
-
-/// The state of a node's process, as far as it is known here.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub enum NodeHealth {
-    /// An own node that is in sync and connected.
-    Ready,
-    /// An own node that runs and is not ready.
-    Running,
-    /// An own node without a process.
-    Stopped,
-    /// An own node that has stopped because a manifest says so.
-    Suspended,
-    /// An external node that an own one is connected to.
-    Connected,
-    /// An external node that none of the answering own nodes is connected to.
-    Unreached,
-    /// There is no report that could tell.
-    Unknown,
 }
 
 /// A node in a group.
@@ -332,25 +312,6 @@ impl GroupState {
     /// Whether it is known to have too few sealers that can vote.
     pub const fn lacks_quorum(&self) -> bool {
         !self.sealers.is_empty() && self.possible_voters < self.quorum
-    }
-}
-
-impl NodeHealth {
-    /// Whether an own node is as its manifests ask.
-    pub const fn is_as_declared(self) -> bool {
-        matches!(self, Self::Ready | Self::Suspended)
-    }
-
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Ready => "ready",
-            Self::Running => "not ready",
-            Self::Stopped => "stopped",
-            Self::Suspended => "suspended",
-            Self::Connected => "connected",
-            Self::Unreached => "not reached",
-            Self::Unknown => "unknown",
-        }
     }
 }
 

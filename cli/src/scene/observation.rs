@@ -4,18 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use althing_bridge_types::Status;
 use althing_operator::governance::ChainView;
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, GroupName, NodeName};
+use althing_operator::name::{AgencyName, AgentName, GroupName, NodeName};
 use althing_operator::plan::{IdentityKind, NodeReport};
 use althing_operator::status::{ObjectRef, ObjectStatus};
 use althing_types::genesis::{ConsensusKind, Cryptography};
 use althing_types::{Genesis, GroupId};
 use serde::Serialize;
 
-use super::bridge::Agents;
 use super::index::NamespaceIndex;
-use super::model::NodeHealth;
 use crate::metrics::{Sample, named};
 
 /// The place where a namespace runs.
@@ -177,4 +176,54 @@ impl Observation {
     pub fn status(&self, object: &ObjectRef) -> Option<&ObjectStatus> {
         self.statuses.iter().find(|status| status.object == *object)
     }
+}
+
+/// The state of a node's process, as far as it is known here.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub enum NodeHealth {
+    /// An own node that is in sync and connected.
+    Ready,
+    /// An own node that runs and is not ready.
+    Running,
+    /// An own node without a process.
+    Stopped,
+    /// An own node that has stopped because a manifest says so.
+    Suspended,
+    /// An external node that an own one is connected to.
+    Connected,
+    /// An external node that none of the answering own nodes is connected to.
+    Unreached,
+    /// There is no report that could tell.
+    Unknown,
+}
+
+impl NodeHealth {
+    /// Whether an own node is as its manifests ask.
+    pub const fn is_as_declared(self) -> bool {
+        matches!(self, Self::Ready | Self::Suspended)
+    }
+
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Ready => "ready",
+            Self::Running => "not ready",
+            Self::Stopped => "stopped",
+            Self::Suspended => "suspended",
+            Self::Connected => "connected",
+            Self::Unreached => "not reached",
+            Self::Unknown => "unknown",
+        }
+    }
+}
+
+/// The own agents of a namespace that run or should.
+pub type Agents = BTreeMap<AgentName, OwnAgent>;
+
+/// An own agent, and its answer.
+#[derive(Clone, Debug)]
+pub struct OwnAgent {
+    /// On this machine: the file with its output.
+    pub log: Option<PathBuf>,
+    pub report: Result<Status, Silence>,
 }

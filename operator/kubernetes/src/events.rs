@@ -108,7 +108,7 @@ fn reference(namespace: &str, uid: &str, object: &ObjectRef) -> ObjectReference 
 }
 
 /// The conditions whose transitions are reported. Ready and Stalled report what Reconciling would repeat.
-const PUBLISHED_CONDITIONS: [ConditionType; 11] = [
+const PUBLISHED_CONDITIONS: [ConditionType; 12] = [
     ConditionType::Ready,
     ConditionType::Stalled,
     ConditionType::Disturbed,
