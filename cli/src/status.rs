@@ -21,7 +21,7 @@ use crate::scene::{
     protocol_name,
 };
 use crate::table::{Table, or_dash};
-use crate::wrap::COLUMNS;
+use crate::wrap::{COLUMNS, wrap};
 use crate::{bridge_table, state};
 
 /// The pause between two looks of `--watch`.
@@ -163,6 +163,7 @@ fn tables(scenes: &[Scene], is_wide: bool, paint: Painter) -> String {
         group_tables(scenes, width, paint),
         bridges(scenes, width, paint),
         store_table(scenes).fitted(width, paint),
+        space_lines(scenes, width, paint),
         program_table(scenes, is_wide).fitted(width, paint),
         permission_table(scenes).fitted(usize::MAX, paint),
     ];
@@ -197,6 +198,59 @@ fn program_table(scenes: &[Scene], is_wide: bool) -> Table {
         }
     }
     table
+}
+
+/// For each own node, how long its disk lasts and which blocks it lacks; empty if there is nothing to say.
+fn space_lines(scenes: &[Scene], width: usize, paint: Painter) -> String {
+    let notes = scenes.iter().flat_map(|scene| {
+        let named = move |(node, style, text): (&NodeState, Style, String)| {
+            (
+                style,
+                format!("{}: {text}", qualified(scenes, &node.namespace, node.name.as_str())),
+            )
+        };
+        space_notes(scene).into_iter().map(named)
+    });
+    let lines = notes.flat_map(|(style, text)| wrap(&text, width).into_iter().map(move |line| (style, line)));
+    lines
+        .map(|(style, line)| format!("{}\n", paint.paint(style, &line)))
+        .collect()
+}
+
+/// The sentences of both programs' status about disks and old blocks.
+pub fn space_notes(scene: &Scene) -> Vec<(&NodeState, Style, String)> {
+    let mut notes = Vec::new();
+    for node in scene.own_nodes() {
+        if let Some(disk) = node.disk {
+            let style = if disk.runs_out() { Style::Waiting } else { Style::Plain };
+            notes.push((node, style, format!("the disk lasts {disk}")));
+        }
+        for (group, past) in node.groups.iter().filter_map(|it| Some((it.group, it.past.as_ref()?))) {
+            if past.oldest.receipt > 1 {
+                let names: Vec<String> = past.kept_by.iter().map(|id| scene.node_label(id)).collect();
+                let others = if names.is_empty() {
+                    "no connected member".to_owned()
+                } else {
+                    names.join(", ")
+                };
+                let first = past.oldest.receipt;
+                notes.push((
+                    node,
+                    Style::Plain,
+                    format!("group {group} from block {first}; all blocks are on {others}"),
+                ));
+            }
+            if let Some(why) = &past.waits {
+                let why = why.replace(char::is_control, " ");
+                notes.push((
+                    node,
+                    Style::Plain,
+                    format!("group {group} keeps more than its retention: {why}"),
+                ));
+            }
+        }
+    }
+    notes
 }
 
 fn store_table(scenes: &[Scene]) -> Table {

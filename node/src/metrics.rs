@@ -65,6 +65,7 @@ struct Families {
     evidence: ByGroup<Counter>,
     block_time: ByGroup<Gauge<f64, AtomicU64>>,
     behind: ByGroup<Gauge>,
+    oldest: ByGroup<Gauge>,
     view: ByGroup<Gauge>,
     sealers: ByGroup<Gauge>,
     sealers_live: ByGroup<Gauge>,
@@ -80,6 +81,7 @@ struct Families {
     certificate_end: Family<UseLabel, Gauge>,
     data_free: Gauge,
     data_size: Gauge,
+    data_growth: Gauge<f64, AtomicU64>,
     stages: Family<StageLabel, Seconds>,
 }
 
@@ -116,6 +118,10 @@ impl NodeMetrics {
         self.0.data_size.set(signed(size));
     }
 
+    pub fn data_growth(&self, bytes_per_second: f64) {
+        self.0.data_growth.set(bytes_per_second);
+    }
+
     pub fn group(&self, group: GroupId) -> Metrics {
         Metrics {
             group: group.get(),
@@ -149,6 +155,7 @@ impl Families {
             evidence: Family::default(),
             block_time: Family::default(),
             behind: Family::default(),
+            oldest: Family::default(),
             view: Family::default(),
             sealers: Family::default(),
             sealers_live: Family::default(),
@@ -164,6 +171,7 @@ impl Families {
             certificate_end: Family::default(),
             data_free: Gauge::default(),
             data_size: Gauge::default(),
+            data_growth: Gauge::default(),
             stages: Family::default(),
         }
     }
@@ -289,6 +297,11 @@ impl Families {
             self.behind.clone(),
         );
         r.register(
+            "oldest_block",
+            "Block from which this node has all transactions and receipts",
+            self.oldest.clone(),
+        );
+        r.register(
             "view",
             "View of the consensus at the height being decided, or Raft's term",
             self.view.clone(),
@@ -357,6 +370,11 @@ impl Families {
             "Size of the file system of the data folder",
             Unit::Bytes,
             self.data_size.clone(),
+        );
+        r.register(
+            "data_growth_bytes_per_second",
+            "Growth of the data folder over the last day, or since the start; 0 in the first ten minutes",
+            self.data_growth.clone(),
         );
     }
 }
@@ -435,6 +453,7 @@ impl Metrics {
         };
         f.block_time.get_or_create(&label).set(block_unix_ms as f64 / 1_000.0);
         set(&f.view, status.view);
+        set(&f.oldest, status.past.as_ref().map_or(0, |past| past.oldest.receipt));
         set(&f.sealers, status.sealers.len() as u64);
         set(&f.sealers_live, status.live.len() as u64);
         set(&f.quorum, fault_model.quorum(status.sealers.len()) as u64);

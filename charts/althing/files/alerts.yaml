@@ -215,6 +215,14 @@ groups:
         annotations:
           summary: "The volume of node {{ $labels.namespace }}/{{ $labels.node }} has {{ $value | humanizePercentage }} left"
           description: "Raise spec.storage.size of the node: volumes grow without a restart where their class allows it. See docs/operations/alerts.md#althingdiskfilling"
+      - alert: AlthingDiskRunsOut
+        expr: min by (namespace, consortium, agency, node) (althing_data_free_bytes / (althing_data_growth_bytes_per_second > 0)) / 86400 < 14
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "The volume of node {{ $labels.namespace }}/{{ $labels.node }} lasts {{ $value | printf \"%.1f\" }} days at the present rate"
+          description: "Raise spec.storage.size of the node, or set spec.storage.retention. See docs/operations/alerts.md#althingdiskrunsout"
       - alert: AlthingDiskFull
         expr: max by (namespace, consortium, agency, node) (althing_data_free_bytes / althing_data_size_bytes) < 0.05
         for: 5m

@@ -9,6 +9,8 @@ use rustix::fs::{StatVfsMountFlags, statvfs};
 use super::finding::Finding;
 use super::snapshot::NodeSnapshot;
 use super::symptom::Symptom;
+use crate::metrics::Sample;
+use crate::scene::DiskForecast;
 
 /// Below this a node is about to stop: RocksDB needs room for compactions.
 const LOW_BYTES: u64 = 512 * 1024 * 1024;
@@ -20,7 +22,18 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
         .iter()
         .filter(|folder| folder.exists())
         .filter_map(|folder| examine_folder(snapshot.name(), folder))
+        .chain(runs_out(snapshot.name(), &snapshot.answer.samples))
         .collect()
+}
+
+pub(super) fn runs_out(node: &str, metrics: &[Sample]) -> Option<Finding> {
+    let disk = DiskForecast::of(metrics).filter(DiskForecast::runs_out)?;
+    Some(Finding::warning(
+        node,
+        Symptom::DiskRunsOut,
+        format!("at the present rate it lasts {disk}"),
+        "enlarge the disk, on a cluster by spec.storage.size of the Node, or set spec.storage.retention (docs/operations/pruning.md)",
+    ))
 }
 
 fn examine_folder(node: &str, folder: &Path) -> Option<Finding> {

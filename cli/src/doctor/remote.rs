@@ -20,6 +20,7 @@ pub fn examine_remote(node: &str, metrics: &[Sample], log: &str) -> Vec<Finding>
     findings.extend(group::forks(node, metrics));
     findings.extend(group::clock_skew(node, metrics));
     findings.extend(volume_filling(node, metrics));
+    findings.extend(super::disk::runs_out(node, metrics));
     findings.extend(reload_failed(node, metrics));
     findings
 }

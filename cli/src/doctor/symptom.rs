@@ -90,10 +90,18 @@ pub enum Symptom {
     DiskFilling,
     #[error("its volume is almost full")]
     VolumeFilling,
+    #[error("its disk will be full within two weeks")]
+    DiskRunsOut,
     #[error("the folder may not be written")]
     FolderForbidden,
     #[error("the folder cannot be written")]
     FolderUnwritable,
+
+    // Encryption at rest
+    #[error("it waits for its data key")]
+    KeyUnavailable,
+    #[error("it may not get its data key after a restart")]
+    KeyAtRisk,
 
     // Stores
     #[error("its store is unavailable")]

@@ -212,6 +212,8 @@ impl Observation {
             pid: own.and_then(|own| own.pid),
             peers: report.map(|report| report.tls.peers.keys().copied().collect()),
             certificate_not_after: facts.and_then(|facts| facts.certificate_not_after),
+            disk: answer.and_then(|answer| super::DiskForecast::of(&answer.samples)),
+            encryption: report.and_then(|report| report.encryption.clone()),
             listeners,
             groups: groups.iter().filter_map(|group| self.member(name, group)).collect(),
         }
@@ -250,6 +252,7 @@ impl Observation {
             abstains: gauge(ABSTAINING) > 0.0,
             stands_still: open.is_some_and(|open| open.stands_still),
             forked: open.is_some_and(|open| open.forked_at.is_some()),
+            past: open.and_then(|open| open.past.clone()),
             store: report.and_then(|report| report.stores.get(&id)).cloned(),
             message: reported.and_then(|it| Some(self.with_names(it.not_ready.as_ref().or(it.halted.as_ref())?))),
         };

@@ -94,6 +94,12 @@ pub struct NodeState {
     #[serde(serialize_with = "count_if_known")]
     pub peers: Option<BTreeSet<NodeId>>,
     pub certificate_not_after: Option<Timestamp>,
+    /// `None` unless it answers and its data grow.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub disk: Option<super::DiskForecast>,
+    /// `None` unless it answers and encrypts its disk.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub encryption: Option<althing_types::encryption::EncryptionStatus>,
     #[serde(flatten)]
     pub listeners: Listeners,
     /// The groups that it runs, should run, or is listed in; ascending by number.
@@ -131,6 +137,9 @@ pub struct MemberState {
     /// The database server with its ledger, if the node answers and has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub store: Option<StoreStatus>,
+    /// The oldest blocks that it has, if it lacks some or has a retention.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub past: Option<althing_types::holdings::PastStatus>,
     /// The node's own words, if the group is not ready there.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,

@@ -38,6 +38,8 @@ pub use node::{
     ExternalNode, LogLevel, Node, NodeListener, NodeLog, NodeP2p, NodeRpc, NodeSpec, NodeStatus, ServiceType,
 };
 pub use permissions::{AgreedPermission, GenesisPermissions, PermissionName, PermissionStatus};
-pub use storage::{NodeStorage, NodeStoreStatus, StorageEngine, StoreConnection, StorePhase};
+pub use storage::{
+    NodeEncryption, NodeStorage, NodeStoreStatus, Retention, StorageEngine, StoreConnection, StorePhase,
+};
 pub use template::{Apart, Egress, EgressRule, PullSecret, Template, Toleration};
 pub use timestamp::parse_timestamp;

@@ -8,7 +8,9 @@ use serde::{Deserialize, Serialize};
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[x_kube(
     validation = Rule::new("!has(self.engine) || self.engine == 'RocksDB' || has(self.connection)")
-        .message("spec.storage.engine: PostgreSQL and MongoDB need spec.storage.connection.secretName, a Secret with the key uri")
+        .message("spec.storage.engine: PostgreSQL and MongoDB need spec.storage.connection.secretName, a Secret with the key uri"),
+    validation = Rule::new("!has(self.retention) || !has(self.connection)")
+        .message("spec.storage.retention: a store keeps all blocks; remove the retention, and limit the local copy with spec.storage.localBlocks")
 )]
 #[serde(rename_all = "camelCase")]
 pub struct NodeStorage {
@@ -39,10 +41,31 @@ pub struct NodeStorage {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1_000_000))]
     pub restored: Option<i64>,
+    /// How much of each ledger's past the node keeps. Defaults to everything. Overrides `retention.*` in the `spec.local.settings` of its groups.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retention: Option<Retention>,
     /// Whether the node indexes the transactions of new blocks by sender and recipient. Overrides `storage.index_accounts` in the
     /// `spec.local.settings` of its groups.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub index_accounts: Option<bool>,
+}
+
+/// The blocks whose transactions, receipts and states a node keeps. With both limits, the longer one applies. With neither, it keeps everything.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Retention {
+    /// The number of newest blocks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1_000, max = 1_000_000_000))]
+    pub blocks: Option<i64>,
+    /// The days before the newest block.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 36_500))]
+    pub days: Option<i32>,
+    /// How many members without a retention must have a block before the node drops it. One of the own agency with a store is always enough.
+    /// With 0, blocks may be lost to all members. Defaults to 2.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 256))]
+    pub copies: Option<i32>,
 }
 
 /// The database in which a node stores its ledgers. Defaults to `RocksDB`.
@@ -69,6 +92,17 @@ pub struct StoreConnection {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
     pub ca_secret_name: Option<String>,
+}
+
+/// The key under which a node encrypts the ledgers and vote logs on its disk.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct NodeEncryption {
+    /// The Secret with the wrapping key: either `key`, 64 hex digits, and during a rotation `previous`; or `vault`, the URL of a transit
+    /// key, with `token` and optionally `ca.crt`. On Kubernetes it needs the label `althing.dev/secret-of`, whose value is the name of the
+    /// Node or of its Agency. `althing up` reads it from the manifests.
+    #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
+    pub secret_name: String,
 }
 
 /// The node's relation to its store. It is kept while the node does not answer.

@@ -188,6 +188,25 @@ tests:
               summary: "The volume of node trade/node-1 has 4% left"
               description: "A node that cannot write halts its groups. Raise spec.storage.size of the node. See docs/operations/alerts.md#althingdiskfull"
 
+  - name: a volume runs out only if its data grow fast
+    interval: 1m
+    input_series:
+      - series: althing_data_free_bytes{namespace="trade", consortium="trade", agency="agency-a", node="node-0"}
+        values: 864000000x120
+      - series: althing_data_growth_bytes_per_second{namespace="trade", consortium="trade", agency="agency-a", node="node-0"}
+        values: 0x9 -5x9 100x9 4000x90
+    alert_rule_test:
+      - eval_time: 70m
+        alertname: AlthingDiskRunsOut
+        exp_alerts: []
+      - eval_time: 100m
+        alertname: AlthingDiskRunsOut
+        exp_alerts:
+          - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, severity: warning}
+            exp_annotations:
+              summary: "The volume of node trade/node-0 lasts 2.5 days at the present rate"
+              description: "Raise spec.storage.size of the node, or set spec.storage.retention. See docs/operations/alerts.md#althingdiskrunsout"
+
   - name: an operator that is gone, and one that does not lead
     interval: 1m
     input_series:

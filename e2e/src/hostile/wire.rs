@@ -34,6 +34,7 @@ struct Status {
     begun: bool,
     unix_ms: u64,
     abstains_through: u64,
+    holdings: althing_types::Holdings,
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
@@ -70,6 +71,7 @@ pub(super) fn false_status() -> Bytes {
             begun: true,
             unix_ms: 1,
             abstains_through: 0,
+            holdings: Default::default(),
         },
     )
 }

@@ -51,6 +51,7 @@ around:
     genesis.committee: {seats: [{agency: agency-a}]}
   Node:
     "resources.claims[]": {name: device}
+    encryption: {secretName: nothing}
     storage.connection: {secretName: nothing}
 
 lasting:
@@ -207,6 +208,7 @@ values:
     genesis.privacyContracts: {usual: true}
     genesis.protocolVersion: {usual: 1, large: 65535}
     genesis.sealers: {usual: [node-0], wrong: [nobody], others: [node-0, node-b]}
+    genesis.snapshotInterval: {usual: 1000, small: 10, large: 1000000}
     genesis.state: {usual: MPT}
     genesis.timestamp: {usual: "2026-02-02T00:00:00Z", small: "1969-01-01T00:00:00Z", large: "9999-12-31T23:59:59Z", wrong: soon}
     groupId: {usual: 78, others: 1}
@@ -247,12 +249,16 @@ values:
     rpc.dnsNames: {usual: [ledger.bank.example]}
     rpc.port: {usual: 8546, small: 1, large: 65535, others: 9545}
     settings: {usual: {rpc.max_connections: "2048"}, wrong: {p2p.listen_port: "1"}, small: {rpc.max_batch_requests: "1"}, large: {p2p.max_nodes_limit: "99999999999999999999"}}
+    encryption.secretName: {wrong: nothing}
     storage.connection.caSecretName: {wrong: nothing}
     storage.connection.secretName: {wrong: nothing}
     storage.engine: {usual: RocksDB, wrong: PostgreSQL}
     storage.indexAccounts: {usual: true}
     storage.localBlocks: {usual: 5000, small: 16, large: 1000000000}
     storage.restored: {usual: 1, large: 1000000}
+    storage.retention.blocks: {usual: 100000, small: 1000, large: 1000000000}
+    storage.retention.copies: {usual: 1, small: 0, large: 256}
+    storage.retention.days: {usual: 30, small: 1, large: 36500}
     storage.size: {usual: 2Gi, small: "1", large: 999999Ti}
     storage.storageClassName: {wrong: none}
     template.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}

@@ -27,17 +27,12 @@ pub enum OpenError {
         source: StorageError,
     },
     /// The folder is in a format this program does not read.
-    #[error(
-        "the ledger in {folder} has format {found}, this program reads format {expected}; \
-         run the version that wrote it, or one that names this format in its change log"
-    )]
+    #[error("the ledger in {folder} {why}")]
     Format {
         /// The ledger's folder.
         folder: PathBuf,
-        /// The format found.
-        found: String,
-        /// The format read.
-        expected: u32,
+        /// The format found, the formats read, and what to do.
+        why: String,
     },
     /// The folder belongs to another node, chain, group or genesis.
     #[error(
@@ -128,6 +123,14 @@ pub enum LedgerError {
         found: u64,
         /// The height of the head.
         head: u64,
+    },
+    /// A height below [`crate::Ledger::oldest`]. Nothing is damaged.
+    #[error("block {height} is pruned: this node has {part} from block {oldest} on")]
+    Pruned {
+        part: althing_types::Part,
+        /// The height asked for.
+        height: u64,
+        oldest: u64,
     },
     /// Storage was written for an account that does not exist: the execution is wrong.
     #[error(

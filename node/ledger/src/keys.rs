@@ -14,13 +14,19 @@ pub(crate) const SLOT_BYTES: usize = 52;
 pub(crate) const IDENTITY: &[u8] = b"identity";
 /// The format version; the one key whose meaning never changes.
 pub(crate) const FORMAT: &[u8] = b"format";
+/// The cursor of the migration to that format, until it has ended.
+pub(crate) const MIGRATION: &[u8] = b"migration";
 /// The canonical genesis document.
 pub(crate) const GENESIS: &[u8] = b"genesis";
 pub(crate) const HEAD: &[u8] = b"head";
 /// The height and the hash of the state that was hashed last.
 pub(crate) const STATE_HASH: &[u8] = b"state-hash";
+/// The heights below which rows are missing; absent in a whole ledger.
+pub(crate) const OLDEST: &[u8] = b"oldest";
 /// The key prefix of sealer sets.
 pub(crate) const SEALERS: &[u8] = b"sealers/";
+/// The key prefix of the proofs of those sealer sets that came with a snapshot.
+pub(crate) const SEALER_PROOFS: &[u8] = b"sealer-proofs/";
 /// The key prefix of the index of logs.
 pub(crate) const LOGS: &[u8] = b"logs/";
 /// The part of that index which lists the transactions of accounts. Its heights are inverted.

@@ -9,8 +9,9 @@
 //! ```
 //!
 //! Invariants: a block is on disk as a whole or not at all; what `commit` returned for is durable; what cannot be read
-//! is an error and never a default; only `commit` writes.
+//! is an error and never a default; only `commit` changes the head or the state.
 
+mod cipher;
 pub mod copy;
 mod error;
 pub mod format;
@@ -22,14 +23,17 @@ pub mod storage;
 mod trie;
 pub mod vote_log;
 
+pub use cipher::Cipher;
 pub use error::{LedgerError, OpenError};
 pub use ledger::{
     AccountProof, BlockCommit, Head, Ledger, LogEntry, LogFilter, LogPage, LogQuery, OpenOptions, OpenedLedger,
     PageEnd, PreparedState, SlotProof, StateAt, StoredBlock,
 };
 pub use ledger::{BlockRules, Finding, Progress, Verdict, Verification};
+pub use ledger::{Hold, Sweep, put_oldest, read_oldest};
+pub use ledger::Dump;
 pub use ledger::{ListedTransaction, Position, TransactionPage, TransactionQuery};
+pub use ledger::{OldBlock, ProvenSealers, SnapshotIndex, Staging};
 pub use records::{StoredHeader, StoredReceipt};
-pub use state::FULL_STATE_INTERVAL;
 pub use storage::{Engines, RocksDb};
 pub use vote_log::VoteLog;

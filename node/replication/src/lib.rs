@@ -15,6 +15,7 @@ pub mod compact;
 pub mod gossip;
 pub mod import;
 mod pool_report;
+pub mod retention;
 mod start_log;
 pub mod sync;
 pub mod takeover;

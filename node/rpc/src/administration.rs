@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use althing_types::backup::BackupStatus;
 use althing_types::store::StoreStatus;
 use althing_types::{B256, GroupId, NodeId};
 use serde::Serialize;
@@ -29,6 +30,10 @@ struct StatusObject {
     groups: BTreeMap<GroupId, GroupObject>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     stores: BTreeMap<GroupId, StoreStatus>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    backups: BTreeMap<GroupId, BackupStatus>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    encryption: Option<althing_types::encryption::EncryptionStatus>,
 }
 
 #[derive(Serialize)]
@@ -47,6 +52,10 @@ struct GroupObject {
     halted: Option<String>,
     forked_at: Option<u64>,
     stands_still: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ticket: Option<B256>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    past: Option<althing_types::holdings::PastStatus>,
     live: Vec<NodeId>,
     peers: u64,
 }
@@ -66,6 +75,8 @@ impl From<GroupStatus> for GroupObject {
             halted,
             forked_at,
             stands_still,
+            ticket,
+            past,
             live,
             peers,
         } = status;
@@ -83,6 +94,8 @@ impl From<GroupStatus> for GroupObject {
             halted,
             forked_at,
             stands_still,
+            ticket,
+            past,
             live,
             peers,
         }
@@ -114,6 +127,8 @@ pub fn status_object(status: NodeStatus) -> impl Serialize {
         peers,
         groups,
         stores,
+        backups,
+        encryption,
     } = status;
     StatusObject {
         version,
@@ -124,5 +139,7 @@ pub fn status_object(status: NodeStatus) -> impl Serialize {
         peers,
         groups: groups.into_iter().map(|(id, group)| (id, group.into())).collect(),
         stores,
+        backups,
+        encryption,
     }
 }

@@ -31,6 +31,8 @@ pub(crate) const OVERSIZED: i32 = -32007;
 pub(crate) const OVER_RATE: i32 = -40011;
 /// Likewise for a client that is not on a group's `sdk_allowlist`.
 pub(crate) const NOT_ON_ALLOWLIST: i32 = -40012;
+/// go-ethereum's code for blocks and receipts that a node has dropped. The data is the oldest block.
+const PRUNED: i32 = 4444;
 /// `REVERT`, with the revert data.
 const REVERTED: i32 = 3;
 
@@ -98,6 +100,12 @@ impl From<RpcError> for ErrorObjectOwned {
 impl From<BackendError> for RpcError {
     fn from(error: BackendError) -> Self {
         let code = match &error {
+            BackendError::Pruned { part, oldest, .. } if *part != althing_types::Part::State => {
+                return Self {
+                    data: Some(format!("{oldest:#x}")),
+                    ..Self::new(PRUNED, error.to_string())
+                };
+            }
             BackendError::Pruned { .. } | BackendError::UnknownBlock(_) => SERVER,
             BackendError::Unsupported(_) => UNSUPPORTED,
             BackendError::Cancelled | BackendError::NotReady(_) => UNAVAILABLE,

@@ -11,6 +11,11 @@ use althing_types::{Address, Bytes};
 use super::reads;
 use crate::group::Group;
 
+pub(super) fn rules(group: &Group, version: u32) -> Result<evm::Rules, BackendError> {
+    let rules = group.assembler().genesis_rules().at(version);
+    rules.map_err(|error| BackendError::Unsupported(error.to_string()))
+}
+
 /// Runs `query` with the state, block environment and overrides of `context`.
 pub(super) fn with_state<T>(
     group: &Group,
@@ -36,6 +41,13 @@ pub(super) fn with_state<T>(
         (context.height, header.section.unix_ms, header.section.proposer())
     };
     let block = assembler.context(height, unix_ms, proposer.as_ref(), &config);
+    let version = if context.in_next_block {
+        config.protocol_version
+    } else {
+        header.section.protocol_version
+    };
+    let rules = rules(group, version)?;
+    let state = evm::Stubbed::new(&rules, &state).map_err(reads::state_error)?;
     let state_overrides = context
         .state
         .iter()
@@ -43,7 +55,7 @@ pub(super) fn with_state<T>(
         .collect();
     let block_overrides = block_override(&context.block);
     let context = evm::CallContext {
-        rules: assembler.rules(),
+        rules: &rules,
         state: &state,
         block: &block,
         state_overrides: &state_overrides,

@@ -22,6 +22,9 @@ use tokio::sync::broadcast;
 use super::{calls, reads, simulation, submit, traces};
 use crate::group::Group;
 
+/// Members that one error names.
+const HOLDERS_MAX: usize = 4;
+
 #[derive(Debug)]
 pub struct GroupRpc {
     pub(super) group: Arc<Group>,
@@ -47,6 +50,30 @@ impl GroupRpc {
         Self { group, network, info }
     }
 
+    /// Adds to the error about a pruned block the members that still have it.
+    fn with_holders<T>(&self, read: Result<T, BackendError>) -> Result<T, BackendError> {
+        read.map_err(|error| self.name_holders(error))
+    }
+
+    fn trace_with_holders(&self, error: TraceError) -> TraceError {
+        match error {
+            TraceError::Backend(error) => TraceError::Backend(self.name_holders(error)),
+            other => other,
+        }
+    }
+
+    fn name_holders(&self, mut error: BackendError) -> BackendError {
+        if let BackendError::Pruned {
+            part, height, holders, ..
+        } = &mut error
+        {
+            let name = |id: &NodeId| Some(format!("{} ({})", self.network.identity_of(id)?.name, id.short()));
+            let found = self.group.holders(*part, *height);
+            holders.extend(found.iter().filter_map(name).take(HOLDERS_MAX));
+        }
+        error
+    }
+
     fn ready(&self) -> Result<(), BackendError> {
         match self.group.halted() {
             // Also for administrators: no member takes this node's gossip.
@@ -68,9 +95,12 @@ impl GroupBackend for GroupRpc {
     }
 
     fn fork(&self) -> Fork {
+        let assembler = self.group.assembler();
+        let rules = assembler.rules_after(self.group.ledger().head().height);
+        let rules = rules.as_ref().unwrap_or_else(|_| assembler.genesis_rules());
         Fork {
             id: ForkHash::from(self.info.genesis_hash).0,
-            precompiles: self.group.assembler().rules().precompiles().collect(),
+            precompiles: rules.precompiles().collect(),
         }
     }
 
@@ -103,7 +133,7 @@ impl GroupBackend for GroupRpc {
     }
 
     fn header(&self, height: u64) -> Result<Option<HeaderView>, BackendError> {
-        reads::header(self.group.ledger(), height)
+        self.with_holders(reads::header(self.group.ledger(), height))
     }
 
     fn height_of(&self, hash: &B256) -> Result<Option<u64>, BackendError> {
@@ -111,15 +141,15 @@ impl GroupBackend for GroupRpc {
     }
 
     fn block(&self, height: u64) -> Result<Option<BlockView>, BackendError> {
-        reads::block(self.group.ledger(), height)
+        self.with_holders(reads::block(self.group.ledger(), height))
     }
 
     fn receipts(&self, height: u64) -> Result<Option<Arc<Vec<Receipt>>>, BackendError> {
-        reads::receipts(self.group.ledger(), height)
+        self.with_holders(reads::receipts(self.group.ledger(), height))
     }
 
     fn certificate(&self, height: u64) -> Result<Option<CommitCertificate>, BackendError> {
-        self.group.ledger().certificate(height).map_err(reads::error)
+        self.with_holders(self.group.ledger().certificate(height).map_err(reads::error))
     }
 
     fn sealers_at(&self, height: u64) -> Result<Vec<NodeId>, BackendError> {
@@ -133,11 +163,11 @@ impl GroupBackend for GroupRpc {
     }
 
     fn transaction(&self, hash: &B256) -> Result<Option<MinedTransaction>, BackendError> {
-        reads::transaction(self.group.ledger(), hash)
+        self.with_holders(reads::transaction(self.group.ledger(), hash))
     }
 
     fn receipt(&self, hash: &B256) -> Result<Option<MinedReceipt>, BackendError> {
-        reads::receipt(self.group.ledger(), hash)
+        self.with_holders(reads::receipt(self.group.ledger(), hash))
     }
 
     fn transactions(&self, search: &TransactionSearch, cancel: &Cancel) -> Result<TransactionPage, BackendError> {
@@ -145,7 +175,7 @@ impl GroupBackend for GroupRpc {
     }
 
     fn logs(&self, search: &LogSearch<'_>, cancel: &Cancel) -> Result<LogPage, BackendError> {
-        reads::logs(self.group.ledger(), search, cancel)
+        self.with_holders(reads::logs(self.group.ledger(), search, cancel))
     }
 
     fn block_logs(
@@ -154,37 +184,37 @@ impl GroupBackend for GroupRpc {
         filter: &LogFilter,
         results: usize,
     ) -> Result<(Vec<LogEntry>, LogCursor), BackendError> {
-        reads::block_logs(self.group.ledger(), from, filter, results)
+        self.with_holders(reads::block_logs(self.group.ledger(), from, filter, results))
     }
 
     fn account(&self, address: &Address, height: u64) -> Result<Option<Account>, BackendError> {
-        let state = self.group.ledger().state_at(height).map_err(reads::error)?;
+        let state = self.with_holders(self.group.ledger().state_at(height).map_err(reads::error))?;
         state.account(address).map_err(reads::state_error)
     }
 
     fn storage(&self, address: &Address, slot: &U256, height: u64) -> Result<U256, BackendError> {
-        let state = self.group.ledger().state_at(height).map_err(reads::error)?;
+        let state = self.with_holders(self.group.ledger().state_at(height).map_err(reads::error))?;
         state.storage(address, slot).map_err(reads::state_error)
     }
 
     fn code(&self, address: &Address, height: u64) -> Result<Bytes, BackendError> {
-        reads::code(self.group.ledger(), address, height)
+        self.with_holders(reads::code(self.group.ledger(), address, height))
     }
 
     fn proof(&self, address: &Address, slots: &[U256], height: u64) -> Result<AccountProof, BackendError> {
-        reads::proof(self.group.ledger(), address, slots, height)
+        self.with_holders(reads::proof(self.group.ledger(), address, slots, height))
     }
 
     fn call(&self, request: &CallRequest, context: &CallContext) -> Result<CallOutcome, BackendError> {
-        calls::call(&self.group, request, context)
+        self.with_holders(calls::call(&self.group, request, context))
     }
 
     fn estimate(&self, request: &CallRequest, context: &CallContext) -> Result<EstimateOutcome, BackendError> {
-        calls::estimate(&self.group, request, context)
+        self.with_holders(calls::estimate(&self.group, request, context))
     }
 
     fn access_list(&self, request: &CallRequest, context: &CallContext) -> Result<AccessListOutcome, BackendError> {
-        calls::access_list(&self.group, request, context)
+        self.with_holders(calls::access_list(&self.group, request, context))
     }
 
     fn trace_block(
@@ -194,7 +224,7 @@ impl GroupBackend for GroupRpc {
         options: &TraceOptions,
         cancel: &Cancel,
     ) -> Result<Vec<(B256, GethTrace)>, TraceError> {
-        traces::block(&self.group, height, only, options, cancel)
+        traces::block(&self.group, height, only, options, cancel).map_err(|error| self.trace_with_holders(error))
     }
 
     fn trace_call(
@@ -203,11 +233,11 @@ impl GroupBackend for GroupRpc {
         context: &CallContext,
         options: &TraceOptions,
     ) -> Result<GethTrace, TraceError> {
-        traces::call(&self.group, request, context, options)
+        traces::call(&self.group, request, context, options).map_err(|error| self.trace_with_holders(error))
     }
 
     fn simulate(&self, asked: &Simulation, context: &CallContext) -> Result<SimulationOutcome, BackendError> {
-        simulation::simulate(&self.group, asked, context)
+        self.with_holders(simulation::simulate(&self.group, asked, context))
     }
 
     fn submit(&self, client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>> {

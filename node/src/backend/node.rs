@@ -14,6 +14,7 @@ use althing_types::{B256, GroupId, NodeId};
 use super::group::GroupRpc;
 use crate::VERSION;
 use crate::bundles::Bundles;
+use crate::encryption::DiskKey;
 use crate::groups::{Groups, describe_inactive};
 use crate::lifecycle::{GroupLifecycles, RequestedState};
 
@@ -30,6 +31,7 @@ pub struct NodeFacts {
     pub network: NetworkHandle,
     pub amop: Arc<Amop>,
     pub bundles: Arc<Bundles>,
+    pub disk_key: Arc<DiskKey>,
     /// Seconds since 1970.
     pub started_at: u64,
     /// `None` if group administration is disabled.
@@ -170,13 +172,14 @@ impl NodeBackend for NodeRpc {
         let running = running.iter().map(|group| (group.id(), group.status()));
         NodeStatus {
             version: VERSION.to_owned(),
-            protocol_version: althing_execution::PROTOCOL_VERSION_MAX,
+            protocol_version: crate::release::Release::running().versions.newest(),
             node_id: self.facts.network.node_id(),
             started_at: self.facts.started_at,
             certificates: own_certificates(&self.facts.network),
             peers: self.facts.network.peers().iter().map(certificates_of).collect(),
             groups: opening.chain(failed).chain(running).collect(),
             stores: self.facts.groups.stores.statuses(),
+            encryption: self.facts.disk_key.status(),
         }
     }
 

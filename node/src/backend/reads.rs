@@ -15,6 +15,12 @@ pub(super) fn error(error: LedgerError) -> BackendError {
     match error {
         LedgerError::NoTrie => BackendError::Unsupported(error.to_string()),
         LedgerError::Future { found, .. } => BackendError::UnknownBlock(found),
+        LedgerError::Pruned { part, height, oldest } => BackendError::Pruned {
+            part,
+            holders: Vec::new(),
+            height,
+            oldest,
+        },
         other => BackendError::Internal(other.to_string()),
     }
 }

@@ -70,6 +70,8 @@ fn block(evm::SimulatedBlock { hash, header, calls }: evm::SimulatedBlock, proto
         next_sealers: B256::ZERO,
         genesis: None,
         proof_roots: None,
+        totals: None,
+        snapshot: None,
     };
     let recovered = calls.iter().map(|call| &call.transaction);
     let (transactions, senders) = recovered.map(|it| (Arc::clone(&it.transaction), it.sender)).unzip();

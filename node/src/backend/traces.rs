@@ -29,6 +29,8 @@ pub(super) fn block(
     // Not today's: the limits decide whether a transaction fails, and how much gas one in FISCO's format has.
     let config = assembler.active_config().of_state(&state).map_err(reads::state_error)?;
     let section = &stored.block.section;
+    let rules = calls::rules(group, section.protocol_version)?;
+    let state = evm::Stubbed::new(&rules, &state).map_err(reads::state_error)?;
     let context = assembler.context(height, section.unix_ms, section.proposer().as_ref(), &config);
     let (first, count) = only.map_or((0, usize::MAX), |index| (index, index + 1));
     let all = stored.block.transactions.iter().zip(stored.senders.iter());
@@ -40,7 +42,7 @@ pub(super) fn block(
         })
         .collect();
     let traced = evm::trace_block(
-        assembler.rules(),
+        &rules,
         &state,
         &context,
         &transactions,

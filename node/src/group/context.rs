@@ -21,6 +21,7 @@ use super::job::{Job, RunningExecution};
 use super::latest::Latest;
 use super::outlet::Outlet;
 use super::own_account::OwnAccount;
+use super::pruning::Pruning;
 use super::queue::Queue;
 use super::subscribers::Subscribers;
 use super::sync::{SyncEvent, SyncView};
@@ -43,6 +44,7 @@ pub(super) struct Context {
     pub(super) execution: RunningExecution,
     pub(super) outlet: Outlet,
     pub(super) forks: Forks,
+    pub(super) pruning: Pruning,
 
     pub(super) driver: Queue<DriverEvent>,
     pub(super) jobs: Sender<Job>,

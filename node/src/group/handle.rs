@@ -1,8 +1,8 @@
 //! A running group: exposes its state and stops it.
 
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock};
 
 use althing_consensus::ConsensusStatus;
 use althing_crypto::NodeKey;
@@ -27,6 +27,7 @@ use super::status::unreadiness;
 use super::sync::{SyncEvent, SyncView};
 use super::threads::Threads;
 use super::txpool::TxPool;
+use crate::backup::Schedule;
 use crate::clock::Clock;
 use crate::halt_reason::HaltReason;
 use crate::metrics::Metrics;
@@ -37,12 +38,14 @@ pub struct Group {
     genesis_block: B256,
     context: Arc<Context>,
     pool_file: PathBuf,
+    cipher: Option<althing_ledger::Cipher>,
     settings_digest: Option<B256>,
     pub(crate) clients: ClientRules,
     pub(super) network: NetworkHandle,
     threads: Threads,
     store: Option<Arc<Monitor>>,
     _keeper: Option<KeeperThread>,
+    backups: OnceLock<Schedule>,
 }
 
 impl std::fmt::Debug for Group {
@@ -61,6 +64,7 @@ impl Group {
     ) -> std::io::Result<Arc<Self>> {
         let (id, settings_digest) = (open.id(), open.spec.settings_digest);
         let pool_file = open.spec.folder.join(POOL_FILE);
+        let cipher = open.cipher.clone();
         let clients = ClientRules::new(&open.spec.config);
         network.set_bandwidth(id, open.spec.config.flow.outgoing_bytes_per_second());
         let store = open.spec.store.as_ref().map(|store| Arc::clone(&store.monitor));
@@ -74,12 +78,14 @@ impl Group {
             genesis_block: genesis_block.map_or(B256::ZERO, |header| header.hash),
             context,
             pool_file,
+            cipher,
             settings_digest,
             clients,
             network: network.clone(),
             threads,
             store,
             _keeper: keeper,
+            backups: OnceLock::new(),
         }))
     }
 
@@ -119,6 +125,28 @@ impl Group {
     /// The height at which two blocks are certified, until that is settled.
     pub fn forked_at(&self) -> Option<u64> {
         self.context.forks.height()
+    }
+
+    pub(super) fn past(&self) -> Option<althing_types::holdings::PastStatus> {
+        self.context.past()
+    }
+
+    /// The connected members that say that they have this part of a block.
+    pub(crate) fn holders(&self, part: althing_types::Part, height: u64) -> Vec<NodeId> {
+        self.context.holders(part, height)
+    }
+
+    pub(super) fn ticket(&self) -> B256 {
+        self.context.ticket
+    }
+
+    /// None if the node makes no backups.
+    pub(crate) fn backups(&self) -> Option<&Schedule> {
+        self.backups.get()
+    }
+
+    pub(crate) fn set_backups(&self, schedule: Schedule) {
+        let _ = self.backups.set(schedule);
     }
 
     /// The group as announced to peers.
@@ -220,7 +248,8 @@ impl Group {
         let _ = self.context.sync.send(SyncEvent::Wake);
         let _ = self.context.gossip.send(GossipEvent::Wake);
         self.threads.join(|| drop(self.context.jobs.send(Job::Stop)));
-        self.context.pool.save(&self.pool_file);
+        self.backups().iter().for_each(|schedule| schedule.stop());
+        self.context.pool.save(&self.pool_file, self.cipher.as_ref());
         self.notify_stopped();
         info!(group = %self.id, height = self.context.ledger.head().height, "group stopped");
     }

@@ -63,6 +63,12 @@ impl Outlet {
         self.network.peers_of(self.group)
     }
 
+    /// By the key of the agency, because an agency writes its name itself.
+    pub(crate) fn is_of_own_agency(&self, peer: &NodeId) -> bool {
+        let key = self.network.identity_of(peer).and_then(|it| it.agency_key);
+        key.is_some() && key == self.network.identity().agency_key
+    }
+
     /// A running count of the bytes of blocks and transactions from a peer, for all groups.
     pub(crate) fn received_bytes(&self, peer: &NodeId) -> u64 {
         self.network.received_bytes(peer, Lane::Bulk)

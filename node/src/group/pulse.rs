@@ -53,6 +53,7 @@ mod tests {
             begun: true,
             unix_ms: u64::from(peer) * 1_000,
             abstains_through: 0,
+            holdings: Default::default(),
             distance: Some(1),
         };
         let mut sync = SyncView {

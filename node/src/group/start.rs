@@ -30,11 +30,13 @@ use super::liveness::Liveness;
 use super::open::OpenGroup;
 use super::outlet::{Outlet, module};
 use super::own_account::OwnAccount;
+use super::pruning::{PruneTask, Pruning};
 use super::queue::Queue;
 use super::recovery::AdoptedRecovery;
 use super::subscribers::Subscribers;
 use super::sync::{SyncEvent, SyncTask};
 use super::threads::Threads;
+use super::ticket::ticket;
 use super::txpool::{Admission, OnEntered, PoolLimits, SENDER_BYTES, Senders, TxPool};
 use crate::clock::Clock;
 
@@ -77,6 +79,10 @@ pub(super) fn start(
         genesis,
     };
     let takeover = Takeover::new(signer, &open.records, !open.spec.config.store.connection.is_empty());
+    // The ledger is gone and the vote log is not. Block 1 is there for the others to send, and must not be made a second time.
+    let is_emptied = open.spec.had_blocks && open.ledger.head().height == 0;
+    let first_block = (is_emptied && Record::abstention(&open.records) == Some(0)).then_some(1);
+    let abstain_through = open.abstention_open.then_some(u64::MAX).or(first_block);
     let driver = Driver::new(
         shared(),
         consensus,
@@ -92,7 +98,6 @@ pub(super) fn start(
         module::CONSENSUS,
         context.outlet.members_only(&context.metrics, wake),
     );
-    let abstain_through = open.abstention_open.then_some(u64::MAX);
     threads.spawn("consensus", move || driver.run(&queues.driver, &inbox, abstain_through))?;
 
     let sync = SyncTask::new(shared(), Liveness::new(shared(), key), open.abstention_open);
@@ -108,6 +113,11 @@ pub(super) fn start(
     );
     let gossip = GossipTask::new(shared(), queues.gossip);
     threads.spawn("gossip", move || gossip.run(&inbox))?;
+
+    if context.pruning.is_on() {
+        let prune = PruneTask::new(shared());
+        threads.spawn("prune", move || prune.run())?;
+    }
 
     Ok((context, threads))
 }
@@ -164,6 +174,7 @@ fn connect(
         blocks: BlockCache::new(Arc::clone(suite)),
         execution: RunningExecution::default(),
         outlet,
+        pruning: Pruning::new(&spec.config),
         forks: span.in_scope(|| Forks::open(spec.folder.clone(), forks, metrics.clone())),
         driver,
         jobs,
@@ -171,7 +182,9 @@ fn connect(
         gossip,
         subscribers,
         consensus: Latest::new(starting_status(ledger, &spec.own, records)),
-        voted: AtomicBool::new(records.iter().any(Record::is_signed)),
+        // A node that says so is no witness that the group is new.
+        voted: AtomicBool::new(spec.had_blocks || records.iter().any(Record::is_signed)),
+        ticket: ticket(&spec.folder, records.is_empty())?,
         view: Latest::default(),
         stopping: AtomicBool::new(false),
         halt: Halt::new(id, metrics.clone()),
@@ -201,7 +214,7 @@ fn restored_pool(open: &OpenGroup, clock: Clock, on_entered: OnEntered) -> Arc<T
     };
     let admission = Admission {
         suite: Arc::clone(&open.suite),
-        rules: assembler.rules().clone(),
+        rules: assembler.genesis_rules().clone(),
         active_config: assembler.active_config().clone(),
         used: assembler.used().clone(),
         ids: *assembler.ids(),
@@ -209,7 +222,7 @@ fn restored_pool(open: &OpenGroup, clock: Clock, on_entered: OnEntered) -> Arc<T
         allow_unprotected: config.allow_unprotected,
     };
     let pool = TxPool::new(admission, limits, clock, open.metrics.clone(), on_entered);
-    pool.restore(&open.spec.folder.join(POOL_FILE), &open.ledger);
+    pool.restore(&open.spec.folder.join(POOL_FILE), open.cipher.as_ref(), &open.ledger);
     // A scrape before the first event must find a value.
     open.metrics.pool(pool.with(|pool| pool.size()));
     Arc::new(pool)

@@ -119,7 +119,9 @@ impl Group {
                 .or(abstains),
             halted,
             forked_at: self.forked_at(),
+            past: self.past(),
             stands_still: self.standstill_ms() >= STANDSTILL_MS,
+            ticket: self.abstains().then(|| self.ticket()),
             live,
             peers: consensus.connected.len() as u64,
         }
@@ -130,7 +132,16 @@ impl Group {
 /// ready: the others could begin without it, and it would have to abstain for the first blocks.
 pub(super) fn unreadiness(own: &NodeId, height: u64, sync: &SyncView, consensus: &ConsensusStatus) -> Option<String> {
     if let Some(highest) = sync.highest.filter(|highest| highest.height > height + 1) {
-        return Some(format!("catches up: it is at block {height} of {}", highest.height));
+        let is_offered = sync.peers.iter().any(|(_, status)| status.has_block(height + 1));
+        let pruned = if is_offered || highest.has_block(height + 1) {
+            ""
+        } else {
+            ", and its peers have pruned the next; start a member that keeps all blocks, or stop this node and move only the group's folder block away, and it joins from a snapshot (docs/operations/pruning.md)"
+        };
+        return Some(format!(
+            "catches up: it is at block {height} of {}{pruned}",
+            highest.height
+        ));
     }
     if !consensus.quorum_connected() && (consensus.sealing || sync.uplink.is_none()) {
         return Some(missing_quorum(own, consensus));
@@ -185,7 +196,8 @@ fn abstention(consensus: &ConsensusStatus) -> Option<String> {
         ),
         Some(through) if consensus.sealing && through >= consensus.height => Some(format!(
             "its votes were lost, or it has started after the first block: it abstains through block {through}, to which its proofs of life bring the group if a quorum still \
-             votes. If none does, bind its old volume again if it had one and has no store (docs/operations/lost.md) or recover the group (docs/operations/recovery.md)"
+             votes. If none does, bind its old volume again if it had one and has no store (docs/operations/lost.md) or recover the group (docs/operations/recovery.md), \
+             after a loss of all ledgers from its backups (docs/operations/ledger-backups.md)"
         )),
         _ => None,
     }
@@ -231,6 +243,7 @@ mod tests {
             begun: true,
             unix_ms: 0,
             abstains_through: 0,
+            holdings: Default::default(),
             distance: None,
         };
         SyncView {

@@ -8,14 +8,14 @@ use althing_crypto::Suite;
 use althing_execution::carried_recovery;
 use althing_ledger::copy::{Monitor, OpenedCopy, Opening, PATIENCE, refuse_copy};
 use althing_ledger::storage::{Storage, StoreError};
-use althing_ledger::{FULL_STATE_INTERVAL, Ledger, LedgerError, OpenError};
+use althing_ledger::{Ledger, LedgerError, OpenError};
 use althing_types::config::{GroupConfig, StorageEngine};
 use althing_types::{Genesis, NodeId};
 
 use crate::clock::Clock;
 
 /// The name of the vote log in a group's data folder.
-pub(super) const VOTES_FILE: &str = "votes.log";
+pub(crate) const VOTES_FILE: &str = "votes.log";
 
 /// A group's store, before it is connected.
 #[derive(Clone, Debug)]
@@ -35,6 +35,7 @@ pub(crate) fn engine_name(engine: StorageEngine) -> &'static str {
 pub(super) fn open_copy(
     store: Option<&StoreSpec>,
     local: &Arc<dyn Storage>,
+    cipher: Option<&althing_ledger::Cipher>,
     folder: &Path,
     config: &GroupConfig,
     genesis: &Genesis,
@@ -44,6 +45,14 @@ pub(super) fn open_copy(
     let Some(store) = store else {
         return refuse_copy(&**local, folder).map(|()| None);
     };
+    if althing_ledger::read_oldest(&**local).is_ok_and(|oldest| !oldest.is_whole()) {
+        let why = "a store needs the whole ledger, and this one is pruned or began with a snapshot; remove [storage] connection, or \
+                   move the folder away, and the node fetches all blocks from a member that has them";
+        return Err(OpenError::Storage {
+            folder: folder.into(),
+            source: StoreError::Refused(why.into()).into(),
+        });
+    }
     let is_leaving = config.storage == StorageEngine::RocksDb;
     let connect = || match althing_store::engine_of(&store.connection)? {
         found if is_leaving || found == config.storage => {
@@ -59,6 +68,7 @@ pub(super) fn open_copy(
         local: Arc::clone(local),
         folder,
         votes_file: &folder.with_file_name(VOTES_FILE),
+        cipher,
         connect: &connect,
         config: &config.store,
         is_leaving,
@@ -66,7 +76,6 @@ pub(super) fn open_copy(
         node,
         suite: Arc::clone(suite),
         certified: &check_certificate,
-        full_state_interval: FULL_STATE_INTERVAL,
         monitor: Arc::clone(&store.monitor),
         patience: PATIENCE,
         unix_ms: Clock::start().unix_ms(),

@@ -11,6 +11,7 @@
 //! ```
 
 mod groups;
+mod growth;
 mod space;
 mod stamps;
 mod stores;
@@ -28,6 +29,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
 use self::groups::GroupWatcher;
+use self::growth::GrowthWatcher;
 use self::space::SpaceWatcher;
 use self::stamps::{Stamps, stamps};
 use self::stores::StoreWatcher;
@@ -55,6 +57,7 @@ pub(crate) struct Watcher {
     seen: Stamps,
     groups: GroupWatcher,
     space: SpaceWatcher,
+    growth: GrowthWatcher,
     stores: StoreWatcher,
     has_left: bool,
     /// The active `config.ini`, without the reloadable settings.
@@ -70,6 +73,7 @@ impl Watcher {
             seen: stamps(files.watched(config)),
             groups: GroupWatcher::new(files, config),
             space: SpaceWatcher::default(),
+            growth: GrowthWatcher::default(),
             stores: StoreWatcher::default(),
             has_left: false,
             static_config: static_config(config),
@@ -135,6 +139,10 @@ impl Watcher {
         }
         self.groups.poll(&reloaded.starter);
         self.space.poll(&reloaded.starter);
+        self.growth.poll(
+            &self.files.data_folder(&reloaded.starter.config),
+            &reloaded.starter.metrics,
+        );
         self.stores.poll(&reloaded.starter);
         self.leave_if_replaced(&reloaded.starter);
     }

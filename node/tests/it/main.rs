@@ -14,6 +14,7 @@ mod ethereum;
 mod flow_control;
 mod one_choice;
 mod ports;
+mod pruning;
 mod rpc_access;
 mod sdk_allowlist;
 mod stores;

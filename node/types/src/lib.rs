@@ -9,15 +9,18 @@
 //! Invariant: nothing here uses a clock, a socket, a disk, a runtime or a cryptographic library. Where a hash is needed
 //! the caller passes its edition's [`HashFn`].
 
+pub mod backup;
 pub mod block;
 pub mod bucket;
 pub mod certificate;
 pub mod codec;
 pub mod config;
+pub mod encryption;
 pub mod fault_model;
 pub mod fisco;
 pub mod genesis;
 pub mod halt;
+pub mod holdings;
 pub mod identity;
 pub mod ini_file;
 pub mod permissions;
@@ -25,6 +28,7 @@ pub mod proof;
 pub mod receipt;
 pub mod recovery;
 pub mod sealers;
+pub mod snapshot;
 pub mod state;
 pub mod steps;
 pub mod store;
@@ -39,11 +43,13 @@ pub use fault_model::FaultModel;
 pub use fisco::{BLOCK_LIMIT_BLOCKS, FiscoRequest, FiscoSignature, FiscoTransaction};
 pub use genesis::Genesis;
 pub use halt::HaltCause;
+pub use holdings::{Holdings, Oldest, Part};
 pub use identity::{GroupId, NodeId};
 pub use proof::{FiscoReceipt, ProofRoots, ProofTree};
 pub use receipt::Receipt;
 pub use recovery::Recovery;
 pub use sealers::SealerSet;
+pub use snapshot::{SnapshotMark, Snapshots, Totals};
 pub use state::{Account, ChangeSet, StateError, StateReader};
 pub use steps::Steps;
 pub use transaction::{RecoveredTransaction, Transaction};

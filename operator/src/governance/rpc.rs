@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 use super::{ChainView, ResponseError};
 use crate::transaction::SignedTransaction;
 
-/// The latest blocks, whose votes must do if a node refuses to search all.
-const LOG_BLOCKS: u64 = 10_000;
+/// The latest blocks, whose votes must do if a node refuses to search all. Even a pruned ledger has the shorter range.
+const LOG_BLOCKS: [u64; 2] = [10_000, althing_types::BLOCK_LIMIT_BLOCKS];
 
 /// Asks what holds after the newest block.
 pub fn state_request() -> Value {
@@ -68,13 +68,21 @@ pub fn removals_request(height: u64) -> Value {
         ("eth_getLogs", json!([filter]))
     };
     let mut calls = vec![logs(0)];
-    calls.extend(height.checked_sub(LOG_BLOCKS).map(|before| logs(before + 1)));
+    calls.extend(
+        LOG_BLOCKS
+            .iter()
+            .filter_map(|blocks| Some(logs(height.checked_sub(*blocks)? + 1))),
+    );
     batch(&calls)
 }
 
 /// Reads the answer to [`removals_request`].
 pub fn parse_removals(response: &Value) -> Result<Removals, ResponseError> {
-    let logs: Vec<LogData> = parse_result(response, 0).or_else(|error| parse_result(response, 1).or(Err(error)))?;
+    let logs: Vec<LogData> = parse_result(response, 0).or_else(|error| {
+        (1..=LOG_BLOCKS.len())
+            .find_map(|id| parse_result(response, id).ok())
+            .ok_or(error)
+    })?;
     Ok(hashes().into_iter().flat_map(|hash| removals(&logs, hash)).collect())
 }
 
@@ -185,11 +193,11 @@ mod tests {
 
     #[test]
     fn removals_are_sought_in_all_blocks_or_else_the_latest() {
-        let request = removals_request(LOG_BLOCKS + 4);
+        let request = removals_request(LOG_BLOCKS[0] + 4);
         assert_eq!(request[0]["params"][0]["fromBlock"], "0x0");
         assert_eq!(request[1]["params"][0]["fromBlock"], "0x5");
         let refused = json!({"id": 0, "error": {"message": "too much work"}});
-        assert!(parse_removals(&json!([refused, {"id": 1, "result": []}])).is_ok());
+        assert!(parse_removals(&json!([refused, {"id": 2, "result": []}])).is_ok());
         let error = parse_removals(&json!([refused])).unwrap_err();
         assert!(error.to_string().contains("too much work"), "{error}");
     }

@@ -27,6 +27,9 @@ pub struct NodeReport {
     /// The store of each group that has one, also of a group that has not started.
     #[serde(default)]
     pub stores: BTreeMap<GroupId, StoreStatus>,
+    /// None if the node does not encrypt its disk.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub encryption: Option<althing_types::encryption::EncryptionStatus>,
 }
 
 /// The certificates that a running node presents and trusts, and those last reported by its peers.
@@ -76,6 +79,8 @@ pub struct GroupReport {
     pub forked_at: Option<u64>,
     /// Whether transactions have waited half a minute for the next block.
     pub stands_still: bool,
+    /// None for a whole ledger without a retention.
+    pub past: Option<althing_types::holdings::PastStatus>,
     /// The sealers it sees connected and in sync, itself included when it is.
     pub live: BTreeSet<NodeId>,
 }

@@ -49,6 +49,10 @@ pub(crate) fn tree(snapshot: &NamespaceSnapshot, reports: &Answers) -> Tree {
             .map(|name| builder.consortium(name, first == Some(*name)))
             .collect(),
         bridges: vec![],
+        space: althing_cli::status::space_notes(&builder.scene)
+            .into_iter()
+            .map(|(node, _, text)| format!("{}: {text}", node.name))
+            .collect(),
         unknown: builder.unknown(),
     }
 }

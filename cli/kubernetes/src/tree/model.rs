@@ -17,6 +17,9 @@ pub(crate) struct Tree {
     pub consortiums: Vec<ConsortiumBranch>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub bridges: Vec<BridgeBranch>,
+    /// Sentences on how long disks last, and on the blocks that nodes lack.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub space: Vec<String>,
     /// Failed queries, each with its reason.
     pub unknown: Vec<String>,
 }

@@ -45,6 +45,8 @@ pub(crate) fn text(tree: &Tree, paint: Painter) -> String {
     group_lines(tree, paint, &mut lines);
     bridge_lines(tree, paint, &mut lines);
     image_lines(tree, &mut lines);
+    lines.extend((!tree.space.is_empty()).then(String::new));
+    lines.extend(tree.space.iter().flat_map(|text| wrap(text, WIDTH)));
     unknown_lines(tree, paint, &mut lines);
     lines.join("\n") + "\n"
 }

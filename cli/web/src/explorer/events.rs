@@ -45,6 +45,8 @@ struct Found {
     reached: u64,
     /// A block with more events than an answer holds.
     crowded: Option<u64>,
+    /// The newest block that the node has pruned, if the search got there.
+    pruned: Option<u64>,
 }
 
 /// Nodes answer oldest first and refuse long answers. So this goes backwards, in ranges that grow while they hold too few events.
@@ -70,6 +72,9 @@ async fn search(chain: Chain<'_>, contract: Address, before: Position, head: u64
                 found.reached = from;
             }
             Err(_) if from < to => span = (to - from).div_ceil(8),
+            Err(error) if error.to_string().starts_with("pruned history") => {
+                (found.pruned, found.reached) = (Some(to), 0);
+            }
             Err(_) => {
                 (found.crowded, found.reached) = (Some(from), from);
                 break;
@@ -109,6 +114,9 @@ pub(super) async fn card(view: View<'_>, chain: Chain<'_>, contract: Address, he
             (ui::callout(Tone::Warning, t!(view, "A block has too many events to list", "某个区块的事件过多，无法列出"), html! {
                 p { (t!(view, "Its transactions show them: block ", "请在其交易中查看：区块 ")) (view.block(height)) }
             }))
+        }
+        @if let Some(height) = found.pruned {
+            p { (t!(view, "The node has pruned the events up to block {n}.", "节点已裁剪区块 {n} 及之前的事件。", n = number(height))) }
         }
         (view.older(next))
     };

@@ -18,6 +18,8 @@ const GROWTH: u64 = 16;
 const SEARCHES_MAX: usize = 12;
 /// The node's code for a search that finds too much.
 const TOO_MUCH: i64 = -32_005;
+/// Its code for blocks that it has pruned. The error's data is its oldest block.
+const PRUNED: i64 = 4_444;
 
 /// The height of a block and the index of an event in it.
 pub(super) type Position = (u64, u64);
@@ -51,14 +53,23 @@ where
 {
     let mut found = Excerpt::default();
     let (mut unread, mut span, mut may_grow) = (Some(before.0), FIRST_SPAN, true);
+    let mut oldest = 0;
     for _ in 0..SEARCHES_MAX {
         let Some(to) = unread.filter(|_| found.records.len() <= ROWS_MAX) else {
             break;
         };
-        let from = to.saturating_sub(span - 1);
+        let from = to.saturating_sub(span - 1).max(oldest);
         let answer = ask(search(from, to, json!([]))).await?;
         if answer["error"]["code"] == TOO_MUCH && from < to {
             (span, may_grow) = (((to - from) / GROWTH).max(1), false);
+            continue;
+        }
+        if answer["error"]["code"] == PRUNED
+            && let Ok(first) = serde_json::from_value::<alloy_primitives::U64>(answer["error"]["data"].clone())
+            && first.to::<u64>() <= to
+        {
+            // The next page then shows the node's words, which name the members that have the rest.
+            oldest = first.to();
             continue;
         }
         if !answer["result"].is_array() {
@@ -70,6 +81,9 @@ where
         let older = records(&answer["result"]).into_iter().rev();
         found.records.extend(older.filter(|it| it.position < before));
         unread = from.checked_sub(1);
+        if from == oldest {
+            break;
+        }
         span = span.saturating_mul(if may_grow { GROWTH } else { 2 });
     }
     found.next = match found.records.get(ROWS_MAX - 1) {

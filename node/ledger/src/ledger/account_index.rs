@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use althing_types::{Address, Block, Receipt, RecoveredTransaction};
+use althing_types::{Address, Block, Part, Receipt, RecoveredTransaction};
 
 use super::log_index::Term;
 use super::{Inner, Ledger};
@@ -172,7 +172,7 @@ impl Ledger {
         let current = run.as_ref().filter(|run| *run.end() >= head);
         let is_on = is_always || self.inner.indexes_accounts.load(Ordering::Relaxed);
         let mut page = TransactionPage {
-            indexed_from: is_on.then(|| current.map_or(head + 1, |run| *run.start())),
+            indexed_from: is_on.then(|| current.map_or(head + 1, |run| self.oldest().receipt.max(*run.start()))),
             ..TransactionPage::default()
         };
         let mut height = match query.before {
@@ -180,7 +180,8 @@ impl Ledger {
             (height, _) => height.min(head),
         };
         let (mut work, mut scanned) = (0, 0);
-        while height > 0 && page.next.is_none() {
+        // The list ends with the oldest block whose receipts the ledger has.
+        while height >= self.oldest().receipt.max(1) && page.next.is_none() {
             if work > query.work || scanned == SCANNED_BLOCKS_MAX || is_cancelled() {
                 page.next = Some((height + 1, 0));
                 break;
@@ -188,7 +189,7 @@ impl Ledger {
             work += 1;
             let candidates = match query.account.zip(run.as_ref().filter(|run| run.contains(&height))) {
                 Some((account, run)) => match self.inner.account_entry(account, height)? {
-                    Some((found, indexes)) if run.contains(&found) => {
+                    Some((found, indexes)) if run.contains(&found) && found >= self.oldest().receipt => {
                         height = found;
                         Some(indexes)
                     }
@@ -217,7 +218,7 @@ impl Ledger {
         entries: &mut Vec<ListedTransaction>,
         work: &mut u64,
     ) -> Result<Option<Position>, LedgerError> {
-        let missing = |what: &str| LedgerError::corrupt(format!("{what} of block {height}"), "it is missing");
+        let missing = |what: &str| self.inner.missing(Part::Receipt, height, what);
         let body = self.inner.read_body(height)?;
         *work += body.transactions.iter().map(|raw| raw.len() as u64).sum::<u64>() / 1024;
         let candidates = candidates.unwrap_or_else(|| (0..body.senders.len() as u32).collect());

@@ -1,6 +1,6 @@
 //! Searching logs by block range, address and topics, with the semantics of `eth_getLogs`.
 
-use althing_types::{Address, B256, Log};
+use althing_types::{Address, B256, Log, Part};
 
 use super::log_index::{IndexSearch, Step};
 use super::{Inner, Ledger};
@@ -120,6 +120,8 @@ impl Ledger {
                 }
             }
         };
+        // The index has no entries of pruned blocks, so the search has found nothing there. Block 0 has no logs.
+        self.inner.require(Part::Receipt, query.from.max(1))?;
         Ok(LogPage { entries, end })
     }
 }
@@ -138,7 +140,7 @@ impl Inner {
         if indexes.is_empty() {
             return Ok(Some(found));
         }
-        let missing = |what: String| LedgerError::corrupt(format!("{what} of block {height}"), "it is missing");
+        let missing = |what: String| self.missing(Part::Receipt, height, &what);
         let header = self.header_record(height)?.ok_or_else(|| missing("header".into()))?;
         *work += 1;
         for &index in indexes {

@@ -2,15 +2,19 @@
 
 mod account_index;
 mod commit;
+mod dump;
 mod genesis_block;
 mod log_index;
 mod logs;
 mod net_changes;
+mod oldest;
 mod open;
 mod prepare;
 mod proof;
+mod prune;
 mod read;
 mod recent;
+mod snapshot;
 mod state_at;
 mod verify;
 
@@ -27,11 +31,15 @@ use recent::RecentBlocks;
 
 pub use account_index::{ListedTransaction, Position, TransactionPage, TransactionQuery};
 pub use commit::BlockCommit;
+pub use dump::Dump;
 pub use logs::{LogEntry, LogFilter, LogPage, LogQuery, PageEnd};
+pub use oldest::{Hold, put_oldest, read_oldest};
 pub use open::{OpenOptions, OpenedLedger};
 pub use prepare::PreparedState;
 pub use proof::{AccountProof, SlotProof};
+pub use prune::Sweep;
 pub use read::StoredBlock;
+pub use snapshot::{OldBlock, ProvenSealers, SnapshotIndex, Staging};
 pub use state_at::StateAt;
 pub use verify::{BlockRules, Finding, Progress, Verdict, Verification};
 
@@ -78,10 +86,12 @@ pub(crate) struct Inner {
     hash: HashFn,
     genesis: Genesis,
     genesis_hash: B256,
-    /// None for `state: MPT`, whose every root is of the whole state.
-    hasher: Option<StateHasher>,
+    hasher: StateHasher,
     head: RwLock<Arc<Head>>,
     recent: RwLock<RecentBlocks>,
+    oldest: RwLock<althing_types::Oldest>,
+    /// The heights of the holds on pruning. Also locked while `oldest` is changed.
+    holds: Mutex<Vec<std::sync::Weak<u64>>>,
     indexes_accounts: AtomicBool,
     /// Held during a commit; holds why no more may follow after a failed write.
     write_failure: Mutex<Option<String>>,

@@ -19,7 +19,7 @@ use super::{Head, Inner, Ledger, StateAt};
 use crate::error::StorageResultExt;
 use crate::format::{self, FORMAT_VERSION, FormatStatus};
 use crate::records::{self, HeadRecord, Identity, StoredHeader};
-use crate::state::{FULL_STATE_INTERVAL, StateCache, StateHasher};
+use crate::state::{StateCache, StateHasher};
 use crate::storage::{Batch, Column, Engine, Storage};
 use crate::{LedgerError, OpenError, keys};
 
@@ -38,8 +38,6 @@ pub struct OpenedLedger {
 /// Parameters that tests and simulators may override.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OpenOptions {
-    /// Every how many blocks the whole state is hashed. Part of the protocol: all nodes of a group must agree.
-    pub full_state_interval: u64,
     /// Bytes of hot state kept in memory.
     pub state_cache_bytes: usize,
 }
@@ -47,7 +45,6 @@ pub struct OpenOptions {
 impl Default for OpenOptions {
     fn default() -> Self {
         Self {
-            full_state_interval: FULL_STATE_INTERVAL,
             state_cache_bytes: 16 << 20,
         }
     }
@@ -72,10 +69,12 @@ impl Ledger {
     /// The storage in a folder, which is made if it is missing.
     pub fn open_folder(folder: &Path, engine: &dyn Engine) -> Result<Arc<dyn Storage>, OpenError> {
         std::fs::create_dir_all(folder).map_err(|error| folder_error(folder, &error))?;
-        engine.open(folder).map_err(|source| OpenError::Storage {
+        let storage = engine.open(folder).map_err(|source| OpenError::Storage {
             folder: folder.into(),
             source,
-        })
+        })?;
+        format::refuse_other(storage.as_ref(), folder)?;
+        Ok(storage)
     }
 
     /// Opens an existing ledger only to read it, as of its present head. Another process may go on writing it.
@@ -137,9 +136,7 @@ impl Ledger {
         let head = load_head(storage.as_ref(), &stored, hash).map_err(damaged)?;
         let inner = Inner::new(storage, stored, suite, options, head);
         inner.check_chain().map_err(damaged)?;
-        if let Some(hasher) = &inner.hasher {
-            hasher.start(inner.head.read().height);
-        }
+        inner.hasher.start(inner.head.read().height);
         Ok(OpenedLedger {
             ledger: Self { inner: Arc::new(inner) },
             genesis_differences,
@@ -303,16 +300,11 @@ impl Inner {
             cache: StateCache::new(options.state_cache_bytes, head.height),
             writing_height: AtomicU64::new(head.height),
             genesis_hash: genesis_hash(&genesis, hash),
-            hasher: (genesis.state == StateKind::Storage).then(|| {
-                StateHasher::new(
-                    genesis.group_id,
-                    Arc::clone(&storage),
-                    hash,
-                    options.full_state_interval,
-                )
-            }),
+            hasher: StateHasher::new(genesis.group_id, Arc::clone(&storage), hash, genesis.snapshots()),
             head: RwLock::new(Arc::new(head)),
             recent: RwLock::new(RecentBlocks::default()),
+            oldest: RwLock::default(),
+            holds: Mutex::default(),
             indexes_accounts: false.into(),
             write_failure: Mutex::new(None),
             storage,
@@ -353,6 +345,7 @@ impl Inner {
 
     /// Checks block 0, the newest headers' chain of hashes, and the body and sealers of the head; sets the sealers.
     fn check_chain(&self) -> Result<(), LedgerError> {
+        self.load_oldest()?;
         let head = self.head.read().clone();
         let verified = |height| match self.header_record(height)? {
             Some(header) => header.verify(self.hash),
@@ -365,7 +358,7 @@ impl Inner {
             return Err(LedgerError::corrupt("block 0", "it does not name the stored genesis"));
         }
         let mut child: Option<StoredHeader> = None;
-        for height in (head.height.saturating_sub(CHECKED_AT_OPEN)..=head.height).rev() {
+        for height in (head.height.saturating_sub(CHECKED_AT_OPEN).max(self.oldest().header)..=head.height).rev() {
             let header = verified(height)?;
             if let Some(named) = child
                 .map(|child| child.header.parent_hash)

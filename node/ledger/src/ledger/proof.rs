@@ -38,6 +38,7 @@ impl Ledger {
         if self.inner.genesis.state != StateKind::Mpt {
             return Err(LedgerError::NoTrie);
         }
+        self.inner.require(althing_types::Part::State, height)?;
         let head = self.head().height;
         let header = self
             .header(height)?

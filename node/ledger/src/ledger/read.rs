@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use althing_types::transaction::Transaction;
-use althing_types::{Address, B256, Block, Bytes, CommitCertificate, RecoveredTransaction, SealerSet, U256, fisco};
+use althing_types::{Address, B256, Block, Bytes, CommitCertificate, Part, RecoveredTransaction, SealerSet, U256, fisco};
 
 use super::StateAt;
 use super::recent::RecentBlock;
@@ -183,6 +183,9 @@ impl Ledger {
         }
         let stored = self.inner.storage.get(Column::Receipts, &keys::position(height, index));
         let stored = stored.during("read a receipt")?;
+        if stored.is_none() && height > 0 {
+            self.inner.require(Part::Receipt, height)?;
+        }
         stored
             .map(|bytes| StoredReceipt::read(height, index, &bytes))
             .transpose()
@@ -199,7 +202,7 @@ impl Ledger {
             .get(Column::Certificates, &keys::height(height))
             .during("read a certificate")?;
         let what = || format!("certificate of block {height}");
-        let stored = stored.ok_or_else(|| LedgerError::corrupt(what(), "it is missing"))?;
+        let stored = stored.ok_or_else(|| self.inner.missing(Part::Header, height, "certificate"))?;
         let certificate = CommitCertificate::decode(&stored).map_err(|e| LedgerError::corrupt(what(), e))?;
         Ok(Some(certificate))
     }
@@ -227,6 +230,7 @@ impl Ledger {
 
     /// The state after a block.
     pub fn state_at(&self, height: u64) -> Result<StateAt, LedgerError> {
+        self.inner.require(Part::State, height)?;
         match self.head().height {
             head if height <= head => Ok(StateAt::new(self.inner.clone(), height)),
             head => Err(LedgerError::Future { found: height, head }),
@@ -258,8 +262,7 @@ impl Inner {
             .storage
             .get(Column::Headers, &keys::height(height))
             .during("read a header")?;
-        let stored =
-            stored.ok_or_else(|| LedgerError::corrupt(format!("header of block {height}"), "it is missing"))?;
+        let stored = stored.ok_or_else(|| self.missing(Part::Header, height, "header"))?;
         StoredHeader::read(height, &stored).map(Some)
     }
 
@@ -268,7 +271,7 @@ impl Inner {
             .storage
             .get(Column::Bodies, &keys::height(height))
             .during("read a block's body")?;
-        let stored = stored.ok_or_else(|| LedgerError::corrupt(format!("body of block {height}"), "it is missing"))?;
+        let stored = stored.ok_or_else(|| self.missing(Part::Body, height, "body"))?;
         BodyRecord::read(height, &stored)
     }
 
@@ -284,10 +287,7 @@ impl Inner {
         }
         match receipts.len() as u32 {
             found if found == count => Ok(receipts),
-            found => Err(LedgerError::corrupt(
-                format!("receipt {found} of block {height}"),
-                "it is missing",
-            )),
+            found => Err(self.missing(Part::Receipt, height, &format!("receipt {found}"))),
         }
     }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use althing_types::state::EMPTY_CODE_HASH;
-use althing_types::{Account, Address, B256, Bytes, StateError, StateReader, U256};
+use althing_types::{Account, Address, B256, Bytes, Part, StateError, StateReader, U256};
 
 use super::Inner;
 use crate::error::StorageResultExt;
@@ -66,6 +66,8 @@ impl StateAt {
             .engine()
             .seek(Column::History, &from, &prefix)
             .during("read the history of the state")?;
+        // Pruning may have overtaken this reader, and then the seek has passed over the value.
+        self.inner.require(Part::State, self.height)?;
         Ok(replaced.map_or_else(|| latest.unwrap_or_default(), |(_, before)| before.into_vec()))
     }
 

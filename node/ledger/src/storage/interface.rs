@@ -34,6 +34,9 @@ pub enum StorageError {
     /// Another process has claimed the store.
     #[error("{0}")]
     Fenced(String),
+    /// The data are not encrypted as this node encrypts. They are intact.
+    #[error("{0}")]
+    Key(String),
     /// Anything else the engine reports.
     #[error("the storage engine failed: {0}")]
     Engine(String),
@@ -66,6 +69,11 @@ pub trait Storage: Send + Sync + std::fmt::Debug {
 
     /// Writes a batch atomically; returns when it is durable.
     fn write(&self, batch: Batch) -> Result<(), StorageError>;
+
+    /// Returns the disk space of the rows that were deleted from `from` to `to`, both included. It may take long, and blocks no other call.
+    fn reclaim(&self, _column: Column, _from: &[u8], _to: &[u8]) -> Result<(), StorageError> {
+        Ok(())
+    }
 }
 
 /// Writes that happen together or not at all.

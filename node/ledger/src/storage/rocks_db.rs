@@ -72,6 +72,7 @@ impl Engine for RocksDb {
         }
         let families =
             Family::ALL.map(|family| ColumnFamilyDescriptor::new(family.name(), family_options(family, self)));
+        let families = families.into_iter().chain(later_families(folder));
         let db = DB::open_cf_descriptors(&database_options(self, folder)?, folder, families).map_err(engine_error)?;
         Ok(Arc::new(Database { db }))
     }
@@ -79,6 +80,18 @@ impl Engine for RocksDb {
     fn cache_bytes(&self) -> usize {
         *self.cache_bytes.lock()
     }
+}
+
+/// The families that a newer format has added. RocksDB opens all or none, and the format must be read to be refused by its number.
+fn later_families(folder: &Path) -> impl Iterator<Item = ColumnFamilyDescriptor> {
+    // A new folder has no list, and any other fault shows when the database is opened.
+    let found = DB::list_cf(&Options::default(), folder).unwrap_or_default().into_iter();
+    let unknown = found.filter(|name| Family::ALL.iter().all(|family| family.name() != name));
+    unknown.map(|name| {
+        let mut untouched = Options::default();
+        untouched.set_disable_auto_compactions(true);
+        ColumnFamilyDescriptor::new(name, untouched)
+    })
 }
 
 /// RocksDB would create an empty database beside another engine's files. Its own folder has one of these from the first write on.
@@ -234,6 +247,17 @@ impl Storage for Database {
         options.set_memtable_insert_hint_per_batch(true);
         self.db.write_opt(writes, &options).map_err(engine_error)
     }
+
+    fn reclaim(&self, column: Column, from: &[u8], to: &[u8]) -> Result<(), StorageError> {
+        let mut options = rocksdb::CompactOptions::default();
+        options.set_exclusive_manual_compaction(false);
+        // Otherwise a file of deletions may be moved to the last level unread, and stay there.
+        options.set_bottommost_level_compaction(rocksdb::BottommostLevelCompaction::ForceOptimized);
+        let (from, to) = (stored_key(column, from), stored_key(column, to));
+        self.db
+            .compact_range_cf_opt(self.handle(column)?, Some(from), Some(to), &options);
+        Ok(())
+    }
 }
 
 /// The smallest key above every key with this prefix; none when there is no such key.
@@ -249,6 +273,16 @@ fn after_prefix(prefix: &[u8]) -> Option<Vec<u8>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn folder_opens_when_a_newer_format_has_added_a_family() {
+        let folder = tempfile::tempdir().unwrap();
+        drop(RocksDb::default().open(folder.path()).unwrap());
+        let mut newer = DB::open_cf(&Options::default(), &folder, Family::ALL.map(Family::name)).unwrap();
+        newer.create_cf("later", &Options::default()).unwrap();
+        drop(newer);
+        RocksDb::default().open(folder.path()).unwrap();
+    }
 
     #[test]
     fn the_bound_of_a_prefix_is_above_all_its_keys_and_none_other() {

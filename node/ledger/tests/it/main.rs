@@ -8,5 +8,6 @@
 mod copy;
 mod engines;
 mod ethereum_trie;
+mod pruning;
 mod sm;
 mod standard;

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use althing_consensus::{ConsensusStatus, Head};
-use althing_types::{B256, NodeId, SealerSet};
+use althing_types::{B256, Holdings, NodeId, SealerSet};
 
 use super::SyncedBlock;
 
@@ -23,6 +23,8 @@ pub struct Local {
     /// Whether the group runs here and the consensus gets the votes of a quorum.
     pub hears_quorum: bool,
     pub halted: bool,
+    /// [`Local::new`] assumes a whole ledger.
+    pub holdings: Holdings,
 }
 
 impl Local {
@@ -35,6 +37,7 @@ impl Local {
             abstaining_through: consensus.abstaining_through,
             hears_quorum: consensus.quorum_connected() && !halted,
             halted,
+            holdings: Holdings::default(),
         }
     }
 

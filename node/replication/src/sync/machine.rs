@@ -207,6 +207,7 @@ impl BlockSync {
             begun: local.has_begun(),
             unix_ms,
             abstains_through: local.abstaining_through.unwrap_or(0),
+            holdings: local.holdings,
             distance: distance.filter(|_| !is_behind && !local.halted),
         }
     }

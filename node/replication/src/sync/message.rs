@@ -3,7 +3,7 @@
 use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable};
 use althing_consensus::Standing;
 use althing_types::codec::{BLOCK_BYTES_MAX, bounded};
-use althing_types::{B256, Bytes, CommitCertificate, DecodeError};
+use althing_types::{B256, Bytes, CommitCertificate, DecodeError, Holdings};
 
 /// Blocks asked for at once.
 pub(super) const BLOCKS_PER_REQUEST: u64 = 32;
@@ -25,11 +25,17 @@ pub struct Status {
     pub unix_ms: u64,
     /// The last height at which it does not vote; 0 if there is none, and `u64::MAX` until its vote log says which.
     pub abstains_through: u64,
+    pub holdings: Holdings,
     /// 1 if it is connected to a quorum, and for an observer that is not, one more than its uplink's. `None` if it is cut off, behind or halted.
     pub distance: Option<u8>,
 }
 
 impl Status {
+    /// Whether it can serve the block of this height.
+    pub const fn has_block(&self, height: u64) -> bool {
+        self.holdings.oldest.body <= height && height <= self.height
+    }
+
     pub(super) const fn standing(&self) -> Standing {
         Standing {
             height: self.height,
@@ -149,6 +155,7 @@ mod tests {
             begun: true,
             unix_ms: 5,
             abstains_through: 9,
+            holdings: Holdings::default(),
             distance: Some(1),
         }));
         check(SyncMessage::Request(Request { from: 1, count: 32 }));

@@ -97,13 +97,13 @@ impl SyncPeers {
         announced.get(self.fault_model.liars_tolerated(sealers.len())).copied()
     }
 
-    /// The peers that claim more blocks than this node has and are not in back-off. Non-sealers are returned only if no sealer qualifies,
+    /// The peers that claim this node's next block and are not in back-off. Non-sealers are returned only if no sealer qualifies,
     /// because the sealers may have changed. While the sealers confirm this node's height, one failed non-sealer excludes all of them,
     /// because an agency can create identities at no cost.
     pub(super) fn ahead(&self, own_height: u64, sealers: &SealerSet, now_ms: u64) -> Vec<(NodeId, Status)> {
         let in_backoff = |peer: &NodeId| self.backoff.get(peer).is_some_and(|until| *until > now_ms);
         let ahead = self.statuses.iter().map(|(peer, status)| (*peer, *status));
-        let ahead = ahead.filter(|(peer, status)| status.height > own_height && !in_backoff(peer));
+        let ahead = ahead.filter(|(peer, status)| status.has_block(own_height + 1) && !in_backoff(peer));
         let (known, others): (Vec<_>, Vec<_>) = ahead.partition(|(peer, _)| sealers.contains(peer));
         let is_confirmed = self.highest(sealers).is_some_and(|it| it.height <= own_height);
         let has_other_failed = || {
@@ -221,6 +221,7 @@ mod tests {
             begun,
             unix_ms: 0,
             abstains_through: 0,
+            holdings: Default::default(),
             distance: None,
         }
     }

@@ -80,6 +80,7 @@ mod tests {
                 begun: true,
                 unix_ms: 0,
                 abstains_through: 0,
+                holdings: Default::default(),
                 distance: Some(distance),
             };
             (node(peer), status)

@@ -44,12 +44,19 @@ pub use trace::{GethDebugTracingOptions, GethTrace, TraceError, TraceOptions};
 /// Why the node cannot answer.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BackendError {
-    /// The state of that block is no longer kept.
-    #[error("missing state: the state of block {height} is pruned, states are kept from block {oldest} on")]
+    /// The node lacks a part of that block. Tools know the first words from go-ethereum.
+    #[error(
+        "{}: block {height} is pruned, this node has {part} from block {oldest} on; {}",
+        if *part == althing_types::Part::State { "missing state" } else { "pruned history unavailable" },
+        if holders.is_empty() { "no connected member has them".to_owned() } else { format!("ask {}", holders.join(" or ")) }
+    )]
     Pruned {
+        part: althing_types::Part,
+        /// The names of members that have it.
+        holders: Vec<String>,
         /// The block asked for.
         height: u64,
-        /// The oldest block whose state is kept.
+        /// The oldest block of which the node has that part.
         oldest: u64,
     },
     /// A block above the head, or one this chain does not have.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
+use althing_types::backup::BackupStatus;
 use althing_types::genesis::{ConsensusKind, StateKind};
 use althing_types::store::StoreStatus;
 use althing_types::{Address, B256, GroupId, NodeId};
@@ -163,6 +164,10 @@ pub struct NodeStatus {
     pub groups: BTreeMap<GroupId, GroupStatus>,
     /// The stores of those groups that have one and are not stopped.
     pub stores: BTreeMap<GroupId, StoreStatus>,
+    /// The backups of the running groups, if the node makes any.
+    pub backups: BTreeMap<GroupId, BackupStatus>,
+    /// None if the node does not encrypt its disk.
+    pub encryption: Option<althing_types::encryption::EncryptionStatus>,
 }
 
 /// The certificates that a node presents and trusts.
@@ -203,6 +208,10 @@ pub struct GroupStatus {
     pub forked_at: Option<u64>,
     /// Whether transactions have waited half a minute for the next block.
     pub stands_still: bool,
+    /// While it abstains: the ticket of its vote log, by which a recovery lets it vote.
+    pub ticket: Option<B256>,
+    /// None for a whole ledger without a retention.
+    pub past: Option<althing_types::holdings::PastStatus>,
     /// The sealers that this node sees connected and in sync, ascending; itself included when it is.
     pub live: Vec<NodeId>,
     /// The connected members of the group, whatever their role, without this node.

@@ -51,7 +51,13 @@ pub(super) fn tick(context: &Context) {
         let is_due =
             may_differ && context.outlet.audience().receives(peer) && forks.compared.lock().admits(*peer, now_ms);
         if is_due && hash_at(context, status.height).is_some_and(|own| own != status.hash) {
-            advance(context, peer, rules::step(0, status.height, |at| hash_at(context, at)));
+            // A ledger that began with a snapshot lacks the headers before it.
+            let first = context.ledger.oldest().header.max(status.holdings.oldest.header);
+            advance(
+                context,
+                peer,
+                rules::step(first, status.height, |at| hash_at(context, at)),
+            );
         }
     }
 }
@@ -115,6 +121,9 @@ fn certified(context: &Context, height: u64) -> Option<Certified> {
 }
 
 fn hash_at(context: &Context, height: u64) -> Option<B256> {
+    if (1..context.ledger.oldest().header).contains(&height) {
+        return None;
+    }
     Some(readable(context.ledger.header(height))??.hash)
 }
 

@@ -20,7 +20,10 @@ impl SyncHost for Context {
             unix_ms: stored.unix_ms(),
         };
         let (voted, halted) = (self.voted.load(Ordering::Relaxed), self.halt.reason().is_some());
-        Local::new(head, stored.next_sealers.clone(), voted, &self.consensus.load(), halted)
+        Local {
+            holdings: self.holdings(),
+            ..Local::new(head, stored.next_sealers.clone(), voted, &self.consensus.load(), halted)
+        }
     }
 
     fn is_member(&self, peer: &NodeId) -> bool {
@@ -62,7 +65,7 @@ impl SyncHost for Context {
     }
 
     fn block(&self, height: u64) -> Option<SyncedBlock> {
-        if height == 0 {
+        if height < self.ledger.oldest().body.max(1) {
             return None;
         }
         let warn = |error: &_| warn!(height, "a block cannot be read for a peer: {error}");

@@ -37,6 +37,7 @@ struct Status {
     begun: bool,
     unix_ms: u64,
     abstains_through: u64,
+    holdings: althing_types::Holdings,
 }
 
 /// The transactions of one client, as gossip carries them.
@@ -139,6 +140,7 @@ fn false_status(_: &Running) -> Vec<u8> {
         begun: true,
         unix_ms: 1,
         abstains_through: 0,
+        holdings: Default::default(),
     };
     [vec![0], alloy_rlp::encode(status)].concat()
 }

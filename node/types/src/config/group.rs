@@ -18,6 +18,8 @@ pub struct GroupConfig {
     pub storage: StorageEngine,
     /// The keys of `[storage]` that concern a database server.
     pub store: StoreConfig,
+    /// `[retention]`.
+    pub retention: Retention,
     /// `[storage] index_accounts`: whether new blocks are indexed by the senders and recipients of their transactions.
     pub index_accounts: bool,
     /// `[storage] max_capacity`, MiB of the cache of disk blocks. The groups of a node share one, of the largest size that any of them names.
@@ -38,6 +40,7 @@ impl Default for GroupConfig {
             sync: SyncConfig::default(),
             storage: StorageEngine::RocksDb,
             store: StoreConfig::default(),
+            retention: Retention::default(),
             index_accounts: false,
             storage_cache_mb: 32,
             enable_parallel: true,
@@ -60,6 +63,31 @@ impl FlowLimits {
     /// The bandwidth in bytes. FISCO's Mbit has 2^20 bits.
     pub fn outgoing_bytes_per_second(&self) -> Option<u64> {
         self.outgoing_millimbit.map(|limit| limit * (1 << 20) / 8 / 1000)
+    }
+}
+
+/// How much of its past a ledger keeps. With both limits, a block stays while either covers it. With neither, everything stays.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Retention {
+    pub blocks: Option<u64>,
+    pub days: Option<u32>,
+    /// The members without a retention that must have a block before it is dropped.
+    pub copies: u32,
+}
+
+impl Retention {
+    pub const fn is_set(&self) -> bool {
+        self.blocks.is_some() || self.days.is_some()
+    }
+}
+
+impl Default for Retention {
+    fn default() -> Self {
+        Self {
+            blocks: None,
+            days: None,
+            copies: 2,
+        }
     }
 }
 

@@ -1,7 +1,7 @@
 //! `group.N.ini` ⇄ [`GroupConfig`].
 
 use super::ConfigError;
-use super::group::{FlowLimits, GroupConfig, StorageEngine, SyncConfig, TxPoolConfig};
+use super::group::{FlowLimits, GroupConfig, Retention, StorageEngine, SyncConfig, TxPoolConfig};
 use super::table::{FileVisitor, Rows, SectionVisitor, Setting};
 use crate::ini_file::syntax::{boolean, choice, number, parsed, thousandths};
 use crate::ini_file::{IniFile, IniWriter};
@@ -41,6 +41,9 @@ pub fn group_settings() -> Vec<Setting> {
 fn sections(file: &mut FileVisitor<'_>, c: &mut GroupConfig) -> Rows {
     file.section(&["consensus"], |s| consensus(s, c))?;
     file.section(&["storage"], |s| storage(s, c))?;
+    file.unless(c.retention == Retention::default(), &["retention"], |s| {
+        retention(s, &mut c.retention)
+    })?;
     file.section(&["tx_pool", "txpool"], |s| tx_pool(s, &mut c.tx_pool))?;
     file.section(&["sync"], |s| sync(s, &mut c.sync))?;
     // Newer files of FISCO lack this section, so it is written only to switch it off.
@@ -72,6 +75,13 @@ fn storage(s: &mut SectionVisitor<'_>, c: &mut GroupConfig) -> Rows {
         "db_port", "db_username", "db_passwd", "db_name", "db_charset", "init_connections", "max_connections",
         "enable_reconfirm_committee",
     ])
+}
+
+#[rustfmt::skip]
+fn retention(s: &mut SectionVisitor<'_>, c: &mut Retention) -> Rows {
+    s.value("blocks", &mut c.blocks, number(1_000..=1_000_000_000).optional(), "The newest blocks whose transactions, receipts and states stay. Without it and `days`, or with a database server, all stay.")?;
+    s.value("days", &mut c.days, number(1..=36_500).optional(), "Days for which they stay. With `blocks`, the longer one applies.")?;
+    s.value("copies", &mut c.copies, number(0..=256), "Members without a retention that must have a block before it is dropped.")
 }
 
 #[rustfmt::skip]

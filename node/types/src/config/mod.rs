@@ -16,11 +16,11 @@ mod table;
 
 pub use address::{PeerAddress, PeerAddressError};
 pub use conflicts::{ChainSettings, Conflict};
-pub use group::{FlowLimits, GroupConfig, StorageEngine, StoreConfig, SyncConfig, TxPoolConfig};
+pub use group::{FlowLimits, GroupConfig, Retention, StorageEngine, StoreConfig, SyncConfig, TxPoolConfig};
 pub use group_file::{group_settings, parse_group_config, render_group_config, without_allowlist};
 pub use node::{
-    Blacklist, ChainConfig, ChannelTls, ClientAuth, GroupPaths, IdentityFiles, LogConfig, LogFormat, LogLevel,
-    MetricsConfig, NetworkSecurity, NodeConfig, P2pConfig, RpcConfig, RpcTls,
+    Blacklist, ChainConfig, ChannelTls, ClientAuth, EncryptionConfig, GroupPaths, IdentityFiles, LogConfig, LogFormat,
+    LogLevel, MetricsConfig, NetworkSecurity, NodeConfig, P2pConfig, RpcConfig, RpcTls,
 };
 pub use node_file::{node_settings, parse_node_config, render_node_config};
 pub use nodes_json::{NodesJsonError, parse_nodes_json, render_nodes_json};

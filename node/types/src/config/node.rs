@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 
 use super::{FlowLimits, PeerAddress};
+use crate::backup::BackupConfig;
 use crate::genesis::Cryptography;
 use crate::{GroupId, NodeId};
 
@@ -30,6 +31,28 @@ pub struct NodeConfig {
     pub log: LogConfig,
     /// `[flow_control]`, for all groups together.
     pub flow: FlowLimits,
+    /// `[backup]`, for all groups.
+    pub backup: BackupConfig,
+    /// `[storage_security]`.
+    pub encryption: EncryptionConfig,
+}
+
+/// `[storage_security]`: encryption at rest.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EncryptionConfig {
+    /// `enable`.
+    pub enable: bool,
+    /// `key_folder`: the folder with the files that [`crate::encryption`] names.
+    pub key_folder: String,
+}
+
+impl Default for EncryptionConfig {
+    fn default() -> Self {
+        Self {
+            enable: false,
+            key_folder: crate::encryption::KEY_FOLDER.to_owned(),
+        }
+    }
 }
 
 /// `[rpc]`.

@@ -5,11 +5,12 @@ use std::net::IpAddr;
 use super::ConfigError;
 use super::group_file::flow_control;
 use super::node::{
-    Blacklist, ClientAuth, GroupPaths, LogConfig, LogFormat, LogLevel, MetricsConfig, NetworkSecurity, NodeConfig,
-    P2pConfig, RpcConfig, RpcTls,
+    Blacklist, ClientAuth, EncryptionConfig, GroupPaths, LogConfig, LogFormat, LogLevel, MetricsConfig,
+    NetworkSecurity, NodeConfig, P2pConfig, RpcConfig, RpcTls,
 };
 use super::table::{FileVisitor, Rows, SectionVisitor, Setting};
 use crate::GroupId;
+use crate::backup::{BackupConfig, INTERVALS};
 use crate::genesis::{CHAIN_IDS, Cryptography};
 use crate::ini_file::syntax::{Syntax, boolean, choice, number, parsed};
 use crate::ini_file::{IniFile, IniWriter};
@@ -86,9 +87,12 @@ fn sections(file: &mut FileVisitor<'_>, c: &mut NodeConfig, tls: &mut TlsKeys) -
     file.section(&["log"], |s| log(s, &mut c.log))?;
     file.foreign(&["compatibility"], |s| s.ignored(&["supported_version"]))?;
     flow_control(file, &mut c.flow)?;
-    file.foreign(&["storage_security", "data_secure"], |s| {
-        s.fixed("enable", "false")?;
-        s.ignored(&["key_manager_ip", "key_manager_port", "cipher_data_key"])
+    file.unless(c.backup == BackupConfig::default(), &["backup"], |s| {
+        backup(s, &mut c.backup)
+    })?;
+    let is_default = c.encryption == EncryptionConfig::default();
+    file.unless(is_default, &["storage_security", "data_secure"], |s| {
+        encryption(s, &mut c.encryption)
     })
 }
 
@@ -201,6 +205,24 @@ fn log(s: &mut SectionVisitor<'_>, c: &mut LogConfig) -> Rows {
     s.value("max_log_file_size", &mut c.max_file_mb, number(1..=4096), "MiB of one log file.")?;
     s.value("max_log_files", &mut c.max_files, number(1..=1000), "Older log files that are kept.")?;
     s.ignored(&["enable_statistic", "stat_flush_interval", "flush", "log_flush_threshold"])
+}
+
+#[rustfmt::skip]
+fn encryption(s: &mut SectionVisitor<'_>, c: &mut EncryptionConfig) -> Rows {
+    s.value("enable", &mut c.enable, boolean(), "Encrypt the ledgers and vote logs on the disk. An existing ledger is not converted.")?;
+    s.text("key_folder", &mut c.key_folder, "The folder with the wrapping key, or with the address and token of Vault.")?;
+    s.ignored(&["key_manager_ip", "key_manager_port", "cipher_data_key"])
+}
+
+#[rustfmt::skip]
+fn backup(s: &mut SectionVisitor<'_>, c: &mut BackupConfig) -> Rows {
+    s.text("target", &mut c.target, "A folder, or `s3://BUCKET/PREFIX`, for backups of the ledgers. A group without a ledger is restored from there.")?;
+    s.text("endpoint", &mut c.endpoint, "The URL of the S3 server. Without it, Amazon's.")?;
+    s.text("region", &mut c.region, "The region of the bucket.")?;
+    s.text("secret_folder", &mut c.secret_folder, "The folder with `backup.key` and the credentials.")?;
+    s.value("interval", &mut c.interval_seconds, number(INTERVALS), "Seconds between two backups.")?;
+    s.value("full_interval", &mut c.full_interval_seconds, number(INTERVALS), "Seconds between two full backups. The others hold only new blocks.")?;
+    s.value("keep", &mut c.keep, number(1..=1000), "Full backups that are kept, each with the backups after it.")
 }
 
 fn ip() -> Syntax<IpAddr> {

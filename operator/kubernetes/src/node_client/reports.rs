@@ -143,15 +143,18 @@ fn is_equivalent_report(old: &NodeReport, new: &NodeReport) -> bool {
         tls,
         groups,
         stores,
+        encryption,
     } = new;
     let stable = |group: &GroupReport| GroupReport {
         height: 0,
         view: 0,
         leader: None,
+        past: None,
         ..group.clone()
     };
     (&old.version, &old.protocol_version, &old.tls) == (version, protocol_version, tls)
         && old.stores == *stores
+        && old.encryption == *encryption
         && is_equal_by(&old.groups, groups, |old, new| stable(old) == stable(new))
 }
 

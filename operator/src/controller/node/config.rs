@@ -15,6 +15,7 @@ use crate::plan::Endpoint;
 /// The node's defaults, overridden by the manifest.
 pub(super) fn partial_config(spec: &NodeSpec) -> Outcome<NodeConfig> {
     let mut config = node_config(&spec.settings)?;
+    config.encryption.enable = spec.encryption.is_some();
     if let Some(p2p) = &spec.p2p {
         config.blacklist.node_ids = node_ids("spec.p2p.deny", &p2p.deny)?;
         config.whitelist = node_ids("spec.p2p.allow", &p2p.allow)?;
@@ -35,6 +36,12 @@ pub fn group_config(storage: &NodeStorage, endpoint: &Endpoint, mut config: Grou
     set(&mut config.store.local_blocks, storage.local_blocks);
     set(&mut config.store.restored, storage.restored);
     set(&mut config.index_accounts, storage.index_accounts);
+    if let Some(retention) = storage.retention {
+        config.retention = Default::default();
+        config.retention.blocks = retention.blocks.and_then(|blocks| blocks.try_into().ok());
+        config.retention.days = retention.days.and_then(|days| days.try_into().ok());
+        set(&mut config.retention.copies, retention.copies);
+    }
     config
 }
 

@@ -150,6 +150,8 @@ fn append(chain: &mut Chain, transactions: Vec<RecoveredTransaction>) -> Head {
         next_sealers: B256::repeat_byte(9),
         genesis: (height == 0).then_some(B256::repeat_byte(8)),
         proof_roots: (height > 0).then_some(roots),
+        totals: None,
+        snapshot: None,
     };
     let header = Header {
         parent_hash,
@@ -324,7 +326,12 @@ impl GroupBackend for MemoryGroup {
 
     fn account(&self, address: &Address, height: u64) -> Result<Option<Account>, BackendError> {
         if height == 0 {
-            return Err(BackendError::Pruned { height, oldest: 1 });
+            return Err(BackendError::Pruned {
+                part: althing_types::Part::State,
+                holders: vec![],
+                height,
+                oldest: 1,
+            });
         }
         let code_hash = althing_types::state::EMPTY_CODE_HASH;
         Ok((*address == RICH).then_some(Account {

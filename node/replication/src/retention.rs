@@ -1,0 +1,103 @@
+//! Decides which old blocks enough other members keep, so that this node may drop them (ADR 0094).
+
+use althing_types::Oldest;
+
+use crate::sync::Status;
+
+/// A member with a recent status.
+#[derive(Clone, Copy, Debug)]
+pub struct Member {
+    pub status: Status,
+    pub is_of_own_agency: bool,
+}
+
+/// The members on which a node relies for the blocks that it drops.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Keepers {
+    /// Those that keep all blocks, and have all that this node has.
+    pub count: usize,
+    /// Enough of them have the blocks below this one; 0 if they are too few.
+    pub below: u64,
+}
+
+/// A member that prunes never counts. Otherwise all would see that the others still have a block, and drop it together.
+pub fn keepers(copies: u32, own: &Oldest, members: &[Member]) -> Keepers {
+    let keeps = |member: &&Member| {
+        let holdings = &member.status.holdings;
+        let has_all = holdings.oldest.body <= own.body.max(1) && holdings.oldest.receipt <= own.receipt.max(1);
+        has_all && !holdings.is_pruning
+    };
+    let end = |member: &Member| member.status.height.saturating_add(1);
+    let mut ends: Vec<u64> = members.iter().filter(keeps).map(end).collect();
+    ends.sort_unstable_by(|one, other| other.cmp(one));
+    let by_copies = match (copies as usize).checked_sub(1) {
+        Some(last) => ends.get(last).copied(),
+        None => Some(u64::MAX),
+    };
+    // One false word of another agency must not be enough to lose the past.
+    let is_own_store = |member: &&Member| member.is_of_own_agency && member.status.holdings.has_store;
+    let by_store = members.iter().filter(keeps).filter(is_own_store).map(end).max();
+    Keepers {
+        count: ends.len(),
+        below: by_copies.max(by_store).unwrap_or(0),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_types::{B256, Holdings};
+
+    use super::*;
+
+    fn member(height: u64, change: impl FnOnce(&mut Holdings, &mut bool)) -> Member {
+        let (mut holdings, mut is_of_own_agency) = (Holdings::default(), false);
+        change(&mut holdings, &mut is_of_own_agency);
+        let status = Status {
+            height,
+            hash: B256::ZERO,
+            begun: true,
+            unix_ms: 0,
+            abstains_through: 0,
+            holdings,
+            distance: None,
+        };
+        Member {
+            status,
+            is_of_own_agency,
+        }
+    }
+
+    fn whole(height: u64) -> Member {
+        member(height, |_, _| {})
+    }
+
+    fn below(copies: u32, members: &[Member]) -> u64 {
+        keepers(copies, &Oldest::default(), members).below
+    }
+
+    #[test]
+    fn blocks_may_go_up_to_the_height_that_enough_members_have() {
+        assert_eq!(below(2, &[whole(9), whole(u64::MAX), whole(5)]), 10);
+        assert_eq!(below(2, &[whole(9)]), 0);
+        assert_eq!(below(0, &[]), u64::MAX);
+    }
+
+    #[test]
+    fn member_does_not_count_when_it_prunes_or_lacks_a_block() {
+        assert_eq!(below(1, &[member(9, |it, _| it.is_pruning = true)]), 0);
+        let joined = member(90, |it, _| it.oldest.receipt = 50);
+        assert_eq!(below(1, &[joined]), 0);
+        let own = Oldest {
+            receipt: 50,
+            ..Oldest::default()
+        };
+        assert_eq!(keepers(1, &own, &[joined]), Keepers { count: 1, below: 91 });
+    }
+
+    #[test]
+    fn one_store_suffices_only_when_it_is_the_own_agency_s() {
+        let stored = |is_own| member(9, |it, own| (it.has_store, *own) = (true, is_own));
+        assert_eq!((below(2, &[stored(true)]), below(2, &[stored(false)])), (10, 0));
+        assert_eq!(below(2, &[member(9, |_, own| *own = true)]), 0);
+    }
+}

@@ -1,0 +1,207 @@
+//! The prune thread of a group with a retention, and the group's word on its past (spec/ledger.md 9).
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use althing_ledger::LedgerError;
+use althing_replication::retention::{Member, keepers};
+use althing_types::config::{GroupConfig, Retention, StorageEngine};
+use althing_types::holdings::PastStatus;
+use althing_types::{Holdings, NodeId, Part};
+use tracing::{info, warn};
+
+use super::context::Context;
+use super::latest::Latest;
+use super::sync::{STATUS_AGE_MS_MAX, Status};
+
+const DAY_MS: u64 = 86_400_000;
+const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+const RETRY_INTERVAL: Duration = Duration::from_secs(60);
+/// The longest time for which a waiting thread delays the stop of its group.
+const NAP: Duration = Duration::from_millis(200);
+/// A sweep reads all that is kept. So the next begins when a tenth of that is due, or after a hundred times its duration.
+const DUE_SHARE: u64 = 10;
+const REST_FACTOR: u32 = 100;
+
+/// The part of a group's context that concerns its past.
+pub(super) struct Pruning {
+    /// Never set with a store, which keeps everything.
+    retention: Retention,
+    has_store: bool,
+    /// Why blocks beyond the retention are still there. Written by the prune thread.
+    waits: Latest<Option<String>>,
+}
+
+impl Pruning {
+    pub(super) fn new(config: &GroupConfig) -> Self {
+        let is_local = config.store.connection.is_empty();
+        Self {
+            retention: if is_local {
+                config.retention
+            } else {
+                Retention::default()
+            },
+            has_store: config.storage != StorageEngine::RocksDb,
+            waits: Latest::default(),
+        }
+    }
+
+    pub(super) const fn is_on(&self) -> bool {
+        self.retention.is_set()
+    }
+}
+
+impl Context {
+    pub(super) fn holdings(&self) -> Holdings {
+        Holdings {
+            oldest: self.ledger.oldest(),
+            is_pruning: self.pruning.is_on(),
+            has_store: self.pruning.has_store,
+        }
+    }
+
+    /// None for a whole ledger without a retention.
+    pub(super) fn past(&self) -> Option<PastStatus> {
+        let oldest = self.ledger.oldest();
+        (self.pruning.is_on() || !oldest.is_whole()).then(|| PastStatus {
+            oldest,
+            kept_by: self.holders(Part::Receipt, 1),
+            waits: Option::clone(&self.pruning.waits.load()),
+        })
+    }
+
+    /// The members that say that they have this part of a block.
+    pub(super) fn holders(&self, part: Part, height: u64) -> Vec<NodeId> {
+        let has = |status: &Status| (status.holdings.oldest.of(part)..=status.height).contains(&height);
+        let members = self.member_statuses().into_iter();
+        members.filter(|(_, it)| has(it)).map(|(id, _)| id).collect()
+    }
+
+    /// Only those that the chain lists: an agency certifies any number of other nodes.
+    fn member_statuses(&self) -> Vec<(NodeId, Status)> {
+        let (view, now_ms) = (self.view.load(), self.clock.monotonic_ms());
+        let recent = |id: &NodeId| Some((*id, view.recent_status(id, now_ms, STATUS_AGE_MS_MAX)?));
+        let members = self.outlet.audience().members();
+        members.iter().filter_map(recent).collect()
+    }
+}
+
+pub(super) struct PruneTask {
+    context: Arc<Context>,
+    /// None before the first sweep, which deletes what a crash has left.
+    rests_until: Option<Instant>,
+}
+
+impl PruneTask {
+    pub(super) const fn new(context: Arc<Context>) -> Self {
+        Self {
+            context,
+            rests_until: None,
+        }
+    }
+
+    /// Runs until the group stops. A failure halts nothing: a failing disk shows at the next block.
+    pub(super) fn run(mut self) {
+        let mut pause = LOOK_INTERVAL;
+        while self.pause(pause) {
+            pause = LOOK_INTERVAL;
+            if let Err(error) = self.look() {
+                warn!("old blocks cannot be pruned, which is tried again in a minute: {error}");
+                self.context.pruning.waits.store(Arc::new(Some(error.to_string())));
+                (pause, self.rests_until) = (RETRY_INTERVAL, None);
+            }
+        }
+    }
+
+    /// Returns whether the group still runs.
+    fn pause(&self, duration: Duration) -> bool {
+        let end = Instant::now() + duration;
+        while !self.context.stopping.load(Ordering::Relaxed) {
+            match end.saturating_duration_since(Instant::now()) {
+                Duration::ZERO => return true,
+                left => std::thread::sleep(left.min(NAP)),
+            }
+        }
+        false
+    }
+
+    fn look(&mut self) -> Result<(), LedgerError> {
+        let ledger = self.context.ledger.clone();
+        let (first, waits) = self.first_kept()?;
+        self.context.pruning.waits.store(Arc::new(waits));
+        let before = ledger.oldest();
+        let (due, kept) = (
+            first.saturating_sub(before.body),
+            ledger.head().height.saturating_sub(first),
+        );
+        let is_resting = self.rests_until.is_some_and(|until| Instant::now() < until);
+        if is_resting && due < kept / DUE_SHARE {
+            return Ok(());
+        }
+        let oldest = ledger.prune_below(first)?;
+        if oldest.is_whole() || (oldest == before && self.rests_until.is_some()) {
+            return Ok(());
+        }
+        let (mut sweep, mut worked) = (ledger.sweep(), Duration::ZERO);
+        loop {
+            let began = Instant::now();
+            let is_more = sweep.step()?;
+            worked += began.elapsed();
+            if !is_more {
+                break;
+            }
+            // Blocks get the disk for half of the time.
+            if !self.pause(began.elapsed()) {
+                return Ok(());
+            }
+        }
+        let rest = worked * if oldest == before { 0 } else { REST_FACTOR };
+        self.rests_until = Some(Instant::now() + rest);
+        info!(
+            seconds = worked.as_secs(),
+            "the blocks before {} are pruned", oldest.body
+        );
+        Ok(())
+    }
+
+    /// The first block that stays, and the reason if that is older than the retention.
+    fn first_kept(&self) -> Result<(u64, Option<String>), LedgerError> {
+        let context = &*self.context;
+        let (ledger, retention) = (&context.ledger, context.pruning.retention);
+        let (head, oldest) = (ledger.head(), ledger.oldest());
+        let by_blocks = retention.blocks.map(|blocks| (head.height + 1).saturating_sub(blocks));
+        // Neither a clock that has jumped nor a block from the future makes blocks old.
+        let now_ms = context.clock.unix_ms().min(head.unix_ms());
+        let since = |days| ledger.first_since(now_ms.saturating_sub(u64::from(days) * DAY_MS));
+        let by_days = retention.days.map(since).transpose()?;
+        let wanted = by_blocks.into_iter().chain(by_days).min().unwrap_or(0);
+        let member = |(id, status)| Member {
+            status,
+            is_of_own_agency: context.outlet.is_of_own_agency(&id),
+        };
+        let members: Vec<Member> = context.member_statuses().into_iter().map(member).collect();
+        let (others, needed) = (keepers(retention.copies, &oldest, &members), ledger.first_needed());
+        let is_troubled = context.halt.reason().is_some() || context.forks.height().is_some();
+        let waits = if wanted <= oldest.body.max(1) {
+            None
+        } else if is_troubled {
+            Some("the group has halted or forked".to_owned())
+        } else if others.below == 0 {
+            Some(format!(
+                "connected members that keep all blocks: {} of {}; start one without a retention, or lower retention.copies",
+                others.count, retention.copies
+            ))
+        } else if others.below < wanted.min(needed) {
+            Some("the members that keep all blocks are behind".to_owned())
+        } else {
+            (needed < wanted).then(|| format!("a joining node needs the blocks from {needed} on"))
+        };
+        let first = if is_troubled {
+            0
+        } else {
+            wanted.min(needed).min(others.below)
+        };
+        Ok((first, waits))
+    }
+}

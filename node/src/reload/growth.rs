@@ -1,0 +1,94 @@
+//! Measures how fast the data folder grows, from which status and alert derive the days that the disk will last.
+
+use std::collections::VecDeque;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use crate::metrics::NodeMetrics;
+
+const INTERVAL: Duration = Duration::from_secs(60);
+/// A day, so that the rate is the same by day and by night.
+const SAMPLES_MAX: usize = 24 * 60;
+/// In a shorter time the database's log, which comes and goes, would look like growth.
+const SAMPLES_MIN: usize = 10;
+
+/// It sums the node's own files. Free space would also follow the other users of a disk.
+#[derive(Debug, Default)]
+pub(super) struct GrowthWatcher {
+    samples: VecDeque<(Instant, u64)>,
+}
+
+impl GrowthWatcher {
+    pub(super) fn poll(&mut self, folder: &Path, metrics: &NodeMetrics) {
+        if self.samples.back().is_none_or(|(at, _)| at.elapsed() >= INTERVAL) {
+            self.add(Instant::now(), bytes_in(folder));
+            metrics.data_growth(self.rate());
+        }
+    }
+
+    fn add(&mut self, at: Instant, bytes: u64) {
+        if self.samples.len() == SAMPLES_MAX {
+            self.samples.pop_front();
+        }
+        self.samples.push_back((at, bytes));
+    }
+
+    /// Bytes a second.
+    fn rate(&self) -> f64 {
+        let Some((first, _)) = self.samples.front().filter(|_| self.samples.len() > SAMPLES_MIN) else {
+            return 0.0;
+        };
+        let point = |(at, bytes): &(Instant, u64)| (at.duration_since(*first).as_secs_f64(), *bytes as f64);
+        slope(&self.samples.iter().map(point).collect::<Vec<_>>())
+    }
+}
+
+/// By least squares: pruning and the database's rewriting make the size a saw, whose two ends say little.
+fn slope(points: &[(f64, f64)]) -> f64 {
+    let mean = |of: fn(&(f64, f64)) -> f64| points.iter().map(of).sum::<f64>() / points.len() as f64;
+    let (x, y) = (mean(|point| point.0), mean(|point| point.1));
+    let spread: f64 = points.iter().map(|point| (point.0 - x).powi(2)).sum();
+    points.iter().map(|point| (point.0 - x) * (point.1 - y)).sum::<f64>() / spread
+}
+
+/// Follows no links. Files that vanish meanwhile count as empty.
+fn bytes_in(folder: &Path) -> u64 {
+    let bytes = |entry: std::fs::DirEntry| match entry.metadata() {
+        Ok(found) if found.is_dir() => bytes_in(&entry.path()),
+        found => found.map_or(0, |found| found.len()),
+    };
+    folder.read_dir().into_iter().flatten().flatten().map(bytes).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn rate(minutes: u64, bytes_at: impl Fn(u64) -> u64) -> f64 {
+        let (mut watcher, start) = (GrowthWatcher::default(), Instant::now());
+        for minute in 0..=minutes {
+            watcher.add(start + Duration::from_secs(60 * minute), bytes_at(minute));
+        }
+        watcher.rate().round()
+    }
+
+    #[test]
+    fn rate_is_that_of_the_last_day_once_ten_minutes_have_passed() {
+        assert_eq!([9, 10].map(|minutes| rate(minutes, |it| 6_000 * it)), [0.0, 100.0]);
+        assert_eq!(rate(3_000, |minute| 6_000 * minute.min(1_000)), 0.0);
+    }
+
+    #[test]
+    fn folder_that_is_pruned_every_hour_hardly_grows() {
+        assert!(rate(24 * 60 - 1, |minute| 6_000 * (minute % 60)) < 1.0);
+    }
+
+    #[test]
+    fn files_of_all_groups_count() {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::create_dir(folder.path().join("group1")).unwrap();
+        std::fs::write(folder.path().join("group1/a"), [0; 5]).unwrap();
+        std::fs::write(folder.path().join("b"), [0; 2]).unwrap();
+        assert_eq!([folder.path(), "/absent".as_ref()].map(bytes_in), [7, 0]);
+    }
+}

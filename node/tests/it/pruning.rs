@@ -1,0 +1,131 @@
+//! A sealer with a retention, beside an observer that keeps everything. `ALTHING_LOAD_SECONDS` prolongs the load.
+
+use std::time::{Duration, Instant};
+
+use alloy_primitives::{Address, TxKind, address, keccak256};
+use alloy_sol_types::{SolCall, sol};
+use althing_ledger::RocksDb;
+use althing_ledger::storage::{Column, Engine};
+use althing_types::snapshot::Snapshots;
+use serde_json::{Value, json};
+
+use crate::standard::account::Account;
+use crate::standard::folder::{Folder, genesis};
+use crate::standard::running::Running;
+use crate::standard::voted::{number, receipt};
+
+sol! {
+    function addObserver(string node) returns (int256);
+}
+
+const CONSENSUS: Address = address!("0000000000000000000000000000000000001003");
+const INTERVAL: u64 = 50;
+/// Of the input of a transaction, which no compression shrinks.
+const INPUT_BYTES: u64 = 4_096;
+
+fn start(folder: &Folder) -> Running {
+    Running::start(&folder.file("config.ini"), folder.ports)
+}
+
+fn status(running: &Running) -> Value {
+    running.ask("althing_status", json!([]))["result"]["groups"]["1"].clone()
+}
+
+/// Makes a hundred blocks of one transaction each, and returns the height.
+fn load(account: &mut Account<'_>) -> u64 {
+    let request = |id: u64| {
+        let words = (0..INPUT_BYTES / 32).flat_map(|word| keccak256((account.nonce << 16 | word).to_be_bytes()).0);
+        let raw = account.sign(TxKind::Call(Address::repeat_byte(7)), words.collect(), 500_000);
+        account.nonce += 1;
+        json!({"jsonrpc": "2.0", "id": id, "method": "eth_sendRawTransaction", "params": [raw]})
+    };
+    let batch = (0..100).map(request).collect();
+    let answers = account.running.ask_together(&batch);
+    let last = answers.as_array().unwrap().iter().find(|answer| answer["id"] == 99);
+    number(&receipt(account.running, &last.unwrap()["result"])["blockNumber"])
+}
+
+/// The lowest height with a body (but for those of block 0 and of the first sealers), a receipt and history; and the bytes of the tables.
+fn on_disk(folder: &Folder) -> ([u64; 3], u64) {
+    let block = folder.file("data/group1/block");
+    let storage = RocksDb::default().open(&block).unwrap();
+    let lowest = |column| {
+        let keys = storage.iterate(column, &[]).map(|row| row.unwrap().0);
+        let heights = keys.map(|key| match column {
+            Column::History => u64::from_be_bytes(*key.last_chunk().unwrap()),
+            _ => u64::from_be_bytes(*key.first_chunk().unwrap()),
+        });
+        heights.filter(|it| column != Column::Bodies || *it > 1).min().unwrap()
+    };
+    let files = block.read_dir().unwrap().map(Result::unwrap);
+    let tables = files.filter(|file| file.path().extension().is_some_and(|it| it == "sst"));
+    let bytes = tables.map(|file| file.metadata().map_or(0, |it| it.len())).sum();
+    ([Column::Bodies, Column::Receipts, Column::History].map(lowest), bytes)
+}
+
+#[test]
+fn old_blocks_leave_the_disk_once_another_member_has_them() {
+    let pruner = Folder::new();
+    let keeper = pruner.beside();
+    let text = genesis(&[pruner.node_id.as_str()], 1)
+        .replace("max_trans_num=1000", "max_trans_num=1")
+        .replace("type=storage", &format!("type=storage\nsnapshot_interval={INTERVAL}"));
+    let addresses = [&pruner, &keeper].map(|folder| format!("127.0.0.1:{}", folder.ports.p2p));
+    for folder in [&pruner, &keeper] {
+        folder.write("conf/group.1.genesis", &text);
+        folder.write("nodes.json", json!({"nodes": addresses}).to_string());
+    }
+    let settings = "[consensus]\nmin_block_generation_time=0\n[retention]\nblocks=1000\ncopies=1\n";
+    pruner.write("conf/group.1.ini", settings);
+    let sealer = start(&pruner);
+    sealer.until("ready", |it| it.page("/readyz") == "ready\n");
+    let (mut account, node) = (Account::new(&sealer, 1), keeper.node_id.clone());
+    let admitted = account.send(CONSENSUS, addObserverCall { node }.abi_encode(), 5_000_000);
+    receipt(&sealer, &admitted.unwrap());
+    // With a block of its own it will fetch all others, and no snapshot.
+    start(&keeper).until("it has a block", |it| status(it)["height"].as_u64() > Some(0));
+
+    while load(&mut account) < 1_200 {}
+    sealer.until("it waits for a copy", |it| {
+        let waits = &status(it)["past"]["waits"];
+        waits.as_str().is_some_and(|why| why.contains("0 of 1"))
+    });
+    assert_eq!(status(&sealer)["past"]["oldest"]["body"], 0);
+
+    let observer = start(&keeper);
+    let seconds = std::env::var("ALTHING_LOAD_SECONDS").map_or(0, |it| it.parse().unwrap());
+    let (end, mut height) = (Instant::now() + Duration::from_secs(seconds), 0);
+    while height < 1_400 || Instant::now() < end {
+        height = load(&mut account);
+    }
+    sealer.until("it prunes", |it| {
+        status(it)["past"]["oldest"]["body"].as_u64() > Some(2)
+    });
+    observer.until("it has all blocks", |it| status(it)["height"].as_u64() >= Some(height));
+
+    // A kill, which also ends the rest between two sweeps.
+    drop(sealer);
+    let mut sealer = start(&pruner);
+    let first = Snapshots::first_block(Snapshots::every(INTERVAL).newest(height).unwrap());
+    sealer.until_said(&format!("the blocks before {first} are pruned"));
+    assert_eq!(status(&sealer)["past"]["keptBy"], json!([keeper.node_id]));
+    let block =
+        |running: &Running, height: u64| running.ask("eth_getBlockByNumber", json!([format!("{height:#x}"), true]));
+    assert!(block(&sealer, first)["result"].is_object() && block(&observer, first - 1)["result"].is_object());
+    for (error, code) in [
+        (block(&sealer, first - 1), 4444),
+        (sealer.ask("eth_getLogs", json!([{"fromBlock": "0x0"}])), 4444),
+        (sealer.ask("eth_getBalance", json!([CONSENSUS, "0x2"])), -32000),
+    ] {
+        let names_keeper = error["error"]["message"].to_string().contains(&keeper.node_id[..8]);
+        assert!(error["error"]["code"] == code && names_keeper, "{error}");
+    }
+    let hash = Account::new(&sealer, 2).send(Address::ZERO, vec![], 21_000);
+    receipt(&sealer, &hash.unwrap());
+
+    drop((sealer, observer));
+    let ((lowest, bytes), (_, all_bytes)) = (on_disk(&pruner), on_disk(&keeper));
+    eprintln!("blocks {first} to {height} take {bytes} bytes, all blocks {all_bytes}");
+    assert_eq!(lowest, [first; 3]);
+    assert!(bytes + first * INPUT_BYTES * 9 / 10 < all_bytes);
+}
