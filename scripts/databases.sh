@@ -17,16 +17,18 @@ postgres() {
   return "$failed"
 }
 
-# Debian has none. The programs find their libraries beside them, so all packages stay together.
-mongodb() {
-  local folder=$cache/mongodb wanted=$root/scripts/mongodb.txt package sha256 packages
+# conda_program NAME PROGRAM...: the packages that scripts/NAME.txt pins, for servers that Debian lacks. The programs find their libraries
+# beside them, so all packages stay together.
+conda_program() {
+  local name=$1 folder=$cache/$1 wanted=$root/scripts/$1.txt package sha256 packages
+  shift
   if stamp_is_fresh "$folder/.installed" "$wanted"; then
     say 'unchanged'
     return
   fi
   if [ "$(uname -sm)" != 'Linux x86_64' ] || ! has micromamba; then
-    has mongod && has mongos && say 'those on PATH' && return
-    say 'MongoDB comes from conda-forge on amd64: install micromamba, or put mongod and mongos of MongoDB 8 on PATH' >&2
+    type -P "$@" >/dev/null && say 'those on PATH' && return
+    say "$name comes from conda-forge on amd64: install micromamba, or put $* of the version in scripts/$name.txt on PATH" >&2
     return 1
   fi
   rm -rf "$folder" "$folder.download"
@@ -37,10 +39,10 @@ mongodb() {
     [ "$(find "$folder.download" -type f \( -name "${package//=/-}.conda" -o -name "${package//=/-}.tar.bz2" \) -exec cat {} + |
       sha256sum)" != "$sha256  -" ] || continue
     rm -rf "$folder" "$folder.download"
-    say "conda-forge's $package is not what scripts/mongodb.txt pins; check your mirror" >&2
+    say "conda-forge's $package is not what scripts/$name.txt pins; check your mirror" >&2
     return 1
   done < <(grep -v '^#' "$wanted")
   rm -rf "$folder.download"
   write_stamp "$folder/.installed" "$wanted"
-  say "$(grep -oP '^mongodb=\K[^=]+' "$wanted"), ready made"
+  say "$(grep -oP "^$name=\K[^=]+" "$wanted"), ready made"
 }

@@ -76,7 +76,7 @@ for kind in "${kinds[@]}"; do
   found=yes
   if [ "$kind" = local ]; then
     scripts/setup.sh clients postgres
-    [ -n "$fast" ] || scripts/setup.sh zk java caliper poco hyperlane mongodb
+    [ -n "$fast" ] || scripts/setup.sh zk java caliper poco hyperlane mongodb vault
     step 'build' cargo build --workspace --bins
   elif has_cluster; then
     scripts/setup.sh cluster kube-checks

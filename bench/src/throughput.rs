@@ -30,6 +30,9 @@ pub(crate) struct Settings {
     /// Sends over FISCO's channel in place of HTTP, and reads every pushed receipt
     #[arg(long)]
     channel: bool,
+    /// Every sealer encrypts its disk
+    #[arg(long)]
+    encrypted: bool,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -44,6 +47,10 @@ impl Settings {
     fn manifests(self, edition: Edition) -> Manifests {
         let mut manifests = Manifests::uniform(self.sealers, 1);
         manifests.edition = edition;
+        if self.encrypted {
+            let secret = |node| (node, serde_json::json!({"key": "a".repeat(64)}));
+            manifests.encryption = (0..self.sealers).map(secret).collect();
+        }
         manifests.groups[0].consensus = match self.consensus {
             Consensus::Pbft => "type: PBFT",
             Consensus::Raft => "type: Raft",
@@ -55,7 +62,8 @@ impl Settings {
     fn arguments(self) -> String {
         let consensus = format!("{:?}", self.consensus).to_lowercase();
         let channel = if self.channel { " --channel" } else { "" };
-        format!("--consensus {consensus} --sealers {}{channel}", self.sealers)
+        let encrypted = if self.encrypted { " --encrypted" } else { "" };
+        format!("--consensus {consensus} --sealers {}{channel}{encrypted}", self.sealers)
     }
 }
 
@@ -76,6 +84,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<Figures> {
         consensus: Consensus::Pbft,
         sealers: SEALERS,
         channel: false,
+        encrypted: false,
     };
     run_with(options, settings).await
 }

@@ -98,6 +98,8 @@ pub struct Manifests {
     pub funded: Option<alloy_primitives::Address>,
     /// By the number of the node.
     pub stores: BTreeMap<usize, StorePlan>,
+    /// The entries of the Secret of each node that encrypts its disk, by the number of the node.
+    pub encryption: BTreeMap<usize, serde_json::Value>,
 }
 
 impl Manifests {
@@ -116,6 +118,7 @@ impl Manifests {
             edition: Edition::Standard,
             funded: None,
             stores: BTreeMap::new(),
+            encryption: BTreeMap::new(),
         }
     }
 
@@ -138,6 +141,7 @@ impl Manifests {
             edition: Edition::Standard,
             funded: None,
             stores: BTreeMap::new(),
+            encryption: BTreeMap::new(),
         }
     }
 
@@ -145,7 +149,14 @@ impl Manifests {
     pub fn render(&self) -> String {
         let mut text = HEAD.replace("EDITION", self.edition.as_str());
         for node in 0..self.nodes {
-            let (storage, secret) = self.stores.get(&node).map(|it| it.render(node)).unwrap_or_default();
+            let (mut storage, mut secret) = self.stores.get(&node).map(|it| it.render(node)).unwrap_or_default();
+            if let Some(entries) = self.encryption.get(&node) {
+                let _ = write!(storage, ", encryption: {{secretName: disk-{node}}}");
+                let _ = write!(
+                    secret,
+                    "---\napiVersion: v1\nkind: Secret\nmetadata: {{name: disk-{node}}}\nstringData: {entries}\n"
+                );
+            }
             let _ = write!(
                 text,
                 "---\n{API}\nkind: Node\nmetadata: {{name: node-{node}}}\nspec: {{agency: agency-a{storage}}}\n{secret}"

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use althing_crypto::{SmSuite, StandardSuite, Suite};
-use althing_ledger::Engines;
 use althing_network::{Network, NetworkHandle, StartError, TlsEdition};
 use althing_rpc::{AdminToken, ChannelConfig, Limits as RpcLimits, ListenerTls, Origins, ServeConfig};
 use althing_types::NodeId;
@@ -24,10 +23,12 @@ use crate::backend::{NodeFacts, NodeRpc};
 use crate::bundles::Bundles;
 use crate::client_threads::ClientThreads;
 use crate::clock::Clock;
+use crate::encryption::DiskKey;
 use crate::files::NodeFiles;
 use crate::groups::Groups;
 use crate::lifecycle::GroupLifecycles;
 use crate::metrics::NodeMetrics;
+use crate::release::Release;
 use crate::reload::{ReloadContext, Watcher};
 use crate::rpc_tls::{JsonRpc, RpcListenerTls};
 use crate::sampler::Sampler;
@@ -84,8 +85,10 @@ impl Node {
         // The network starts first, so that no ledger is opened if the certificate does not match the key or another process runs this
         // node.
         let network = start_network(&config, tls, settings, &mut registry).await?;
+        let disk_key = Arc::new(DiskKey::start(&files, &config, &suite, &mut registry, stop.clone())?);
         let groups = Arc::new(Groups::default());
         groups.stores.metrics.register(&mut registry);
+        groups.backup_metrics.register(&mut registry);
         let (bundles, bundles_task) = Bundles::connect(&network, Arc::clone(&suite), stop.clone());
         let starter = Starter {
             files: files.clone(),
@@ -95,7 +98,7 @@ impl Node {
             key,
             network: network.clone(),
             clock,
-            engines: Engines::default(),
+            disk_key: Arc::clone(&disk_key),
             metrics: metrics.clone(),
             groups: Arc::clone(&groups),
             runtime: tokio::runtime::Handle::current(),
@@ -109,6 +112,7 @@ impl Node {
         let (amop, amop_task) = crate::amop::connect(&network, &mut registry, stop.clone());
         let backend = NodeRpc::new(NodeFacts {
             amop,
+            disk_key,
             bundles,
             groups: Arc::clone(&groups),
             default_group: config.rpc.default_group,
@@ -246,6 +250,7 @@ async fn start_network(
 ) -> anyhow::Result<NetworkHandle> {
     let listen = SocketAddr::new(config.p2p.listen_ip, config.p2p.listen_port);
     let mut network = althing_network::Config::new(tls, listen, format!("althing-node/{VERSION}"));
+    network.protocols = Release::running().peer_protocols.clone();
     network.limits.peers = config.p2p.max_nodes as usize;
     network.limits.outgoing_bytes_per_second = config.flow.outgoing_bytes_per_second();
     let started = Network::start(network, settings, registry).await;

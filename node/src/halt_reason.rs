@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 
+use althing_execution::UnknownProtocolVersion;
 use althing_ledger::LedgerError;
 use althing_ledger::storage::StorageError;
 use althing_ledger::vote_log::VoteLogError;
@@ -35,8 +36,11 @@ impl HaltReason {
     pub(crate) fn system_or(fallback: HaltCause, error: impl Display) -> Self {
         let message = error.to_string();
         let system = SYSTEM_ERRORS.iter().find(|(text, _)| message.contains(text));
-        // A server's "No space left" is not about this machine's disk.
-        let is_remote = matches!(fallback, HaltCause::StoreUnavailable | HaltCause::StoreRefused);
+        // A server's "No space left" is not about this machine's disk, nor is a key that cannot be read.
+        let is_remote = matches!(
+            fallback,
+            HaltCause::StoreUnavailable | HaltCause::StoreRefused | HaltCause::KeyUnavailable
+        );
         let cause = system.filter(|_| !is_remote).map_or(fallback, |(_, cause)| *cause);
         Self { cause, message }
     }
@@ -67,6 +71,7 @@ pub(crate) const fn cause_of(error: &StorageError) -> HaltCause {
         StorageError::Unavailable(_) => HaltCause::StoreUnavailable,
         StorageError::Refused(_) => HaltCause::StoreRefused,
         StorageError::Fenced(_) => HaltCause::Fenced,
+        StorageError::Key(_) => HaltCause::Configuration,
         StorageError::Corrupt(_) | StorageError::Engine(_) => HaltCause::Storage,
     }
 }
@@ -77,6 +82,12 @@ impl From<VoteLogError> for HaltReason {
             VoteLogError::Store(source) => Self::of_storage(source, &error),
             _ => Self::storage(error),
         }
+    }
+}
+
+impl From<UnknownProtocolVersion> for HaltReason {
+    fn from(error: UnknownProtocolVersion) -> Self {
+        Self::new(HaltCause::ProtocolVersion, error)
     }
 }
 

@@ -4,7 +4,6 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use althing_crypto::{NodeKey, Suite};
-use althing_ledger::Engines;
 use althing_network::NetworkHandle;
 use althing_types::config::NodeConfig;
 use althing_types::{GroupId, HaltCause, NodeId};
@@ -12,7 +11,9 @@ use anyhow::Context;
 use parking_lot::{Mutex, MutexGuard};
 use tracing::{error, info};
 
+use crate::backup::{Schedule, Source, is_ledger_missing};
 use crate::clock::Clock;
+use crate::encryption::DiskKey;
 use crate::files::NodeFiles;
 use crate::group::{Group, GroupSpec, OpenGroup, OpenGroupError, StoreSpec, engine_name, wait_closed};
 use crate::groups::Groups;
@@ -30,7 +31,7 @@ pub(crate) struct Starter {
     pub(crate) key: Arc<dyn NodeKey>,
     pub(crate) network: NetworkHandle,
     pub(crate) clock: Clock,
-    pub(crate) engines: Engines,
+    pub(crate) disk_key: Arc<DiskKey>,
     pub(crate) metrics: NodeMetrics,
     pub(crate) groups: Arc<Groups>,
     /// Runs the tasks of groups, also of one that a client starts from its own threads.
@@ -155,9 +156,15 @@ impl Starter {
 
     fn run(&self, group: OpenGroup) -> anyhow::Result<()> {
         let id = group.id();
+        let source = Source::of(group.spec(), self.files.base(), &self.suite);
         let _entered = self.runtime.enter();
         let started = Group::start(group, Arc::clone(&self.key), &self.network, self.clock);
         let group = started.with_context(|| format!("group {id}: its threads cannot be started"))?;
+        if self.config.backup.is_set() {
+            let schedule = Schedule::start(source, group.ledger().clone(), self.data(id));
+            let schedule = schedule.inspect_err(|_| group.stop());
+            group.set_backups(schedule.with_context(|| format!("group {id}: its threads cannot be started"))?);
+        }
         if !self.groups.add(&group) {
             // The node is shutting down.
             group.stop();
@@ -170,25 +177,53 @@ impl Starter {
         self.groups.served_by_network();
     }
 
-    /// None for a group with a store.
+    /// None for a group that opens in the background: with a store, or from its backups.
     fn open(self: &Arc<Self>, id: GroupId) -> anyhow::Result<Option<OpenGroup>> {
-        let read = self.files.group(&self.config, id)?;
-        let spec = GroupSpec {
-            genesis: read.genesis,
-            config: read.config,
-            settings_digest: read.settings_digest,
-            installed: self.files.recovery(&self.config, id),
-            folder: self.data(id),
-            store: None,
-            node: self.config.clone(),
-            own: self.own,
-        };
+        let spec = self.files.group_spec(&self.config, id, self.own, &*self.suite)?;
+        // Here already, so that no store is reported as opening meanwhile.
+        self.disk_key.engines()?;
         if spec.config.store.connection.is_empty() {
             self.groups.stores.close(id);
+            if is_ledger_missing(&spec) {
+                return self.open_from_backups(spec).map(|()| None);
+            }
             return self.open_spec(spec).map(Some);
         }
+        anyhow::ensure!(
+            !self.config.backup.is_set(),
+            "group {id} has a store, which [backup] target does not cover; remove the target, and back up the database server"
+        );
         self.open_with_store(spec)?;
         Ok(None)
+    }
+
+    fn open_from_backups(self: &Arc<Self>, spec: GroupSpec) -> anyhow::Result<()> {
+        let (id, starter) = (spec.genesis.group_id, Arc::clone(self));
+        let engines = self.disk_key.engines()?.clone();
+        self.groups.activate(id);
+        let opening = self.groups.stores.restore(id, move |restoring| {
+            let _span = tracing::error_span!("ledger", chain = starter.config.chain.id, group = %id).entered();
+            let source = Source::of(&spec, starter.files.base(), &starter.suite);
+            if restoring.run(&source, &spec, &engines) {
+                starter.finish_opening(spec, || restoring.stop.is_cancelled());
+            }
+        });
+        opening.with_context(|| format!("group {id}: its threads cannot be started"))
+    }
+
+    /// The end of an opening in the background.
+    fn finish_opening(&self, spec: GroupSpec, is_stopped: impl Fn() -> bool) {
+        let id = spec.genesis.group_id;
+        let opened = self.open_spec(spec);
+        let _guard = self.change_lock();
+        // The group or the node was stopped meanwhile.
+        if is_stopped() {
+            return;
+        }
+        match opened.and_then(|group| self.run(group)) {
+            Ok(()) => self.announce_groups(),
+            Err(why) => self.fail(id, &why),
+        }
     }
 
     fn open_with_store(self: &Arc<Self>, mut spec: GroupSpec) -> anyhow::Result<()> {
@@ -202,16 +237,7 @@ impl Starter {
                 connection,
                 monitor: Arc::clone(&monitor),
             });
-            let opened = starter.open_spec(spec);
-            let _guard = starter.change_lock();
-            // The group or the node was stopped meanwhile.
-            if monitor.is_stopped() {
-                return;
-            }
-            match opened.and_then(|group| starter.run(group)) {
-                Ok(()) => starter.announce_groups(),
-                Err(why) => starter.fail(id, &why),
-            }
+            starter.finish_opening(spec, || monitor.is_stopped());
         });
         opening.with_context(|| format!("group {id}: its threads cannot be started"))
     }
@@ -221,7 +247,7 @@ impl Starter {
         Ok(OpenGroup::open(
             spec,
             Arc::clone(&self.suite),
-            &self.engines,
+            self.disk_key.engines()?,
             self.metrics.group(id),
         )?)
     }

@@ -231,6 +231,14 @@ groups:
         annotations:
           summary: "The volume of node {{ $labels.namespace }}/{{ $labels.node }} has {{ $value | humanizePercentage }} left"
           description: "A node that cannot write halts its groups. Raise spec.storage.size of the node. See docs/operations/alerts.md#althingdiskfull"
+      - alert: AlthingDataKeyFailing
+        expr: max by (namespace, consortium, agency, node) (althing_encryption_key_failing) == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Node {{ $labels.namespace }}/{{ $labels.node }} cannot use the key that wraps its data key"
+          description: "The node waits for its data key, or would after a restart. `kubectl althing why -n {{ $labels.namespace }} node/{{ $labels.node }}` names the cause. See docs/operations/alerts.md#althingdatakeyfailing"
 
   - name: althing-stores
     rules:

@@ -73,7 +73,7 @@ enum Command {
     Store(store::Command),
     /// Deploy a token bridge, deposit, withdraw, and follow transfers
     Bridge(althing_cli::bridge::Options),
-    /// Write the keys, certificates and records of a namespace to an encrypted file
+    /// Write the keys, certificates and records of a namespace to an encrypted file; or back up, list or verify its ledgers
     Backup(backup::BackupArgs),
     /// Restore the objects of a backup into a namespace; nothing is overwritten
     Restore(backup::RestoreArgs),

@@ -115,7 +115,7 @@ fn quorum_advice(scene: &Scene, group: &GroupState) -> String {
             _ if node.state == NodeHealth::Suspended => "is suspended: remove spec.suspend, then althing up",
             (None, _) => "is stopped: althing up starts it",
             _ if member.abstains && member.store.is_some() => "has lost its votes, as after a restore of its store, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has made two more blocks",
-            _ if member.abstains => "has lost its votes, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has made two more blocks. If it had a data folder, put that back",
+            _ if member.abstains => "has lost its votes, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has made two more blocks. If it had a data folder, put that back; if no quorum has one, see docs/operations/ledger-backups.md",
             _ if member.lacks_store() => "cannot write to its store: see the finding about it",
             (Some(_), Some(_)) if !member.halted => return None,
             _ => "does not run the group: see the finding about it",
@@ -200,8 +200,10 @@ fn halted(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
         };
         let advice = match log::field(&why, "cause").and_then(|cause| cause.parse().ok()) {
             Some(HaltCause::DiskFull | HaltCause::DiskReadOnly) => format!("make room on the disk, and the group goes on by itself; or make it writable, then {restart}; the data are sound, leave them where they are"),
-            Some(HaltCause::Format) => "run the version of althing-node that wrote the ledger; the data are sound, leave them where they are. To start anew, declare a Group with another name and groupId".to_owned(),
+            Some(HaltCause::Format) => "run the version of althing-node that wrote the ledger, or a newer one; the data are sound, leave them where they are".to_owned(),
+            Some(HaltCause::ProtocolVersion) => "install the release that the group's sealers run, and run althing up; the data are sound, leave them where they are".to_owned(),
             Some(HaltCause::TooManyOpenFiles | HaltCause::Locked | HaltCause::Configuration) => format!("remove the cause, and the group goes on by itself; if it does not, {restart}. The data are sound, leave them where they are"),
+            Some(HaltCause::KeyUnavailable) => "correct the Secret of spec.encryption and run althing up, or bring Vault back; the group then starts by itself. The data are sound, leave them where they are".to_owned(),
             Some(HaltCause::StoreUnavailable) => store::UNAVAILABLE.to_owned(),
             Some(HaltCause::StoreRefused) => store::refused(Place::Machine),
             Some(HaltCause::Fenced) => store::fenced_on_machine(snapshot.report.pid, group),

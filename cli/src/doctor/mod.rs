@@ -2,10 +2,12 @@
 //!
 //! Each check examines one kind of cause and returns findings; nothing is changed.
 
+pub(crate) mod backup;
 pub(crate) mod bridge;
 mod certificate;
 mod conditions;
 mod disk;
+pub(crate) mod encryption;
 mod finding;
 mod genesis;
 mod group;

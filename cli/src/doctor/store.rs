@@ -48,7 +48,7 @@ pub(crate) fn examine(scene: &Scene) -> Vec<Finding> {
     of_members.chain(shared).collect()
 }
 
-fn location(scene: &Scene, part: String) -> String {
+pub(super) fn location(scene: &Scene, part: String) -> String {
     match scene.place {
         Place::Machine => part,
         Place::Cluster => format!("{} {part}", scene.namespace),

@@ -48,6 +48,12 @@ pub struct RecoverArgs {
     /// The digest of an earlier, failed recovery from the same block
     #[arg(long, value_name = "DIGEST")]
     replaces: Option<B256>,
+    /// Let your named sealers vote although they have lost their votes, as after a restore from backups
+    #[arg(long, conflicts_with_all = ["documents", "recorded"])]
+    restored: bool,
+    /// The same for a sealer of another agency, by the ticket that its `status -o json` shows; may be given several times
+    #[arg(long = "ticket", value_name = "TICKET", conflicts_with_all = ["documents", "recorded"])]
+    tickets: Vec<B256>,
     /// Print the newest document that the group's chain has recorded, which new nodes need
     #[arg(long, conflicts_with_all = ["sealers", "documents", "agencies", "replaces"])]
     recorded: bool,
@@ -91,7 +97,14 @@ pub async fn run(
         return Ok(true);
     }
     let mut document = if options.documents.is_empty() {
-        context.create(options)?
+        let mut document = context.create(options)?;
+        if options.restored {
+            let own = own_tickets(&Scene::of(&backend.observe().await?), &document, options.force)?;
+            document.tickets.extend(own);
+        }
+        document.tickets.sort_unstable();
+        document.tickets.dedup();
+        document
     } else {
         merge(&options.documents, context.genesis.genesis.cryptography)?
     };
@@ -106,7 +119,31 @@ pub async fn run(
     let (_, view, _) = &context.survivor;
     let cryptography = context.genesis.genesis.cryptography;
     RecoveryReport::of(&document, &view.governance, cryptography)?.show(format)?;
+    if !document.tickets.is_empty() {
+        let time = jiff::Timestamp::from_millisecond(view.now.unix_ms.try_into()?)?;
+        output::line_to_stderr(&format!(
+            "lost: every transaction of the group that was acknowledged after {time}, which is the time of block {}. Their hashes have no \
+             receipt here, and their senders may send them again",
+            document.height
+        ));
+    }
     Ok(true)
+}
+
+/// The tickets of the named own sealers that abstain. A node that is still being restored may have the newest block.
+fn own_tickets(scene: &Scene, document: &Recovery, is_forced: bool) -> anyhow::Result<Vec<B256>> {
+    let mut tickets = Vec::new();
+    for (node, member) in scene.hosts(document.group) {
+        ensure!(
+            is_forced || member.height.is_some(),
+            "Node {} does not run group {} yet, and may bring later blocks; wait for it, or add --force",
+            node.name,
+            document.group
+        );
+        let is_named = node.node_id.is_some_and(|it| document.sealers.contains(&it));
+        tickets.extend(member.ticket.filter(|_| is_named));
+    }
+    Ok(tickets)
 }
 
 /// Refuses a recovery of a healthy group, and one whose sealers cannot make a block.
@@ -124,14 +161,16 @@ async fn check_preconditions(
     );
     let named = &document.sealers;
     let quorum = fault_model.quorum(named.len());
+    let will_vote = |it: &MemberState| it.can_vote() || it.ticket.is_some_and(|ticket| document.tickets.contains(&ticket));
     let non_voters = scene.own_nodes().filter(|node| {
-        node.node_id.is_some_and(|it| named.contains(&it)) && !node.member(id).is_some_and(MemberState::can_vote)
+        node.node_id.is_some_and(|it| named.contains(&it)) && !node.member(id).is_some_and(will_vote)
     });
     let non_voters: Vec<&str> = non_voters.map(|node| node.name.as_str()).collect();
     ensure!(
         named.len().saturating_sub(non_voters.len()) >= quorum,
         "these sealers cannot make a block: {} of the {} must vote, and {} cannot ({} doctor says why). A node that has lost its votes \
-         abstains after a recovery too: leave it out, and vote it in afterwards. If it will vote by then, add --force",
+         abstains after a recovery too, unless the document has its ticket: create it with --restored, and --ticket for the nodes of others. \
+         If it will vote by then, add --force",
         quorum,
         named.len(),
         non_voters.join(", "),
@@ -197,6 +236,7 @@ impl RecoveryContext {
             block: *block,
             replaces: options.replaces,
             earlier: view.governance.recoveries().to_vec(),
+            tickets: options.tickets.clone(),
             sealers,
             signatures: vec![],
         })
@@ -391,6 +431,7 @@ mod tests {
             height: 7,
             block: B256::repeat_byte(8),
             replaces: None,
+            tickets: vec![],
             earlier: vec![],
             sealers: SealerSet::new(vec![NodeId::new([1; 64]), NodeId::new([2; 64])]),
             signatures: vec![],

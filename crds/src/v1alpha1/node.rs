@@ -8,8 +8,9 @@ use kube_derive::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::backup::NodeBackup;
 use super::common::{Attestation, DeletionPolicy};
-use super::storage::{NodeStorage, NodeStoreStatus};
+use super::storage::{NodeEncryption, NodeStorage, NodeStoreStatus};
 use super::template::Template;
 
 /// The four ports of a node, as they are in a cluster.
@@ -59,6 +60,7 @@ const IDENTITY_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.sp
     printcolumn(name = "Image", type_ = "string", json_path = ".status.image", description = "The image that the node runs", priority = "1"),
     printcolumn(name = "Expires", type_ = "string", json_path = ".status.certificateNotAfter", description = "The expiry of the node's certificate", priority = "1"),
     printcolumn(name = "Store", type_ = "string", json_path = ".status.store.phase", description = "Whether the ledgers are in a store or on their way", priority = "1"),
+    printcolumn(name = "Backup", type_ = "date", json_path = ".status.lastBackupTime", description = "Time since the last good backup of all its ledgers", priority = "1"),
     printcolumn(name = "Node ID", type_ = "string", json_path = ".status.nodeId", description = "The public key of the node", priority = "1"),
     printcolumn(name = "Message", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].message", description = "The message of the Ready condition", priority = "1"),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp", description = "Time since creation")
@@ -71,6 +73,8 @@ const IDENTITY_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.sp
         .message("spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, log, settings and deletionPolicy: they apply only to a local node"),
     validation = Rule::new("!has(self.external) || !has(self.suspend)").message("spec.external excludes spec.suspend: only its own agency stops a node"),
     validation = Rule::new("!has(self.external) || !has(self.template)").message("spec.external excludes spec.template: another company does not choose this cluster's metadata"),
+    validation = Rule::new("!has(self.external) || !has(self.encryption)").message("spec.external excludes spec.encryption: only its own agency has the node's disk"),
+    validation = Rule::new("!has(self.external) || !has(self.backup)").message("spec.external excludes spec.backup: only its own agency has the node's ledgers"),
     validation = Rule::new(RESOURCES_ARE_BOUNDED).message("spec.resources: at most 16 entries each in limits, requests and claims"),
     validation = Rule::new(PORTS_DIFFER).message("spec.p2p.port (30300 unless given), rpc.port (8545), channel.port (20200) and metrics.port (9545) must differ"),
 )]
@@ -98,6 +102,13 @@ pub struct NodeSpec {
     /// The place of the node's ledgers: a volume, or a database server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub storage: Option<NodeStorage>,
+    /// Encrypts the ledgers and vote logs on the node's disk. Set it before the first start: a ledger is not converted, and its group halts
+    /// on the node until the field is as before or the ledger is removed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub encryption: Option<NodeEncryption>,
+    /// Encrypted backups of the node's ledgers. A node that starts without a ledger restores it from there. Not for a node with a store.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup: Option<NodeBackup>,
     /// Settings of the connections to other nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub p2p: Option<NodeP2p>,
@@ -137,6 +148,8 @@ impl NodeSpec {
             resources: None,
             template: None,
             storage: None,
+            encryption: None,
+            backup: None,
             p2p: None,
             rpc: None,
             channel: None,
@@ -315,6 +328,9 @@ pub struct NodeStatus {
     /// The node's relation to its store. Absent while it has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<NodeStoreStatus>,
+    /// The target of `spec.backup` has every block that the node had at this time, in all its groups.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_backup_time: Option<Time>,
     /// The disruption rule that blocks a pending restart or eviction, such as `QuorumFirst`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 63))]

@@ -114,3 +114,20 @@ tests:
       - eval_time: 25m
         alertname: AlthingSealersShareStore
         exp_alerts: []
+
+  - name: a restart of Vault is no alert, and an expired token is
+    interval: 1m
+    input_series:
+      - series: althing_encryption_key_failing{namespace="trade", consortium="trade", agency="agency-a", node="node-0"}
+        values: 0 1 1 0 1x15
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: AlthingDataKeyFailing
+        exp_alerts: []
+      - eval_time: 16m
+        alertname: AlthingDataKeyFailing
+        exp_alerts:
+          - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, severity: warning}
+            exp_annotations:
+              summary: "Node trade/node-0 cannot use the key that wraps its data key"
+              description: "The node waits for its data key, or would after a restart. `kubectl althing why -n trade node/node-0` names the cause. See docs/operations/alerts.md#althingdatakeyfailing"

@@ -11,6 +11,7 @@ mod mongo;
 mod postgres;
 mod process;
 mod tls;
+mod vault;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -21,6 +22,7 @@ use rustix::process::Signal;
 use tempfile::TempDir;
 
 use process::{Process, output};
+pub use vault::Vault;
 
 /// The user in every uri. It has only the rights that the documentation asks for.
 pub const USER: &str = "althing";

@@ -136,6 +136,16 @@ pub(crate) fn free_port() -> anyhow::Result<u16> {
     free.context("no free port from 14000 to 20000")
 }
 
+/// A program that `scripts/setup.sh PACKAGE` has installed, or else the one on the path.
+pub(crate) fn program(package: &str, name: &str) -> anyhow::Result<PathBuf> {
+    let home = || std::env::home_dir().unwrap_or_default().join(".cache/althing");
+    let cache = std::env::var_os("ALTHING_CACHE").map_or_else(home, PathBuf::from);
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let folders = std::iter::once(cache.join(package).join("bin")).chain(std::env::split_paths(&path));
+    let found = folders.map(|folder| folder.join(name)).find(|file| file.is_file());
+    found.with_context(|| format!("{name} is not installed; run scripts/setup.sh {package}"))
+}
+
 /// Runs a program to its end, and returns its output without the last line break.
 pub(crate) fn output(command: &mut Command) -> anyhow::Result<String> {
     let ended = command.stdin(Stdio::null()).output();

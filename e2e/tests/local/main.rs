@@ -13,6 +13,7 @@ mod clients;
 mod clock;
 mod console;
 mod documents;
+mod encryption;
 mod explorer;
 mod faults;
 mod genesis;

@@ -1,8 +1,8 @@
 //! The two cryptographic editions behind one trait, [`Suite`].
 //!
 //! ```text
-//! callers ──▶ dyn Suite ──▶ StandardSuite: Keccak-256, secp256k1 accounts, P-256 node identities
-//!                      └──▶ SmSuite:       SM3, SM2 accounts and node identities
+//! callers ──▶ dyn Suite ──▶ StandardSuite: Keccak-256, secp256k1 accounts, P-256 node identities, AES-256
+//!                      └──▶ SmSuite:       SM3, SM2 accounts and node identities, SM4
 //! ```
 //!
 //! A caller holds a `dyn Suite` and never asks which it is: what the editions do differently is in the values that they make
@@ -10,6 +10,7 @@
 //!
 //! Invariant: nothing here uses the ledger's types, a clock, a socket or a disk; keys come in as text, and are never printed.
 
+mod aead;
 pub mod certificate;
 mod curve;
 mod key;
@@ -20,6 +21,7 @@ mod standard;
 mod suite;
 mod trie;
 
+pub use aead::Aead;
 pub use certificate::{CertifiedKey, Curve, SM2_ID, VerifyError, is_signature_in_der, verify_signed};
 pub use key::{AccountKey, KeyError, NodeKey};
 pub use signature::{AccountSignature, SignatureError, Signer};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use alloy_primitives::{Address, B256};
 use zeroize::Zeroizing;
 
-use crate::{AccountKey, AccountSignature, KeyError, NodeKey, SignatureError, trie};
+use crate::{AccountKey, AccountSignature, Aead, KeyError, NodeKey, SignatureError, trie};
 
 /// The hash of transactions, blocks, receipts and state.
 pub type HashFn = fn(&[u8]) -> B256;
@@ -15,6 +15,9 @@ pub type HashFn = fn(&[u8]) -> B256;
 pub trait Suite: Debug + Send + Sync {
     /// The hash of transactions, blocks, receipts, state and account addresses.
     fn hash_fn(&self) -> HashFn;
+
+    /// The cipher of data at rest, with this key.
+    fn aead(&self, key: &[u8; 32]) -> Box<dyn Aead>;
 
     /// The root of an ordered list: Ethereum's trie of `rlp(index) → item`. An empty list has the Keccak constant.
     fn ordered_root(&self, items: &[Vec<u8>]) -> B256 {

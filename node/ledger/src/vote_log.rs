@@ -5,6 +5,8 @@
 //! record: payload length u32 ‖ height u64 ‖ CRC-32C of those 12 bytes ‖ CRC-32C of the payload ‖ payload (big-endian)
 //! ```
 //!
+//! An encrypted log has another magic, and each payload is sealed for its height. Its checksums are those of the sealed bytes.
+//!
 //! Invariants: every appended and synced record is read back, or opening fails. Only a last record that a power failure may have torn is
 //! truncated; any other damage is [`VoteLogError::Corrupt`], because a node that lost a vote may vote twice. Interpreting an empty log is
 //! left to the consensus, which writes an abstention as the first record of a new one.
@@ -14,10 +16,13 @@ use std::io::{Read, Seek, SeekFrom, Write};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use crate::Cipher;
 use crate::storage::StorageError;
 
 /// The file header; the last byte is the format version.
 const MAGIC: &[u8; 8] = b"althvot\x01";
+/// The same for an encrypted log.
+const SEALED_MAGIC: &[u8; 8] = b"althenc\x01";
 /// Bytes before a record's payload.
 const HEADER_BYTES: usize = 20;
 /// Bytes a record may have: a block of the largest size with its certificate.
@@ -47,6 +52,12 @@ pub enum VoteLogError {
         offset: u64,
         why: String,
     },
+    /// The log is encrypted, and the node lacks that key. Its records are intact.
+    #[error(
+        "the vote log {file} is encrypted under a data key that this node does not use; set spec.encryption ([storage_security] \
+         enable) and put back the disk.key that belongs to it, or move the file away: the node then abstains until voting is safe again"
+    )]
+    Key { file: PathBuf },
     /// A payload above the bound.
     #[error("a vote record has {found} bytes, at most {RECORD_BYTES_MAX} are accepted")]
     TooLong {
@@ -85,6 +96,7 @@ pub struct OpenedVoteLog {
 pub struct VoteLog {
     path: PathBuf,
     file: File,
+    cipher: Option<Cipher>,
     end: u64,
     /// The height and place of each record that is still needed, in order.
     live: Vec<(u64, Range<u64>)>,
@@ -95,6 +107,11 @@ pub struct VoteLog {
 impl VoteLog {
     /// Opens the log, or makes an empty one, durably.
     pub fn open(path: &Path) -> Result<OpenedVoteLog, VoteLogError> {
+        Self::open_with(path, None)
+    }
+
+    /// As [`VoteLog::open`]. With a cipher the log is encrypted, also one that was not so far: a sealer keeps its votes.
+    pub fn open_with(path: &Path, cipher: Option<&Cipher>) -> Result<OpenedVoteLog, VoteLogError> {
         let failed = |action| {
             move |source| VoteLogError::Io {
                 action,
@@ -106,18 +123,27 @@ impl VoteLog {
         if temporary.exists() {
             std::fs::remove_file(&temporary).map_err(failed("remove a leftover of"))?;
         }
-        let mut bytes = match std::fs::read(path) {
+        let found = match std::fs::read(path) {
             Ok(bytes) => bytes,
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => MAGIC.to_vec(),
             Err(error) => return Err(failed("read")(error)),
         };
-        let read = parse(&bytes).map_err(|(offset, why)| VoteLogError::Corrupt {
+        let mut read = parse(&found).map_err(|(offset, why)| VoteLogError::Corrupt {
             file: path.into(),
             offset,
             why,
         })?;
-        let torn_bytes = bytes.len() as u64 - read.end;
-        bytes.truncate(read.end as usize);
+        let torn_bytes = found.len() as u64 - read.end;
+        if found.starts_with(SEALED_MAGIC) {
+            let opened = cipher.and_then(|cipher| unseal(cipher, read.records));
+            read.records = opened.ok_or_else(|| VoteLogError::Key { file: path.into() })?;
+        }
+        let (mut bytes, mut live) = (magic(cipher).to_vec(), Vec::new());
+        for Record { height, payload } in &read.records {
+            let start = bytes.len() as u64;
+            encode(cipher, *height, payload, &mut bytes);
+            live.push((*height, start..bytes.len() as u64));
+        }
         if let Some(folder) = path.parent() {
             std::fs::create_dir_all(folder).map_err(failed("make the folder of"))?;
         }
@@ -125,12 +151,13 @@ impl VoteLog {
         replace(path, &bytes).map_err(failed("write"))?;
         let opened = OpenOptions::new().read(true).write(true).open(path);
         let mut file = opened.map_err(failed("open"))?;
-        file.seek(SeekFrom::Start(read.end)).map_err(failed("read"))?;
+        let end = file.seek(SeekFrom::End(0)).map_err(failed("read"))?;
         let log = Self {
             path: path.into(),
             file,
-            end: read.end,
-            live: read.places,
+            cipher: cipher.cloned(),
+            end,
+            live,
             obsolete_bytes: 0,
             failed: false,
         };
@@ -148,7 +175,7 @@ impl VoteLog {
             return Err(VoteLogError::TooLong { found: payload.len() });
         }
         let mut record = Vec::with_capacity(HEADER_BYTES + payload.len());
-        encode(height, payload, &mut record);
+        encode(self.cipher.as_ref(), height, payload, &mut record);
         let written = self.file.write_all(&record);
         self.record_failure("append to", written)?;
         let end = self.end + record.len() as u64;
@@ -193,7 +220,7 @@ impl VoteLog {
     }
 
     fn compact(&mut self) -> std::io::Result<()> {
-        let mut bytes = MAGIC.to_vec();
+        let mut bytes = magic(self.cipher.as_ref()).to_vec();
         let mut live = Vec::with_capacity(self.live.len());
         for (height, place) in &self.live {
             let start = bytes.len() as u64;
@@ -253,7 +280,25 @@ fn replace(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
     }
 }
 
-fn encode(height: u64, payload: &[u8], out: &mut Vec<u8>) {
+const fn magic(cipher: Option<&Cipher>) -> &'static [u8; 8] {
+    if cipher.is_some() { SEALED_MAGIC } else { MAGIC }
+}
+
+fn context(height: u64) -> Vec<u8> {
+    [b"votes.log/".as_slice(), &height.to_be_bytes()].concat()
+}
+
+fn unseal(cipher: &Cipher, records: Vec<Record>) -> Option<Vec<Record>> {
+    let open = |Record { height, payload }| {
+        let payload = cipher.open(&context(height), &payload)?;
+        Some(Record { height, payload })
+    };
+    records.into_iter().map(open).collect()
+}
+
+fn encode(cipher: Option<&Cipher>, height: u64, payload: &[u8], out: &mut Vec<u8>) {
+    let sealed = cipher.map(|cipher| cipher.seal(&context(height), payload));
+    let payload = sealed.as_deref().unwrap_or(payload);
     let mut head = [0; 12];
     let (length, rest) = head.split_at_mut(4);
     length.copy_from_slice(&(payload.len() as u32).to_be_bytes());
@@ -267,13 +312,12 @@ fn encode(height: u64, payload: &[u8], out: &mut Vec<u8>) {
 #[derive(Default)]
 struct ParsedLog {
     records: Vec<Record>,
-    places: Vec<(u64, Range<u64>)>,
     end: u64,
 }
 
 /// Reads records up to the end or a torn tail; damage anywhere else is its offset and a sentence.
 fn parse(bytes: &[u8]) -> Result<ParsedLog, (u64, String)> {
-    let Some(mut rest) = bytes.strip_prefix(MAGIC) else {
+    let Some(mut rest) = bytes.strip_prefix(MAGIC).or_else(|| bytes.strip_prefix(SEALED_MAGIC)) else {
         return Err((0, "it does not start as a vote log of this format does".into()));
     };
     let mut parsed = ParsedLog {
@@ -284,7 +328,6 @@ fn parse(bytes: &[u8]) -> Result<ParsedLog, (u64, String)> {
         match next(rest) {
             NextRecord::Record { record, after } => {
                 let end = (bytes.len() - after.len()) as u64;
-                parsed.places.push((record.height, parsed.end..end));
                 parsed.records.push(record);
                 (parsed.end, rest) = (end, after);
             }

@@ -107,6 +107,10 @@ impl Suite for ToySuite {
         toy_hash(&items.concat())
     }
 
+    fn aead(&self, _: &[u8; 32]) -> Box<dyn althing_crypto::Aead> {
+        unreachable!("the simulator has no disk to encrypt")
+    }
+
     fn recover_account(&self, _: &B256, _: &AccountSignature) -> Result<Address, SignatureError> {
         Err(SignatureError::Mismatch)
     }

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use althing_consensus::{Protocol, Record, protocol_of};
 use althing_crypto::Suite;
-use althing_execution::{PROTOCOL_VERSION_MAX, UnknownProtocolVersion, genesis_changes};
+use althing_execution::{UnknownProtocolVersion, genesis_changes};
 use althing_ledger::copy::{Keeper, Votes};
 use althing_ledger::vote_log::VoteLogError;
-use althing_ledger::{Engines, Ledger, OpenError, OpenOptions, VoteLog, vote_log};
+use althing_ledger::{Cipher, Engines, Ledger, OpenError, OpenOptions, VoteLog, vote_log};
 use althing_replication::Abstention;
 use althing_types::config::{GroupConfig, NodeConfig, StorageEngine};
 use althing_types::genesis::{GenesisDifference, genesis_hash};
@@ -22,6 +22,7 @@ use super::recovery::RecoveryFile;
 use super::store::{StoreSpec, VOTES_FILE, engine_name, open_copy};
 use crate::halt_reason::{HaltReason, cause_of};
 use crate::metrics::Metrics;
+use crate::release::Release;
 
 /// The inputs for opening a group.
 #[derive(Clone, Debug)]
@@ -34,6 +35,8 @@ pub struct GroupSpec {
     pub settings_digest: Option<B256>,
     /// From `group.N.recovery`.
     pub installed: RecoveryFile,
+    /// Whether `group.N.begun` says that the group has had blocks.
+    pub had_blocks: bool,
     /// The folder of this group's data.
     pub folder: PathBuf,
     /// None without `[storage] connection`.
@@ -51,6 +54,8 @@ pub enum OpenGroupError {
     Ledger(#[from] OpenError),
     #[error(transparent)]
     VoteLog(#[from] VoteLogError),
+    #[error("the node waits for its data key: {0}")]
+    Key(String),
     /// A record of the vote log cannot be decoded.
     #[error("the vote log {file}: record {index}: {why}; move the file away, the node then abstains until it is safe")]
     Record {
@@ -76,6 +81,8 @@ impl OpenGroupError {
         match self {
             Self::Ledger(OpenError::Storage { source, .. }) => cause_of(source),
             Self::Ledger(OpenError::Format { .. }) => HaltCause::Format,
+            Self::Key(_) => HaltCause::KeyUnavailable,
+            Self::VoteLog(VoteLogError::Key { .. }) => HaltCause::Configuration,
             Self::Assembler { reason, .. } => reason.cause,
             Self::Unsupported { .. } | Self::Ledger(OpenError::Copy { .. }) => HaltCause::Configuration,
             Self::Ledger(_) | Self::VoteLog(_) | Self::Record { .. } => HaltCause::Storage,
@@ -89,6 +96,8 @@ pub struct OpenGroup {
     pub(super) protocol: &'static dyn Protocol,
     pub(super) ledger: Ledger,
     pub(super) vote_log: Votes,
+    /// For the group's other files; none if the node does not encrypt.
+    pub(super) cipher: Option<Cipher>,
     /// None for a group that runs on its disk alone.
     pub(super) keeper: Option<Keeper>,
     pub(super) records: Vec<Record>,
@@ -118,7 +127,16 @@ impl OpenGroup {
         }
         let local = Ledger::open_folder(&folder, engine)?;
         let (genesis, own) = (&spec.genesis, spec.own);
-        let copy = open_copy(spec.store.as_ref(), &local, &folder, &spec.config, genesis, own, &suite)?;
+        let copy = open_copy(
+            spec.store.as_ref(),
+            &local,
+            engines.cipher(),
+            &folder,
+            &spec.config,
+            genesis,
+            own,
+            &suite,
+        )?;
         let (storage, options) = (
             copy.as_ref().map_or(local, |it| Arc::clone(&it.storage)),
             OpenOptions::default(),
@@ -131,7 +149,7 @@ impl OpenGroup {
         let (vote_log, records, keeper) = match copy {
             Some(copy) => (copy.votes, copy.records, Some(copy.keeper)),
             None => {
-                let votes = VoteLog::open(&file)?;
+                let votes = VoteLog::open_with(&file, engines.cipher())?;
                 if votes.torn_bytes > 0 {
                     warn!(group = %spec.genesis.group_id, bytes = votes.torn_bytes, "the torn end of the vote log was cut off");
                 }
@@ -154,6 +172,7 @@ impl OpenGroup {
             protocol,
             ledger,
             vote_log,
+            cipher: engines.cipher().cloned(),
             keeper,
             records,
             abstention_open,
@@ -165,6 +184,10 @@ impl OpenGroup {
 
     pub fn id(&self) -> GroupId {
         self.ledger.genesis().group_id
+    }
+
+    pub(crate) const fn spec(&self) -> &GroupSpec {
+        &self.spec
     }
 
     pub const fn ledger(&self) -> &Ledger {
@@ -221,8 +244,9 @@ fn supported(spec: &GroupSpec) -> Result<(), OpenGroupError> {
         })
     };
     // Before block 0 is written: an upgraded node must not find one without the version's contracts.
-    if genesis.protocol_version > PROTOCOL_VERSION_MAX {
-        return refuse(UnknownProtocolVersion(genesis.protocol_version).to_string());
+    let (found, newest) = (genesis.protocol_version, Release::running().versions.newest());
+    if found > newest {
+        return refuse(UnknownProtocolVersion { found, newest }.to_string());
     }
     if spec.config.storage != StorageEngine::RocksDb && spec.store.is_none() {
         return refuse(format!(

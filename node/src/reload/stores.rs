@@ -1,4 +1,4 @@
-//! Halts the groups whose store has failed while they were idle, and opens groups again when their store is back.
+//! Halts the groups whose store has failed while they were idle, and opens groups again when their store is back or the data key has come.
 
 use std::sync::Arc;
 
@@ -16,7 +16,10 @@ pub(super) struct StoreWatcher {
 }
 
 const fn may_pass(cause: HaltCause) -> bool {
-    matches!(cause, HaltCause::StoreUnavailable | HaltCause::StoreRefused)
+    matches!(
+        cause,
+        HaltCause::StoreUnavailable | HaltCause::StoreRefused | HaltCause::KeyUnavailable
+    )
 }
 
 impl StoreWatcher {

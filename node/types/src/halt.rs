@@ -21,8 +21,12 @@ pub enum HaltCause {
     StoreRefused,
     /// Another process has claimed the store. This one never claims it again.
     Fenced,
+    /// The node encrypts its disk, and does not have its data key yet. The data are intact, and the node retries.
+    KeyUnavailable,
     /// Another version of the program wrote the ledger. The data are intact.
     Format,
+    /// The next block has a protocol version that this program does not support. The data are intact.
+    ProtocolVersion,
     /// The group's files are refused.
     Configuration,
     /// A certified block has another result on this node.
@@ -32,7 +36,7 @@ pub enum HaltCause {
 }
 
 impl HaltCause {
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 14] = [
         Self::DiskFull,
         Self::DiskReadOnly,
         Self::TooManyOpenFiles,
@@ -41,7 +45,9 @@ impl HaltCause {
         Self::StoreUnavailable,
         Self::StoreRefused,
         Self::Fenced,
+        Self::KeyUnavailable,
         Self::Format,
+        Self::ProtocolVersion,
         Self::Configuration,
         Self::Divergence,
         Self::Internal,
@@ -57,7 +63,9 @@ impl HaltCause {
             Self::StoreUnavailable => "store_unavailable",
             Self::StoreRefused => "store_refused",
             Self::Fenced => "fenced",
+            Self::KeyUnavailable => "key_unavailable",
             Self::Format => "format",
+            Self::ProtocolVersion => "protocol_version",
             Self::Configuration => "configuration",
             Self::Divergence => "divergence",
             Self::Internal => "internal",

@@ -44,6 +44,8 @@ pub mod label {
     pub const CLIENT: &str = "althing.dev/client";
     /// On a person's Secret with the connection to a store: the Node that may use it.
     pub const STORE_OF: &str = "althing.dev/store-of";
+    /// On any other Secret that a Node names: that Node, or the Agency whose nodes may all use it.
+    pub const SECRET_OF: &str = "althing.dev/secret-of";
     /// On a person's Secret with the endpoints of a foreign chain: the Bridge that may use it.
     pub const ENDPOINTS_OF: &str = "althing.dev/endpoints-of";
     /// `true` on irreplaceable objects, which an admission policy protects from deletion.

@@ -53,12 +53,18 @@ impl Outcomes {
             // Known once the turns are decided.
             suspended: BTreeSet::new(),
             stores: runtimes().filter_map(|run| self.store(&run.process.node)).collect(),
+            secrets: runtimes().filter_map(|run| self.secrets(&run.process.node)).collect(),
             network: runtimes().map(|run| run.network.clone()).collect(),
             agents: self.agents(ctx),
             trust: self.trust(),
             bundles: BTreeMap::new(),
             accepted: accepted::accepted(ctx, self),
         }
+    }
+
+    fn secrets(&self, node: &NodeName) -> Option<(NodeName, Vec<crate::plan::GivenSecret>)> {
+        let secrets = &self.nodes.get(node)?.as_ref().ok()?.own.as_ref()?.spec.secrets;
+        (!secrets.is_empty()).then(|| (node.clone(), secrets.clone()))
     }
 
     fn store(&self, node: &NodeName) -> Option<(NodeName, DesiredStore)> {

@@ -16,8 +16,9 @@ pub mod attestation;
 pub mod cost;
 pub mod disruption;
 pub mod file;
+pub mod given;
 pub mod identity;
-pub mod observed;
+mod observed;
 pub mod process;
 pub mod report;
 pub mod step;
@@ -31,6 +32,7 @@ use serde::{Serialize, Serializer};
 pub use attestation::{AttestationOrder, AttestationRecord, Attestations, UnsignedStatement};
 pub use disruption::{Disruption, DisruptionReason, HeldLease, Verdict};
 pub use file::{File, FileContent, FileDigest, FileRef, ObservedFile};
+pub use given::GivenSecret;
 pub use identity::{
     CertificateOrder, Identity, IdentityKind, IssueReason, KeyKind, KeyOrder, KeyPurpose, PublicKey, RequestOrder,
 };
@@ -97,6 +99,9 @@ pub struct Desired {
     pub suspended: BTreeSet<NodeName>,
     /// Those of them that have a connection to a store.
     pub stores: BTreeMap<NodeName, DesiredStore>,
+    /// The Secrets that people give them.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub secrets: BTreeMap<NodeName, Vec<GivenSecret>>,
     /// The network around them.
     pub network: Vec<NodeNetwork>,
     /// The agents of bridges. They keep no state and take no turns, so an edge brings them about without steps.

@@ -43,6 +43,8 @@ pub struct Observed {
     pub stores: BTreeMap<NodeName, BTreeMap<GroupId, StoreStatus>>,
     /// Why a node cannot be given the Secrets of a connection, with the remedy.
     pub connection_faults: BTreeMap<(NodeName, StoreConnection), String>,
+    /// Why a node cannot be given another Secret that it names, with the remedy.
+    pub secret_faults: BTreeMap<(NodeName, super::given::GivenSecret), String>,
     /// Why the agents of a bridge cannot be given the Secret of this name, with the remedy.
     pub endpoint_faults: BTreeMap<(BridgeName, String), String>,
     /// The agents that were started.

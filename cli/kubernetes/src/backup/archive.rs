@@ -4,8 +4,11 @@ use std::collections::BTreeMap;
 
 use althing_kubernetes::names::{self, annotation, label};
 use althing_kubernetes::secrets::{key_locations, private_key};
+use althing_operator::genesis::GenesisDocument;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::plan::Identity;
+use althing_types::backup::begun_file;
+use althing_types::genesis::parse_genesis;
 use anyhow::{anyhow, ensure};
 use serde::{Deserialize, Serialize};
 
@@ -84,6 +87,16 @@ impl Item {
         }
     }
 
+    /// Any group may have had blocks since the backup was written. Its nodes must not start it anew without a word.
+    pub(super) fn mark_groups_as_begun(&mut self) {
+        let files = self.data.iter().filter(|(file, _)| file.ends_with(".genesis"));
+        let documents = files.filter_map(|(file, text)| GenesisDocument::of(parse_genesis(file, text).ok()?).ok());
+        let marks: Vec<_> = documents.map(|it| begun_file(it.genesis.group_id, it.hash)).collect();
+        if self.is_node_config() {
+            self.data.extend(marks);
+        }
+    }
+
     fn is_node_config(&self) -> bool {
         self.kind == Kind::ConfigMap && self.metadata.annotations.contains_key(annotation::ACCEPTED)
     }
@@ -100,9 +113,11 @@ impl Item {
         .any(|file| self.data.contains_key(*file));
         // Kubernetes fills Secrets of other types, for example with a token.
         let is_plain = matches!(self.r#type.as_deref(), None | Some("Opaque" | "kubernetes.io/tls"));
-        is_plain
-            && self.metadata.labels.contains_key(label::OWNER)
-            && (self.kind == Kind::Secret || is_record || self.is_node_config())
+        let has = |label| self.metadata.labels.contains_key(label);
+        // People's Secrets for nodes, such as the one without which no backup of a ledger opens.
+        let is_given = self.kind == Kind::Secret && has(label::SECRET_OF);
+        let is_own = has(label::OWNER) && (self.kind == Kind::Secret || is_record || self.is_node_config());
+        is_plain && (is_given || is_own)
     }
 }
 

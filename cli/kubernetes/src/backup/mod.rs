@@ -17,14 +17,19 @@ use kube::api::{ApiResource, DynamicObject, ListParams, PostParams};
 use kube::{Api, Client, ResourceExt};
 use serde_json::json;
 
+use crate::backend::ClusterBackend;
 use crate::snapshot::{self, describe_api_error};
 use crate::target::{Scope, Target};
 use archive::{Archive, Item, Kind};
 
 #[derive(Debug, Args)]
+#[command(subcommand_negates_reqs = true, subcommand_precedence_over_arg = true)]
 pub(crate) struct BackupArgs {
+    #[command(subcommand)]
+    of_ledgers: Option<althing_cli::backup::Command>,
     /// The file to write; it must not exist
-    file: PathBuf,
+    #[arg(required = true)]
+    file: Option<PathBuf>,
     /// An age or SSH public key to encrypt the backup to; may be given several times
     #[arg(short, long = "recipient", value_name = "KEY", required = true)]
     recipients: Vec<String>,
@@ -40,24 +45,32 @@ pub(crate) struct RestoreArgs {
     /// Only decrypt the backup and compare it with the namespace
     #[arg(long)]
     dry_run: bool,
+    /// Let groups without any ledger start at block 0, and accept their old transactions again
+    #[arg(long)]
+    from_block_0: bool,
 }
 
 pub(crate) async fn backup(target: &Target, options: &BackupArgs, format: Format) -> anyhow::Result<bool> {
+    if let Some(command) = &options.of_ledgers {
+        return althing_cli::backup::run(&ClusterBackend::connect(target).await?.0, command, format).await;
+    }
+    let file = options.file.as_ref().context("name the file to write")?;
     let store = Store::connect(target).await?;
     let scope = Scope::Namespace(store.namespace.clone());
     let snapshot = snapshot::read(&store.client, &scope).await?.into_iter().next();
     let manifests = snapshot
         .with_context(|| format!("no consortium, agency, group or node in {scope}"))?
         .manifests;
-    let items = store.all().await?;
+    let mut items = store.all().await?;
+    items.extend(store.list(Kind::Secret, &format!("{},!{}", label::SECRET_OF, label::OWNER)).await?);
     let (archive, warnings) = Archive::of(&manifests, items)?;
     for warning in warnings {
         output::line_to_stderr(&format!("althing: {warning}"));
     }
     let encrypted = age::encrypt(&serde_json::to_vec(&archive)?, &options.recipients)?;
-    let name = options.file.display();
+    let name = file.display();
     let written =
-        File::create_new(&options.file).and_then(|mut file| file.write_all(&encrypted).and_then(|()| file.sync_all()));
+        File::create_new(file).and_then(|mut file| file.write_all(&encrypted).and_then(|()| file.sync_all()));
     written.with_context(|| format!("write the new file {name}"))?;
     let titles: Vec<_> = archive.items.iter().map(Item::title).collect();
     match format {
@@ -79,7 +92,10 @@ pub(crate) async fn backup(target: &Target, options: &BackupArgs, format: Format
 
 pub(crate) async fn restore(target: &Target, options: &RestoreArgs, format: Format) -> anyhow::Result<bool> {
     let read = || Archive::parse(&age::decrypt(&fs::read(&options.file)?, &options.identity)?);
-    let archive = read().with_context(|| format!("read {}", options.file.display()))?;
+    let mut archive = read().with_context(|| format!("read {}", options.file.display()))?;
+    if !options.from_block_0 {
+        archive.items.iter_mut().for_each(Item::mark_groups_as_begun);
+    }
     let store = Store::connect(target).await?;
     ensure!(
         !archive.is_foreign_to(&store.all().await?),
@@ -156,11 +172,12 @@ impl Store {
     }
 
     async fn all(&self) -> anyhow::Result<Vec<Item>> {
-        Ok([self.list(Kind::ConfigMap).await?, self.list(Kind::Secret).await?].concat())
+        let own = |kind| self.list(kind, label::OWNER);
+        Ok([own(Kind::ConfigMap).await?, own(Kind::Secret).await?].concat())
     }
 
-    async fn list(&self, kind: Kind) -> anyhow::Result<Vec<Item>> {
-        let found = self.api(kind).list(&ListParams::default().labels(label::OWNER)).await;
+    async fn list(&self, kind: Kind, labels: &str) -> anyhow::Result<Vec<Item>> {
+        let found = self.api(kind).list(&ListParams::default().labels(labels)).await;
         let found = found.map_err(|error| anyhow!("list {kind:?}s: {}", describe_api_error(&error)))?;
         found.iter().map(|object| item(kind, object)).collect()
     }

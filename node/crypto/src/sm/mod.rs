@@ -12,6 +12,7 @@ use sm3::{Digest, Sm3};
 use zeroize::Zeroizing;
 
 use self::key::Sm2Key;
+use crate::aead::{Aead, Sm4Gcm};
 use crate::curve::{CurveParameters, SM2_NAME, SM2_ORDER, SM2_PRIME, uncompressed};
 use crate::signature::PUBLIC_KEY;
 use crate::{AccountKey, AccountSignature, HashFn, KeyError, NodeKey, SignatureError, Signer, Suite, key_file};
@@ -47,6 +48,10 @@ fn address(public_key: &[u8; 64]) -> Address {
 impl Suite for SmSuite {
     fn hash_fn(&self) -> HashFn {
         hash
+    }
+
+    fn aead(&self, key: &[u8; 32]) -> Box<dyn Aead> {
+        Box::new(Sm4Gcm::new(key))
     }
 
     fn recover_account(&self, digest: &B256, signature: &AccountSignature) -> Result<Address, SignatureError> {

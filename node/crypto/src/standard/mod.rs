@@ -8,6 +8,7 @@ use std::sync::Arc;
 use alloy_primitives::{Address, B256, keccak256};
 use zeroize::Zeroizing;
 
+use crate::aead::{Aead, Aes256Gcm};
 use crate::{AccountKey, AccountSignature, HashFn, KeyError, NodeKey, SignatureError, Suite, key_file};
 
 use account::SECP256K1;
@@ -24,6 +25,10 @@ fn keccak(bytes: &[u8]) -> B256 {
 impl Suite for StandardSuite {
     fn hash_fn(&self) -> HashFn {
         keccak
+    }
+
+    fn aead(&self, key: &[u8; 32]) -> Box<dyn Aead> {
+        Box::new(Aes256Gcm::new(key))
     }
 
     fn recover_account(&self, digest: &B256, signature: &AccountSignature) -> Result<Address, SignatureError> {

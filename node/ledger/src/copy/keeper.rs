@@ -28,6 +28,7 @@ pub struct Keeper {
     pub(super) copy: Arc<LocalCopy>,
     pub(super) votes: Votes,
     pub(super) votes_file: PathBuf,
+    pub(super) cipher: Option<crate::Cipher>,
     pub(super) standing: Standing,
     pub(super) horizon: Horizon,
     pub(super) is_leaving: bool,
@@ -113,7 +114,7 @@ impl Keeper {
         } else if self.is_leaving && copy.link.disk.tie().floor > 0 {
             return_page(copy)?;
         } else if self.is_leaving {
-            release(copy, &self.votes, &self.votes_file)?;
+            release(copy, &self.votes, &self.votes_file, self.cipher.as_ref())?;
             self.standing.is_moved_out = true;
             self.show();
             info!("the ledger and the vote log have moved out of the store; [storage] connection can be removed");

@@ -92,14 +92,14 @@ fn return_blocks(copy: &LocalCopy, tie: &Tie) -> Result<(), StorageError> {
 
 /// Ends the move of a disk that has every block. The store is marked first: a crash after that leaves the disk bound, and no successor
 /// can take over a vote log that has gone on in the file.
-pub(super) fn release(copy: &LocalCopy, votes: &Votes, votes_file: &Path) -> Result<(), StorageError> {
+pub(super) fn release(copy: &LocalCopy, votes: &Votes, votes_file: &Path, cipher: Option<&crate::Cipher>) -> Result<(), StorageError> {
     let (disk, mut blocks) = (&copy.link.disk, copy.blocks.lock());
     let claim = blocks.claim()?;
     let moved_out = Standing {
         is_moved_out: true,
         ..Standing::default()
     };
-    votes.move_to_file(votes_file, || {
+    votes.move_to_file(votes_file, cipher, || {
         claim.write(&moved_out.added_to(Batch::default()))?;
         let unbound = disk.remember(|tie| {
             *tie = Tie {

@@ -23,11 +23,11 @@ use super::standing::{Cursor, Standing};
 use super::takeover::{Certified, Takeover};
 use super::votes::{FoundVotes, StoredVotes, Votes, file_error, remove_file};
 use super::way::{Facts, Way};
-use crate::format::{self, FORMAT_VERSION};
+use crate::format;
 use crate::records::Identity;
 use crate::storage::{Batch, Column, Lane, Storage, StorageError, Store, StoreError};
 use crate::vote_log::{Record, VoteLog};
-use crate::{Ledger, OpenError, keys};
+use crate::{Cipher, Ledger, OpenError, keys};
 
 /// For how long a store may fail before its group halts: more than twice the failover of a MongoDB shard.
 pub const PATIENCE: Duration = Duration::from_secs(30);
@@ -39,6 +39,8 @@ pub struct Opening<'a> {
     pub folder: &'a Path,
     /// The vote log before a move in and after a move out.
     pub votes_file: &'a Path,
+    /// Of that file.
+    pub cipher: Option<&'a Cipher>,
     pub connect: &'a dyn Fn() -> Result<Arc<dyn Store>, StoreError>,
     pub config: &'a StoreConfig,
     /// `[storage] type` is RocksDB, so the ledger moves out.
@@ -48,8 +50,6 @@ pub struct Opening<'a> {
     pub suite: Arc<dyn Suite>,
     /// Verifies the certificate of a height in the store's ledger, and that the block's parent names its signers.
     pub certified: Certified<'a>,
-    /// As [`crate::OpenOptions::full_state_interval`].
-    pub full_state_interval: u64,
     pub monitor: Arc<Monitor>,
     pub patience: Duration,
     /// Milliseconds since 1970.
@@ -156,13 +156,9 @@ impl Opening<'_> {
         self.monitor.connected(store.address(), None);
         self.monitor.connected(store.address(), Some(store.check()?.id));
         let reader = StoreReader::new(Arc::clone(&store));
-        if reader
-            .get(Column::Meta, keys::FORMAT)?
-            .is_some_and(|it| it != FORMAT_VERSION.to_be_bytes())
-        {
-            return Err(StorageError::Refused(format!(
-                "the ledger in the store is not of format {FORMAT_VERSION}; run the version of the program that wrote it"
-            )));
+        let marker = reader.get(Column::Meta, keys::FORMAT)?;
+        if let Some(why) = marker.and_then(|it| format::refusal(format::of_marker(&it).unwrap_or(0))) {
+            return Err(StorageError::Refused(format!("the ledger in the store {why}")));
         }
         if let Some(stored) = record(&reader, keys::IDENTITY)? {
             let advice = "connect the node to its own database, or use the group's original genesis";
@@ -196,7 +192,8 @@ impl Opening<'_> {
         let (found, restored) = (FoundVotes::read(&link.reader)?, self.config.restored);
         // The file counts until the disk is bound, so a crash before that carries it over again.
         if !facts.tie.is_bound && way != Way::TakeOver {
-            let records = VoteLog::open(self.votes_file).map_err(file_error)?.records;
+            let opened = VoteLog::open_with(self.votes_file, self.cipher);
+            let records = opened.map_err(file_error)?.records;
             return found.replace(claim, records, restored);
         }
         let is_declared = restored > found.restored.unwrap_or(facts.tie.restored);
@@ -238,7 +235,7 @@ impl Opening<'_> {
             other => StorageError::Corrupt(other.to_string()),
         });
         let height = ledger.and_then(|ledger| {
-            Takeover::new(link, &ledger, self.full_state_interval).run(self.certified)?;
+            Takeover::new(link, &ledger).run(self.certified)?;
             Ok(ledger.head().height)
         });
         let height = height.map_err(|error| match error {
@@ -271,10 +268,11 @@ impl Opening<'_> {
             copy: Arc::clone(&copy),
             votes: votes.clone(),
             votes_file: self.votes_file.into(),
+            cipher: self.cipher.cloned(),
             standing,
             horizon: Horizon {
                 blocks: self.config.local_blocks,
-                hash_interval: self.full_state_interval,
+                snapshots: self.genesis.snapshots(),
             },
             is_leaving: self.is_leaving,
             probes: Default::default(),

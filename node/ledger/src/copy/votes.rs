@@ -11,6 +11,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 use super::link::Claim;
+use crate::Cipher;
 use crate::storage::{Batch, Column, Owner, Storage, StorageError};
 use crate::vote_log::{RECORD_BYTES_MAX, Record, VoteLog, VoteLogError};
 
@@ -234,12 +235,13 @@ impl Votes {
     pub(super) fn move_to_file(
         &self,
         file: &Path,
+        cipher: Option<&Cipher>,
         release: impl FnOnce() -> Result<(), StorageError>,
     ) -> Result<(), StorageError> {
         let mut place = self.0.lock();
         let Place::Store(votes) = &*place else { return release() };
         remove_file(file)?;
-        let mut log = VoteLog::open(file).map_err(file_error)?.log;
+        let mut log = VoteLog::open_with(file, cipher).map_err(file_error)?.log;
         for (_, record) in &votes.live {
             log.append(record.height, &record.payload).map_err(file_error)?;
         }

@@ -3,6 +3,7 @@
 //! Invariant: a batch is on disk as a whole when [`Storage::write`] returns, or not at all.
 
 mod column_family;
+mod encrypted;
 mod in_memory;
 mod interface;
 mod rocks_db;
@@ -14,22 +15,51 @@ pub use interface::{Batch, Engine, Entries, Entry, Operation, Storage, StorageEr
 pub use rocks_db::RocksDb;
 pub use store::{Lane, Owner, Server, Store, StoreError};
 
+use std::path::Path;
+use std::sync::Arc;
+
 use althing_types::config::{GroupConfig, StorageEngine};
 
+use crate::Cipher;
+
 /// The engines of a process. No other place turns a setting into an engine.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Engines {
-    rocks_db: RocksDb,
+    rocks_db: Arc<RocksDb>,
+    cipher: Option<Cipher>,
 }
 
 impl Engines {
+    /// Engines whose storages encrypt their values.
+    pub fn encrypted(cipher: Cipher) -> Self {
+        Self {
+            rocks_db: Arc::default(),
+            cipher: Some(cipher),
+        }
+    }
+
+    /// The cipher for the node's other files that hold parts of a ledger. None if the node does not encrypt.
+    pub const fn cipher(&self) -> Option<&Cipher> {
+        self.cipher.as_ref()
+    }
+
     /// The engine of the local disk, which with a store holds the copy. Also applies the group's `[storage]` settings to the engine.
     pub fn select(&self, config: &GroupConfig) -> &dyn Engine {
         match config.storage {
             StorageEngine::RocksDb | StorageEngine::PostgreSql | StorageEngine::MongoDb => {
                 self.rocks_db.grow_cache((config.storage_cache_mb as usize) << 20);
-                &self.rocks_db
+                self
             }
         }
+    }
+}
+
+impl Engine for Engines {
+    fn open(&self, folder: &Path) -> Result<Arc<dyn Storage>, StorageError> {
+        encrypted::through(self.cipher(), self.rocks_db.open(folder)?)
+    }
+
+    fn cache_bytes(&self) -> usize {
+        self.rocks_db.cache_bytes()
     }
 }

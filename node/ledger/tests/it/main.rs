@@ -6,8 +6,10 @@
 #![allow(clippy::duplicate_mod, reason = "the suite, on purpose")]
 
 mod copy;
+mod encrypted;
 mod engines;
 mod ethereum_trie;
+mod migrations;
 mod pruning;
 mod sm;
 mod standard;

@@ -4,12 +4,14 @@ use std::path::Path;
 use std::{fs, io};
 
 use alloy_rlp::{RlpDecodable, RlpEncodable};
-use althing_ledger::Ledger;
+use althing_ledger::{Cipher, Ledger};
 use althing_types::{Bytes, NodeId};
 use tracing::{info, warn};
 
 use super::{Origin, TxPool};
 use crate::durable;
+
+const CONTEXT: &[u8] = b"pool.rlp";
 
 /// A transaction with its origin, so that each client keeps its own share of pool and blocks.
 #[derive(RlpEncodable, RlpDecodable)]
@@ -31,7 +33,7 @@ impl Saved {
 
 impl TxPool {
     /// Writes every waiting transaction. A failure is only logged: it must not keep the node from stopping.
-    pub(crate) fn save(&self, file: &Path) {
+    pub(crate) fn save(&self, file: &Path, cipher: Option<&Cipher>) {
         let saved = self.with(|pool| {
             let saved = pool.by_arrival().into_iter().map(|(origin, recovered)| Saved {
                 raw: recovered.transaction.raw().clone(),
@@ -44,7 +46,9 @@ impl TxPool {
         if count == 0 {
             return;
         }
-        match durable::replace(file, &alloy_rlp::encode(saved)) {
+        let plain = alloy_rlp::encode(saved);
+        let sealed = cipher.map(|cipher| cipher.seal(CONTEXT, &plain));
+        match durable::replace(file, sealed.as_ref().unwrap_or(&plain)) {
             Ok(()) => info!(count, "pending transactions are saved for the next start"),
             Err(error) => warn!(
                 count,
@@ -55,10 +59,15 @@ impl TxPool {
 
     /// Admits the saved transactions as if they had just arrived, and deletes the file: after a later crash it would bring back
     /// transactions that have expired or were replaced since.
-    pub(crate) fn restore(&self, file: &Path, ledger: &Ledger) {
+    pub(crate) fn restore(&self, file: &Path, cipher: Option<&Cipher>, ledger: &Ledger) {
+        let decode = |bytes: Vec<u8>| {
+            // The node may have saved it before it encrypted its disk.
+            let bytes = cipher.and_then(|it| it.open(CONTEXT, &bytes)).unwrap_or(bytes);
+            alloy_rlp::decode_exact::<Vec<Saved>>(bytes).map_err(io::Error::other)
+        };
         let saved = match fs::read(file) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return,
-            read => read.and_then(|bytes| alloy_rlp::decode_exact::<Vec<Saved>>(bytes).map_err(io::Error::other)),
+            read => read.and_then(decode),
         };
         let path = file.display();
         match saved {

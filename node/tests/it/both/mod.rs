@@ -16,6 +16,7 @@ mod bad_identity;
 mod channel_tls;
 mod compact;
 mod costs;
+mod encryption;
 mod fisco;
 mod fork;
 mod four_nodes;

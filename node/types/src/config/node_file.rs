@@ -219,7 +219,7 @@ fn backup(s: &mut SectionVisitor<'_>, c: &mut BackupConfig) -> Rows {
     s.text("target", &mut c.target, "A folder, or `s3://BUCKET/PREFIX`, for backups of the ledgers. A group without a ledger is restored from there.")?;
     s.text("endpoint", &mut c.endpoint, "The URL of the S3 server. Without it, Amazon's.")?;
     s.text("region", &mut c.region, "The region of the bucket.")?;
-    s.text("secret_folder", &mut c.secret_folder, "The folder with `backup.key` and the credentials.")?;
+    s.text("secret_folder", &mut c.secret_folder, "The folder with `encryption-key` and the credentials.")?;
     s.value("interval", &mut c.interval_seconds, number(INTERVALS), "Seconds between two backups.")?;
     s.value("full_interval", &mut c.full_interval_seconds, number(INTERVALS), "Seconds between two full backups. The others hold only new blocks.")?;
     s.value("keep", &mut c.keep, number(1..=1000), "Full backups that are kept, each with the backups after it.")

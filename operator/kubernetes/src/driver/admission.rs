@@ -160,8 +160,11 @@ fn successor(snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<Value> {
     Some(json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}))
 }
 
-/// A dry run does not check mounts, and no watch reports that the Secret of a store is gone.
+/// A dry run does not check mounts, and no watch reports that a person's Secret is gone.
 async fn lacks_secret(writer: &Writer, snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<String> {
+    if let Some(why) = super::given::lacking(writer, snapshot, node).await {
+        return Some(why);
+    }
     let connection = snapshot.plan.desired.stores.get(node)?.storage.connection.as_ref()?;
     let namespace = snapshot.cached.manifests.namespace.as_str();
     let fault = stores::connection_fault(writer, namespace, node, connection).await;

@@ -9,6 +9,7 @@ mod claim;
 mod context;
 mod endpoints;
 mod failures;
+mod given;
 mod keys;
 mod pods;
 mod polling;

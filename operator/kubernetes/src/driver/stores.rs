@@ -97,7 +97,8 @@ pub(super) fn overdue(snapshot: &NamespaceSnapshot) -> Vec<(NodeName, &Entry)> {
 
 /// Whether something is awaited that no watch reports: a Secret, or the end of a grace period.
 pub(super) fn is_waiting(snapshot: &NamespaceSnapshot) -> bool {
-    !snapshot.state.observed.connection_faults.is_empty() || leaving(snapshot).next().is_some()
+    let observed = &snapshot.state.observed;
+    !observed.connection_faults.is_empty() || !observed.secret_faults.is_empty() || leaving(snapshot).next().is_some()
 }
 
 #[cfg(test)]

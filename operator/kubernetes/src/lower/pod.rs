@@ -18,7 +18,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::node::{NodeContext, json};
-use super::{security, store};
+use super::{given, security, store};
 use crate::names::{self, MountedIdentity, label};
 
 /// The names of a pod's ports.
@@ -324,9 +324,11 @@ fn volumes(node: &NodeContext<'_>) -> Vec<Volume> {
         }),
         ..VolumeProjection::default()
     };
+    let of_people = node.lowering.desired.secrets.get(name).into_iter().flatten();
     let sources = iter::once(public)
         .chain(node.mounted.iter().flat_map(|mounted| secrets(mounted, mode)))
         .chain(store::connection(node.store()))
+        .chain(of_people.map(given::projection))
         .collect();
     let empty_dir = store::disposable_disk(node.store(), node.disk_size());
     vec![

@@ -54,6 +54,19 @@ pub(super) fn limit_report(
         }
         total += bytes * groups.get(id).unwrap_or(&1);
     }
+    if let Some(it) = &mut report.encryption {
+        for text in [&mut it.cipher, &mut it.wrapped_by, &mut it.problem]
+            .into_iter()
+            .flatten()
+        {
+            *text = truncate(text);
+            total += 2 * text.len();
+        }
+    }
+    for backup in report.backups.values_mut() {
+        backup.error = backup.error.as_deref().map(truncate);
+        total += 2 * (size_of_val(backup) + backup.error.as_ref().map_or(0, String::len));
+    }
     for store in report.stores.values_mut() {
         let mut bytes = 2 * size_of_val(store);
         let texts = [&mut store.engine, &mut store.address].into_iter();

@@ -168,6 +168,12 @@ pub fn plan(
     if let Some(image) = spec.container.image.as_ref().or(usual) {
         inherited::check_allowed(image, &endpoint.allowed_images)?;
     }
+    let backup = &spec.config.backup;
+    if backup.is_set() && backup.bucket().is_none() && endpoint.container.is_some() {
+        let found = format!("the folder {}, which no pod has", backup.target);
+        return Err(Hold::field("spec.backup.target", found, "s3://BUCKET/PREFIX"));
+    }
+    super::secrets::check(ctx, &node.name, &spec.secrets)?;
     let (certificate, listener) = (certificate?, listener.transpose()?);
     Ok(facts(Some(OwnNode {
         certificate,

@@ -19,6 +19,7 @@ mod clock;
 mod connection;
 mod durable;
 mod error;
+mod given;
 mod keys;
 mod layout;
 mod lock;
@@ -138,6 +139,7 @@ pub struct LocalEdge {
     reports: BTreeMap<Namespace, LocalReports>,
     /// Found by `place`, which alone is given the manifests, for the observation that follows it.
     connection_faults: connection::Faults,
+    secret_faults: given::Faults,
     endpoint_faults: BTreeMap<(BridgeName, String), String>,
     _lock: lock::Lock,
 }
@@ -167,6 +169,7 @@ impl LocalEdge {
             reap_timeout: settings.reap_timeout,
             reports: BTreeMap::new(),
             connection_faults: BTreeMap::new(),
+            secret_faults: BTreeMap::new(),
             endpoint_faults: BTreeMap::new(),
             _lock: lock,
         })
@@ -271,6 +274,7 @@ impl Observe for LocalEdge {
                 .map(|(node, report)| (node.clone(), report.stores.clone()))
                 .collect(),
             connection_faults: self.connection_faults.clone(),
+            secret_faults: self.secret_faults.clone(),
             endpoint_faults: self.endpoint_faults.clone(),
             tls: nodes.into_iter().map(|(node, report)| (node, report.tls)).collect(),
             ..observe::observe(&self.supervisor, namespace)?
@@ -281,6 +285,7 @@ impl Observe for LocalEdge {
 impl Place for LocalEdge {
     fn place(&mut self, all: &Manifests, namespace: &Namespace) -> Result<Placement, LocalError> {
         self.connection_faults = connection::faults(all, namespace);
+        self.secret_faults = given::faults(all, namespace);
         self.endpoint_faults = agents::faults(all, namespace);
         let mut placement = place::place(&self.supervisor.layout, self.first, all, namespace)?;
         for endpoint in placement.values_mut() {
@@ -307,6 +312,7 @@ impl Apply for LocalEdge {
     }
 
     fn write_connections(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {
+        given::write(self.layout(), all, plan)?;
         connection::write(self.layout(), all, plan)
     }
 

@@ -35,6 +35,8 @@ impl StatusContext<'_> {
                 found.push(valid);
                 facts.certificate_not_after = end;
                 facts.store = own.store;
+                let last = self.last_backup_time(name).or(facts.last_backup_time);
+                facts.last_backup_time = last.filter(|_| own.spec.config.backup.is_set());
             }
             _ => found.push(Self::no_certificate()),
         }
@@ -54,7 +56,17 @@ impl StatusContext<'_> {
             let of_store = self.store_note(name, status.facts.store);
             run.notes.iter().chain(&of_store).for_each(|note| status.add_note(note));
         }
+        for note in self.encryption_note(name).iter().chain(&self.backup_note(name)) {
+            status.add_note(note);
+        }
         status
+    }
+
+    /// A node that waits for its key says so through its halted groups.
+    fn encryption_note(&self, name: &NodeName) -> Option<String> {
+        let status = self.current_report(name)?.encryption.as_ref()?;
+        let why = status.problem.as_ref().filter(|_| status.cipher.is_some())?;
+        Some(format!("it may not get its data key after a restart: {why}"))
     }
 
     /// The groups without a manifest in which the node seals all the same: they would miss it.

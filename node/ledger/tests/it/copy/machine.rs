@@ -20,7 +20,7 @@ use super::support::{
 };
 
 /// The state after block 20 is hashed into the root of block 24.
-pub(super) const INTERVAL: u64 = 20;
+const INTERVAL: u64 = 20;
 
 static CLOCK: AtomicU64 = AtomicU64::new(1_000);
 
@@ -73,7 +73,10 @@ impl Machine {
                 local_blocks: 3,
                 ..StoreConfig::default()
             },
-            genesis: genesis(state),
+            genesis: Genesis {
+                snapshot_interval: INTERVAL,
+                ..genesis(state)
+            },
             node: node(1),
             forged: None,
             folder: tempfile::tempdir().unwrap(),
@@ -122,6 +125,7 @@ impl Machine {
             local: Arc::clone(&self.disk),
             folder: self.folder.path(),
             votes_file: &self.votes_file(),
+            cipher: None,
             connect: &|| Ok(self.store.clone()),
             config: &self.config,
             is_leaving: self.setting == Setting::Leaving,
@@ -129,7 +133,6 @@ impl Machine {
             node: self.node,
             suite: suite(),
             certified: &certified,
-            full_state_interval: INTERVAL,
             monitor: Arc::clone(monitor),
             patience: Duration::ZERO,
             unix_ms: CLOCK.fetch_add(1_000, Ordering::Relaxed),
@@ -138,10 +141,7 @@ impl Machine {
     }
 
     pub(super) fn ledger_over(&self, storage: Arc<dyn Storage>) -> Result<Ledger, OpenError> {
-        let options = OpenOptions {
-            full_state_interval: INTERVAL,
-            ..OpenOptions::default()
-        };
+        let options = OpenOptions::default();
         let (folder, changes) = (self.folder.path(), genesis_changes());
         Ledger::open_storage(storage, folder, &self.genesis, &changes, self.node, suite(), options).map(|it| it.ledger)
     }

@@ -1,0 +1,62 @@
+//! Nodes that encrypt their disk and cannot use their wrapping key. The same on this machine and on a cluster.
+
+use super::finding::Finding;
+use super::store::location;
+use super::symptom::Symptom;
+use crate::scene::{NodeState, Place, Scene};
+
+pub(crate) fn examine(scene: &Scene) -> Vec<Finding> {
+    let arrives = match scene.place {
+        Place::Machine => "althing up passes a changed Secret on",
+        Place::Cluster => "a changed Secret takes up to two minutes to reach the pod",
+    };
+    let of_node = |node: &NodeState| {
+        let status = node.encryption.as_ref()?;
+        // A server chooses parts of the message, which could contain terminal escape sequences.
+        let why = status.problem.as_ref()?.replace(char::is_control, " ");
+        let place = location(scene, node.name.to_string());
+        let advice = format!("correct the Secret of spec.encryption, or Vault, as the message says; {arrives}");
+        Some(if status.cipher.is_some() {
+            Finding::warning(
+                place,
+                Symptom::KeyAtRisk,
+                why,
+                format!("{advice}. Do not restart the node until then"),
+            )
+        } else {
+            Finding::problem(
+                place,
+                Symptom::KeyUnavailable,
+                why,
+                format!("{advice}. Keep the node's data"),
+            )
+        })
+    };
+    scene.nodes.iter().filter_map(of_node).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_types::encryption::EncryptionStatus;
+
+    use super::*;
+    use crate::scene::tests::{node, observation};
+
+    #[test]
+    fn a_waiting_node_and_one_at_risk_are_told_apart() {
+        for (cipher, problem, expected) in [
+            (Some("SM4-GCM"), None, None),
+            (Some("SM4-GCM"), Some("sealed"), Some(Symptom::KeyAtRisk)),
+            (None, Some("sealed"), Some(Symptom::KeyUnavailable)),
+        ] {
+            let mut seen = observation(vec![node("a", Some(7), &["a"])]);
+            let report = seen.answers.get_mut("a").unwrap().report.as_mut().unwrap();
+            report.encryption = Some(EncryptionStatus {
+                cipher: cipher.map(str::to_owned),
+                wrapped_by: None,
+                problem: problem.map(str::to_owned),
+            });
+            assert_eq!(examine(&Scene::of(&seen)).first().map(|it| it.symptom), expected);
+        }
+    }
+}

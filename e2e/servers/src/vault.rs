@@ -1,0 +1,98 @@
+//! A Vault in memory, with TLS and the transit engine. `scripts/setup.sh vault` installs it.
+
+use std::process::Command;
+
+use rustix::process::Signal;
+use tempfile::TempDir;
+
+use crate::process::{Process, free_port, output, program, until};
+
+const ROOT_TOKEN: &str = "root";
+
+#[derive(Debug)]
+pub struct Vault {
+    /// Before `folder`, so that it ends before its files go.
+    process: Process,
+    folder: TempDir,
+}
+
+impl Vault {
+    pub fn start() -> anyhow::Result<Self> {
+        let (folder, port) = (
+            tempfile::Builder::new().prefix("althing-vault-").tempdir()?,
+            free_port()?,
+        );
+        let mut command = Command::new(program("vault", "vault")?);
+        command.env("HOME", folder.path()).args([
+            "server".to_owned(),
+            "-dev-tls".to_owned(),
+            "-dev-no-store-token".to_owned(),
+            format!("-dev-tls-cert-dir={}", folder.path().display()),
+            format!("-dev-root-token-id={ROOT_TOKEN}"),
+            format!("-dev-listen-address=127.0.0.1:{port}"),
+        ]);
+        let process = Process::spawn(command, folder.path().join("log"), port, Signal::KILL)?;
+        let mut vault = Self { process, folder };
+        until("Vault has its transit engine", || {
+            vault.process.check()?;
+            Ok(vault.run(&["secrets", "enable", "transit"]))
+        })?;
+        Ok(vault)
+    }
+
+    fn address(&self) -> String {
+        format!("https://127.0.0.1:{}", self.process.port)
+    }
+
+    /// Runs the program `vault` with the root token, and returns its output.
+    pub fn run(&self, arguments: &[&str]) -> anyhow::Result<String> {
+        let mut command = Command::new(program("vault", "vault")?);
+        command
+            .env("HOME", self.folder.path())
+            .env("VAULT_ADDR", self.address());
+        command.env("VAULT_CACERT", self.folder.path().join("vault-ca.pem"));
+        output(command.env("VAULT_TOKEN", ROOT_TOKEN).args(arguments))
+    }
+
+    /// Makes a transit key, and returns its URL.
+    pub fn key(&self, name: &str) -> anyhow::Result<String> {
+        self.run(&["write", "-f", &format!("transit/keys/{name}")])?;
+        Ok(format!("{}/v1/transit/keys/{name}", self.address()))
+    }
+
+    /// Makes a periodic token that may update these paths, such as `transit/encrypt/althing`.
+    pub fn token(&self, paths: &[&str]) -> anyhow::Result<String> {
+        let (name, file) = (
+            format!("policy-{}", rand::random::<u32>()),
+            self.folder.path().join("policy.hcl"),
+        );
+        let rules = paths
+            .iter()
+            .map(|path| format!("path \"{path}\" {{ capabilities = [\"update\"] }}\n"));
+        std::fs::write(&file, rules.collect::<Vec<_>>().concat())?;
+        self.run(&["policy", "write", &name, &file.to_string_lossy()])?;
+        self.run(&[
+            "token",
+            "create",
+            "-orphan",
+            "-period=768h",
+            "-field=token",
+            "-policy",
+            &name,
+        ])
+    }
+
+    /// The certificate (PEM) against which its own is verified.
+    pub fn authority(&self) -> anyhow::Result<String> {
+        Ok(std::fs::read_to_string(self.folder.path().join("vault-ca.pem"))?)
+    }
+
+    /// Its sockets stay open and silent until [`Vault::thaw`].
+    pub fn freeze(&self) -> anyhow::Result<()> {
+        self.process.signal(Signal::STOP).map(drop)
+    }
+
+    pub fn thaw(&self) -> anyhow::Result<()> {
+        self.process.signal(Signal::CONT).map(drop)
+    }
+}

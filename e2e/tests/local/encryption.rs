@@ -1,0 +1,95 @@
+//! A node whose data key is wrapped by a real Vault (docs/operations/encryption.md).
+
+use std::time::Duration;
+
+use althing_e2e::{Consortium, Manifests, Member, run, until_some};
+use althing_servers::Vault;
+use althing_types::encryption::EncryptionStatus;
+use serde_json::{Value, json};
+
+use crate::room;
+
+const BOUND: Duration = Duration::from_secs(60);
+
+async fn reports(node: &Member, event: &str, is_wanted: impl Fn(&EncryptionStatus) -> bool) -> EncryptionStatus {
+    let look = || async {
+        let mut status: Value = serde_json::from_str(&node.page("/status").await?).ok()?;
+        serde_json::from_value(status["encryption"].take())
+            .ok()
+            .filter(&is_wanted)
+    };
+    until_some(event, BOUND, look).await.unwrap()
+}
+
+async fn is_wrapped_by(node: &Member, key: &str) {
+    let is_done =
+        |it: &EncryptionStatus| it.problem.is_none() && it.wrapped_by.iter().any(|name| name.starts_with(key));
+    reports(node, &format!("the data key is wrapped by {key}"), is_done).await;
+}
+
+async fn names(node: &Member, words: &str) -> EncryptionStatus {
+    let has_words = |it: &EncryptionStatus| it.problem.iter().any(|why| why.contains(words));
+    reports(node, &format!("the node says '{words}'"), has_words).await
+}
+
+#[tokio::test]
+async fn vault_wraps_the_key_is_rotated_and_may_be_late() {
+    let _room = room::enter().await;
+    let (vault, mut manifests) = (Vault::start().unwrap(), Manifests::uniform(1, 1));
+    let (own, other) = (vault.key("althing").unwrap(), vault.key("other").unwrap());
+    let secret = |key: &str, paths: &[&str]| json!({"vault": key, "token": vault.token(paths).unwrap(), "ca.crt": vault.authority().unwrap()});
+    let all = ["transit/encrypt/*", "transit/decrypt/*"];
+    manifests.encryption.insert(0, secret(&own, &all));
+    let consortium = Consortium::start(&manifests).await.unwrap();
+    let node = consortium.member(0).unwrap();
+    let rpc = node.rpc(1).unwrap();
+    let (raw, hash) = consortium.account("encryption", &rpc).await.unwrap().nothing(0);
+    rpc.send_raw(&raw).await.unwrap();
+    rpc.mined(hash, BOUND).await.unwrap();
+    is_wrapped_by(&node, "vault:v1").await;
+    let mut give = async |secret: Value| {
+        manifests.encryption.insert(0, secret);
+        manifests.write(consortium.manifests()).unwrap();
+        consortium.up().await.unwrap();
+        assert!(node.is_alive(), "a changed Secret needs no restart");
+    };
+    let doctor = async || match run(consortium.althing().unwrap().arg("doctor"), BOUND).await {
+        Ok(text) => text,
+        Err(error) => error.to_string(),
+    };
+
+    // A key that the node could not unwrap with is never used.
+    give(secret(&other, &["transit/encrypt/other"])).await;
+    let status = names(&node, "may update transit/decrypt/other").await;
+    assert!(status.cipher.is_some() && doctor().await.contains("Do not restart"));
+
+    // The new token spares the minute until the node looks by itself.
+    vault.run(&["write", "-f", "transit/keys/althing/rotate"]).unwrap();
+    let last = secret(&own, &all);
+    give(last.clone()).await;
+    is_wrapped_by(&node, "vault:v2").await;
+    vault
+        .run(&["write", "transit/keys/althing/config", "min_decryption_version=2"])
+        .unwrap();
+
+    node.kill().await.unwrap();
+    vault.freeze().unwrap();
+    let entry = node.folder.join("encryption/vault");
+    std::fs::write(&entry, &other).unwrap();
+    let mut process = node.start_as_it_is().unwrap();
+    assert_eq!(names(&node, "cannot be reached").await.cipher, None);
+    vault.thaw().unwrap();
+    names(&node, "name the key that wrapped the data key").await;
+    std::fs::write(&entry, &own).unwrap();
+    consortium.ready(&node, BOUND).await.unwrap();
+    rpc.mined(hash, BOUND).await.unwrap();
+    assert!(!node.log().contains(last["token"].as_str().unwrap()));
+
+    // From Vault to a key, and back.
+    let key = node.folder.join("encryption/key");
+    std::fs::write(&key, "a".repeat(64)).unwrap();
+    is_wrapped_by(&node, "secret:").await;
+    std::fs::remove_file(key).unwrap();
+    is_wrapped_by(&node, "vault:v2").await;
+    process.kill().await.unwrap();
+}

@@ -1,0 +1,102 @@
+//! Seals bytes for a disk (ADR 0096).
+//!
+//! ```text
+//! sealed: ciphertext ‖ tag (16 bytes) ‖ nonce (12 bytes)
+//! ```
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use althing_crypto::{Aead, Suite};
+
+/// A key of the edition's cipher, which chooses its own nonces. Clones share it.
+#[derive(Clone)]
+pub struct Cipher(Arc<Keyed>);
+
+struct Keyed {
+    aead: Box<dyn Aead>,
+    /// Nonces count up from a random number. One random nonce per value would repeat too probably after 2^32 values, which a busy
+    /// node writes in months, and a stored counter would repeat on a restored or cloned disk.
+    first_nonce: u128,
+    sealed: AtomicU64,
+}
+
+impl std::fmt::Debug for Cipher {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(self.name())
+    }
+}
+
+impl Cipher {
+    /// The bytes that sealing adds.
+    pub const OVERHEAD: usize = 28;
+
+    /// Fails if the system has no random numbers.
+    pub fn new(suite: &dyn Suite, key: &[u8; 32]) -> std::io::Result<Self> {
+        let mut random = [0; 16];
+        getrandom::fill(&mut random).map_err(std::io::Error::other)?;
+        Ok(Self(Arc::new(Keyed {
+            aead: suite.aead(key),
+            first_nonce: u128::from_be_bytes(random),
+            sealed: AtomicU64::new(0),
+        })))
+    }
+
+    /// Such as `AES-256-GCM`.
+    pub fn name(&self) -> &'static str {
+        self.0.aead.name()
+    }
+
+    /// `context` names the place of the bytes. It is not stored, and they open only with the same.
+    pub fn seal(&self, context: &[u8], plain: &[u8]) -> Vec<u8> {
+        let count = self.0.sealed.fetch_add(1, Ordering::Relaxed);
+        let [_, _, _, _, nonce @ ..] = self.0.first_nonce.wrapping_add(count.into()).to_be_bytes();
+        let mut sealed = Vec::with_capacity(plain.len() + Self::OVERHEAD);
+        sealed.extend_from_slice(plain);
+        let tag = self.0.aead.seal(&nonce, context, &mut sealed);
+        sealed.extend_from_slice(&tag);
+        sealed.extend_from_slice(&nonce);
+        sealed
+    }
+
+    /// None if the bytes were changed, or sealed with another key or context.
+    pub fn open(&self, context: &[u8], sealed: &[u8]) -> Option<Vec<u8>> {
+        let (rest, nonce) = sealed.split_last_chunk()?;
+        let (text, tag) = rest.split_last_chunk()?;
+        let mut text = text.to_vec();
+        self.0.aead.open(nonce, context, &mut text, tag).then_some(text)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_crypto::{SmSuite, StandardSuite};
+
+    use super::*;
+
+    #[test]
+    fn bytes_open_only_unchanged_with_their_key_and_context() {
+        for suite in [&StandardSuite as &dyn Suite, &SmSuite] {
+            let cipher = |key| Cipher::new(suite, &[key; 32]).unwrap();
+            let (sealed, reader) = (cipher(1).seal(b"here", b"secret"), cipher(1));
+            assert_eq!(sealed.len(), 6 + Cipher::OVERHEAD);
+            assert_eq!(reader.open(b"here", &sealed).unwrap(), b"secret");
+            assert_eq!(reader.open(b"there", &sealed), None);
+            assert_eq!(cipher(2).open(b"here", &sealed), None);
+            for at in 0..sealed.len() {
+                let mut changed = sealed.clone();
+                changed[at] ^= 1;
+                assert_eq!(reader.open(b"here", &changed), None, "byte {at}");
+                assert_eq!(reader.open(b"here", &sealed[..at]), None, "cut at {at}");
+            }
+        }
+    }
+
+    #[test]
+    fn no_nonce_repeats_in_a_clone_or_after_a_restart() {
+        let [first, restarted] = [(); 2].map(|()| Cipher::new(&StandardSuite, &[1; 32]).unwrap());
+        let ciphers = [first.clone(), first, restarted];
+        let sealed = ciphers.iter().cycle().take(9).map(|it| it.seal(&[], &[]));
+        assert_eq!(sealed.collect::<std::collections::BTreeSet<_>>().len(), 9);
+    }
+}

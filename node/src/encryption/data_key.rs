@@ -1,0 +1,130 @@
+//! The file with a node's wrapped data key.
+//!
+//! Invariant: the file is written only with a text that has just been unwrapped, and before anything is encrypted under its key.
+
+use std::path::PathBuf;
+
+use anyhow::{Context, ensure};
+
+use super::provider::{Key, Provider, read_text, wrapper_of};
+use crate::durable;
+
+pub(super) struct DataKey {
+    file: PathBuf,
+    pub(super) key: Key,
+    /// The text of the file.
+    wrapped: String,
+}
+
+impl DataKey {
+    /// Unwraps the key in `file`. Makes one if there is no such file.
+    pub(super) fn open(file: PathBuf, provider: &Provider) -> anyhow::Result<Self> {
+        if let Some(text) = read_text(&file)? {
+            let (key, wrapped) = (provider.unwrapped(&text)?, text.as_str().to_owned());
+            return Ok(Self { file, key, wrapped });
+        }
+        let mut key = Key::default();
+        getrandom::fill(key.as_mut_slice()).context("make a data key")?;
+        let (first, wrapped) = (provider.wrap(&key)?, String::new());
+        let mut made = Self { file, key, wrapped };
+        made.write(first, provider)?;
+        Ok(made)
+    }
+
+    pub(super) fn wrapped_by(&self) -> &str {
+        wrapper_of(&self.wrapped).unwrap_or_default()
+    }
+
+    /// Wraps the key anew, unless the present wrapping key opens the file. After a success, a restart would succeed too.
+    pub(super) fn follow(&mut self, provider: &Provider) -> anyhow::Result<()> {
+        let found = read_text(&self.file)?;
+        // Somebody may have put back the key of older ledgers.
+        ensure!(
+            found.as_ref().is_none_or(|text| **text == self.wrapped),
+            "{} was changed while the node ran; restart the node to use it, or delete it to keep the key in use",
+            self.file.display()
+        );
+        let fresh = provider.wrap(&self.key)?;
+        // Two keys of Vault have the same name here, so only unwrapping tells.
+        let is_current = wrapper_of(&fresh) == Some(self.wrapped_by()) && provider.unwrapped(&self.wrapped).is_ok();
+        if found.is_some() && is_current {
+            return Ok(());
+        }
+        self.write(fresh, provider)
+    }
+
+    fn write(&mut self, wrapped: String, provider: &Provider) -> anyhow::Result<()> {
+        // A token may be allowed to encrypt and not to decrypt.
+        let is_same = provider.unwrapped(&wrapped)? == self.key;
+        ensure!(
+            is_same,
+            "the key provider unwraps another key than it has wrapped; check the entry vault"
+        );
+        let written = durable::replace(&self.file, format!("{wrapped}\n").as_bytes());
+        // A write can fail after the file has its new text.
+        if written.is_ok() || read_text(&self.file)?.is_some_and(|text| *text == wrapped) {
+            self.wrapped = wrapped;
+        }
+        written.with_context(|| format!("write {}", self.file.display()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use althing_crypto::StandardSuite;
+
+    use super::super::provider::Entries;
+    use super::*;
+
+    fn provider(entries: &[(&str, &str)]) -> anyhow::Result<Provider> {
+        let folder = tempfile::tempdir().unwrap();
+        for (name, digit) in entries {
+            fs::write(folder.path().join(name), digit.repeat(64) + "\n").unwrap();
+        }
+        Provider::new(&Entries::read(folder.path())?, &StandardSuite)
+    }
+
+    fn refusal<T>(result: anyhow::Result<T>) -> String {
+        result.err().unwrap().to_string()
+    }
+
+    #[test]
+    fn a_stopped_node_follows_a_rotation_by_the_previous_key() {
+        let folder = tempfile::tempdir().unwrap();
+        let open = |entries: &[(&str, &str)]| DataKey::open(folder.path().join("disk.key"), &provider(entries)?);
+        let first = open(&[("key", "a")]).unwrap();
+        assert!(refusal(open(&[("key", "b")])).contains(first.wrapped_by()));
+        let both = [("key", "b"), ("previous", "a")];
+        open(&both).unwrap().follow(&provider(&both).unwrap()).unwrap();
+        assert_eq!(open(&[("key", "b")]).unwrap().key, first.key);
+        assert!(open(&[("key", "a")]).is_err());
+    }
+
+    #[test]
+    fn a_lost_file_returns_and_a_changed_one_is_left_alone() {
+        let (folder, provider) = (tempfile::tempdir().unwrap(), provider(&[("key", "a")]).unwrap());
+        let file = folder.path().join("disk.key");
+        let mut running = DataKey::open(file.clone(), &provider).unwrap();
+        fs::remove_file(&file).unwrap();
+        running.follow(&provider).unwrap();
+        assert_eq!(DataKey::open(file.clone(), &provider).unwrap().key, running.key);
+        for damaged in ["", "secret:", &running.wrapped.clone()[..40]] {
+            fs::write(&file, damaged).unwrap();
+            assert!(refusal(running.follow(&provider)).contains("was changed"));
+            assert!(refusal(DataKey::open(file.clone(), &provider)).contains("is damaged"));
+            assert_eq!(fs::read_to_string(&file).unwrap(), damaged);
+        }
+    }
+
+    #[test]
+    fn a_wrong_entry_is_named_without_its_text() {
+        assert!(refusal(provider(&[("previous", "a")])).contains("neither the entry key nor vault"));
+        let wrong = refusal(provider(&[("key", "z")]));
+        assert!(
+            wrong.contains("key is not 64 hex digits") && !wrong.contains("zz"),
+            "{wrong}"
+        );
+    }
+}

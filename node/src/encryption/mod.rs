@@ -1,0 +1,207 @@
+//! Encryption at rest: gets the node's data key, and keeps it wrapped by the present wrapping key (ADR 0096).
+//!
+//! ```text
+//! key folder ─▶ provider (a key, or Vault) ◀─▶ disk.key ─▶ data key ─▶ Engines: ledgers, vote logs, saved pools
+//! ```
+//!
+//! Invariant: a node that is to encrypt has no [`Engines`] until it has its key, so nothing can be written in the clear meanwhile.
+
+mod data_key;
+mod provider;
+mod vault;
+
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant};
+
+use althing_crypto::Suite;
+use althing_ledger::{Cipher, Engines};
+use althing_types::config::NodeConfig;
+use althing_types::encryption::{DATA_KEY_FILE, EncryptionStatus};
+use anyhow::Context;
+use parking_lot::Mutex;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::registry::Registry;
+use tokio_util::sync::CancellationToken;
+use tracing::{error, info};
+
+use self::data_key::DataKey;
+use self::provider::{Entries, Provider};
+use crate::files::NodeFiles;
+use crate::group::OpenGroupError;
+use crate::one_line::one_line;
+
+/// Between two looks at the key folder.
+const POLL: Duration = Duration::from_secs(1);
+/// Between two checks while the folder stays the same: after a failure, and after a success.
+const RETRY: Duration = Duration::from_secs(3);
+const RECHECK: Duration = Duration::from_secs(60);
+
+/// The engines of a node that does not run. Fails if it is to encrypt and cannot get its key now.
+pub fn engines(files: &NodeFiles, config: &NodeConfig, suite: &Arc<dyn Suite>) -> anyhow::Result<Engines> {
+    if !config.encryption.enable {
+        return Ok(Engines::default());
+    }
+    let keeper = Keeper::new(files, config, suite);
+    let provider = Provider::new(&Entries::read(&keeper.folder)?, &*keeper.suite)?;
+    let data_key = DataKey::open(keeper.file, &provider)?;
+    Ok(Engines::encrypted(Cipher::new(&*keeper.suite, &data_key.key)?))
+}
+
+/// The way to the disk of a running node.
+#[derive(Debug)]
+pub struct DiskKey {
+    /// None if the node does not encrypt.
+    shared: Option<Arc<Shared>>,
+    /// Not in `shared`: the keeper's thread may outlive RocksDB's globals.
+    engines: OnceLock<Engines>,
+}
+
+#[derive(Debug, Default)]
+struct Shared {
+    cipher: OnceLock<Cipher>,
+    status: Mutex<EncryptionStatus>,
+    failing: Gauge,
+    info: Family<[(&'static str, String); 2], Gauge>,
+}
+
+impl DiskKey {
+    /// Returns after the first attempt to get the key. A thread goes on trying, and then follows rotations, until `stop`.
+    pub(crate) fn start(
+        files: &NodeFiles,
+        config: &NodeConfig,
+        suite: &Arc<dyn Suite>,
+        registry: &mut Registry,
+        stop: CancellationToken,
+    ) -> anyhow::Result<Self> {
+        let engines = OnceLock::new();
+        if !config.encryption.enable {
+            return Ok(Self { shared: None, engines });
+        }
+        let mut keeper = Keeper::new(files, config, suite);
+        let shared = Arc::clone(&keeper.shared);
+        let help = "1 while the node waits for its data key, or would after a restart";
+        registry.register("althing_encryption_key_failing", help, shared.failing.clone());
+        let help = "1, with the cipher and the key that wraps the data key";
+        registry.register("althing_encryption_info", help, shared.info.clone());
+        keeper.poll();
+        let thread = std::thread::Builder::new().name("disk-key".to_owned());
+        let keep = move || {
+            while !stop.is_cancelled() {
+                keeper.poll();
+                std::thread::sleep(POLL);
+            }
+        };
+        thread.spawn(keep).context("start the thread for the data key")?;
+        let shared = Some(shared);
+        Ok(Self { shared, engines })
+    }
+
+    /// Fails, with the cause, while the node waits for its key.
+    pub fn engines(&self) -> Result<&Engines, OpenGroupError> {
+        let Some(shared) = &self.shared else {
+            return Ok(self.engines.get_or_init(Engines::default));
+        };
+        // Before the cipher, which is set before the problem is cleared.
+        let problem = shared.status.lock().problem.clone();
+        let cipher = shared.cipher.get();
+        let cipher = cipher.ok_or_else(|| OpenGroupError::Key(problem.unwrap_or_default()))?;
+        Ok(self.engines.get_or_init(|| Engines::encrypted(cipher.clone())))
+    }
+
+    /// None if the node does not encrypt.
+    pub(crate) fn status(&self) -> Option<EncryptionStatus> {
+        Some(self.shared.as_ref()?.status.lock().clone())
+    }
+}
+
+/// Keeps the data key and its file.
+struct Keeper {
+    folder: PathBuf,
+    file: PathBuf,
+    suite: Arc<dyn Suite>,
+    data_key: Option<DataKey>,
+    /// The folder at the last check, and when the next is due if it stays so.
+    checked: Option<(Entries, Instant)>,
+    shared: Arc<Shared>,
+}
+
+impl Keeper {
+    fn new(files: &NodeFiles, config: &NodeConfig, suite: &Arc<dyn Suite>) -> Self {
+        Self {
+            folder: files.base().join(&config.encryption.key_folder),
+            file: files.data_folder(config).join(DATA_KEY_FILE),
+            suite: Arc::clone(suite),
+            data_key: None,
+            checked: None,
+            shared: Arc::default(),
+        }
+    }
+
+    fn poll(&mut self) {
+        let outcome = match (Entries::read(&self.folder), self.checked.take()) {
+            (Err(error), _) => Err(error),
+            (Ok(entries), Some((seen, due))) if entries == seen && Instant::now() < due => {
+                self.checked = Some((seen, due));
+                return;
+            }
+            (Ok(entries), _) => {
+                let outcome = self.check(&entries);
+                let pause = if outcome.is_ok() { RECHECK } else { RETRY };
+                self.checked = Some((entries, Instant::now() + pause));
+                outcome
+            }
+        };
+        self.report(outcome.err().map(|error| one_line(&error)));
+    }
+
+    fn check(&mut self, entries: &Entries) -> anyhow::Result<()> {
+        let provider = Provider::new(entries, &*self.suite)?;
+        let data_key = match &mut self.data_key {
+            Some(data_key) => data_key,
+            none => {
+                let data_key = DataKey::open(self.file.clone(), &provider)?;
+                let cipher = Cipher::new(&*self.suite, &data_key.key)?;
+                self.shared.cipher.get_or_init(|| cipher);
+                none.insert(data_key)
+            }
+        };
+        data_key.follow(&provider)?;
+        provider.renew_token();
+        Ok(())
+    }
+
+    fn report(&self, problem: Option<String>) {
+        let now = EncryptionStatus {
+            cipher: self.shared.cipher.get().map(|it| it.name().to_owned()),
+            wrapped_by: self.data_key.as_ref().map(|it| it.wrapped_by().to_owned()),
+            problem,
+        };
+        let mut status = self.shared.status.lock();
+        if *status == now {
+            return;
+        }
+        self.shared.failing.set(i64::from(now.problem.is_some()));
+        let known = now.cipher.clone().zip(now.wrapped_by.clone());
+        match (&now.problem, &known) {
+            (Some(why), None) => error!(alarm = "key_failing", "the node waits for its data key: {why}"),
+            (Some(why), Some(_)) => {
+                error!(
+                    alarm = "key_failing",
+                    "the node goes on, but may not get its data key after a restart: {why}"
+                );
+            }
+            (None, Some((cipher, key))) => {
+                info!("the disk is encrypted with {cipher}, and its data key is wrapped by {key}")
+            }
+            (None, None) => {}
+        }
+        if let Some((cipher, key)) = known {
+            self.shared.info.clear();
+            let labels = [("cipher", cipher), ("wrapped_by", key)];
+            self.shared.info.get_or_create(&labels).set(1);
+        }
+        *status = now;
+    }
+}

@@ -1,0 +1,178 @@
+//! A client for one key of Vault's transit engine.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use althing_types::encryption::{CA_FILE, TOKEN_FILE, VAULT_FILE};
+use anyhow::{Context, anyhow, bail, ensure};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::header::HeaderValue;
+use hyper::{Request, StatusCode, Uri};
+use hyper_rustls::HttpsConnectorBuilder;
+use hyper_util::client::legacy::Client;
+use hyper_util::rt::TokioExecutor;
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
+use rustls::{ClientConfig, RootCertStore};
+use serde_json::{Value, json};
+use zeroize::Zeroizing;
+
+const TIMEOUT: Duration = Duration::from_secs(5);
+const ANSWER_BYTES_MAX: usize = 64 << 10;
+/// Of Vault's own words in an error.
+const ERROR_CHARS_MAX: usize = 200;
+
+pub(super) struct Vault {
+    key: TransitKey,
+    token: HeaderValue,
+    tls: ClientConfig,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+struct TransitKey {
+    /// Scheme, host and port.
+    server: String,
+    /// The engine's path, which may begin with a namespace.
+    mount: String,
+    name: String,
+}
+
+impl TransitKey {
+    /// The error does not repeat the text, which may be a token in the wrong file.
+    fn parse(url: &str) -> anyhow::Result<Self> {
+        let parts = url.parse::<Uri>().ok().and_then(|uri| {
+            let scheme = uri.scheme_str().filter(|it| ["http", "https"].contains(it))?;
+            let authority = uri.authority().filter(|it| !it.as_str().contains('@'))?;
+            let (mount, name) = uri.path().strip_prefix("/v1/")?.rsplit_once("/keys/")?;
+            (!name.is_empty() && !name.contains('/')).then(|| Self {
+                server: format!("{scheme}://{authority}"),
+                mount: mount.to_owned(),
+                name: name.to_owned(),
+            })
+        });
+        parts.with_context(|| {
+            format!("the entry {VAULT_FILE} is not the URL of a transit key, such as https://vault:8200/v1/transit/keys/althing")
+        })
+    }
+}
+
+impl Vault {
+    pub(super) fn new(url: &str, token: Option<&str>, authorities: Option<&str>) -> anyhow::Result<Self> {
+        let key = TransitKey::parse(url)?;
+        let token = token.and_then(|token| HeaderValue::from_str(token).ok());
+        let mut token = token.with_context(|| format!("Vault needs a token in the entry {TOKEN_FILE}, on one line"))?;
+        token.set_sensitive(true);
+        let mut roots = RootCertStore::empty();
+        if let Some(pem) = authorities {
+            roots.add_parsable_certificates(CertificateDer::pem_slice_iter(pem.as_bytes()).flatten());
+            ensure!(!roots.is_empty(), "the entry {CA_FILE} has no certificate in PEM");
+        } else if key.server.starts_with("https") {
+            roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+        }
+        let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+            .with_safe_default_protocol_versions()?
+            .with_root_certificates(roots)
+            .with_no_client_auth();
+        Ok(Self { key, token, tls })
+    }
+
+    /// Returns `vault:v<version>:<base64>`, by the newest version of the key.
+    pub(super) fn encrypt(&self, plain: &[u8]) -> anyhow::Result<String> {
+        self.transit("encrypt", &json!({"plaintext": STANDARD.encode(plain)}), "ciphertext")
+    }
+
+    pub(super) fn decrypt(&self, wrapped: &str) -> anyhow::Result<Zeroizing<Vec<u8>>> {
+        let plain = Zeroizing::new(self.transit("decrypt", &json!({"ciphertext": wrapped}), "plaintext")?);
+        let plain = STANDARD.decode(plain.as_bytes()).ok();
+        Ok(Zeroizing::new(plain.context("Vault's answer is not base64")?))
+    }
+
+    /// Keeps a periodic token alive. Other tokens cannot be renewed, and the next call tells if one has expired.
+    pub(super) fn renew_token(&self) {
+        let _ = self.post("auth/token/renew-self", &json!({}));
+    }
+
+    fn transit(&self, action: &str, body: &Value, field: &str) -> anyhow::Result<String> {
+        let TransitKey { server, mount, name } = &self.key;
+        let path = format!("{mount}/{action}/{name}");
+        let (status, answer) = self.post(&path, body).map_err(|error| {
+            anyhow!("Vault at {server} cannot be reached: {error:#}; bring it back, or correct the entries {VAULT_FILE} and {CA_FILE}")
+        })?;
+        if let Some(text) = answer["data"][field].as_str().filter(|_| status.is_success()) {
+            return Ok(text.to_owned());
+        }
+        let advice = match status {
+            StatusCode::FORBIDDEN => {
+                format!("the entry {TOKEN_FILE} needs a valid token that may update {path}, and the key must exist")
+            }
+            StatusCode::BAD_REQUEST if action == "decrypt" => {
+                "name the key that wrapped the data key, and lower its min_decryption_version if that was raised"
+                    .to_owned()
+            }
+            StatusCode::SERVICE_UNAVAILABLE => "unseal it".to_owned(),
+            _ => format!("check that the entry {VAULT_FILE} names a transit key of an active server"),
+        };
+        let said = answer["errors"][0].as_str().unwrap_or("no reason given");
+        let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
+        let said: String = said
+            .chars()
+            .filter(|it| !it.is_control())
+            .take(ERROR_CHARS_MAX)
+            .collect();
+        bail!("Vault at {server} does not {action} with the key {name} ({status}: {said}); {advice}")
+    }
+
+    /// Blocks, also inside a runtime. A redirection is not followed, because the token would go along.
+    fn post(&self, path: &str, body: &Value) -> anyhow::Result<(StatusCode, Value)> {
+        let request = Request::post(format!("{}/v1/{path}", self.key.server))
+            .header("x-vault-token", &self.token)
+            .body(Full::new(Bytes::from(body.to_string())))?;
+        let exchange = async {
+            let connector = HttpsConnectorBuilder::new().with_tls_config(self.tls.clone());
+            let client = Client::builder(TokioExecutor::new()).build(connector.https_or_http().enable_http1().build());
+            let (head, body) = client.request(request).await?.into_parts();
+            let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
+            let body = body.map_err(|error| anyhow!("{error}"))?.to_bytes();
+            anyhow::Ok((head.status, serde_json::from_slice(&body).unwrap_or_default()))
+        };
+        let run = || {
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+            let answer = runtime.block_on(async { tokio::time::timeout(TIMEOUT, exchange).await });
+            // Dropping it would wait for a name server.
+            runtime.shutdown_background();
+            answer.map_err(|_| anyhow!("no answer in {} s", TIMEOUT.as_secs()))?
+        };
+        std::thread::scope(|scope| {
+            let thread = std::thread::Builder::new().spawn_scoped(scope, run)?;
+            thread.join().map_err(|_| anyhow!("the client has failed"))?
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_url_of_a_transit_key_is_accepted() {
+        let key = TransitKey::parse("https://vault:8200/v1/bank/transit/keys/althing").unwrap();
+        assert_eq!(
+            [key.server, key.mount, key.name],
+            ["https://vault:8200", "bank/transit", "althing"]
+        );
+        for wrong in [
+            "hvs.hunter",
+            "https://vault:8200",
+            "https://vault/v1/transit/keys/",
+            "https://vault/v1/transit/keys/a/rotate",
+            "https://me:hunter@vault/v1/transit/keys/a",
+            "ftp://vault/v1/transit/keys/a",
+        ] {
+            let refusal = TransitKey::parse(wrong).unwrap_err().to_string();
+            assert!(!refusal.contains("hunter"), "{refusal}");
+        }
+    }
+}
