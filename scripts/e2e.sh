@@ -76,11 +76,11 @@ for kind in "${kinds[@]}"; do
   found=yes
   if [ "$kind" = local ]; then
     scripts/setup.sh clients postgres
-    [ -n "$fast" ] || scripts/setup.sh zk java caliper poco hyperlane mongodb vault
+    [ -n "$fast" ] || scripts/setup.sh zk java caliper poco hyperlane mongodb vault seaweedfs
     step 'build' cargo build --workspace --bins
   elif has_cluster; then
     scripts/setup.sh cluster kube-checks
-    [ -n "$fast" ] || [ "$kind" != cluster ] || scripts/setup.sh solc java postgres browser npm bridge
+    [ -n "$fast" ] || [ "$kind" != cluster ] || scripts/setup.sh solc java postgres seaweedfs browser npm bridge
     step 'images' scripts/images.sh
   fi
   case $kind in

@@ -54,7 +54,7 @@ build_image() {
   strip --strip-all -o "$context/files/althing-$image" "$program"
   chmod 0555 "$context/files/althing-$image"
   add_libraries "$program" "$context/files"
-  [ "$image" != bridge ] || add_roots "$context/files"
+  [ "$image" = operator ] || add_roots "$context/files"
   [ ${#licences[@]} -eq 0 ] || install -D --mode=0444 --target-directory="$context/files/licenses" "${licences[@]}"
   pack "$context" "$archive"
   rm -rf "$context"

@@ -17,6 +17,7 @@
 #   scripts/setup.sh sm-peers  OpenSSL 4, Tongsuo and Go's gmsm, what the SM edition's TLS and certificates are held against
 #   scripts/setup.sh mongodb   the MongoDB that tests start as a store
 #   scripts/setup.sh vault     the Vault that wraps the data key of an encrypted node
+#   scripts/setup.sh seaweedfs the S3 server that tests back ledgers up to
 #   scripts/setup.sh helm4     the Helm that packages charts
 #   scripts/setup.sh images    what packs images
 #   scripts/setup.sh helm3     the Helm before the current one
@@ -349,6 +350,7 @@ for part in "$@"; do
     postgres) step 'PostgreSQL' postgres ;;
     mongodb) step 'MongoDB' conda_program mongodb mongod mongos ;;
     vault) step 'Vault' conda_program vault vault ;;
+    seaweedfs) step 'SeaweedFS' conda_program seaweedfs weed ;;
     clients) clients ;;
     browser) browser ;;
     npm) npm_only ;;
@@ -373,7 +375,7 @@ for part in "$@"; do
     conformance) conformance ;;
     *)
       echo "setup.sh: unknown part '$part'; accepted are packages, build, clients, browser, checks, cluster, kube-checks, sm-peers, helm4, helm3," \
-        'postgres, mongodb, vault, images, gitops, scale, npm, solc, java, caliper, zk, poco, bridge, hyperlane, book, peers, conformance or none' >&2 && exit 2
+        'postgres, mongodb, vault, seaweedfs, images, gitops, scale, npm, solc, java, caliper, zk, poco, bridge, hyperlane, book, peers, conformance or none' >&2 && exit 2
       ;;
   esac
 done

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use althing_e2e::{Edition, Manifests, Member, own_cpu};
+use althing_e2e::{BackupPlan, Edition, Manifests, Member, own_cpu};
 use anyhow::{Context, ensure};
 use clap::{Args, ValueEnum};
 
@@ -33,6 +33,9 @@ pub(crate) struct Settings {
     /// Every sealer encrypts its disk
     #[arg(long)]
     encrypted: bool,
+    /// So many sealers write one full backup after the other, to a folder
+    #[arg(long, default_value_t = 0, value_name = "SEALERS")]
+    backed_up: usize,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -63,7 +66,12 @@ impl Settings {
         let consensus = format!("{:?}", self.consensus).to_lowercase();
         let channel = if self.channel { " --channel" } else { "" };
         let encrypted = if self.encrypted { " --encrypted" } else { "" };
-        format!("--consensus {consensus} --sealers {}{channel}{encrypted}", self.sealers)
+        let backups = (self.backed_up > 0).then(|| format!(" --backed-up {}", self.backed_up));
+        let backups = backups.unwrap_or_default();
+        format!(
+            "--consensus {consensus} --sealers {}{channel}{encrypted}{backups}",
+            self.sealers
+        )
     }
 }
 
@@ -85,6 +93,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<Figures> {
         sealers: SEALERS,
         channel: false,
         encrypted: false,
+        backed_up: 0,
     };
     run_with(options, settings).await
 }
@@ -126,7 +135,11 @@ pub(crate) async fn editions(options: &Options) -> anyhow::Result<()> {
 }
 
 async fn measure(options: &Options, settings: Settings) -> anyhow::Result<Run> {
-    let chain = Chain::from_manifests(&settings.manifests(options.edition), options.accounts).await?;
+    let (target, mut manifests) = (tempfile::tempdir()?, settings.manifests(options.edition));
+    let mut plan = BackupPlan::to_folder(target.path());
+    (plan.spec["every"], plan.spec["fullEvery"]) = ("1s".into(), "1s".into());
+    manifests.backups = (0..settings.backed_up).map(|node| (node, plan.clone())).collect();
+    let chain = Chain::from_manifests(&manifests, options.accounts).await?;
     let signed = if options.dag_transfer {
         token::sign_dag_transfers(&chain.accounts, options.transfers_per_account())
     } else {

@@ -11,6 +11,7 @@
 //! privacy keys, ciphertexts and signatures for the privacy contracts
 //! sdk     the folder that FISCO's SDKs connect with
 //! store   check a node's database server against the chain
+//! backup  back ledgers up, list and verify their backups      restore  put one in place
 //! genesis convert the accounts of another node's genesis file
 //! import  write manifests from the folders of FISCO's nodes
 //! ```
@@ -22,6 +23,7 @@
 //! [`console::ConsoleBackend`], and hands [`bundle`] the manifests of a namespace.
 
 mod args;
+pub mod backup;
 mod binary;
 pub mod bridge;
 pub mod bridge_table;

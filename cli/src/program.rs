@@ -5,8 +5,8 @@ use clap::Subcommand;
 use crate::args::GlobalArgs;
 use crate::outcome::ExitStatus;
 use crate::{
-    bridge, bundle, console, doctor, down, founding, genesis, import, logs, privacy, recover, sdk, status, store, up,
-    vote,
+    backup, bridge, bundle, console, doctor, down, founding, genesis, import, logs, privacy, recover, sdk, status,
+    store, up, vote,
 };
 
 // A doc comment here would replace the description of the program in its help.
@@ -42,6 +42,10 @@ pub enum Command {
     /// Check the database servers that hold the nodes' ledgers
     #[command(subcommand)]
     Store(store::Command),
+    /// Back the nodes' ledgers up now, or list or verify their backups
+    Backup(backup::BackupOptions),
+    /// Replace the ledgers of stopped nodes with their backups; the former files are moved aside
+    Restore(backup::RestoreOptions),
     /// Deploy a token bridge, deposit, withdraw, and follow transfers
     Bridge(bridge::LocalOptions),
     /// Make keys, ciphertexts and anonymous signatures for the privacy contracts (not audited)
@@ -71,6 +75,8 @@ impl Command {
             Self::Sdk(options) => sdk::local::run(global, options),
             Self::Bundle(command) => bundle::run(global, command),
             Self::Store(command) => store::run(global, command).await,
+            Self::Backup(options) => backup::backup(global, options).await,
+            Self::Restore(options) => backup::restore(global, options).await,
             Self::Bridge(options) => Box::pin(bridge::run_local(global, options)).await,
             Self::Privacy(command) => privacy::run(global, command),
             Self::Genesis(command) => genesis::run(command, global.output),

@@ -217,13 +217,21 @@ fn space_lines(scenes: &[Scene], width: usize, paint: Painter) -> String {
         .collect()
 }
 
-/// The sentences of both programs' status about disks and old blocks.
+/// The sentences of both programs' status about disks, backups and old blocks.
 pub fn space_notes(scene: &Scene) -> Vec<(&NodeState, Style, String)> {
     let mut notes = Vec::new();
     for node in scene.own_nodes() {
         if let Some(disk) = node.disk {
             let style = if disk.runs_out() { Style::Waiting } else { Style::Plain };
             notes.push((node, style, format!("the disk lasts {disk}")));
+        }
+        for (group, backup) in node
+            .groups
+            .iter()
+            .filter_map(|it| Some((it.group, it.backup.as_ref()?)))
+        {
+            let (style, text) = crate::backup::note(backup);
+            notes.push((node, style, format!("group {group} {text}")));
         }
         for (group, past) in node.groups.iter().filter_map(|it| Some((it.group, it.past.as_ref()?))) {
             if past.oldest.receipt > 1 {

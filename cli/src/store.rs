@@ -1,11 +1,12 @@
 //! `althing store verify`. The node's program does the work, because only it has the ledger's code and the servers' drivers.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use althing_operator::edge::local::LocalView;
 use althing_operator::name::{Namespace, NodeName};
+use althing_types::backup::{KEY_FILE, SECRET_FOLDER};
 use anyhow::{Context, bail, ensure};
 use clap::{Args, Subcommand};
 use serde_json::Value;
@@ -29,6 +30,9 @@ pub trait StoreBackend {
     /// The nodes that are configured with a database server.
     fn nodes_with_store(&self) -> anyhow::Result<Vec<NodeName>>;
 
+    /// The nodes that are configured with a target for backups.
+    fn nodes_with_backups(&self) -> anyhow::Result<Vec<NodeName>>;
+
     /// Returns whether the program succeeded, and its standard output. Its standard error is passed on as it comes.
     fn run_node(&self, node: &NodeName, arguments: &[String]) -> impl Future<Output = anyhow::Result<(bool, String)>>;
 }
@@ -50,10 +54,21 @@ pub async fn verify(backend: &impl StoreBackend, args: &VerifyArgs, format: Form
     }
     let mut arguments = vec!["verify-store".to_owned()];
     arguments.extend(args.group.map(|group| format!("--group={group}")));
+    run_on_nodes(backend, &nodes, arguments, "verifying the store of", format).await
+}
+
+/// Runs the node's program for one node after the other, prints its reports, and returns whether all runs succeeded.
+pub(crate) async fn run_on_nodes(
+    backend: &impl StoreBackend,
+    nodes: &[NodeName],
+    mut arguments: Vec<String>,
+    doing: &str,
+    format: Format,
+) -> anyhow::Result<bool> {
     arguments.extend((format == Format::Json).then(|| "--json".to_owned()));
     let (mut are_intact, mut reports) = (true, BTreeMap::new());
-    for node in &nodes {
-        output::line_to_stderr(&format!("verifying the store of {node}"));
+    for node in nodes {
+        output::line_to_stderr(&format!("{doing} {node}"));
         let (is_intact, report) = backend.run_node(node, &arguments).await?;
         are_intact &= is_intact;
         match format {
@@ -76,47 +91,61 @@ pub(crate) enum Command {
     Verify {
         #[command(flatten)]
         args: VerifyArgs,
-        /// The namespace [default: the only one]
-        #[arg(short, long, value_name = "NAMESPACE")]
-        namespace: Option<String>,
-        /// The node's binary [default: beside this program, else on PATH]
-        #[arg(long, value_name = "FILE", env = "ALTHING_NODE_BINARY")]
-        node_binary: Option<PathBuf>,
+        #[command(flatten)]
+        machine: MachineArgs,
     },
 }
 
-pub(crate) async fn run(global: &GlobalArgs, command: &Command) -> anyhow::Result<bool> {
-    let Command::Verify {
-        args,
-        namespace,
-        node_binary,
-    } = command;
-    let local = LocalView::new(&state::directory(global)?);
-    let machine = Machine {
-        namespace: state::namespace(&local, namespace.as_deref())?,
-        program: binary::find(node_binary.as_deref())?,
-        local,
-    };
-    verify(&machine, args, global.output).await
+#[derive(Debug, Args)]
+pub(crate) struct MachineArgs {
+    /// The namespace [default: the only one]
+    #[arg(short, long, value_name = "NAMESPACE", global = true)]
+    namespace: Option<String>,
+    /// The node's binary [default: beside this program, else on PATH]
+    #[arg(long, value_name = "FILE", env = "ALTHING_NODE_BINARY", global = true)]
+    node_binary: Option<PathBuf>,
 }
 
-struct Machine {
+pub(crate) async fn run(global: &GlobalArgs, Command::Verify { args, machine }: &Command) -> anyhow::Result<bool> {
+    verify(&Machine::open(global, machine)?, args, global.output).await
+}
+
+pub(crate) struct Machine {
     local: LocalView,
     namespace: Namespace,
     program: PathBuf,
 }
 
-impl StoreBackend for Machine {
+impl Machine {
+    pub(crate) fn open(global: &GlobalArgs, args: &MachineArgs) -> anyhow::Result<Self> {
+        let local = LocalView::new(&state::directory(global)?);
+        Ok(Self {
+            namespace: state::namespace(&local, args.namespace.as_deref())?,
+            program: binary::find(args.node_binary.as_deref())?,
+            local,
+        })
+    }
+
     /// By their folders, so that stopped nodes count too.
-    fn nodes_with_store(&self) -> anyhow::Result<Vec<NodeName>> {
+    fn nodes_with(&self, path: &Path) -> anyhow::Result<Vec<NodeName>> {
         let folder = self.local.layout().nodes(&self.namespace);
         let entries = std::fs::read_dir(&folder).with_context(|| format!("list {}", folder.display()))?;
-        let with_store = entries.flatten().filter(|entry| entry.path().join("store").is_dir());
-        let mut nodes: Vec<NodeName> = with_store
+        let found = entries.flatten().filter(|entry| entry.path().join(path).exists());
+        let mut nodes: Vec<NodeName> = found
             .filter_map(|entry| NodeName::new(entry.file_name().to_str()?).ok())
             .collect();
         nodes.sort();
         Ok(nodes)
+    }
+}
+
+impl StoreBackend for Machine {
+    fn nodes_with_store(&self) -> anyhow::Result<Vec<NodeName>> {
+        self.nodes_with(Path::new("store"))
+    }
+
+    fn nodes_with_backups(&self) -> anyhow::Result<Vec<NodeName>> {
+        self.nodes_with(&Path::new(SECRET_FOLDER).join(KEY_FILE))
     }
 
     async fn run_node(&self, node: &NodeName, arguments: &[String]) -> anyhow::Result<(bool, String)> {
@@ -127,7 +156,7 @@ impl StoreBackend for Machine {
             .output()
             .with_context(|| format!("start {}", self.program.display()))?;
         if ended.status.code().is_none() {
-            bail!("the check of {node} was ended: {}", ended.status);
+            bail!("the program of {node} was ended: {}", ended.status);
         }
         Ok((
             ended.status.success(),

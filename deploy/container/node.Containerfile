@@ -8,6 +8,8 @@ LABEL org.opencontainers.image.title="althing-node" \
       org.opencontainers.image.licenses="Apache-2.0" \
       org.opencontainers.image.version="${VERSION}"
 COPY . /
+# The roots against which the endpoint of backups is verified.
+ENV SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt
 # Numbers, not names: runAsNonRoot is checked without /etc/passwd.
 USER 65532:65532
 # Peers, channel clients, JSON-RPC, metrics and health.

@@ -43,7 +43,7 @@ pub use browser::Browser;
 pub use clock::faketime_library;
 pub use consortium::Consortium;
 pub use java::{JavaSdk, SdkFolder};
-pub use manifests::{Edition, GroupPlan, Manifests, StateKind, StorePlan};
+pub use manifests::{BackupPlan, Edition, GroupPlan, Manifests, StateKind, StorePlan};
 pub use member::{Member, own_cpu};
 pub use pace::{Intervals, Pace};
 pub use pages::{Page, Shell};

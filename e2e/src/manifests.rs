@@ -85,6 +85,36 @@ impl StorePlan {
     }
 }
 
+/// The backups of a node.
+#[derive(Clone, Debug)]
+pub struct BackupPlan {
+    /// `spec.backup`, without the name of its Secret.
+    pub spec: serde_json::Value,
+    /// The entries of that Secret; null if the manifests do not hold it.
+    pub secret: serde_json::Value,
+}
+
+impl BackupPlan {
+    pub fn to_folder(folder: &Path) -> Self {
+        Self {
+            spec: serde_json::json!({"target": folder}),
+            secret: serde_json::json!({"encryption-key": "k".repeat(32)}),
+        }
+    }
+
+    /// As for a store.
+    fn render(&self, node: usize) -> (String, String) {
+        let (mut spec, entries) = (self.spec.clone(), &self.secret);
+        spec["secretName"] = format!("backup-{node}").into();
+        let metadata = format!("{{name: backup-{node}, labels: {{althing.dev/secret-of: agency-a}}}}");
+        let secret = format!("---\napiVersion: v1\nkind: Secret\nmetadata: {metadata}\nstringData: {entries}\n");
+        (
+            format!(", backup: {spec}"),
+            if entries.is_null() { String::new() } else { secret },
+        )
+    }
+}
+
 /// A consortium of one agency whose nodes are `node-0`, `node-1`, …
 #[derive(Clone, Debug)]
 pub struct Manifests {
@@ -100,6 +130,10 @@ pub struct Manifests {
     pub stores: BTreeMap<usize, StorePlan>,
     /// The entries of the Secret of each node that encrypts its disk, by the number of the node.
     pub encryption: BTreeMap<usize, serde_json::Value>,
+    /// By the number of the node.
+    pub backups: BTreeMap<usize, BackupPlan>,
+    /// `spec.recovery` of group 1.
+    pub recovery: Option<String>,
 }
 
 impl Manifests {
@@ -119,6 +153,8 @@ impl Manifests {
             funded: None,
             stores: BTreeMap::new(),
             encryption: BTreeMap::new(),
+            backups: BTreeMap::new(),
+            recovery: None,
         }
     }
 
@@ -142,6 +178,8 @@ impl Manifests {
             funded: None,
             stores: BTreeMap::new(),
             encryption: BTreeMap::new(),
+            backups: BTreeMap::new(),
+            recovery: None,
         }
     }
 
@@ -150,6 +188,10 @@ impl Manifests {
         let mut text = HEAD.replace("EDITION", self.edition.as_str());
         for node in 0..self.nodes {
             let (mut storage, mut secret) = self.stores.get(&node).map(|it| it.render(node)).unwrap_or_default();
+            if let Some((field, document)) = self.backups.get(&node).map(|it| it.render(node)) {
+                storage += &field;
+                secret += &document;
+            }
             if let Some(entries) = self.encryption.get(&node) {
                 let _ = write!(storage, ", encryption: {{secretName: disk-{node}}}");
                 let _ = write!(
@@ -182,6 +224,9 @@ impl Manifests {
                     text,
                     "    accounts: [{{address: \"{address}\", balance: \"1000000000000000000\"}}]"
                 );
+            }
+            if let Some(document) = self.recovery.as_ref().filter(|_| id == 1) {
+                let _ = writeln!(text, "  recovery: {}", serde_json::json!(document));
             }
         }
         text

@@ -9,15 +9,16 @@ use alloy_primitives::keccak256;
 use althing_crypto::{NodeKey, Suite};
 use althing_key_files::{Curve, Error as FileError, Key, PASSPHRASE, certificates_pem, key_pem};
 use althing_network::{Blacklist, Lists, PeerAddress, PemText, Settings};
+use althing_types::backup::begun_file;
 use althing_types::config::{
     ConfigError, GroupConfig, IdentityFiles, NodeConfig, NodesJsonError, Ports, parse_group_config, parse_node_config,
     parse_nodes_json, without_allowlist,
 };
-use althing_types::genesis::{Cryptography, GenesisError, parse_genesis};
+use althing_types::genesis::{Cryptography, GenesisError, genesis_hash, parse_genesis};
 use althing_types::recovery::parse_recovery;
 use althing_types::{B256, Genesis, GroupId, NodeId};
 
-use crate::group::RecoveryFile;
+use crate::group::{GroupSpec, RecoveryFile};
 
 const ISSUED: &str = "put the file there that the agency issued";
 
@@ -298,6 +299,29 @@ impl NodeFiles {
             Ok(recovery) => RecoveryFile::Document(Arc::new(recovery)),
             Err(why) => RecoveryFile::Unusable(why),
         }
+    }
+
+    /// All that the files say about a group. Its store is not connected yet.
+    pub(crate) fn group_spec(
+        &self,
+        config: &NodeConfig,
+        group: GroupId,
+        own: NodeId,
+        suite: &dyn Suite,
+    ) -> Result<GroupSpec, FilesError> {
+        let read = self.group(config, group)?;
+        let (begun, text) = begun_file(group, genesis_hash(&read.genesis, suite.hash_fn()));
+        Ok(GroupSpec {
+            genesis: read.genesis,
+            config: read.config,
+            settings_digest: read.settings_digest,
+            installed: self.recovery(config, group),
+            had_blocks: std::fs::read_to_string(self.group_folder(config).join(begun)).is_ok_and(|it| it == text),
+            folder: self.group_data(config, group),
+            store: None,
+            node: config.clone(),
+            own,
+        })
     }
 
     /// Reads a group's genesis and its settings (defaults where that file is missing).

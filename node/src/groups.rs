@@ -11,6 +11,7 @@ use tokio::sync::broadcast::error::RecvError;
 use tokio_util::sync::CancellationToken;
 use tracing::info;
 
+use crate::backup::BackupMetrics;
 use crate::group::{Group, wait_closed};
 use crate::halt_reason::HaltReason;
 use crate::lifecycle::RequestedState;
@@ -23,6 +24,7 @@ pub struct Groups {
     /// Notified when a group is added or removed.
     changed: Notify,
     pub(crate) stores: Stores,
+    pub(crate) backup_metrics: BackupMetrics,
 }
 
 #[derive(Debug, Default)]

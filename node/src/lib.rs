@@ -33,6 +33,8 @@ mod log_limit;
 pub mod metrics;
 mod one_line;
 pub mod program;
+#[cfg(test)]
+mod recorded_frames;
 pub mod release;
 pub mod reload;
 mod rpc_tls;

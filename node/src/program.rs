@@ -1,6 +1,7 @@
 //! The program `althing-node`: its arguments, its exit code. `main.rs` only calls it, so that linking the program another
 //! way (statically, for the image) compiles nothing again.
 
+use std::io::Write as _;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -12,8 +13,9 @@ use clap::{Parser, Subcommand};
 use crate::admin::AdminError;
 use crate::files::NodeFiles;
 use crate::one_line::one_line;
+use crate::release::Release;
 use crate::telemetry;
-use crate::{VERSION, app, verify};
+use crate::{VERSION, app, backup, verify};
 
 /// The ledger node of Althing.
 #[derive(Debug, Parser)]
@@ -31,15 +33,24 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Mode {
+    /// Print the peer protocols, ledger formats and protocol versions that this program supports
+    Supports,
     /// Check the node's stores against the certified headers instead of running it; `althing store verify` starts this
     VerifyStore(verify::Options),
+    /// Make, list, check or restore the backups of the node's ledgers; `althing backup` and `althing restore` start this
+    Backup(backup::command::Options),
 }
 
 /// Runs a node until SIGTERM. A start-up error is written as one line to standard error and to the log.
-pub fn main() -> ExitCode {
+pub fn main(release: Release) -> ExitCode {
+    release.install();
     let arguments = Arguments::parse();
     let ended = match &arguments.mode {
+        Some(Mode::Supports) => writeln!(std::io::stdout(), "{}", Release::running())
+            .map(|()| true)
+            .map_err(Into::into),
         Some(Mode::VerifyStore(options)) => verify::run(&NodeFiles::new(&arguments.config), options),
+        Some(Mode::Backup(options)) => backup::command::run(&NodeFiles::new(&arguments.config), options),
         None => start(&arguments).map(|()| true),
     };
     match ended {

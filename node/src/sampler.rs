@@ -38,6 +38,7 @@ impl Sampler {
             self.metrics.group(id).inactive();
         }
         self.groups.stores.metrics.sample(&self.groups.stores.statuses());
+        self.groups.backup_metrics.sample(&self.groups.running());
         self.metrics.certificate_end("p2p", self.network.identity().not_after);
         if let Some(tls) = &self.rpc_tls {
             self.metrics.certificate_end("rpc", tls.not_after());

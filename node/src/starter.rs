@@ -85,12 +85,19 @@ impl Starter {
         self.announce_groups();
     }
 
-    /// Closes a group that has halted, and starts it from its files and data as a restart of the node would. If a request holds its
+    /// Closes a group that has halted or has joined from a snapshot, and starts it from its files and data as a restart of the node would. If a request holds its
     /// ledger for longer than `wait_closed` waits, it counts as locked and is tried again.
     pub(crate) fn reopen(self: &Arc<Self>, id: GroupId) {
         let change_lock = self.change_lock();
         if let Some(group) = self.groups.get(id) {
-            let Some(why) = group.halted().cloned() else {
+            // A ledger that is still being read is locked, which is tried again.
+            let joined = || {
+                HaltReason::new(
+                    HaltCause::Locked,
+                    format!("group {id} opens its ledger from a snapshot"),
+                )
+            };
+            let Some(why) = group.halted().cloned().or_else(|| group.has_joined().then(joined)) else {
                 return;
             };
             self.groups.fail(id, why);

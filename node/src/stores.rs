@@ -1,4 +1,5 @@
-//! The stores of the node's groups. Each opens on a thread of its own, because a server may be away and a takeover may be long.
+//! The stores of the node's groups. Each opens on a thread of its own, because a server may be away and a takeover may be long. So does a
+//! group that is restored from its backups.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -10,6 +11,7 @@ use althing_types::GroupId;
 use althing_types::store::{StoreState, StoreStatus};
 use parking_lot::Mutex;
 
+use crate::backup::Restoring;
 use crate::store_metrics::StoreMetrics;
 
 #[derive(Debug, Default)]
@@ -22,6 +24,7 @@ pub(crate) struct Stores {
 struct State {
     /// Of the groups that run, have failed or are opening.
     monitors: BTreeMap<GroupId, Arc<Monitor>>,
+    restores: BTreeMap<GroupId, Arc<Restoring>>,
     openings: BTreeMap<GroupId, JoinHandle<()>>,
     is_stopped: bool,
 }
@@ -52,6 +55,19 @@ impl Stores {
         Ok(())
     }
 
+    /// As [`Self::open`], for a group without a store.
+    pub(crate) fn restore(&self, id: GroupId, restore: impl FnOnce(&Restoring) + Send + 'static) -> io::Result<()> {
+        let mut state = self.state.lock();
+        if state.is_stopped {
+            return Ok(());
+        }
+        let restoring = Arc::new(Restoring::new(id));
+        state.restores.insert(id, Arc::clone(&restoring));
+        let thread = std::thread::Builder::new().name(format!("restore-{id}"));
+        state.openings.insert(id, thread.spawn(move || restore(&restoring))?);
+        Ok(())
+    }
+
     /// Also true while a cancelled opening still holds the group's disk.
     pub(crate) fn is_opening(&self, id: GroupId) -> bool {
         self.state.lock().is_opening(id)
@@ -68,8 +84,9 @@ impl Stores {
             };
             (*id, text)
         };
-        let opening = state.monitors.iter().filter(|(id, _)| state.is_opening(**id));
-        opening.map(describe).collect()
+        let restores = state.restores.iter().map(|(id, it)| (*id, it.how_far()));
+        let all = restores.chain(state.monitors.iter().map(describe));
+        all.filter(|(id, _)| state.is_opening(*id)).collect()
     }
 
     pub(crate) fn statuses(&self) -> BTreeMap<GroupId, StoreStatus> {
@@ -79,8 +96,12 @@ impl Stores {
 
     /// Cancels a group's opening and forgets its store.
     pub(crate) fn close(&self, id: GroupId) {
-        if let Some(monitor) = self.state.lock().monitors.remove(&id) {
+        let mut state = self.state.lock();
+        if let Some(monitor) = state.monitors.remove(&id) {
             monitor.stop();
+        }
+        if let Some(restoring) = state.restores.remove(&id) {
+            restoring.stop.cancel();
         }
     }
 
@@ -89,6 +110,7 @@ impl Stores {
         let mut state = self.state.lock();
         state.is_stopped = true;
         state.monitors.values().for_each(|monitor| monitor.stop());
+        state.restores.values().for_each(|restoring| restoring.stop.cancel());
         let openings = std::mem::take(&mut state.openings);
         drop(state);
         for thread in openings.into_values() {

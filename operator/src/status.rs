@@ -547,6 +547,9 @@ pub struct StatusFacts {
     /// Node: where its ledgers are. Kept while it does not answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<NodeStoreStatus>,
+    /// Node: the time of its groups' oldest last good backup. Kept while it does not answer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_backup_time: Option<Timestamp>,
     /// Agency: its account. Kept once known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub governance_account: Option<Address>,

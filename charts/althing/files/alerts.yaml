@@ -231,6 +231,16 @@ groups:
         annotations:
           summary: "The volume of node {{ $labels.namespace }}/{{ $labels.node }} has {{ $value | humanizePercentage }} left"
           description: "A node that cannot write halts its groups. Raise spec.storage.size of the node. See docs/operations/alerts.md#althingdiskfull"
+      - alert: AlthingBackupOverdue
+        expr: |
+          max by (namespace, consortium, agency, node, group) (althing_backup_age_seconds)
+            > 2 * max by (namespace, consortium, agency, node, group) (althing_backup_interval_seconds)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Node {{ $labels.namespace }}/{{ $labels.node }} has missed two backups of group {{ $labels.group }}"
+          description: "Its target is away or full, its Secret is wrong, or a full backup takes that long. `kubectl althing doctor -n {{ $labels.namespace }}` says which. See docs/operations/alerts.md#althingbackupoverdue"
       - alert: AlthingDataKeyFailing
         expr: max by (namespace, consortium, agency, node) (althing_encryption_key_failing) == 1
         for: 10m

@@ -36,6 +36,16 @@ impl StoreBackend for ClusterBackend {
         Ok(with_store.map(|(name, _)| name.clone()).collect())
     }
 
+    fn nodes_with_backups(&self) -> anyhow::Result<Vec<NodeName>> {
+        let snapshot = self.snapshot();
+        let with_backups = snapshot
+            .manifests
+            .nodes
+            .iter()
+            .filter(|(_, node)| node.spec.backup.is_some());
+        Ok(with_backups.map(|(name, _)| name.clone()).collect())
+    }
+
     async fn run_node(&self, node: &NodeName, arguments: &[String]) -> anyhow::Result<(bool, String)> {
         let (pods, name) = (self.api::<Pod>(), names::pod(node));
         let failed = |error: kube::Error| {
@@ -60,7 +70,7 @@ impl StoreBackend for ClusterBackend {
         let (read, ()) = futures::join!(stdout.read_to_string(&mut report), progress);
         read.with_context(|| format!("read the output of pod {name}"))?;
         let status = status.await;
-        let status = status.with_context(|| format!("the connection to pod {name} ended before the check did"))?;
+        let status = status.with_context(|| format!("the connection to pod {name} ended before the program did"))?;
         Ok((status.status.as_deref() == Some("Success"), report))
     }
 }

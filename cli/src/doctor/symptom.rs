@@ -103,6 +103,10 @@ pub enum Symptom {
     #[error("it may not get its data key after a restart")]
     KeyAtRisk,
 
+    // Backups
+    #[error("its ledger is not backed up")]
+    BackupFailed,
+
     // Stores
     #[error("its store is unavailable")]
     StoreUnavailable,

@@ -161,10 +161,11 @@ async fn check_preconditions(
     );
     let named = &document.sealers;
     let quorum = fault_model.quorum(named.len());
-    let will_vote = |it: &MemberState| it.can_vote() || it.ticket.is_some_and(|ticket| document.tickets.contains(&ticket));
-    let non_voters = scene.own_nodes().filter(|node| {
-        node.node_id.is_some_and(|it| named.contains(&it)) && !node.member(id).is_some_and(will_vote)
-    });
+    let will_vote =
+        |it: &MemberState| it.can_vote() || it.ticket.is_some_and(|ticket| document.tickets.contains(&ticket));
+    let non_voters = scene
+        .own_nodes()
+        .filter(|node| node.node_id.is_some_and(|it| named.contains(&it)) && !node.member(id).is_some_and(will_vote));
     let non_voters: Vec<&str> = non_voters.map(|node| node.name.as_str()).collect();
     ensure!(
         named.len().saturating_sub(non_voters.len()) >= quorum,

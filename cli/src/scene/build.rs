@@ -254,6 +254,8 @@ impl Observation {
             forked: open.is_some_and(|open| open.forked_at.is_some()),
             past: open.and_then(|open| open.past.clone()),
             store: report.and_then(|report| report.stores.get(&id)).cloned(),
+            backup: report.and_then(|report| report.backups.get(&id)).cloned(),
+            ticket: open.and_then(|open| open.ticket),
             message: reported.and_then(|it| Some(self.with_names(it.not_ready.as_ref().or(it.halted.as_ref())?))),
         };
         member.health = match open {

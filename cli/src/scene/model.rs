@@ -137,6 +137,12 @@ pub struct MemberState {
     /// The database server with its ledger, if the node answers and has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub store: Option<StoreStatus>,
+    /// None unless the node makes backups and runs the group.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub backup: Option<althing_types::backup::BackupStatus>,
+    /// While it abstains: the ticket by which a recovery lets it vote.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ticket: Option<althing_types::B256>,
     /// The oldest blocks that it has, if it lacks some or has a retention.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub past: Option<althing_types::holdings::PastStatus>,

@@ -147,6 +147,7 @@ fn in_chinese(symptom: &Symptom) -> String {
         },
         Symptom::KeyUnavailable => "正在等待数据密钥",
         Symptom::KeyAtRisk => "重启后可能无法取得数据密钥",
+        Symptom::BackupFailed => "账本备份失败",
         Symptom::StoreUnavailable => "数据库服务器不可用",
         Symptom::StoreRefused => "无法使用数据库服务器",
         Symptom::StoreSlow => "数据库服务器响应缓慢",

@@ -5,6 +5,7 @@
 )]
 
 mod agency;
+mod backup;
 mod bridge;
 mod common;
 mod consortium;
@@ -19,6 +20,7 @@ mod timestamp;
 pub use agency::{
     Agency, AgencySpec, AgencyStatus, AgencyTrust, Approval, ExternalAgency, SignedGenesis, SignedWishes, WishedSeat,
 };
+pub use backup::NodeBackup;
 pub use bridge::{
     Bridge, BridgeContracts, BridgeFinality, BridgeLimits, BridgeSigner, BridgeSignerStatus, BridgeSpec, BridgeStatus,
     BridgeToken, FinalityTag, ForeignChain,

@@ -131,3 +131,22 @@ tests:
             exp_annotations:
               summary: "Node trade/node-0 cannot use the key that wraps its data key"
               description: "The node waits for its data key, or would after a restart. `kubectl althing why -n trade node/node-0` names the cause. See docs/operations/alerts.md#althingdatakeyfailing"
+
+  - name: one missed backup is no alert, and two are
+    interval: 1m
+    input_series:
+      - series: althing_backup_age_seconds{namespace="trade", consortium="trade", agency="agency-a", node="node-0", group="1"}
+        values: 0+60x60
+      - series: althing_backup_interval_seconds{namespace="trade", consortium="trade", agency="agency-a", node="node-0", group="1"}
+        values: 900x60
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: AlthingBackupOverdue
+        exp_alerts: []
+      - eval_time: 50m
+        alertname: AlthingBackupOverdue
+        exp_alerts:
+          - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: warning}
+            exp_annotations:
+              summary: "Node trade/node-0 has missed two backups of group 1"
+              description: "Its target is away or full, its Secret is wrong, or a full backup takes that long. `kubectl althing doctor -n trade` says which. See docs/operations/alerts.md#althingbackupoverdue"

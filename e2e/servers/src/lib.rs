@@ -10,6 +10,7 @@
 mod mongo;
 mod postgres;
 mod process;
+mod s3;
 mod tls;
 mod vault;
 
@@ -22,6 +23,7 @@ use rustix::process::Signal;
 use tempfile::TempDir;
 
 use process::{Process, output};
+pub use s3::S3;
 pub use vault::Vault;
 
 /// The user in every uri. It has only the rights that the documentation asks for.

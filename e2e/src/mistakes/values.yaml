@@ -52,6 +52,7 @@ around:
   Node:
     "resources.claims[]": {name: device}
     encryption: {secretName: nothing}
+    backup: {target: "s3://ledgers", secretName: nothing}
     storage.connection: {secretName: nothing}
 
 lasting:
@@ -250,6 +251,13 @@ values:
     rpc.port: {usual: 8546, small: 1, large: 65535, others: 9545}
     settings: {usual: {rpc.max_connections: "2048"}, wrong: {p2p.listen_port: "1"}, small: {rpc.max_batch_requests: "1"}, large: {p2p.max_nodes_limit: "99999999999999999999"}}
     encryption.secretName: {wrong: nothing}
+    backup.endpoint: {wrong: "https://nowhere.example"}
+    backup.every: {wrong: often, small: 1s, large: 366d}
+    backup.fullEvery: {wrong: weekly, small: 1s, large: 366d}
+    backup.keep: {small: 1, large: 1000}
+    backup.region: {wrong: nowhere}
+    backup.secretName: {wrong: nothing}
+    backup.target: {wrong: /mnt/backups}
     storage.connection.caSecretName: {wrong: nothing}
     storage.connection.secretName: {wrong: nothing}
     storage.engine: {usual: RocksDB, wrong: PostgreSQL}

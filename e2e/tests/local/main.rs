@@ -6,6 +6,7 @@
 mod accounts;
 mod amop;
 mod applications;
+mod backups;
 mod bridge;
 mod bridge_agents;
 mod bundles;
@@ -34,6 +35,7 @@ mod permissions;
 mod privacy;
 mod protocols;
 mod recovery;
+mod releases;
 mod room;
 mod rotation;
 mod sdk;

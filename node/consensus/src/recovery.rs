@@ -110,6 +110,7 @@ mod tests {
             height: 20,
             block: B256::ZERO,
             replaces: None,
+            tickets: vec![],
             earlier: vec![RecoveredHeight {
                 height: 11,
                 digest: FIRST,

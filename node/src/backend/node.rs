@@ -169,6 +169,10 @@ impl NodeBackend for NodeRpc {
             (id, status)
         });
         let running = self.facts.groups.running();
+        let backups = running
+            .iter()
+            .filter_map(|group| Some((group.id(), group.backups()?.status())));
+        let backups = backups.collect();
         let running = running.iter().map(|group| (group.id(), group.status()));
         NodeStatus {
             version: VERSION.to_owned(),
@@ -179,6 +183,7 @@ impl NodeBackend for NodeRpc {
             peers: self.facts.network.peers().iter().map(certificates_of).collect(),
             groups: opening.chain(failed).chain(running).collect(),
             stores: self.facts.groups.stores.statuses(),
+            backups,
             encryption: self.facts.disk_key.status(),
         }
     }

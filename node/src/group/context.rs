@@ -7,7 +7,7 @@ use althing_consensus::{ConsensusStatus, Protocol};
 use althing_crypto::Suite;
 use althing_ledger::Ledger;
 use althing_replication::gossip::GossipEvent;
-use althing_types::NodeId;
+use althing_types::{B256, NodeId};
 use crossbeam_channel::Sender;
 
 use super::active_config::ActiveConfig;
@@ -23,6 +23,7 @@ use super::outlet::Outlet;
 use super::own_account::OwnAccount;
 use super::pruning::Pruning;
 use super::queue::Queue;
+use super::snapshot::Joining;
 use super::subscribers::Subscribers;
 use super::sync::{SyncEvent, SyncView};
 use super::txpool::TxPool;
@@ -33,6 +34,8 @@ use crate::metrics::Metrics;
 pub(super) struct Context {
     pub(super) own: NodeId,
     pub(super) account: OwnAccount,
+    /// Names this vote log in a recovery.
+    pub(super) ticket: B256,
     pub(super) protocol: &'static dyn Protocol,
     pub(super) suite: Arc<dyn Suite>,
     pub(super) ledger: Ledger,
@@ -44,6 +47,7 @@ pub(super) struct Context {
     pub(super) execution: RunningExecution,
     pub(super) outlet: Outlet,
     pub(super) forks: Forks,
+    pub(super) joining: Joining,
     pub(super) pruning: Pruning,
 
     pub(super) driver: Queue<DriverEvent>,

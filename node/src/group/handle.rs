@@ -100,6 +100,7 @@ impl Group {
 
     /// Passes the current contents of `group.N.recovery` to the consensus thread.
     pub(crate) fn install(&self, installed: RecoveryFile) {
+        self.context.joining.install(installed.clone());
         let _ = self.context.driver.send(DriverEvent::Install(installed));
     }
 
@@ -120,6 +121,11 @@ impl Group {
     /// Whether its ledger lists this node as a sealer or an observer.
     pub(super) fn is_listed(&self) -> bool {
         self.context.outlet.audience().members().contains(&self.own())
+    }
+
+    /// Whether a ledger from a snapshot waits for the group to be opened again.
+    pub(crate) fn has_joined(&self) -> bool {
+        self.context.joining.is_done()
     }
 
     /// The height at which two blocks are certified, until that is settled.
@@ -224,12 +230,14 @@ impl Group {
     pub fn serves(&self) -> Result<(), String> {
         let reason = match self.halted() {
             Some(reason) => Some(format!("has halted: {reason}")),
-            None => unreadiness(
-                &self.own(),
-                self.context.ledger.head().height,
-                &self.sync(),
-                &self.consensus(),
-            ),
+            None => self.context.joining.unreadiness().or_else(|| {
+                let height = self.context.ledger.head().height;
+                let why = unreadiness(&self.own(), height, &self.sync(), &self.consensus())?;
+                Some(match self.context.joining.failure() {
+                    Some(failure) => format!("{why}; it takes no snapshot: {failure}"),
+                    None => why,
+                })
+            }),
         };
         reason.map_or(Ok(()), |reason| Err(format!("group {} {reason}", self.id)))
     }
@@ -247,6 +255,7 @@ impl Group {
         let _ = self.context.driver.send(DriverEvent::Stop);
         let _ = self.context.sync.send(SyncEvent::Wake);
         let _ = self.context.gossip.send(GossipEvent::Wake);
+        self.context.joining.wake();
         self.threads.join(|| drop(self.context.jobs.send(Job::Stop)));
         self.backups().iter().for_each(|schedule| schedule.stop());
         self.context.pool.save(&self.pool_file, self.cipher.as_ref());

@@ -36,6 +36,7 @@ mod recovery;
 mod replay;
 mod roots;
 mod schedule;
+mod snapshot;
 mod start;
 mod status;
 mod store;

@@ -19,6 +19,7 @@ use super::assemble::Assembler;
 use super::conflicts::LocalSettings;
 use super::parallel::Parallelism;
 use super::recovery::RecoveryFile;
+use super::snapshot::open_ledger_folder;
 use super::store::{StoreSpec, VOTES_FILE, engine_name, open_copy};
 use crate::halt_reason::{HaltReason, cause_of};
 use crate::metrics::Metrics;
@@ -95,6 +96,7 @@ pub struct OpenGroup {
     pub(super) spec: GroupSpec,
     pub(super) protocol: &'static dyn Protocol,
     pub(super) ledger: Ledger,
+    pub(super) engines: Engines,
     pub(super) vote_log: Votes,
     /// For the group's other files; none if the node does not encrypt.
     pub(super) cipher: Option<Cipher>,
@@ -125,7 +127,7 @@ impl OpenGroup {
         if !folder.exists() || spec.store.is_some() {
             refuse_conflicts(&spec, &spec.genesis)?;
         }
-        let local = Ledger::open_folder(&folder, engine)?;
+        let local = open_ledger_folder(&folder, engine)?;
         let (genesis, own) = (&spec.genesis, spec.own);
         let copy = open_copy(
             spec.store.as_ref(),
@@ -171,6 +173,7 @@ impl OpenGroup {
             spec,
             protocol,
             ledger,
+            engines: engines.clone(),
             vote_log,
             cipher: engines.cipher().cloned(),
             keeper,

@@ -33,6 +33,7 @@ use super::own_account::OwnAccount;
 use super::pruning::{PruneTask, Pruning};
 use super::queue::Queue;
 use super::recovery::AdoptedRecovery;
+use super::snapshot::{self, Folders, Joining};
 use super::subscribers::Subscribers;
 use super::sync::{SyncEvent, SyncTask};
 use super::threads::Threads;
@@ -119,6 +120,18 @@ pub(super) fn start(
         threads.spawn("prune", move || prune.run())?;
     }
 
+    let folders = Folders {
+        ledger: open.spec.folder.join("block"),
+        engines: open.engines,
+    };
+    snapshot::start(
+        &context,
+        &threads,
+        network,
+        folders,
+        !open.spec.config.retention.is_set(),
+    )?;
+
     Ok((context, threads))
 }
 
@@ -157,6 +170,8 @@ fn connect(
     let forks = network.register(id, module::FORKS, outlet.members_only(metrics, || ()));
     // An alarm at the start must name its group, as the lines of the group's threads do.
     let span = tracing::error_span!("ledger", chain = spec.node.chain.id, group = %id);
+    // A store holds every block, so it cannot begin with a snapshot.
+    let may_join = spec.config.sync.from_snapshot && spec.store.is_none() && ledger.head().height == 0;
     let context = Context {
         own: spec.own,
         account,
@@ -176,6 +191,7 @@ fn connect(
         outlet,
         pruning: Pruning::new(&spec.config),
         forks: span.in_scope(|| Forks::open(spec.folder.clone(), forks, metrics.clone())),
+        joining: Joining::new(may_join, ledger.genesis().snapshots(), spec.installed.clone()),
         driver,
         jobs,
         sync,

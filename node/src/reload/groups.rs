@@ -13,11 +13,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use althing_types::GroupId;
+use althing_types::backup::begun_file;
 use althing_types::config::NodeConfig;
 use althing_types::genesis::differences;
 use tracing::{error, info, warn};
 
 use super::stamps::{Stamps, stamps};
+use crate::durable;
 use crate::files::NodeFiles;
 use crate::group::{Group, report_genesis_edits};
 use crate::starter::Starter;
@@ -28,6 +30,8 @@ pub(super) struct GroupWatcher {
     seen: BTreeMap<GroupId, Stamps>,
     /// Groups whose missing genesis has been logged.
     gone: BTreeSet<GroupId>,
+    /// Groups for which `group.N.begun` was written or tried.
+    begun: BTreeSet<GroupId>,
     /// The last logged error of reading the folder.
     unreadable: Option<String>,
 }
@@ -43,6 +47,7 @@ impl GroupWatcher {
     /// Handles the changes in the folder since the last poll.
     pub(super) fn poll(&mut self, starter: &Arc<Starter>) {
         let (files, config) = (&starter.files, &starter.config);
+        self.note_beginnings(starter);
         let found = match files.group_ids(config) {
             Ok(found) => found,
             Err(error) => return self.report_unreadable(error.to_string()),
@@ -67,6 +72,21 @@ impl GroupWatcher {
         start.extend(starter.groups.locked());
         if !start.is_empty() {
             starter.start(start);
+        }
+    }
+
+    /// Records beside the genesis, which outlasts the data, that a group has blocks. In a pod the folder is read-only, and the operator
+    /// writes the file.
+    fn note_beginnings(&mut self, starter: &Starter) {
+        for group in starter.groups.running() {
+            let ledger = group.ledger();
+            if ledger.head().height > 0 && self.begun.insert(group.id()) {
+                let (name, text) = begun_file(group.id(), ledger.genesis_hash());
+                let file = starter.files.group_folder(&starter.config).join(name);
+                if std::fs::read_to_string(&file).ok().as_ref() != Some(&text) {
+                    let _ = durable::replace(&file, text.as_bytes());
+                }
+            }
         }
     }
 

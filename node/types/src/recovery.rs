@@ -91,6 +91,9 @@ pub struct Recovery {
     pub earlier: Vec<RecoveredHeight>,
     /// The sealers from the next height on.
     pub sealers: SealerSet,
+    /// The tickets of vote logs that have lost their past. Their nodes vote under this recovery although they would abstain: a log that
+    /// is older than the document has every vote that was cast under it.
+    pub tickets: Vec<B256>,
     /// The signatures of accounts over [`Recovery::digest`].
     pub signatures: Vec<AccountSignatureBytes>,
 }
@@ -123,6 +126,7 @@ struct SigningPayload<'a> {
     replaces: Bytes,
     earlier: Vec<RecoveredHeight>,
     sealers: Vec<Bytes>,
+    tickets: Vec<B256>,
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
@@ -134,6 +138,7 @@ struct Wire {
     replaces: Bytes,
     earlier: Vec<RecoveredHeight>,
     sealers: Vec<Bytes>,
+    tickets: Vec<B256>,
     signatures: Vec<Bytes>,
 }
 
@@ -149,6 +154,7 @@ impl Recovery {
             replaces: self.replaces_bytes(),
             earlier: self.earlier.clone(),
             sealers: self.sealer_bytes(),
+            tickets: self.tickets.clone(),
         }))
     }
 
@@ -184,6 +190,7 @@ impl Recovery {
             replaces: self.replaces_bytes(),
             earlier: self.earlier.clone(),
             sealers: self.sealer_bytes(),
+            tickets: self.tickets.clone(),
             signatures: signatures.map(|signature| signature.0.clone()).collect(),
         })
     }
@@ -215,6 +222,7 @@ impl Recovery {
             earlier: wire.earlier,
             sealers: ascending(sealers.map_err(|_| bad("a sealer is no nodeID"))?)
                 .ok_or_else(|| bad("its sealers must ascend, be 1 to 256, and none twice"))?,
+            tickets: wire.tickets,
             signatures: signatures?,
         };
         match recovery.signatures.len() {
@@ -268,6 +276,9 @@ pub fn parse_recovery(file_name: &str, text: &str) -> Result<Recovery, RecoveryE
     let mut section = file.section(&["sealers"])?;
     let sealers: Vec<NodeId> = section.list("node", "a nodeID of 128 hex digits", |text| text.parse().ok())?;
     section.finish()?;
+    let mut section = file.section(&["tickets"])?;
+    let tickets = section.list("ticket", a_hash, hash)?;
+    section.finish()?;
     let mut section = file.section(&["signatures"])?;
     let signatures: Vec<AccountSignatureBytes> =
         section.list("signature", "0x and 130 or 256 hex digits", read_signature)?;
@@ -296,6 +307,7 @@ pub fn parse_recovery(file_name: &str, text: &str) -> Result<Recovery, RecoveryE
         replaces,
         earlier,
         sealers,
+        tickets,
         signatures,
     })
 }
@@ -326,6 +338,12 @@ pub fn render_recovery(recovery: &Recovery) -> String {
     ini.section("sealers");
     for (index, node) in recovery.sealers.as_slice().iter().enumerate() {
         ini.plain(&format!("node.{index}"), node);
+    }
+    if !recovery.tickets.is_empty() {
+        ini.section("tickets");
+    }
+    for (index, ticket) in recovery.tickets.iter().enumerate() {
+        ini.plain(&format!("ticket.{index}"), ticket);
     }
     if !recovery.signatures.is_empty() {
         ini.section("signatures");

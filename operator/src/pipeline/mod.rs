@@ -15,6 +15,7 @@
 //! | `report` | the statuses |
 
 mod accepted;
+mod begun;
 mod bridges;
 mod conflicts;
 mod cut_off;

@@ -19,7 +19,7 @@ use crate::pipeline::outcomes::Outcomes;
 use crate::pipeline::places::{GroupSealers, lack_of_places};
 use crate::pipeline::room::NODE_KIB_MAX;
 use crate::pipeline::signing::internal_address;
-use crate::plan::{FileContent, NodeNetwork, Peer, Process, ProcessGroup, ProcessState};
+use crate::plan::{File, FileContent, FileRef, NodeNetwork, Peer, Process, ProcessGroup, ProcessState};
 use crate::status::{Obstacle, Reason};
 
 /// How long a node that does not run yet waits for a group that lacks something.
@@ -114,9 +114,21 @@ impl Outcomes {
         let mut own: Vec<_> = own.collect();
         own.sort_by_key(|(name, ..)| !ctx.observed.processes.contains_key(*name));
         let sealers = self.group_sealers(ctx);
+        let begun = self.begun_files(ctx);
         let (mut runtimes, mut bytes) = (NodeRuntimes::new(), 0);
         for (name, facts, own) in own {
-            let runtime = check_size(bytes).and_then(|()| self.run(ctx, cut_offs, &sealers, name, facts, own));
+            let mut runtime = check_size(bytes).and_then(|()| self.run(ctx, cut_offs, &sealers, name, facts, own));
+            if let Ok(NodeRuntime { files, process, .. }) = &mut runtime {
+                let own_groups = process.groups.iter().filter_map(|group| begun.get(&group.id));
+                files.files.extend(own_groups.map(|(file, text)| File {
+                    at: FileRef {
+                        node: name.clone(),
+                        path: own.endpoint.folders.configured(file),
+                    },
+                    content: FileContent::Text(text.clone()),
+                }));
+                files.files.sort_by(|one, other| one.at.cmp(&other.at));
+            }
             bytes += runtime.as_ref().map_or(0, NodeRuntime::bytes);
             runtimes.insert(name.clone(), runtime);
         }

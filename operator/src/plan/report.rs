@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_types::backup::BackupStatus;
 use althing_types::store::StoreStatus;
 use althing_types::{B256, GroupId, NodeId};
 use serde::{Deserialize, Serialize};
@@ -27,6 +28,9 @@ pub struct NodeReport {
     /// The store of each group that has one, also of a group that has not started.
     #[serde(default)]
     pub stores: BTreeMap<GroupId, StoreStatus>,
+    /// The backups of each running group, if the node makes any.
+    #[serde(default)]
+    pub backups: BTreeMap<GroupId, BackupStatus>,
     /// None if the node does not encrypt its disk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encryption: Option<althing_types::encryption::EncryptionStatus>,
@@ -79,6 +83,8 @@ pub struct GroupReport {
     pub forked_at: Option<u64>,
     /// Whether transactions have waited half a minute for the next block.
     pub stands_still: bool,
+    /// While it abstains: the ticket by which a recovery lets it vote.
+    pub ticket: Option<B256>,
     /// None for a whole ledger without a retention.
     pub past: Option<althing_types::holdings::PastStatus>,
     /// The sealers it sees connected and in sync, itself included when it is.

@@ -62,15 +62,18 @@ pub(crate) async fn backup(target: &Target, options: &BackupArgs, format: Format
         .with_context(|| format!("no consortium, agency, group or node in {scope}"))?
         .manifests;
     let mut items = store.all().await?;
-    items.extend(store.list(Kind::Secret, &format!("{},!{}", label::SECRET_OF, label::OWNER)).await?);
+    items.extend(
+        store
+            .list(Kind::Secret, &format!("{},!{}", label::SECRET_OF, label::OWNER))
+            .await?,
+    );
     let (archive, warnings) = Archive::of(&manifests, items)?;
     for warning in warnings {
         output::line_to_stderr(&format!("althing: {warning}"));
     }
     let encrypted = age::encrypt(&serde_json::to_vec(&archive)?, &options.recipients)?;
     let name = file.display();
-    let written =
-        File::create_new(file).and_then(|mut file| file.write_all(&encrypted).and_then(|()| file.sync_all()));
+    let written = File::create_new(file).and_then(|mut file| file.write_all(&encrypted).and_then(|()| file.sync_all()));
     written.with_context(|| format!("write the new file {name}"))?;
     let titles: Vec<_> = archive.items.iter().map(Item::title).collect();
     match format {

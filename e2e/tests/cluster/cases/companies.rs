@@ -140,7 +140,7 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     .await?;
     ensure!(std::fs::read(&file)?.starts_with(b"age-encryption.org/v1"));
 
-    let restore = ["restore", &file, "--identity", &identity];
+    let restore = ["restore", &file, "--identity", &identity, "--from-block-0"];
     let git = manifests(1).replacen(
         "{name: trade",
         "{annotations: {althing.dev/has-backup: \"true\"}, name: trade",
@@ -239,7 +239,7 @@ async fn identities(case: &Case) -> anyhow::Result<Vec<Value>> {
     Ok(all)
 }
 
-async fn succeeds(plugin: &Plugin, arguments: &[&str]) -> anyhow::Result<String> {
+pub(super) async fn succeeds(plugin: &Plugin, arguments: &[&str]) -> anyhow::Result<String> {
     let outcome = plugin.run(arguments).await?;
     ensure!(outcome.code == Some(0), "{outcome:?}");
     Ok(outcome.out)

@@ -188,7 +188,7 @@ pub(crate) async fn namespace_is_deleted_with_or_without_operator(case: Case) ->
     ends(&case, second).await
 }
 
-async fn ends(case: &Case, namespace: &str) -> anyhow::Result<()> {
+pub(super) async fn ends(case: &Case, namespace: &str) -> anyhow::Result<()> {
     case.kubectl(&["delete", "namespace", namespace, "--wait=false"])
         .await?;
     let namespaces: Api<k8s_openapi::api::core::v1::Namespace> = Api::all(case.client());

@@ -99,9 +99,13 @@ pub(super) fn check_row(
 }
 
 /// Requires that the trie of `root` is complete, and has exactly the disk's accounts and slots.
-pub(super) fn check_trie(link: &Link, root: B256, hash: HashFn) -> Result<(), StorageError> {
-    let (local, mut balance) = (&*link.disk.storage, Balance::default());
-    let go_on = || link.monitor.go_on().during("check the trie");
+pub(super) fn check_trie(
+    local: &dyn Storage,
+    root: B256,
+    hash: HashFn,
+    go_on: &dyn Fn() -> Result<(), StorageError>,
+) -> Result<(), StorageError> {
+    let (mut balance, go_on) = (Balance::default(), || go_on().during("check the trie"));
     let nodes = LayeredNodes {
         storage: local,
         above: &[],

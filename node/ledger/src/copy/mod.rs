@@ -10,6 +10,7 @@
 //! Invariants: the store has every block that the local disk has, unless it was restored. The local disk has every row of the heights from
 //! its *floor* on. A disk that has lost its claim never claims again.
 
+mod audit;
 mod changes;
 mod check;
 mod disk;
@@ -28,6 +29,7 @@ mod takeover;
 mod votes;
 mod way;
 
+pub use audit::audit;
 pub use changes::{Changes, MetaRow, StateChange};
 pub use disk::refuse_copy;
 pub use keeper::{Keeper, KeeperThread};

@@ -11,7 +11,7 @@ use super::link::Link;
 use super::proven;
 use super::reader::{missing, required, share};
 use crate::records::StoredHeader;
-use crate::state::{full_state_hash, hash_delay};
+use crate::state::full_state_hash;
 use crate::storage::{Batch, Column, Entries, Storage, StorageError};
 use crate::{Ledger, LedgerError, keys};
 
@@ -36,7 +36,6 @@ pub(super) struct Takeover<'a> {
     /// Reads the store.
     ledger: &'a Ledger,
     hash: HashFn,
-    hash_interval: u64,
     batch: Batch,
     /// The rows of `batch` that are counted in `bytes`.
     counted: usize,
@@ -51,12 +50,11 @@ struct DueBlock {
 }
 
 impl<'a> Takeover<'a> {
-    pub(super) fn new(link: &'a Link, ledger: &'a Ledger, hash_interval: u64) -> Self {
+    pub(super) fn new(link: &'a Link, ledger: &'a Ledger) -> Self {
         Self {
             link,
             ledger,
             hash: ledger.suite().hash_fn(),
-            hash_interval,
             batch: Batch::default(),
             counted: 0,
             bytes: 0,
@@ -71,13 +69,16 @@ impl<'a> Takeover<'a> {
         let floor = (head.height + 1).saturating_sub(WHOLE_BLOCKS);
         let oldest = self.copy_blocks(floor, rows)?;
         if self.ledger.genesis().state == StateKind::Mpt {
-            check_trie(link, head.state_root(), self.hash)?;
+            check_trie(&*link.disk.storage, head.state_root(), self.hash, &|| {
+                link.monitor.go_on()
+            })?;
         }
         let zero = keys::height(0);
         self.batch
             .put(Column::Headers, zero, required(&link.reader, Column::Headers, &zero)?);
         for key in [
             keys::FORMAT,
+            keys::MIGRATION,
             keys::IDENTITY,
             keys::GENESIS,
             keys::HEAD,
@@ -155,9 +156,8 @@ impl<'a> Takeover<'a> {
 
     /// The block whose whole state was hashed into a root last, and the block of that root.
     fn last_hashed(&self, head: u64) -> Option<(u64, u64)> {
-        let delay = hash_delay(self.hash_interval);
-        let base = head.checked_sub(delay)? / self.hash_interval * self.hash_interval;
-        (base > 0).then_some((base, base + delay))
+        let snapshots = self.ledger.genesis().snapshots();
+        snapshots.newest(head).map(|base| (base, base + snapshots.delay()))
     }
 
     /// Copies and checks headers, changes and bodies, each as far back as something needs them. Returns the lowest height.
@@ -170,7 +170,9 @@ impl<'a> Takeover<'a> {
         } else {
             u64::MAX
         };
-        let changes_from = digests_from.min(floor);
+        // The hash of a snapshot that no block has marked yet needs the history since.
+        let pending = self.ledger.genesis().snapshots().pending(head.height);
+        let changes_from = digests_from.min(floor).min(pending.map_or(u64::MAX, |base| base + 1));
         // The randomids are read from these bodies.
         let bodies_from = (head.height + 1).saturating_sub(BLOCK_LIMIT_BLOCKS);
         let first = changes_from.saturating_sub(1).min(bodies_from);

@@ -159,7 +159,21 @@ impl Driver {
         self.recovery.adopted = Some(adopted);
         self.recovery.status = RecoveryStatus::Adopted;
         let abstains = self.consensus.status().abstaining_through;
+        let abstains = self.free_votes().or(abstains);
         self.begin(abstains)
+    }
+
+    /// Ends the abstention if the adopted recovery names this vote log's ticket. Returns the height to restart with.
+    pub(super) fn free_votes(&mut self) -> Option<u64> {
+        let recovery = &self.adopted()?.recovery;
+        let height = recovery
+            .tickets
+            .contains(&self.context.ticket)
+            .then_some(recovery.height)?;
+        // Peers may still show certificates of the surviving blocks with this node's signature. They prove no further loss.
+        self.abstention.persisted(height);
+        self.is_freed = true;
+        Some(0)
     }
 
     /// Switches the signing domains so that messages are verified under the same recovery as the consensus uses.

@@ -64,6 +64,8 @@ pub(super) struct Driver {
     /// The last height that was decided; the executor may still be writing it.
     decided: u64,
     abstention: Abstention,
+    /// A recovery has named the ticket, so the height that sync determines does not count.
+    is_freed: bool,
     takeover: Takeover,
     /// Blocks of members that do not seal.
     blocks_of_others: Throttle<NodeId>,
@@ -99,6 +101,7 @@ impl Driver {
             pool_report: PoolReport::default(),
             decided: 0,
             abstention,
+            is_freed: false,
             takeover,
             blocks_of_others: Throttle::new(BLOCK_OF_OTHERS_MS),
             block_debts: BlockDebts::default(),
@@ -110,6 +113,7 @@ impl Driver {
 
     /// Runs until the group stops or halts. If votes may have been lost, `abstain_through` is `u64::MAX` until sync reports the height.
     pub(super) fn run(mut self, events: &Receiver<Box<DriverEvent>>, inbox: &Inbox, abstain_through: Option<u64>) {
+        let abstain_through = self.free_votes().or(abstain_through);
         let begun = self.begin(abstain_through).and_then(|()| self.check_recovery());
         if let Err(why) = begun {
             return self.halt(why);
@@ -288,6 +292,7 @@ impl Driver {
                 self.check_recovery()?;
                 self.pool_changed()
             }
+            DriverEvent::AbstainThrough(_) if self.is_freed => Ok(()),
             DriverEvent::AbstainThrough(height) => match self.abstention.determined(height, self.is_writing()) {
                 Some(through) => self.begin(Some(through)),
                 None => Ok(()),
@@ -330,6 +335,7 @@ impl Driver {
             alarm = "votes_lost",
             height, known, "peers hold a vote of this node that its vote log does not: it abstains until it is safe"
         );
+        self.is_freed = false;
         let _ = self.context.sync.send(SyncEvent::VotesLost);
         self.begin(Some(u64::MAX))
     }

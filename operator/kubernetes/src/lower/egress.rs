@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::{Egress, EgressRule, StorageEngine};
+use althing_types::backup::endpoint_port;
 use k8s_openapi::api::networking::v1::{IPBlock, NetworkPolicyEgressRule, NetworkPolicyPeer, NetworkPolicyPort};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
@@ -19,7 +20,7 @@ const DNS_PORTS: [i32; 2] = [53, 5353];
 const POSTGRESQL_PORT: u16 = 5432;
 const MONGODB_PORT: u16 = 27017;
 
-/// The ports of a node's store, and of its peers in other namespaces.
+/// The ports of a node's store, of its backups' target, and of its peers in other namespaces.
 pub(super) fn ports_of(node: &NodeContext<'_>) -> BTreeSet<u16> {
     let (lowering, name) = (node.lowering, &node.process.node);
     let is_external = |peer| {
@@ -41,7 +42,9 @@ pub(super) fn ports_of(node: &NodeContext<'_>) -> BTreeSet<u16> {
         // The spec of a node that moves out no longer names the server's kind.
         Some(_) => &[POSTGRESQL_PORT, MONGODB_PORT],
     };
-    peers.chain(store.iter().copied()).collect()
+    let backups = node.spec.backup.as_ref().filter(|it| it.target.starts_with("s3://"));
+    let backups = backups.map(|it| endpoint_port(it.endpoint.as_deref().unwrap_or_default()));
+    peers.chain(store.iter().copied()).chain(backups).collect()
 }
 
 /// The rules of a pod that dials these ports outside its namespace. In a rule, no destination or no port means all.

@@ -143,10 +143,12 @@ fn is_equivalent_report(old: &NodeReport, new: &NodeReport) -> bool {
         tls,
         groups,
         stores,
+        backups,
         encryption,
     } = new;
     let stable = |group: &GroupReport| GroupReport {
-        height: 0,
+        // The first block is recorded, so that the group never starts without it.
+        height: group.height.min(1),
         view: 0,
         leader: None,
         past: None,
@@ -154,6 +156,7 @@ fn is_equivalent_report(old: &NodeReport, new: &NodeReport) -> bool {
     };
     (&old.version, &old.protocol_version, &old.tls) == (version, protocol_version, tls)
         && old.stores == *stores
+        && old.backups == *backups
         && old.encryption == *encryption
         && is_equal_by(&old.groups, groups, |old, new| stable(old) == stable(new))
 }

@@ -3,13 +3,15 @@
 
 use std::collections::BTreeSet;
 
-use althing_crds::v1alpha1::{LogLevel as SpecLogLevel, NodeSpec, NodeStorage};
+use althing_crds::v1alpha1::{LogLevel as SpecLogLevel, NodeBackup, NodeSpec, NodeStorage};
 use althing_types::NodeId;
+use althing_types::backup::{BackupConfig, INTERVALS};
 use althing_types::config::{GroupConfig, LogLevel, NodeConfig, StorageEngine};
+use jiff::SignedDuration;
 
 use super::settings::node_config;
 use super::store::connection_folder;
-use crate::controller::{Hold, Outcome};
+use crate::controller::{Hold, Outcome, duration};
 use crate::plan::Endpoint;
 
 /// The node's defaults, overridden by the manifest.
@@ -24,6 +26,37 @@ pub(super) fn partial_config(spec: &NodeSpec) -> Outcome<NodeConfig> {
         set(&mut config.log.level, log.level.map(log_level));
         set(&mut config.log.max_file_mb, log.max_file_size_mb);
     }
+    if let Some(backup) = &spec.backup {
+        if spec.storage.as_ref().is_some_and(|it| it.connection.is_some()) {
+            let accepted = "backups of a node without spec.storage.connection; back up the database server instead";
+            return Err(Hold::field("spec.backup", "a node with a store", accepted));
+        }
+        config.backup = backup_config(backup)?;
+    }
+    Ok(config)
+}
+
+fn backup_config(backup: &NodeBackup) -> Outcome<BackupConfig> {
+    let seconds = |field, text: &Option<String>| {
+        let [from, to] = [INTERVALS.start(), INTERVALS.end()].map(|it| SignedDuration::from_secs(*it as i64));
+        let read = text.as_ref().map(|text| duration::parse(field, text, from, to));
+        read.transpose().map(|it| it.map(|it| it.as_secs()))
+    };
+    let mut config = BackupConfig {
+        target: backup.target.clone(),
+        ..BackupConfig::default()
+    };
+    set(&mut config.endpoint, backup.endpoint.clone());
+    set(&mut config.region, backup.region.clone());
+    set(
+        &mut config.interval_seconds,
+        seconds("spec.backup.every", &backup.every)?,
+    );
+    set(
+        &mut config.full_interval_seconds,
+        seconds("spec.backup.fullEvery", &backup.full_every)?,
+    );
+    set(&mut config.keep, backup.keep);
     Ok(config)
 }
 

@@ -86,6 +86,7 @@ impl From<&NodeStatus> for StatusFacts {
             address: status.address.clone(),
             source: status.source,
             store: status.store,
+            last_backup_time: time(status.last_backup_time.as_ref()),
             image: status.image.clone(),
             previous_image: status.previous_image.clone(),
             blocked_by: status.blocked_by.clone(),

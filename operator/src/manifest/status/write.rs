@@ -102,6 +102,7 @@ impl From<&StatusFacts> for NodeStatus {
             address: facts.address.clone(),
             source: facts.source,
             store: facts.store,
+            last_backup_time: facts.last_backup_time.map(Time),
             image: facts.image.clone(),
             previous_image: facts.previous_image.clone(),
             blocked_by: facts.blocked_by.clone(),

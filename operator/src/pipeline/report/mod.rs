@@ -1,6 +1,7 @@
 //! Outcomes → the status of every object.
 
 mod alarms;
+mod backup;
 mod bridge;
 mod group;
 mod node;

@@ -450,6 +450,7 @@ impl World {
             height: head.height,
             block: head.hash,
             replaces: None,
+            tickets: vec![],
             earlier: vec![],
             sealers: SealerSet::new(sealers.iter().map(|node| self.ids[*node]).collect()),
             signatures: vec![],

@@ -1,0 +1,155 @@
+//! `backup` and `restore` of ledgers. The node's program does the work, as it does for `store verify`.
+
+use std::path::PathBuf;
+
+use althing_operator::name::NodeName;
+use althing_types::backup::BackupStatus;
+use anyhow::{Context, ensure};
+use clap::{Args, Subcommand};
+use jiff::Timestamp;
+
+use crate::args::GlobalArgs;
+use crate::output::Format;
+use crate::paint::Style;
+use crate::store::{Machine, MachineArgs, StoreBackend, run_on_nodes};
+
+/// The ledgers that a command is about.
+#[derive(Debug, Default, Args)]
+pub struct Ledgers {
+    /// The nodes [default: each that has spec.backup]
+    #[arg(value_name = "NODE")]
+    nodes: Vec<String>,
+    /// The group's number [default: each group of the node]
+    #[arg(long, value_name = "NUMBER")]
+    group: Option<u32>,
+}
+
+#[derive(Debug, Subcommand)]
+pub enum Command {
+    /// Back the ledgers of running nodes up to their targets, and wait for that
+    Now {
+        #[command(flatten)]
+        ledgers: Ledgers,
+        /// Write a full backup, and not only the new blocks
+        #[arg(long)]
+        full: bool,
+    },
+    /// List the backups of ledgers in the nodes' targets
+    List(Ledgers),
+    /// Restore the newest backup of each ledger into a scratch folder, and check it against its certified head
+    Verify {
+        #[command(flatten)]
+        ledgers: Ledgers,
+        /// A folder of the node's machine with room for one ledger [default: that of the group's data]
+        #[arg(long, value_name = "FOLDER")]
+        scratch: Option<PathBuf>,
+    },
+}
+
+/// Returns whether all went well.
+pub async fn run(backend: &impl StoreBackend, command: &Command, format: Format) -> anyhow::Result<bool> {
+    let (ledgers, doing, action, option) = match command {
+        Command::Now { ledgers, full } => (ledgers, "backing up", "now", full.then(|| "--full".to_owned())),
+        Command::List(ledgers) => (ledgers, "listing the backups of", "list", None),
+        Command::Verify { ledgers, scratch } => {
+            let scratch = scratch.as_ref().map(std::path::absolute).transpose()?;
+            let option = scratch.map(|folder| format!("--scratch={}", folder.display()));
+            (ledgers, "verifying the backups of", "verify", option)
+        }
+    };
+    let arguments = ledgers.arguments(action, option);
+    run_on_nodes(backend, &ledgers.select(backend)?, arguments, doing, format).await
+}
+
+impl Ledgers {
+    fn select(&self, backend: &impl StoreBackend) -> anyhow::Result<Vec<NodeName>> {
+        let all = backend.nodes_with_backups()?;
+        ensure!(
+            !all.is_empty(),
+            "no node has backups; spec.backup gives it a target (docs/operations/ledger-backups.md)"
+        );
+        if self.nodes.is_empty() {
+            return Ok(all);
+        }
+        let names: Vec<_> = all.iter().map(NodeName::as_str).collect();
+        let find = |wanted: &String| {
+            let found = all.iter().find(|node| node.as_str() == wanted).cloned();
+            found.with_context(|| format!("{wanted} is no node with backups; there are: {}", names.join(", ")))
+        };
+        self.nodes.iter().map(find).collect()
+    }
+
+    fn arguments(&self, action: &str, option: Option<String>) -> Vec<String> {
+        let group = self.group.map(|group| format!("--group={group}"));
+        let words = ["backup", action].map(String::from).into_iter();
+        words.chain(option).chain(group).collect()
+    }
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct BackupOptions {
+    #[command(subcommand)]
+    command: Option<Command>,
+    #[command(flatten)]
+    machine: MachineArgs,
+}
+
+pub(crate) async fn backup(global: &GlobalArgs, options: &BackupOptions) -> anyhow::Result<bool> {
+    let now = Command::Now {
+        ledgers: Ledgers::default(),
+        full: false,
+    };
+    let machine = Machine::open(global, &options.machine)?;
+    run(&machine, options.command.as_ref().unwrap_or(&now), global.output).await
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct RestoreOptions {
+    /// The stopped nodes
+    #[arg(value_name = "NODE", required = true)]
+    nodes: Vec<String>,
+    /// The group's number [default: each group of the node]
+    #[arg(long, value_name = "NUMBER")]
+    group: Option<u32>,
+    /// The last block to restore [default: the newest in the backups]
+    #[arg(long, value_name = "NUMBER", requires = "group")]
+    height: Option<u64>,
+    #[command(flatten)]
+    machine: MachineArgs,
+}
+
+pub(crate) async fn restore(global: &GlobalArgs, options: &RestoreOptions) -> anyhow::Result<bool> {
+    let machine = Machine::open(global, &options.machine)?;
+    let ledgers = Ledgers {
+        nodes: options.nodes.clone(),
+        group: options.group,
+    };
+    let arguments = ledgers.arguments("restore", options.height.map(|height| format!("--height={height}")));
+    run_on_nodes(
+        &machine,
+        &ledgers.select(&machine)?,
+        arguments,
+        "restoring",
+        global.output,
+    )
+    .await
+}
+
+/// The end of a line of `status` about a group.
+pub(crate) fn note(backup: &BackupStatus) -> (Style, String) {
+    let last = backup.last_good.and_then(|it| {
+        let time = Timestamp::from_second(it.taken_at.try_into().ok()?).ok()?;
+        Some(format!("was backed up at {time}, to block {}", it.height))
+    });
+    let text = last.unwrap_or_else(|| "has no backup yet".to_owned());
+    match &backup.error {
+        None => (Style::Plain, text),
+        Some(why) => (
+            Style::Waiting,
+            format!(
+                "{text}; the last attempt failed: {}",
+                why.replace(char::is_control, " ")
+            ),
+        ),
+    }
+}

@@ -1,0 +1,24 @@
+//! Backups of ledgers that fail. The same on this machine and on a cluster.
+
+use super::finding::Finding;
+use super::store::location;
+use super::symptom::Symptom;
+use crate::scene::Scene;
+
+pub(crate) fn examine(scene: &Scene) -> Vec<Finding> {
+    let members = scene
+        .own_nodes()
+        .flat_map(|node| node.groups.iter().map(move |member| (node, member)));
+    let failed = members.filter_map(|(node, member)| {
+        Some(Finding::warning(
+            location(scene, format!("{}, group {}", node.name, member.group)),
+            Symptom::BackupFailed,
+            member.backup.as_ref()?.error.as_ref()?.replace(char::is_control, " "),
+            format!(
+                "remove the cause; the node tries again by itself, or at once after {} backup now (docs/operations/ledger-backups.md)",
+                scene.place.program()
+            ),
+        ))
+    });
+    failed.collect()
+}

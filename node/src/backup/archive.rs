@@ -1,0 +1,289 @@
+//! The objects of one ledger's backups in a target (spec/ledger.md).
+//!
+//! ```text
+//! NODE/groupN-GENESIS/index/SERIES-NUMBER         a backup; number 0 is the full one, and the others add blocks to it
+//! NODE/groupN-GENESIS/parts/SERIES/NUMBER-PART    its rows or blocks
+//! ```
+//!
+//! Each object is compressed, then sealed with its name, so that none can stand in for another.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use alloy_rlp::{RlpDecodable, RlpEncodable};
+use althing_crypto::Suite;
+use althing_ledger::Cipher;
+use althing_types::backup::{BackupConfig, KEY_FILE};
+use althing_types::genesis::genesis_hash;
+use althing_types::{B256, Bytes, GroupId, NodeId};
+use anyhow::{Context, anyhow, ensure};
+use futures::{StreamExt, TryStreamExt};
+use object_store::path::Path;
+use object_store::{ObjectStore, ObjectStoreExt};
+use serde::{Deserialize, Serialize};
+use tokio::runtime::Runtime;
+use tokio_util::sync::CancellationToken;
+use zeroize::Zeroizing;
+
+use super::target::{self, OBJECT_BYTES_MAX};
+use crate::group::GroupSpec;
+
+pub(super) const FORMAT: u32 = 1;
+/// The key is only hashed, so a word that a person remembers could be guessed.
+const KEY_BYTES_MIN: usize = 32;
+/// A server chooses the text of its errors.
+const ERROR_CHARS_MAX: usize = 500;
+/// A year of backups every minute, with room.
+const LISTED_MAX: usize = 2_000_000;
+
+/// One ledger of one node, and where its backups are.
+#[derive(Clone, Debug)]
+pub(crate) struct Source {
+    pub(super) config: BackupConfig,
+    /// The node's folder.
+    pub(super) base: PathBuf,
+    pub(super) suite: Arc<dyn Suite>,
+    pub(super) node: NodeId,
+    pub(super) group: GroupId,
+    pub(super) genesis: B256,
+}
+
+impl Source {
+    pub(crate) fn of(spec: &GroupSpec, base: &std::path::Path, suite: &Arc<dyn Suite>) -> Self {
+        Self {
+            config: spec.node.backup.clone(),
+            base: base.to_owned(),
+            suite: Arc::clone(suite),
+            node: spec.own,
+            group: spec.genesis.group_id,
+            genesis: genesis_hash(&spec.genesis, suite.hash_fn()),
+        }
+    }
+}
+
+/// A full backup begins a series, and its increments count up from it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Name {
+    pub(super) series: u64,
+    pub(super) number: u64,
+}
+
+impl Name {
+    fn index(self) -> String {
+        format!("index/{:08}-{:08}", self.series, self.number)
+    }
+
+    fn part(self, part: u64) -> String {
+        format!("parts/{:08}/{:08}-{part:08}", self.series, self.number)
+    }
+}
+
+/// One whole backup. Times are in milliseconds since 1970.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Index {
+    pub(super) format: u32,
+    pub(super) name: Name,
+    /// Random, and sealed with each part: a failed attempt leaves parts of the same names.
+    pub(super) attempt: B256,
+    pub(super) parts: u64,
+    pub(super) bytes: u64,
+    pub(super) taken_ms: u64,
+    /// Its last block.
+    pub(super) height: u64,
+    pub(super) hash: B256,
+    pub(super) block_ms: u64,
+    /// The height and the time of the series' full backup.
+    pub(super) full_height: u64,
+    pub(super) full_ms: u64,
+}
+
+/// The parts of an increment are lists of these.
+#[derive(RlpEncodable, RlpDecodable)]
+pub(super) struct SavedBlock {
+    pub(super) block: Bytes,
+    pub(super) certificate: Bytes,
+}
+
+/// The numbers in each series, ascending.
+pub(super) type Listing = BTreeMap<u64, Vec<u64>>;
+
+/// Its calls block, and must come from a thread outside any runtime.
+pub(super) struct Archive {
+    store: Box<dyn ObjectStore>,
+    cipher: Cipher,
+    /// The ledger's place in the target.
+    folder: String,
+    /// For messages.
+    target: String,
+    pub(super) stop: CancellationToken,
+    /// None only while it is dropped.
+    runtime: Option<Runtime>,
+}
+
+impl Drop for Archive {
+    /// A call that hangs on a network's disk must not keep the node from stopping.
+    fn drop(&mut self) {
+        self.runtime.take().into_iter().for_each(Runtime::shutdown_background);
+    }
+}
+
+impl Archive {
+    pub(super) fn open(source: &Source, stop: CancellationToken) -> anyhow::Result<Self> {
+        let Source { config, group, .. } = source;
+        let text = target::secret(&source.base.join(&config.secret_folder), KEY_FILE)?;
+        ensure!(
+            text.len() >= KEY_BYTES_MIN,
+            "{KEY_FILE} has {} bytes; accepted are {KEY_BYTES_MIN} or more random ones, as from `openssl rand -hex 32`",
+            text.len()
+        );
+        let (node, genesis) = (source.node.as_bytes(), source.genesis.as_slice());
+        let material = Zeroizing::new([b"althing/backup/v1", &node[..], genesis, text.as_bytes()].concat());
+        let short = |bytes: &[u8]| alloy_primitives::hex::encode(bytes.get(..8).unwrap_or(bytes));
+        Ok(Self {
+            store: target::connect(config, &source.base).with_context(|| format!("the target {}", config.target))?,
+            cipher: Cipher::new(&*source.suite, &source.suite.hash_fn()(&material).0)?,
+            folder: format!("{}/group{group}-{}", short(node), short(genesis)),
+            target: config.target.trim_end_matches('/').to_owned(),
+            stop,
+            runtime: Some(tokio::runtime::Builder::new_current_thread().enable_all().build()?),
+        })
+    }
+
+    fn path(&self, object: &str) -> Path {
+        Path::from(format!("{}/{object}", self.folder))
+    }
+
+    /// An object as a person finds it.
+    pub(super) fn shown(&self, object: &str) -> String {
+        format!("{}/{}/{object}", self.target, self.folder)
+    }
+
+    pub(super) fn shown_index(&self, name: Name) -> String {
+        self.shown(&name.index())
+    }
+
+    fn wait<T>(&self, call: impl Future<Output = object_store::Result<T>>) -> anyhow::Result<T> {
+        let call = Box::pin(self.stop.run_until_cancelled(call));
+        let ended = self.runtime.as_ref().and_then(|runtime| runtime.block_on(call));
+        ended.context("the group was stopped")?.map_err(|error| {
+            let text = error.to_string();
+            let text: String = text
+                .chars()
+                .filter(|it| !it.is_control())
+                .take(ERROR_CHARS_MAX)
+                .collect();
+            anyhow!(
+                "the target {} failed: {text}; check its address, credentials and free space",
+                self.target
+            )
+        })
+    }
+
+    pub(super) fn list(&self) -> anyhow::Result<Listing> {
+        let names = self
+            .store
+            .list(Some(&self.path("index")))
+            .take(LISTED_MAX)
+            .map_ok(|found| {
+                let (series, number) = found.location.filename()?.split_once('-')?;
+                Some((series.parse::<u32>().ok()?, number.parse::<u32>().ok()?))
+            });
+        let mut names: Vec<_> = self.wait(names.try_collect())?;
+        names.sort_unstable();
+        let mut listing = Listing::new();
+        for (series, number) in names.into_iter().flatten() {
+            listing.entry(series.into()).or_default().push(number.into());
+        }
+        Ok(listing)
+    }
+
+    /// Returns the stored bytes.
+    fn put(&self, object: &str, attempt: B256, plain: &[u8]) -> anyhow::Result<u64> {
+        let packed = lz4_flex::block::compress_prepend_size(plain);
+        let sealed = self.cipher.seal(&context(object, attempt), &packed);
+        let bytes = sealed.len() as u64;
+        self.wait(self.store.put(&self.path(object), sealed.into()))?;
+        Ok(bytes)
+    }
+
+    fn get(&self, object: &str, attempt: B256) -> anyhow::Result<Vec<u8>> {
+        let (path, shown) = (self.path(object), self.shown(object));
+        let sealed = self.wait(async {
+            match self.store.get(&path).await {
+                Ok(found) if found.meta.size > OBJECT_BYTES_MAX as u64 => Ok(Some(bytes::Bytes::new())),
+                Ok(found) => found.bytes().await.map(Some),
+                Err(object_store::Error::NotFound { .. }) => Ok(None),
+                Err(error) => Err(error),
+            }
+        })?;
+        let sealed = sealed.ok_or_else(|| Unusable(format!("{shown} is missing")))?;
+        let packed = self.cipher.open(&context(object, attempt), &sealed).ok_or_else(|| {
+            Unusable(format!(
+                "{shown} does not open: it is cut off, changed or another ledger's, or {KEY_FILE} is not the key that it was written with"
+            ))
+        })?;
+        Ok(lz4_flex::block::decompress_size_prepended(&packed)?)
+    }
+
+    pub(super) fn add_part(&self, index: &mut Index, part: &[u8]) -> anyhow::Result<()> {
+        index.bytes += self.put(&index.name.part(index.parts), index.attempt, part)?;
+        index.parts += 1;
+        Ok(())
+    }
+
+    /// With this, the backup exists.
+    pub(super) fn finish(&self, index: &Index) -> anyhow::Result<()> {
+        self.put(&index.name.index(), B256::ZERO, &serde_json::to_vec(index)?)
+            .map(drop)
+    }
+
+    pub(super) fn index(&self, name: Name) -> anyhow::Result<Index> {
+        let index: serde_json::Value = serde_json::from_slice(&self.get(&name.index(), B256::ZERO)?)?;
+        ensure!(
+            index["format"] == FORMAT,
+            "{} has format {}, and this program reads {FORMAT}; install the program that wrote it",
+            self.shown_index(name),
+            index["format"]
+        );
+        Ok(serde_json::from_value(index)?)
+    }
+
+    pub(super) fn part(&self, index: &Index, part: u64) -> anyhow::Result<Vec<u8>> {
+        self.get(&index.name.part(part), index.attempt)
+    }
+
+    /// Deletes all series but the newest `keep`, and the parts of full backups that were never finished.
+    pub(super) fn retain(&self, listing: &Listing, keep: usize) -> anyhow::Result<()> {
+        for (&series, numbers) in listing.iter().rev().skip(keep) {
+            let indexes = numbers
+                .iter()
+                .map(|&number| Ok(self.path(&Name { series, number }.index())));
+            let indexes: Vec<_> = indexes.collect();
+            self.delete(futures::stream::iter(indexes).boxed())?;
+        }
+        let is_kept = |series: u64| listing.keys().rev().take(keep).any(|kept| *kept == series);
+        let folders = self.wait(self.store.list_with_delimiter(Some(&self.path("parts"))))?;
+        for folder in folders.common_prefixes {
+            let series = folder.filename().and_then(|name| name.parse().ok());
+            if series.is_some_and(|series| !is_kept(series)) {
+                self.delete(self.store.list(Some(&folder)).map_ok(|found| found.location).boxed())?;
+            }
+        }
+        Ok(())
+    }
+
+    fn delete(&self, paths: futures::stream::BoxStream<'static, object_store::Result<Path>>) -> anyhow::Result<()> {
+        self.wait(self.store.delete_stream(paths).try_for_each(|_| async { Ok(()) }))
+    }
+}
+
+/// The target has answered, and the object is of no use.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(super) struct Unusable(String);
+
+fn context(object: &str, attempt: B256) -> Vec<u8> {
+    [attempt.as_slice(), object.as_bytes()].concat()
+}

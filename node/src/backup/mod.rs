@@ -1,0 +1,59 @@
+//! Backups of ledgers, and their return (docs/operations/ledger-backups.md, ADR 0095).
+//!
+//! ```text
+//! schedule ─▶ take ─▶ archive (compressed, sealed) ─▶ target: a folder or S3
+//!                        └─▶ restore: rows of the full backup, then its increments' blocks, executed ─▶ block.restoring ─▶ block
+//! ```
+//!
+//! Invariants: a backup exists once its index does, which is written last. A ledger takes its place only whole, and never beside an old
+//! vote log.
+
+mod archive;
+pub(crate) mod command;
+mod metrics;
+mod restore;
+mod schedule;
+mod take;
+mod target;
+
+use std::fs::{File, TryLockError};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use anyhow::Context;
+use tokio_util::sync::CancellationToken;
+
+pub(crate) use archive::Source;
+pub(crate) use metrics::BackupMetrics;
+pub(crate) use restore::{Restoring, is_ledger_missing};
+pub(crate) use schedule::Schedule;
+
+/// How soon a waiting thread notices a stop or a request.
+const GLANCE: Duration = Duration::from_millis(200);
+
+/// Returns false once `stop` is cancelled.
+fn pause(stop: &CancellationToken, time: Duration) -> bool {
+    let began = Instant::now();
+    while let Some(left) = time.checked_sub(began.elapsed()).filter(|_| !stop.is_cancelled()) {
+        std::thread::sleep(left.min(GLANCE));
+    }
+    !stop.is_cancelled()
+}
+
+/// The lock of whoever backs up or restores in a group's data folder. None if it is taken.
+fn lock(folder: &Path) -> anyhow::Result<Option<File>> {
+    let path = folder.join("backup.lock");
+    let file = std::fs::create_dir_all(folder).and_then(|()| File::create(&path));
+    let file = file.with_context(|| format!("write {}", path.display()))?;
+    match file.try_lock() {
+        Ok(()) => Ok(Some(file)),
+        Err(TryLockError::WouldBlock) => Ok(None),
+        Err(TryLockError::Error(error)) => Err(error).with_context(|| format!("lock {}", path.display())),
+    }
+}
+
+/// A time as RFC 3339, in whole seconds.
+fn date(unix_ms: u64) -> String {
+    let time = jiff::Timestamp::from_second(i64::try_from(unix_ms / 1_000).unwrap_or_default());
+    time.unwrap_or_default().to_string()
+}

@@ -1,0 +1,238 @@
+//! One backup of a running ledger.
+
+use std::time::Duration;
+
+use althing_ledger::{Head, Ledger, LedgerError};
+use althing_types::B256;
+use althing_types::backup::{BackupConfig, GoodBackup};
+use anyhow::{Context, anyhow, bail};
+use tracing::info;
+
+use super::archive::{Archive, FORMAT, Index, Name, SavedBlock, Unusable};
+use super::pause;
+use crate::cpu::CpuTimer;
+
+const PART_BYTES: usize = 4 << 20;
+/// While blocks come, a backup rests so many times as long as it works: it takes a fifth of one core.
+const REST: f64 = 4.0;
+
+/// The ledger, compared with the newest backup.
+#[derive(Clone, Copy, Debug)]
+struct Present {
+    height: u64,
+    block_ms: u64,
+    /// Its block at the height of that backup, if it has one.
+    hash_there: Option<B256>,
+    oldest_body: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Next {
+    /// The target has the head.
+    Nothing,
+    Increment,
+    Full,
+    /// The target has later blocks. A full backup would become the newest, and push the better ones out.
+    Behind,
+}
+
+fn next(newest: &Index, present: Present, is_full_due: bool) -> Next {
+    if present.hash_there != Some(newest.hash) {
+        // A chain that was restored or recovered goes on below the backup's height, but at a later time.
+        return if present.block_ms > newest.block_ms {
+            Next::Full
+        } else {
+            Next::Behind
+        };
+    }
+    if is_full_due && present.height > newest.full_height {
+        Next::Full
+    } else if present.height == newest.height {
+        Next::Nothing
+    } else if present.oldest_body > newest.height + 1 {
+        Next::Full
+    } else {
+        Next::Increment
+    }
+}
+
+pub(super) struct Backup<'a> {
+    pub(super) archive: &'a Archive,
+    pub(super) ledger: &'a Ledger,
+    pub(super) config: &'a BackupConfig,
+    pub(super) now_ms: u64,
+    /// A person has asked for a full backup, perhaps because the last one is damaged.
+    pub(super) is_full: bool,
+}
+
+impl Backup<'_> {
+    pub(super) fn take(&self) -> anyhow::Result<GoodBackup> {
+        let (archive, keep) = (self.archive, self.config.keep as usize);
+        let mut listing = archive.list()?;
+        // First, because the remains of a failed attempt may be what fills the target.
+        archive.retain(&listing, usize::MAX)?;
+        let (series, numbers) = listing
+            .last_key_value()
+            .map_or((0, &[][..]), |(series, it)| (*series, &it[..]));
+        let newest = numbers.last().map(|&number| archive.index(Name { series, number }));
+        let newest = match newest.transpose() {
+            Err(error) if error.is::<Unusable>() && self.is_full => None,
+            Err(error) if error.is::<Unusable>() => {
+                bail!("{error}; put the key back, or begin anew with `backup now --full`")
+            }
+            newest => newest?,
+        };
+        let _hold = newest.as_ref().map(|newest| self.ledger.hold(newest.height + 1));
+        let head = self.ledger.head();
+        let chosen = newest.map(|newest| anyhow::Ok((self.choose(&newest, &head)?, newest)));
+        let has_gap = !numbers.iter().copied().eq(0..numbers.len() as u64);
+        let height = match chosen.transpose()? {
+            Some((Next::Behind, newest)) => bail!(
+                "the target has block {}, which this ledger lacks; backups go on when the node has caught up, or has a later block",
+                newest.height
+            ),
+            Some((Next::Nothing, _)) if !self.is_full && !has_gap => head.height,
+            Some((Next::Increment, newest)) if !self.is_full && !has_gap => self.increment(&newest, &head)?,
+            _ => {
+                let height = self.full(series + 1)?;
+                listing.insert(series + 1, vec![0]);
+                height
+            }
+        };
+        if listing.len() > keep {
+            let deleted = archive.retain(&listing, keep);
+            deleted.context("the backup is written, but older ones cannot be deleted")?;
+        }
+        let taken_at = self.now_ms / 1_000;
+        Ok(GoodBackup { taken_at, height })
+    }
+
+    fn choose(&self, newest: &Index, head: &Head) -> anyhow::Result<Next> {
+        let header = match self.ledger.header(newest.height) {
+            Err(LedgerError::Pruned { .. }) => None,
+            header => header?.filter(|_| newest.height <= head.height),
+        };
+        let present = Present {
+            height: head.height,
+            block_ms: head.unix_ms(),
+            hash_there: header.map(|header| header.hash),
+            oldest_body: self.ledger.oldest().body,
+        };
+        let age_seconds = self.now_ms.saturating_sub(newest.full_ms) / 1_000;
+        Ok(next(newest, present, age_seconds >= self.config.full_interval_seconds))
+    }
+
+    fn full(&self, series: u64) -> anyhow::Result<u64> {
+        let mut dump = self.ledger.dump()?;
+        let index = self.index(Name { series, number: 0 }, &dump.head)?;
+        self.write(index, || Ok(dump.page(PART_BYTES)?))
+    }
+
+    fn increment(&self, newest: &Index, head: &Head) -> anyhow::Result<u64> {
+        let name = Name {
+            number: newest.name.number + 1,
+            ..newest.name
+        };
+        let index = Index {
+            full_height: newest.full_height,
+            full_ms: newest.full_ms,
+            ..self.index(name, head)?
+        };
+        let mut heights = newest.height + 1..=head.height;
+        self.write(index, || {
+            let (mut blocks, mut bytes) = (Vec::new(), 0);
+            while bytes < PART_BYTES {
+                let Some(height) = heights.next() else { break };
+                let found = self.ledger.block(height)?.zip(self.ledger.certificate(height)?);
+                let (stored, certificate) = found.ok_or_else(|| anyhow!("block {height} is missing"))?;
+                let (block, certificate) = (stored.block.encode(), certificate.encode());
+                bytes += block.len() + certificate.len();
+                blocks.push(SavedBlock {
+                    block: block.into(),
+                    certificate: certificate.into(),
+                });
+            }
+            Ok((!blocks.is_empty()).then(|| alloy_rlp::encode(blocks)))
+        })
+    }
+
+    /// The index of a full backup that has no parts yet.
+    fn index(&self, name: Name, head: &Head) -> anyhow::Result<Index> {
+        let mut attempt = B256::ZERO;
+        getrandom::fill(attempt.as_mut_slice())?;
+        Ok(Index {
+            format: FORMAT,
+            name,
+            attempt,
+            parts: 0,
+            bytes: 0,
+            taken_ms: self.now_ms,
+            height: head.height,
+            hash: head.hash,
+            block_ms: head.unix_ms(),
+            full_height: head.height,
+            full_ms: self.now_ms,
+        })
+    }
+
+    fn write(
+        &self,
+        mut index: Index,
+        mut part: impl FnMut() -> anyhow::Result<Option<Vec<u8>>>,
+    ) -> anyhow::Result<u64> {
+        let mut seen = self.ledger.head().height;
+        loop {
+            let cpu = CpuTimer::start();
+            let Some(part) = part()? else { break };
+            self.archive.add_part(&mut index, &part)?;
+            let before = std::mem::replace(&mut seen, self.ledger.head().height);
+            if seen > before {
+                pause(&self.archive.stop, Duration::from_secs_f64(cpu.seconds() * REST));
+            }
+        }
+        self.archive.finish(&index)?;
+        let (height, bytes, full) = (index.height, index.bytes, index.name.number == 0);
+        info!(height, bytes, full, "the ledger is backed up");
+        Ok(height)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ledger_never_replaces_a_backup_that_is_ahead_of_it() {
+        let (same, other) = (Some(B256::repeat_byte(1)), Some(B256::repeat_byte(2)));
+        let newest = Index {
+            format: FORMAT,
+            name: Name { series: 1, number: 0 },
+            attempt: B256::ZERO,
+            parts: 1,
+            bytes: 1,
+            taken_ms: 0,
+            height: 10,
+            hash: B256::repeat_byte(1),
+            block_ms: 1_000,
+            full_height: 10,
+            full_ms: 0,
+        };
+        for (height, block_ms, hash_there, oldest_body, is_full_due, expected) in [
+            (10, 1_000, same, 0, true, Next::Nothing),
+            (12, 1_200, same, 11, false, Next::Increment),
+            (12, 1_200, same, 0, true, Next::Full),
+            (20, 2_000, same, 12, false, Next::Full),
+            (4, 400, None, 0, true, Next::Behind),
+            (5, 1_001, None, 0, false, Next::Full),
+            (10, 1_001, other, 0, false, Next::Full),
+        ] {
+            let present = Present {
+                height,
+                block_ms,
+                hash_there,
+                oldest_body,
+            };
+            assert_eq!(next(&newest, present, is_full_due), expected, "{present:?}");
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! Connects to the place of the backups.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use althing_types::backup::{ACCESS_KEY_FILE, BackupConfig, CA_FILE, SECRET_KEY_FILE};
+use anyhow::{Context, ensure};
+use http_body_util::{BodyExt, Full, Limited};
+use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
+use hyper_util::client::legacy::{Client, connect};
+use hyper_util::rt::TokioExecutor;
+use object_store::aws::AmazonS3Builder;
+use object_store::client::{
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody, HttpResponse, HttpResponseBody,
+    HttpService,
+};
+use object_store::local::LocalFileSystem;
+use object_store::prefix::PrefixStore;
+use object_store::{ClientOptions, ObjectStore, RetryConfig};
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
+use rustls::{ClientConfig, RootCertStore};
+use zeroize::Zeroizing;
+
+/// A part ends with the row or block that fills it, and those have at most 64 MiB.
+pub(super) const OBJECT_BYTES_MAX: usize = 128 << 20;
+const CONNECT_TIME: Duration = Duration::from_secs(10);
+/// A usual part at 256 kbit/s.
+const REQUEST_TIME: Duration = Duration::from_secs(150);
+
+/// A file of the Secret, without the blanks around it. It is read for each backup, so that new credentials need no restart.
+pub(super) fn secret(folder: &Path, name: &str) -> anyhow::Result<Zeroizing<String>> {
+    let file = folder.join(name);
+    let text = std::fs::read_to_string(&file).map(Zeroizing::new).with_context(|| {
+        format!(
+            "{} cannot be read; the Secret of spec.backup.secretName needs the key {name}",
+            file.display()
+        )
+    })?;
+    Ok(Zeroizing::new(text.trim().to_owned()))
+}
+
+/// `base` is the node's folder.
+pub(super) fn connect(config: &BackupConfig, base: &Path) -> anyhow::Result<Box<dyn ObjectStore>> {
+    let Some((bucket, prefix)) = config.bucket() else {
+        // A folder that was made here would hide a disk that is not mounted.
+        let folder = base.join(&config.target);
+        ensure!(folder.is_dir(), "there is no such folder; create or mount it");
+        let store = LocalFileSystem::new_with_prefix(folder)?;
+        return Ok(Box::new(store.with_fsync(true).with_automatic_cleanup(true)));
+    };
+    let secrets = base.join(&config.secret_folder);
+    let retry = RetryConfig {
+        max_retries: 3,
+        ..RetryConfig::default()
+    };
+    let mut builder = AmazonS3Builder::new()
+        .with_bucket_name(bucket)
+        .with_region(&config.region)
+        .with_access_key_id(secret(&secrets, ACCESS_KEY_FILE)?.as_str())
+        .with_secret_access_key(secret(&secrets, SECRET_KEY_FILE)?.as_str())
+        .with_retry(retry)
+        .with_http_connector(Http::new(&secrets.join(CA_FILE))?);
+    if !config.endpoint.is_empty() {
+        // The library panics on an address that it cannot parse.
+        let uri = format!("{}/{bucket}", config.endpoint.trim_end_matches('/')).parse::<hyper::Uri>();
+        let is_url = uri.is_ok_and(|it| matches!(it.scheme_str(), Some("http" | "https")));
+        ensure!(is_url, "the endpoint is no URL that begins with http:// or https://");
+        builder = builder.with_endpoint(&config.endpoint).with_allow_http(true);
+    }
+    Ok(Box::new(PrefixStore::new(builder.build()?, prefix)))
+}
+
+/// In place of the library's own client, which would choose the provider of TLS for the whole workspace, and bounds no answer.
+#[derive(Clone, Debug)]
+struct Http(Client<HttpsConnector<connect::HttpConnector>, HttpRequestBody>);
+
+impl Http {
+    #[expect(deprecated, reason = "ring stays the provider of our connections")]
+    fn new(authorities: &Path) -> anyhow::Result<Self> {
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(if authorities.exists() {
+            let read: Result<Vec<_>, _> = CertificateDer::pem_file_iter(authorities).and_then(Iterator::collect);
+            read.with_context(|| format!("read the certificates in {}", authorities.display()))?
+        } else {
+            rustls_native_certs::load_native_certs().certs
+        });
+        let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+        let tls = tls.with_safe_default_protocol_versions()?.with_root_certificates(roots);
+        let mut tcp = connect::HttpConnector::new();
+        tcp.enforce_http(false);
+        tcp.set_nodelay(true);
+        tcp.set_connect_timeout(Some(CONNECT_TIME));
+        let https = HttpsConnectorBuilder::new().with_tls_config(tls.with_no_client_auth());
+        let https = https.https_or_http().enable_http1().wrap_connector(tcp);
+        Ok(Self(Client::builder(TokioExecutor::new()).build(https)))
+    }
+
+    async fn exchange(&self, request: HttpRequest) -> anyhow::Result<HttpResponse> {
+        let (head, body) = self.0.request(request).await?.into_parts();
+        let body = Limited::new(body, OBJECT_BYTES_MAX).collect().await;
+        let body = Full::new(body.map_err(anyhow::Error::from_boxed)?.to_bytes());
+        let body = HttpResponseBody::new(body.map_err(|never| match never {}));
+        Ok(HttpResponse::from_parts(head, body))
+    }
+}
+
+impl HttpConnector for Http {
+    fn connect(&self, _: &ClientOptions) -> object_store::Result<HttpClient> {
+        Ok(HttpClient::new(self.clone()))
+    }
+}
+
+#[async_trait::async_trait]
+impl HttpService for Http {
+    /// Every request of a backup may be repeated.
+    async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        let why = match tokio::time::timeout(REQUEST_TIME, self.exchange(request)).await {
+            Ok(Ok(response)) => return Ok(response),
+            Ok(Err(error)) => error.root_cause().to_string(),
+            Err(_) => format!("no answer in {} s", REQUEST_TIME.as_secs()),
+        };
+        Err(HttpError::new_boxed(HttpErrorKind::Request, why.into()))
+    }
+}
