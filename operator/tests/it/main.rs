@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "functions that tests share fail the test")]
 
 mod accounts;
+mod backups;
 mod bridges;
 mod bundles;
 mod clients;

@@ -248,6 +248,34 @@ mod tests {
     }
 
     #[test]
+    fn backup_has_the_secrets_that_are_labelled_for_nodes() {
+        let item = |kind: &str, name: &str, label: &str| {
+            let metadata = json!({"name": name, "labels": {label: "node-0"}});
+            serde_json::from_value(json!({"apiVersion": "v1", "kind": kind, "metadata": metadata})).unwrap()
+        };
+        let items = vec![
+            item("Secret", "given", label::SECRET_OF),
+            item("Secret", "other", "app"),
+            item("ConfigMap", "map", label::SECRET_OF),
+        ];
+        let manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());
+        let written = serde_json::to_vec(&Archive::of(&manifests, items).unwrap().0).unwrap();
+        let titles: Vec<_> = Archive::parse(&written).unwrap().items.iter().map(Item::title).collect();
+        assert_eq!(titles, ["Secret/given"]);
+    }
+
+    #[test]
+    fn restored_node_finds_its_groups_marked_as_begun() {
+        let text = format!("[consensus]\nnode.0={}\n[group]\nid=7\ntimestamp=1\n[chain]\nid=20260\n", "a".repeat(128));
+        let genesis = GenesisDocument::of(parse_genesis("group.7.genesis", &text).unwrap()).unwrap();
+        let metadata = json!({"name": "a-config", "annotations": {annotation::ACCEPTED: "{}"}});
+        let map = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"group.7.genesis": text}});
+        let mut item: Item = serde_json::from_value(map).unwrap();
+        item.mark_groups_as_begun();
+        assert_eq!(item.data["group.7.begun"], format!("{}\n", genesis.hash));
+    }
+
+    #[test]
     fn backup_is_foreign_when_it_has_none_of_the_live_keys() {
         let [a, b] = ["a-key", "b-key"].map(|name| archive(name, "Opaque").unwrap());
         assert!(a.is_foreign_to(&b.items));

@@ -72,6 +72,17 @@ fn sealers_are_required_to_stand_apart_only_on_demand() {
 }
 
 #[test]
+fn narrowed_egress_lets_a_node_reach_its_backups() {
+    let mut fixture = with_template(json!({"egress": {}}));
+    let backup = json!({"target": "s3://ledgers", "secretName": "backups", "endpoint": "https://s3:8333"});
+    fixture.manifests.nodes.get_mut("node-0").unwrap().spec.backup = serde_json::from_value(backup).unwrap();
+    fixture.converge();
+    let ports = |name| fixture.child(ChildKind::NetworkPolicy, name).body["spec"]["egress"][3]["ports"].clone();
+    assert_eq!(ports("node-0"), json!([{"port": 8333, "protocol": "TCP"}]));
+    assert_eq!(ports("node-1"), Value::Null);
+}
+
+#[test]
 fn narrowed_egress_follows_peers_and_changes_no_pod() {
     let egress = json!({"networks": ["2001:db8::/32"], "allow": [{"namespace": "vault", "port": 8200}]});
     let mut fixture = with_template(json!({"egress": egress}));

@@ -1,0 +1,153 @@
+//! Backups of ledgers in manifests and statuses, and the mark of a group that has had blocks.
+
+use althing_crds::v1alpha1::{NodeBackup, NodeSpec};
+use althing_operator::manifest::Manifests;
+use althing_operator::plan::{FileContent, NamespacePlan};
+use althing_operator::status::{ConditionType, ObjectStatus, Reason};
+use althing_types::B256;
+use althing_types::backup::{BackupConfig, BackupStatus, GoodBackup};
+use althing_types::config::parse_node_config;
+use serde_json::json;
+
+use crate::support::{MemoryEdge, changed, node, now, running_in_cluster, sample};
+
+/// node-3 is in groups 1 and 2.
+const NODE: &str = "node-3";
+
+fn backup(spec: &mut NodeSpec) -> &mut NodeBackup {
+    spec.backup.get_or_insert_with(|| NodeBackup {
+        target: "s3://ledgers/trade".to_owned(),
+        secret_name: "backups".to_owned(),
+        ..NodeBackup::default()
+    })
+}
+
+fn with_backup(all: &Manifests, change: impl FnOnce(&mut NodeSpec)) -> Manifests {
+    changed(all, "trade", |namespace| {
+        let spec = &mut namespace.nodes.get_mut(NODE).unwrap().spec;
+        backup(spec);
+        change(spec);
+    })
+}
+
+fn text<'a>(plan: &'a NamespacePlan, file: &str) -> Option<&'a str> {
+    match &plan.desired.files.iter().find(|it| it.at.to_string() == file)?.content {
+        FileContent::Text(text) => Some(text),
+        _ => None,
+    }
+}
+
+fn config(plan: &NamespacePlan) -> BackupConfig {
+    let file = text(plan, "node-3/config.ini").unwrap();
+    parse_node_config("config.ini", file).unwrap().backup
+}
+
+fn status(plan: &NamespacePlan) -> &ObjectStatus {
+    plan.statuses.iter().find(|it| it.object.name() == NODE).unwrap()
+}
+
+fn new_cluster() -> MemoryEdge {
+    MemoryEdge {
+        in_cluster: true,
+        ..MemoryEdge::default()
+    }
+}
+
+#[test]
+fn every_field_reaches_the_node() {
+    let all = with_backup(&sample(), |spec| {
+        let backup = backup(spec);
+        (backup.endpoint, backup.region) = (Some("https://s3:8333".to_owned()), Some("north".to_owned()));
+        (backup.every, backup.full_every) = (Some("15m".to_owned()), Some("2d".to_owned()));
+        backup.keep = Some(5);
+    });
+    let (_, plan) = new_cluster().converge(&all, "trade", now());
+    let expected = BackupConfig {
+        target: "s3://ledgers/trade".to_owned(),
+        endpoint: "https://s3:8333".to_owned(),
+        region: "north".to_owned(),
+        secret_folder: plan.desired.secrets[&node(NODE)][0].folder.to_owned(),
+        interval_seconds: 900,
+        full_interval_seconds: 172_800,
+        keep: 5,
+    };
+    assert_eq!(config(&plan), expected);
+}
+
+#[test]
+fn node_stays_as_it_is_when_its_backups_cannot_work() {
+    let with_store: fn(&mut NodeSpec) = |spec| {
+        let storage = json!({"engine": "PostgreSQL", "connection": {"secretName": "database"}});
+        spec.storage = serde_json::from_value(storage).unwrap();
+    };
+    for (change, words) in [
+        (with_store, "back up the database server"),
+        (|spec| backup(spec).target = "/backups".to_owned(), "which no pod has"),
+        (
+            |spec| backup(spec).every = Some("often".to_owned()),
+            "spec.backup.every",
+        ),
+    ] {
+        let (all, mut edge) = running_in_cluster();
+        let (_, plan) = edge.converge(&with_backup(&all, change), "trade", now());
+        let ready = status(&plan).condition(ConditionType::Ready).unwrap();
+        assert!(
+            ready.reason == Reason::InvalidSpec && ready.message.contains(words),
+            "{ready:?}"
+        );
+        assert!(!config(&plan).is_set());
+    }
+}
+
+#[test]
+fn status_has_the_oldest_good_backup_and_names_a_failure() {
+    let (all, mut edge) = (with_backup(&sample(), |_| ()), new_cluster());
+    edge.converge(&all, "trade", now());
+    edge.report_healthy(&all);
+    let mut report = |group: u32, taken_at, error: Option<&str>| {
+        let backups = BackupStatus {
+            last_good: Some(GoodBackup { taken_at, height: 3 }),
+            error: error.map(str::to_owned),
+        };
+        let report = edge.observed.reports.get_mut(&node(NODE)).unwrap();
+        report.backups.insert(group.try_into().unwrap(), backups);
+        status(&edge.converge(&all, "trade", now()).1).clone()
+    };
+    let second = |status: &ObjectStatus| status.facts.last_backup_time.map(|it| it.as_second());
+    assert_eq!(second(&report(1, 2_000, None)), None, "group 2 has none");
+    let failing = report(2, 1_000, Some("the target is full"));
+    assert_eq!(second(&failing), Some(1_000));
+    assert!(
+        failing
+            .notes()
+            .unwrap()
+            .contains("group 2 is not backed up: the target is full")
+    );
+    assert_eq!(report(2, 3_000, None).notes(), None);
+    edge.observed.reports.clear();
+    assert_eq!(second(status(&edge.converge(&all, "trade", now()).1)), Some(2_000));
+}
+
+#[test]
+fn group_is_marked_for_good_by_the_first_block_of_its_genesis() {
+    let (all, mut edge) = (sample(), new_cluster());
+    edge.converge(&all, "trade", now());
+    edge.report_healthy(&all);
+    let reports = edge.observed.reports.values_mut();
+    reports
+        .flat_map(|it| it.groups.values_mut())
+        .for_each(|it| it.height = 0);
+    let marks = |edge: &mut MemoryEdge| {
+        let (_, plan) = edge.converge(&all, "trade", now());
+        ["node-3/group.1.begun", "node-3/group.2.begun"].map(|file| text(&plan, file).map(str::to_owned))
+    };
+    let report = edge.group_report("node-0", 1);
+    report.height = 1;
+    let genesis = report.genesis_hash.replace(B256::ZERO).unwrap();
+    assert_eq!(marks(&mut edge), [None, None], "the block is of another genesis");
+    edge.group_report("node-0", 1).genesis_hash = Some(genesis);
+    let marked = [Some(format!("{genesis}\n")), None];
+    assert_eq!(marks(&mut edge), marked);
+    edge.observed.reports.clear();
+    assert_eq!(marks(&mut edge), marked);
+}
