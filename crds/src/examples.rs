@@ -118,6 +118,7 @@ pub fn group() -> Group {
         sealers: ["node-0", "node-1", "node-2", "node-3"].map(String::from).to_vec(),
         consensus: GenesisConsensus::default(),
         state: StateType::Storage,
+        snapshot_interval: None,
         protocol_version: None,
         evm_chain_id: None,
         gas_limit: 300_000_000,

@@ -4,16 +4,19 @@ use std::sync::Arc;
 
 use althing_crypto::{StandardSuite, Suite};
 use althing_execution::{SenderError, recover};
-use althing_replication::{bundles, compact, gossip, takeover};
+use althing_replication::{bundles, compact, gossip, snapshot, takeover};
 use althing_types::{NodeId, RecoveredTransaction, Transaction};
 
 use crate::group::fork::ForkMessage;
 use crate::group::sync::SyncMessage;
 
-/// Statuses, block requests, blocks, and the search for a fork.
+/// Statuses, block requests, blocks, the search for a fork, and the parts of a snapshot.
 pub fn sync_message(data: &[u8]) {
     let _ = SyncMessage::decode(data);
     let _ = ForkMessage::decode(data);
+    let _ = (snapshot::Ask::decode(data), snapshot::Page::decode(data));
+    let _ = snapshot::list::<snapshot::Change>(data, snapshot::CHANGES_MAX);
+    let _ = snapshot::list::<snapshot::WholeBlock>(data, snapshot::BLOCKS_MAX);
 }
 
 /// Compact consensus messages, and the requests and answers for their transactions; marks.

@@ -9,7 +9,8 @@ use althing_crds::v1alpha1::{
 };
 use althing_types::genesis::{
     Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, EvmOptions, Genesis, PROTOCOL_VERSION_DEFAULT,
-    Predeploy, Seat, StateKind, canonical_document, default_evm_chain_id, differences, parse_canonical,
+    Predeploy, SNAPSHOT_INTERVAL_DEFAULT, Seat, StateKind, canonical_document, default_evm_chain_id, differences,
+    parse_canonical,
 };
 use althing_types::permissions::Permissions;
 use althing_types::{Address, B256, GroupId, NodeId, SealerSet};
@@ -142,6 +143,9 @@ pub fn make(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<Genesis>
             StateType::Storage => StateKind::Storage,
             StateType::MPT => StateKind::Mpt,
         },
+        snapshot_interval: spec.snapshot_interval.map_or(Ok(SNAPSHOT_INTERVAL_DEFAULT), |blocks| {
+            number("spec.genesis.snapshotInterval", blocks)
+        })?,
         evm_chain_id,
         evm_hash,
         evm_options: EvmOptions {

@@ -29,6 +29,8 @@ const GENESIS_IS_IMMUTABLE: &str = "!has(oldSelf.status) || !has(oldSelf.status.
     == (has(oldSelf.spec.genesis.privacyContracts) && oldSelf.spec.genesis.privacyContracts) \
     && has(self.spec.genesis.protocolVersion) == has(oldSelf.spec.genesis.protocolVersion) \
     && (!has(self.spec.genesis.protocolVersion) || self.spec.genesis.protocolVersion == oldSelf.spec.genesis.protocolVersion) \
+    && has(self.spec.genesis.snapshotInterval) == has(oldSelf.spec.genesis.snapshotInterval) \
+    && (!has(self.spec.genesis.snapshotInterval) || self.spec.genesis.snapshotInterval == oldSelf.spec.genesis.snapshotInterval) \
     && has(self.spec.genesis.evmChainId) == has(oldSelf.spec.genesis.evmChainId) \
     && (!has(self.spec.genesis.evmChainId) || self.spec.genesis.evmChainId == oldSelf.spec.genesis.evmChainId) \
     && has(self.spec.genesis.accounts) == has(oldSelf.spec.genesis.accounts) \
@@ -118,7 +120,7 @@ pub struct GroupGenesis {
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub sealers: Vec<String>,
     /// The version of the EVM rules, gas prices and system contracts. Defaults to 1. A later one must be supported by the image of every
-    /// member.
+    /// member. The key `protocol_version` of `spec.agreed.systemConfig` raises it afterwards.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65_535))]
     pub protocol_version: Option<i32>,
@@ -128,6 +130,10 @@ pub struct GroupGenesis {
     /// How the state root is computed: as a chained digest of changes (`Storage`) or from the Ethereum trie (`MPT`).
     #[serde(default)]
     pub state: StateType,
+    /// The blocks between two snapshots of the state, from which new nodes join. Defaults to 10000. Every node reads its whole state for each.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 10, max = 1_000_000))]
+    pub snapshot_interval: Option<i64>,
     /// The chain id Ethereum clients see. Defaults to `chainId · 32768 + groupId`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
@@ -384,7 +390,7 @@ pub struct AgreedSeat {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct AgreedSetting {
-    /// The key, such as `tx_count_limit`.
+    /// The key, such as `tx_count_limit`, or `protocol_version` for an upgrade.
     #[schemars(length(min = 1, max = 64), regex(pattern = "^[a-z][a-z0-9_]*$"))]
     pub key: String,
     /// The desired value of the setting, as a string.

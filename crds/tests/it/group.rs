@@ -44,6 +44,7 @@ fn changes() -> Vec<(&'static str, Value)> {
         ("/spec/genesis/consensus/heartbeat", json!("10s")),
         ("/spec/genesis/protocolVersion", json!(2)),
         ("/spec/genesis/state", json!("MPT")),
+        ("/spec/genesis/snapshotInterval", json!(100)),
         ("/spec/genesis/evmChainId", json!(7)),
         ("/spec/genesis/gasLimit", json!(20_000_000)),
         ("/spec/genesis/blockBytes", json!(65_536)),

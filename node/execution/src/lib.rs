@@ -43,11 +43,13 @@ mod revert;
 mod rights;
 mod sender;
 mod state;
+mod stubs;
 mod system;
 mod tables;
 mod transaction;
 mod transfers;
 mod values;
+mod versions;
 mod work;
 
 pub use block::{BlockBuilder, ExecutedBlock, ExecutionError, PushOutcome, execute_block, execute_block_on};
@@ -59,7 +61,7 @@ pub use call::{
 pub use context::{BlockContext, BlockLimits, ChainIds, Limit, beneficiary};
 pub use genesis::{CREATE2_DEPLOYER, MULTICALL3, genesis_changes};
 pub use parallel::{ParallelReport, Workers};
-pub use protocol::{Rules, UnknownProtocolVersion};
+pub use protocol::Rules;
 pub use random_ids::{RandomId, RandomIds, block_limits, check_block_limit};
 pub use receipt::status;
 pub use recorder::{TraceTooLong, Tracer, TracerError};
@@ -67,9 +69,12 @@ pub use replay::trace_block;
 pub use revert::decode_revert_reason;
 pub use rights::SendPermission;
 pub use sender::{SenderError, fisco_signature, is_replay_protected, recover};
+pub use stubs::Stubbed;
 pub use system::{
-    CHAIN_GOVERNANCE, CONSENSUS, CRYPTO, GOVERNANCE, LIFE_CYCLE, PERMISSION, PROTOCOL_VERSION_MAX, SYSTEM_CONFIG,
-    alive_call, alive_digest, calls_recover, carried_recovery, changed_governance, check_recovery, governance,
-    recover_call, recovery_signers, system_addresses,
+    CHAIN_GOVERNANCE, CONSENSUS, CRYPTO, GOVERNANCE, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG, alive_call, alive_digest,
+    calls_recover, carried_recovery, changed_governance, check_recovery, governance, recover_call, recovery_signers,
+    system_addresses,
 };
 pub use transaction::{InvalidReason, check_stateless, intrinsic_gas};
+pub use values::VALUE_ACCOUNTS;
+pub use versions::{PROTOCOL_VERSION_MAX, Revision, UnknownProtocolVersion, Versions};

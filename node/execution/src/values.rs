@@ -4,7 +4,7 @@ use althing_governance::fisco_abi::CRUD;
 use althing_types::Address;
 
 /// The accounts in which every word is the hash of a value. A copy of the state finds the live values through them.
-pub(crate) const VALUE_ACCOUNTS: [Address; 1] = [CRUD];
+pub const VALUE_ACCOUNTS: [Address; 1] = [CRUD];
 
 /// Gas and work of reading or writing a value, beside its word and its bytes: one more access to the ledger.
 pub(crate) const VALUE_GAS: u64 = 3_000;

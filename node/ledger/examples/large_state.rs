@@ -60,11 +60,9 @@ fn main() {
 
 fn open(folder: &Path) -> Ledger {
     let storage = RocksDb::default().open(folder).unwrap();
-    let options = OpenOptions {
-        full_state_interval: INTERVAL,
-        ..OpenOptions::default()
-    };
-    let (genesis, changes) = (genesis(StateKind::Storage), genesis_changes());
+    let options = OpenOptions::default();
+    let (mut genesis, changes) = (genesis(StateKind::Storage), genesis_changes());
+    genesis.snapshot_interval = INTERVAL;
     let opened = Ledger::open_storage(storage, folder, &genesis, &changes, node(1), suite(), options);
     opened.unwrap().ledger
 }

@@ -16,6 +16,7 @@ pub mod gossip;
 pub mod import;
 mod pool_report;
 pub mod retention;
+pub mod snapshot;
 mod start_log;
 pub mod sync;
 pub mod takeover;

@@ -9,7 +9,7 @@ use std::time::Instant;
 use althing_crypto::Suite;
 use althing_execution::{
     BlockBuilder, BlockContext, ChainIds, ExecutedBlock, ExecutionError, InvalidReason, Limit, PushOutcome, Rules,
-    beneficiary, carried_recovery, changed_governance, check_recovery, execute_block_on, governance,
+    Stubbed, beneficiary, carried_recovery, changed_governance, check_recovery, execute_block_on, governance,
 };
 use althing_governance::{RecoveryRefusal, SystemConfig};
 use althing_ledger::{Ledger, LedgerError, PreparedState};
@@ -29,6 +29,7 @@ use super::{ActiveConfig, UsedIds};
 use crate::cpu::CpuTimer;
 use crate::group::txpool::Offer;
 use crate::halt_reason::HaltReason;
+use crate::release::Release;
 
 /// A block with everything that committing it needs.
 #[derive(Debug)]
@@ -139,11 +140,10 @@ pub struct InterruptedTransaction {
 #[derive(Debug)]
 pub struct Assembler {
     suite: Arc<dyn Suite>,
-    rules: Rules,
+    genesis_rules: Rules,
     active_config: ActiveConfig,
     used: UsedIds,
     ids: ChainIds,
-    protocol_version: u32,
     parallelism: Parallelism,
     /// A field, because work is priced so that no transaction reliably outlasts the real budget in a test.
     pub(super) time_budget: fn(u64) -> TimeBudget,
@@ -153,26 +153,32 @@ impl Assembler {
     /// Uses the ledger's genesis and the configuration voted on since.
     pub fn new(ledger: &Ledger, suite: Arc<dyn Suite>) -> Result<Self, HaltReason> {
         let genesis = ledger.genesis();
-        let rules = Rules::of_genesis(genesis, Arc::clone(&suite));
-        let rules = rules.map_err(|error| HaltReason::new(HaltCause::Configuration, error))?;
-        Ok(Self {
+        let assembler = Self {
+            genesis_rules: Rules::among(Release::running().versions, genesis, Arc::clone(&suite))?,
             suite,
-            rules,
             active_config: ActiveConfig::of(ledger).map_err(HaltReason::storage)?,
             used: UsedIds::of(ledger)?,
             ids: ChainIds::of(genesis),
-            protocol_version: genesis.protocol_version,
             parallelism: Parallelism::default(),
             time_budget: TimeBudget::from_execution_ms,
-        })
+        };
+        assembler.rules_after(ledger.head().height)?;
+        Ok(assembler)
     }
 
     pub(super) fn with_parallelism(self, parallelism: Parallelism) -> Self {
         Self { parallelism, ..self }
     }
 
-    pub const fn rules(&self) -> &Rules {
-        &self.rules
+    /// The rules of block 1. [`Rules::at`] gives those of a later protocol version.
+    pub const fn genesis_rules(&self) -> &Rules {
+        &self.genesis_rules
+    }
+
+    /// The rules of the block after the head, which has this height. The group halts if the program lacks them.
+    pub fn rules_after(&self, head: u64) -> Result<Rules, HaltReason> {
+        let rules = self.genesis_rules.at(self.active_config.config().protocol_version);
+        rules.map_err(|error| HaltReason::from(error).context(&format!("this node stops before block {}", head + 1)))
     }
 
     pub const fn active_config(&self) -> &ActiveConfig {
@@ -246,16 +252,19 @@ impl Assembler {
         let config = self.active_config.config();
         let context = self.context(parent.height + 1, unix_ms, Some(proposer), &config);
         let budget = (self.time_budget)(context.limits.execution_ms());
-        let state = ledger.state_latest();
+        let rules = self.rules_after(parent.height).map_err(AssembleError::Fatal)?;
+        let latest = ledger.state_latest();
+        let state = Stubbed::new(&rules, &latest).map_err(ExecutionError::State)?;
         let used = self.used.after(parent.height).map_err(AssembleError::Fatal)?;
         let cpu = CpuTimer::start();
         let workers = self.parallelism.workers(Instant::now());
-        let (report, (transactions, executed), exclusions) = budget.run(|last_start, is_over| {
-            let mut builder = BlockBuilder::new(&self.rules, &state, &used, &context, is_over).with_workers(workers);
+        let (report, (transactions, mut executed), exclusions) = budget.run(|last_start, is_over| {
+            let mut builder = BlockBuilder::new(&rules, &state, &used, &context, is_over).with_workers(workers);
             let exclusions = fill(&mut builder, &state, first, offered, last_start);
             exclusions.map(|exclusions| (builder.report(), builder.finish(), exclusions))
         })?;
         drop(used);
+        state.add_to(&mut executed.changes);
         let ExecutionTime { total: execute, useful } = self.parallelism.record(report, cpu.seconds(), Instant::now());
         let (mut sealed, times) = self.seal(ledger, parent, unix_ms, proposer, transactions, executed, None)?;
         sealed.seconds = useful;
@@ -284,11 +293,14 @@ impl Assembler {
             Some(&proposer),
             &self.active_config.config(),
         );
-        let state = ledger.state_latest();
+        let rules = self.rules_after(parent.height).map_err(AssembleError::Fatal)?;
+        let latest = ledger.state_latest();
+        let state = Stubbed::new(&rules, &latest).map_err(ExecutionError::State)?;
         let used = self.used.after(parent.height).map_err(AssembleError::Fatal)?;
         let cpu = CpuTimer::start();
         let workers = self.parallelism.workers(Instant::now());
-        let (executed, report) = execute_block_on(workers, &self.rules, &state, &used, &context, &recovered, cancel)?;
+        let (mut executed, report) = execute_block_on(workers, &rules, &state, &used, &context, &recovered, cancel)?;
+        state.add_to(&mut executed.changes);
         let ExecutionTime { total: execute, useful } = self.parallelism.record(report, cpu.seconds(), Instant::now());
         drop(used);
         // Decoding has already checked the transactions against this root.
@@ -312,7 +324,8 @@ impl Assembler {
         transactions_root: Option<B256>,
     ) -> Result<(SealedBlock, StageTimes), AssembleError> {
         let cpu = CpuTimer::start();
-        let prepared = ledger.prepare(None, self.protocol_version, &executed.changes)?;
+        let protocol_version = self.active_config.config().protocol_version;
+        let prepared = ledger.prepare(None, protocol_version, &executed.changes)?;
         let state_root = cpu.seconds();
         let governance = changed_governance(&ledger.state_latest(), &executed.changes);
         let governance = governance.map_err(|error| AssembleError::Fatal(HaltReason::storage(error)))?;
@@ -334,12 +347,14 @@ impl Assembler {
             transactions_root,
         );
         let section = Section {
-            protocol_version: self.protocol_version,
+            protocol_version,
             unix_ms,
             proposer: Bytes::copy_from_slice(proposer.as_bytes()),
             next_sealers: next_sealers.hash(hash_fn),
             genesis: None,
             proof_roots: Some(roots.proofs),
+            totals: ledger.next_totals(&executed.receipts),
+            snapshot: prepared.snapshot(),
         };
         let header = Header {
             parent_hash: parent.hash,

@@ -17,6 +17,9 @@ pub(crate) mod module {
     pub(crate) const TRANSACTIONS: u16 = 10;
     /// The search for the height at which two ledgers differ.
     pub(crate) const FORKS: u16 = 11;
+    /// The requests of a node that joins from a snapshot, and their answers.
+    pub(crate) const SNAPSHOT_ASKS: u16 = 12;
+    pub(crate) const SNAPSHOT_PAGES: u16 = 13;
 }
 
 /// One group's handle to the network.
@@ -123,6 +126,23 @@ impl Outlet {
 
     pub(crate) fn fork_to(&self, peer: &NodeId, message: Bytes) {
         self.to_member(peer, Lane::Bulk, module::FORKS, message);
+    }
+
+    /// To any peer: a node that joins does not know the members yet.
+    pub(crate) fn snapshot_ask(&self, peer: &NodeId, message: Bytes) {
+        self.to(peer, Lane::Bulk, module::SNAPSHOT_ASKS, message);
+    }
+
+    pub(crate) fn snapshot_page(&self, peer: &NodeId, message: Bytes) {
+        self.to_member(peer, Lane::Bulk, module::SNAPSHOT_PAGES, message);
+    }
+
+    /// A peer's nodeID, with the names in its certificate while it is connected.
+    pub(crate) fn describe(&self, peer: &NodeId) -> String {
+        match self.network.identity_of(peer) {
+            Some(identity) => format!("node {} ({:?} of {:?})", peer.short(), identity.name, identity.agency),
+            None => format!("node {}", peer.short()),
+        }
     }
 
     /// Disconnects a peer for a message that no honest node sends.

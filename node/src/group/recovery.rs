@@ -14,7 +14,7 @@ use althing_consensus::{Adoption, Record, RecoveredHeight, RecoveryFacts};
 use althing_crypto::Suite;
 use althing_execution::{GOVERNANCE, carried_recovery, check_recovery, governance, recover_call};
 use althing_governance::RecoveryRefusal;
-use althing_ledger::Ledger;
+use althing_ledger::{Ledger, LedgerError};
 use althing_types::{self as types, B256, Recovery, SealerSet, Transaction};
 
 use super::own_account::OwnAccount;
@@ -33,7 +33,7 @@ pub enum RecoveryFile {
 
 impl RecoveryFile {
     /// The document, or the reason why it cannot concern this ledger.
-    fn document(&self, ledger: &Ledger) -> Result<Option<&Arc<Recovery>>, String> {
+    pub(super) fn document(&self, ledger: &Ledger) -> Result<Option<&Arc<Recovery>>, String> {
         let (group, genesis) = (ledger.genesis().group_id, ledger.genesis_hash());
         match self {
             Self::None => Ok(None),
@@ -183,7 +183,15 @@ pub(super) fn recovery_at(ledger: &Ledger, height: u64) -> Result<Option<B256>, 
         return Ok(None);
     }
     // Not the whole block, because a peer can choose the height.
-    let first = ledger.transaction(height, 0)?.map(|first| first.transaction);
+    let first = match ledger.transaction(height, 0) {
+        // A ledger from a snapshot lacks the block, and its state lists the recovery.
+        Err(LedgerError::Pruned { .. }) => {
+            let state = governance(&ledger.state_latest()).map_err(HaltReason::storage)?;
+            let mut listed = state.iter().flat_map(|state| state.recoveries());
+            return Ok(listed.find(|it| it.height == height).map(|it| it.digest));
+        }
+        read => read?.map(|first| first.transaction),
+    };
     // Stored blocks were validated before being written, so one that begins with the call contains a recovery.
     let carried = carried_recovery(first.as_ref()).ok().flatten();
     Ok(carried.map(|carried| carried.digest(ledger.suite().hash_fn())))

@@ -135,6 +135,8 @@ pub(super) fn unreadiness(own: &NodeId, height: u64, sync: &SyncView, consensus:
         let is_offered = sync.peers.iter().any(|(_, status)| status.has_block(height + 1));
         let pruned = if is_offered || highest.has_block(height + 1) {
             ""
+        } else if height == 0 {
+            ", and its peers have pruned block 1, so it needs a snapshot (docs/operations/joining.md)"
         } else {
             ", and its peers have pruned the next; start a member that keeps all blocks, or stop this node and move only the group's folder block away, and it joins from a snapshot (docs/operations/pruning.md)"
         };

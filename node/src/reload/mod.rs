@@ -144,6 +144,16 @@ impl Watcher {
             &reloaded.starter.metrics,
         );
         self.stores.poll(&reloaded.starter);
+        let joined = reloaded
+            .starter
+            .groups
+            .running()
+            .into_iter()
+            .filter(|it| it.has_joined());
+        // Only the ids are kept, because a group is closed when its last reference is dropped.
+        for id in joined.map(|group| group.id()).collect::<Vec<_>>() {
+            reloaded.starter.reopen(id);
+        }
         self.leave_if_replaced(&reloaded.starter);
     }
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 use althing_crypto::Suite;
 use althing_ledger::copy::{StoreReader, is_whole};
 use althing_ledger::storage::{Column, Lane, StorageError};
-use althing_ledger::{FULL_STATE_INTERVAL, Progress, Verdict, Verification};
+use althing_ledger::{Progress, Verdict, Verification};
 use althing_types::config::NodeConfig;
 use althing_types::{GroupId, NodeId};
 use anyhow::{Context, ensure};
@@ -100,7 +100,6 @@ impl Node<'_> {
                 node: self.own,
                 hash: self.suite.hash_fn(),
                 rules: &rules,
-                full_state_interval: FULL_STATE_INTERVAL,
                 progress,
             };
             verification.run()

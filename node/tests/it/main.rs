@@ -15,6 +15,8 @@ mod flow_control;
 mod one_choice;
 mod ports;
 mod pruning;
+mod recorder;
 mod rpc_access;
 mod sdk_allowlist;
+mod snapshots;
 mod stores;

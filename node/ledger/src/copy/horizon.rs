@@ -1,11 +1,12 @@
 //! Drops the rows of old blocks from the local disk.
 
+use althing_types::Snapshots;
+
 use super::changes::Changes;
 use super::local_copy::LocalCopy;
 use super::reader::{prefixed, required};
 use crate::keys;
 use crate::records::{StoredHeader, StoredReceipt};
-use crate::state::hash_delay;
 use crate::storage::{Batch, Column, StorageError};
 
 /// Headers stay for this many blocks more: `BLOCKHASH` and proofs of life read the last 256 on the execute thread.
@@ -18,18 +19,14 @@ const ROWS_MAX: usize = 20_000;
 pub(super) struct Horizon {
     /// `[storage] local_blocks`.
     pub(super) blocks: u64,
-    /// Every how many blocks the whole state is hashed.
-    pub(super) hash_interval: u64,
+    pub(super) snapshots: Snapshots,
 }
 
 impl Horizon {
-    /// The lowest height that stays. The hash of the whole state reads the history back to its block, until a root has included it.
+    /// The lowest height that stays. The hash of the whole state reads the history back to its block, until a block has marked it.
     fn first_kept(self, head: u64) -> u64 {
-        let base = head - head % self.hash_interval;
-        let is_hashed = base == 0 || head >= base + hash_delay(self.hash_interval);
-        (head + 1)
-            .saturating_sub(self.blocks)
-            .min(if is_hashed { u64::MAX } else { base + 1 })
+        let hashed_from = self.snapshots.pending(head).map_or(u64::MAX, |base| base + 1);
+        (head + 1).saturating_sub(self.blocks).min(hashed_from)
     }
 
     /// Drops one batch, and returns whether more is due.

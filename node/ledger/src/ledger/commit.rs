@@ -74,9 +74,7 @@ impl Ledger {
         if let Some(sealers) = &committed.recovered_sealers {
             batch.put(Column::Meta, keys::sealers(head.height), encode_sealers(sealers));
         }
-        if let Some(hasher) = &self.inner.hasher {
-            hasher.store(&mut batch);
-        }
+        self.inner.hasher.store(&mut batch);
         self.inner.writing_height.store(head.height, Ordering::SeqCst);
         if let Err(error) = self.inner.storage.write(batch) {
             *failed = Some(error.to_string());
@@ -87,9 +85,7 @@ impl Ledger {
         *self.inner.head.write() = head.clone();
         // After the head, because readers take a recent block without looking at the head.
         self.inner.recent.write().push(recent);
-        if let Some(hasher) = &self.inner.hasher {
-            hasher.start(head.height);
-        }
+        self.inner.hasher.start(head.height);
         Ok(head)
     }
 }

@@ -12,6 +12,8 @@ pub(super) fn genesis_block(genesis: &Genesis, genesis_hash: B256, state_root: B
         next_sealers: genesis.sealers.hash(hash),
         genesis: Some(genesis_hash),
         proof_roots: None,
+        totals: None,
+        snapshot: None,
     };
     let header = Header {
         ommers_hash: EMPTY_OMMER_ROOT_HASH,

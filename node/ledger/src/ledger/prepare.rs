@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use althing_types::genesis::StateKind;
-use althing_types::{B256, ChangeSet};
+use althing_types::{B256, ChangeSet, SnapshotMark};
 
 use super::net_changes::net_changes;
 use super::{Head, Inner, Ledger, StateAt};
@@ -27,6 +27,11 @@ impl PreparedState {
     /// The state root that the candidate's header must carry.
     pub fn state_root(&self) -> B256 {
         self.layer.state_root
+    }
+
+    /// The mark that the candidate's section must carry.
+    pub fn snapshot(&self) -> Option<SnapshotMark> {
+        self.layer.snapshot
     }
 
     pub(super) fn layer(&self) -> &Arc<Layer> {
@@ -75,6 +80,7 @@ impl Inner {
         above: &[Arc<Layer>],
         version: u32,
     ) -> Result<(), LedgerError> {
+        layer.snapshot = self.mark(layer.height)?;
         match self.genesis.state {
             StateKind::Mpt => {
                 let source = LayeredNodes {
@@ -84,16 +90,7 @@ impl Inner {
                 (layer.state_root, layer.nodes) = trie_root(layer, &source, self.hash)?;
             }
             StateKind::Storage => {
-                let head = self.head.read().height;
-                let full = match self
-                    .hasher
-                    .as_ref()
-                    .and_then(|hasher| Some((hasher, hasher.due(layer.height)?)))
-                {
-                    Some((_, base)) if base > head => return Err(LedgerError::Stale { base, head }),
-                    Some((hasher, base)) => Some(hasher.hash_of(base)?),
-                    None => None,
-                };
+                let full = layer.snapshot.map(|mark| mark.state);
                 layer.state_root = state_digest(self.hash, version, layer, full);
             }
         }

@@ -23,38 +23,105 @@ pub(crate) fn full_state_hash(
     hash: HashFn,
     cancelled: &AtomicBool,
 ) -> Result<Option<B256>, LedgerError> {
-    let mut chunks = Chunks {
-        hash,
-        hashes: Vec::new(),
-        chunk: Vec::new(),
-    };
-    for (column, key_bytes) in [
-        (Column::Accounts, keys::ACCOUNT_BYTES),
-        (Column::Slots, keys::SLOT_BYTES),
-    ] {
-        // In this order: the history then has every change that the latest values show.
-        let mut latest = storage.iterate(column, &[]);
-        let mut replaced = HistoryCursor::new(storage, key_bytes, height);
-        let mut stored = latest.next().transpose().during(DURING)?;
-        let mut former = replaced.next(cancelled)?;
-        while !cancelled.load(Ordering::Relaxed) {
-            let is_first = |(key, _): &mut Entry| stored.as_ref().is_none_or(|(other, _)| *key <= *other);
-            if let Some((key, value)) = former.take_if(is_first) {
-                chunks.add(&key, &value);
-                former = replaced.next(cancelled)?;
-                if stored.as_ref().is_none_or(|(other, _)| *other != key) {
-                    continue;
-                }
-            } else if let Some((key, value)) = &stored {
-                chunks.add(key, value);
-            } else {
-                break;
+    let mut hashes = Vec::new();
+    each_chunk(storage, height, cancelled, &mut |chunk| hashes.extend(hash(chunk)))?;
+    Ok((!cancelled.load(Ordering::Relaxed)).then(|| hash(&hashes)))
+}
+
+/// Visits the chunks of the state after block `height`. The last of the accounts and the last of the slots are shorter, and may be empty.
+pub(crate) fn each_chunk(
+    storage: &dyn Storage,
+    height: u64,
+    cancelled: &AtomicBool,
+    visit: &mut dyn FnMut(&[u8]),
+) -> Result<(), LedgerError> {
+    let mut chunk = Vec::new();
+    for first in [&[0; keys::ACCOUNT_BYTES][..], &[0; keys::SLOT_BYTES][..]] {
+        walk(storage, height, first, None, cancelled, |key, value| {
+            add(&mut chunk, key, value);
+            if chunk.len() >= CHUNK_BYTES {
+                visit(&chunk);
+                chunk.clear();
             }
-            stored = latest.next().transpose().during(DURING)?;
-        }
-        chunks.cut();
+        })?;
+        visit(&chunk);
+        chunk.clear();
     }
-    Ok((!cancelled.load(Ordering::Relaxed)).then(|| hash(&chunks.hashes)))
+    Ok(())
+}
+
+/// The chunk that begins with the key `first`, and ends before `end` or with the keys of that length.
+pub(crate) fn read_chunk(
+    storage: &dyn Storage,
+    height: u64,
+    first: &[u8],
+    end: Option<&[u8]>,
+) -> Result<Vec<u8>, LedgerError> {
+    let (mut chunk, never) = (Vec::new(), AtomicBool::new(false));
+    walk(storage, height, first, end, &never, |key, value| {
+        add(&mut chunk, key, value)
+    })?;
+    Ok(chunk)
+}
+
+/// The keys and values in a chunk, as far as it is well-formed.
+pub(crate) fn chunk_entries(mut chunk: &[u8]) -> impl Iterator<Item = (&[u8], &[u8])> {
+    let mut part = move || {
+        let (length, rest) = chunk.split_first_chunk()?;
+        let (part, rest) = rest.split_at_checked(u32::from_be_bytes(*length) as usize)?;
+        chunk = rest;
+        Some(part)
+    };
+    std::iter::from_fn(move || Some((part()?, part()?)))
+}
+
+/// An empty value is an absent entry.
+fn add(chunk: &mut Vec<u8>, key: &[u8], value: &[u8]) {
+    if value.is_empty() {
+        return;
+    }
+    for part in [key, value] {
+        chunk.extend_from_slice(&(part.len() as u32).to_be_bytes());
+        chunk.extend_from_slice(part);
+    }
+}
+
+/// Visits the accounts or the slots from the key `first` up to `end`, each with its value after block `height`.
+fn walk(
+    storage: &dyn Storage,
+    height: u64,
+    first: &[u8],
+    end: Option<&[u8]>,
+    cancelled: &AtomicBool,
+    mut visit: impl FnMut(&[u8], &[u8]),
+) -> Result<(), LedgerError> {
+    let column = if first.len() == keys::ACCOUNT_BYTES {
+        Column::Accounts
+    } else {
+        Column::Slots
+    };
+    // In this order: the history then has every change that the latest values show.
+    let latest = storage.iterate(column, first);
+    let mut latest = latest.take_while(|entry| !matches!((entry, end), (Ok((key, _)), Some(end)) if key[..] >= *end));
+    let mut replaced = HistoryCursor::new(storage, first, end, height);
+    let mut stored = latest.next().transpose().during(DURING)?;
+    let mut former = replaced.next(cancelled)?;
+    while !cancelled.load(Ordering::Relaxed) {
+        let is_first = |(key, _): &mut Entry| stored.as_ref().is_none_or(|(other, _)| *key <= *other);
+        if let Some((key, value)) = former.take_if(is_first) {
+            visit(&key, &value);
+            former = replaced.next(cancelled)?;
+            if stored.as_ref().is_none_or(|(other, _)| *other != key) {
+                continue;
+            }
+        } else if let Some((key, value)) = &stored {
+            visit(key, value);
+        } else {
+            break;
+        }
+        stored = latest.next().transpose().during(DURING)?;
+    }
+    Ok(())
 }
 
 /// The keys of one length that changed after a height, ascending, each with the value that it had then.
@@ -62,6 +129,8 @@ struct HistoryCursor<'a> {
     storage: &'a dyn Storage,
     history: Entries<'a>,
     key_bytes: usize,
+    /// Without it, the search for one chunk's keys would read the history of all later ones.
+    end: Option<&'a [u8]>,
     height: u64,
     /// The key whose history is being read.
     key: Vec<u8>,
@@ -71,11 +140,12 @@ struct HistoryCursor<'a> {
 }
 
 impl<'a> HistoryCursor<'a> {
-    fn new(storage: &'a dyn Storage, key_bytes: usize, height: u64) -> Self {
+    fn new(storage: &'a dyn Storage, first: &[u8], end: Option<&'a [u8]>, height: u64) -> Self {
         Self {
             storage,
-            history: storage.iterate(Column::History, &keys::history_prefix(&vec![0; key_bytes])),
-            key_bytes,
+            history: storage.iterate(Column::History, &keys::history_prefix(first)),
+            key_bytes: first.len(),
+            end,
             height,
             key: Vec::new(),
             is_found: false,
@@ -88,7 +158,10 @@ impl<'a> HistoryCursor<'a> {
             let Some((key, changed)) = keys::parse_history(&at) else {
                 return Err(LedgerError::corrupt("history of the state", "a key is malformed"));
             };
-            if key.len() != self.key_bytes || cancelled.load(Ordering::Relaxed) {
+            if key.len() != self.key_bytes
+                || self.end.is_some_and(|end| key >= end)
+                || cancelled.load(Ordering::Relaxed)
+            {
                 break;
             }
             if key != self.key {
@@ -107,32 +180,5 @@ impl<'a> HistoryCursor<'a> {
             }
         }
         Ok(None)
-    }
-}
-
-struct Chunks {
-    hash: HashFn,
-    hashes: Vec<u8>,
-    chunk: Vec<u8>,
-}
-
-impl Chunks {
-    /// An empty value is an absent entry.
-    fn add(&mut self, key: &[u8], value: &[u8]) {
-        if value.is_empty() {
-            return;
-        }
-        for part in [key, value] {
-            self.chunk.extend_from_slice(&(part.len() as u32).to_be_bytes());
-            self.chunk.extend_from_slice(part);
-        }
-        if self.chunk.len() >= CHUNK_BYTES {
-            self.cut();
-        }
-    }
-
-    fn cut(&mut self) {
-        self.hashes.extend_from_slice((self.hash)(&self.chunk).as_slice());
-        self.chunk.clear();
     }
 }

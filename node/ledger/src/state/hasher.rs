@@ -1,11 +1,11 @@
-//! Hashes the whole state beside the chain: that after block n·K, for the root of block n·K + K/5 (ADR 0039).
+//! Hashes the whole state beside the chain: that after block n·K, for the mark in block n·K + K/5 (ADR 0039).
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::Instant;
 
-use althing_types::{B256, GroupId, HashFn};
+use althing_types::{B256, GroupId, HashFn, Snapshots};
 use parking_lot::Mutex;
 use tracing::{info, info_span, warn};
 
@@ -15,11 +15,6 @@ use crate::storage::{Batch, Column, Storage};
 use crate::{LedgerError, keys};
 
 type WalkResult = Result<Option<B256>, LedgerError>;
-
-/// The blocks between a state and the root that includes its hash.
-pub(crate) fn hash_delay(interval: u64) -> u64 {
-    (interval / 5).max(1)
-}
 
 #[derive(Debug)]
 enum Walk {
@@ -34,40 +29,31 @@ pub(crate) struct StateHasher {
     group: GroupId,
     storage: Arc<dyn Storage>,
     hash: HashFn,
-    interval: u64,
+    snapshots: Snapshots,
     /// The latest walk and the height of its state.
     walk: Mutex<Option<(u64, Walk)>>,
     cancelled: Arc<AtomicBool>,
 }
 
 impl StateHasher {
-    /// One that hashes every `interval` blocks.
-    pub(crate) fn new(group: GroupId, storage: Arc<dyn Storage>, hash: HashFn, interval: u64) -> Self {
+    pub(crate) fn new(group: GroupId, storage: Arc<dyn Storage>, hash: HashFn, snapshots: Snapshots) -> Self {
         Self {
             group,
             storage,
             hash,
-            interval: interval.max(2),
+            snapshots,
             walk: Mutex::new(None),
             cancelled: Arc::default(),
         }
     }
 
-    fn delay(&self) -> u64 {
-        hash_delay(self.interval)
-    }
-
-    /// The height of the state whose hash the root of this block includes; none for most blocks.
-    pub(crate) fn due(&self, height: u64) -> Option<u64> {
-        let base = height.checked_sub(self.delay())?;
-        (base > 0 && base.is_multiple_of(self.interval)).then_some(base)
-    }
-
     /// Starts the walk that a block after `head` will need, unless it runs or its result is stored.
     pub(crate) fn start(&self, head: u64) {
-        let base = head - head % self.interval;
+        let Some(base) = self.snapshots.pending(head) else {
+            return;
+        };
         let mut walk = self.walk.lock();
-        if base == 0 || head >= base + self.delay() || walk.as_ref().is_some_and(|(of, _)| *of == base) {
+        if walk.as_ref().is_some_and(|(of, _)| *of == base) {
             return;
         }
         // Without a stored result or a thread, `hash_of` walks by itself and reports what fails.

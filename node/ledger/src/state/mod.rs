@@ -15,11 +15,7 @@ mod mpt;
 
 pub(crate) use cache::StateCache;
 pub(crate) use digest::state_digest;
-pub(crate) use full::full_state_hash;
-pub(crate) use hasher::{StateHasher, hash_delay};
+pub(crate) use full::{chunk_entries, each_chunk, full_state_hash, read_chunk};
+pub(crate) use hasher::StateHasher;
 pub(crate) use layer::{AccountChange, Layer, LayeredNodes, SlotChange};
 pub(crate) use mpt::{decode_leaf, trie_root};
-
-/// Every how many blocks the state root of a `state: Storage` group also commits to the whole state (ADR 0039);
-/// a constant of protocol version 1.
-pub const FULL_STATE_INTERVAL: u64 = 10_000;

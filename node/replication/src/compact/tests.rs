@@ -73,6 +73,8 @@ impl Pair {
                 next_sealers: B256::ZERO,
                 genesis: None,
                 proof_roots: None,
+                totals: None,
+                snapshot: None,
             },
             transactions: transactions.to_vec(),
         };

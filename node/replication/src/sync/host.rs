@@ -73,6 +73,11 @@ pub trait SyncHost {
     /// `None` for block 0, which has no certificate.
     fn block(&self, height: u64) -> Option<SyncedBlock>;
 
+    /// Whether the node joins from a snapshot, and so wants no blocks now. `highest` is the greatest height that a peer claims.
+    fn awaits_snapshot(&self, _highest: u64) -> bool {
+        false
+    }
+
     /// The bytes that an encoded block takes on a line. The simulator's blocks stand for larger ones.
     fn block_bytes(&self, block: &[u8]) -> usize {
         block.len()

@@ -11,7 +11,8 @@ use super::peers::SyncPeers;
 use super::requests::Requests;
 use super::uplink::Uplink;
 use super::{
-    LAG_BLOCKS_MAX, Local, STATUS_AGE_MS_MAX, Status, SyncEvent, SyncHost, SyncMessage, SyncOutput, SyncView, serve,
+    LAG_BLOCKS_MAX, Local, Request, STATUS_AGE_MS_MAX, Status, SyncEvent, SyncHost, SyncMessage, SyncOutput, SyncView,
+    serve,
 };
 use crate::throttle::Throttle;
 
@@ -30,7 +31,7 @@ pub struct BlockSync {
     peers: SyncPeers,
     received_ms: BTreeMap<NodeId, u64>,
     witnesses: Witnesses,
-    requests: Requests,
+    requests: Requests<Request>,
     /// Messages of each kind from each peer that is no member.
     non_members: Throttle<(NodeId, Option<u8>)>,
     /// Set while it is not known through which height to abstain.
@@ -286,7 +287,7 @@ impl BlockSync {
         };
         let fetch_ms = *self.fetch_ms.get_or_insert(now_ms + FETCH_DELAY_MS);
         self.awaits_consensus = local.hears_quorum && highest == height + 1 && now_ms < fetch_ms;
-        if self.awaits_consensus || self.importing {
+        if self.awaits_consensus || self.importing || host.awaits_snapshot(highest) {
             return;
         }
         let received = |peer: &NodeId| host.received_bytes(peer);

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use althing_types::NodeId;
 
-use super::message::Request;
 use super::peers::REQUEST_TIMEOUT_MS;
 
 /// The rate of answers to one peer. Executing blocks is slower, so an honest peer seldom waits.
@@ -17,26 +16,35 @@ const PAUSE_FACTOR: u32 = 4;
 const PAUSE_MAX: Duration = Duration::from_millis(REQUEST_TIMEOUT_MS / 2);
 
 /// Times are monotonic milliseconds.
-#[derive(Debug, Default)]
-pub(super) struct Requests {
+#[derive(Debug)]
+pub struct Requests<R> {
     /// Each with the time from which it is answered.
-    waiting: BTreeMap<NodeId, (u64, Request)>,
+    waiting: BTreeMap<NodeId, (u64, R)>,
     paused_until: BTreeMap<NodeId, u64>,
 }
 
-impl Requests {
+impl<R> Default for Requests<R> {
+    fn default() -> Self {
+        Self {
+            waiting: BTreeMap::new(),
+            paused_until: BTreeMap::new(),
+        }
+    }
+}
+
+impl<R> Requests<R> {
     /// Replaces the peer's earlier request: an honest peer asks again only when it has given that one up.
-    pub(super) fn push(&mut self, peer: NodeId, request: Request, now: u64) {
+    pub fn push(&mut self, peer: NodeId, request: R, now: u64) {
         let due = self.paused_until.get(&peer).map_or(now, |until| now.max(*until));
         self.waiting.insert(peer, (due, request));
     }
 
-    pub(super) fn next_due(&self) -> Option<u64> {
+    pub fn next_due(&self) -> Option<u64> {
         self.waiting.values().map(|(due, _)| *due).min()
     }
 
     /// Takes the request that has been due longest.
-    pub(super) fn take_due(&mut self, now: u64) -> Option<(NodeId, Request)> {
+    pub fn take_due(&mut self, now: u64) -> Option<(NodeId, R)> {
         let first = self.next_due().filter(|due| *due <= now)?;
         let (peer, (_, request)) = self.waiting.extract_if(.., |_, (due, _)| *due == first).next()?;
         Some((peer, request))
@@ -48,7 +56,7 @@ impl Requests {
     }
 
     /// Begins the pause after an answer of so many bytes, which was begun at `now`.
-    pub(super) fn charge(&mut self, peer: NodeId, bytes: usize, took: Duration, now: u64) {
+    pub fn charge(&mut self, peer: NodeId, bytes: usize, took: Duration, now: u64) {
         let pause = Duration::from_micros(bytes as u64 / BYTES_PER_MICROSECOND).max(took * PAUSE_FACTOR);
         self.paused_until.retain(|_, until| *until > now);
         let busy_micros = u64::try_from((took + pause.min(PAUSE_MAX)).as_micros()).unwrap_or(u64::MAX);
@@ -59,6 +67,7 @@ impl Requests {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::sync::Request;
 
     #[test]
     fn peer_gets_one_answer_after_its_pause_when_it_floods() {

@@ -60,6 +60,10 @@ impl SyncHost for Context {
         !found.is_empty()
     }
 
+    fn awaits_snapshot(&self, highest: u64) -> bool {
+        self.joining.holds_sync(highest)
+    }
+
     fn hash(&self, height: u64) -> Option<B256> {
         self.ledger.header(height).ok().flatten().map(|header| header.hash)
     }

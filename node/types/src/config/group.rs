@@ -116,10 +116,21 @@ impl Default for TxPoolConfig {
 }
 
 /// `[sync]`.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SyncConfig {
     /// `allow_free_node`.
     pub allow_free_node: bool,
+    /// `from_snapshot`: whether a node without blocks begins with the newest snapshot of its peers.
+    pub from_snapshot: bool,
+}
+
+impl Default for SyncConfig {
+    fn default() -> Self {
+        Self {
+            allow_free_node: false,
+            from_snapshot: true,
+        }
+    }
 }
 
 /// The storage engines.

@@ -96,6 +96,7 @@ fn tx_pool(s: &mut SectionVisitor<'_>, c: &mut TxPoolConfig) -> Rows {
 #[rustfmt::skip]
 fn sync(s: &mut SectionVisitor<'_>, c: &mut SyncConfig) -> Rows {
     s.value("allow_free_node", &mut c.allow_free_node, boolean(), "Send blocks, transactions and votes to peers outside the group too.")?;
+    s.value("from_snapshot", &mut c.from_snapshot, boolean(), "A node without blocks begins with a snapshot of the state. Otherwise it executes all blocks, and has all old states.")?;
     s.fixed("max_block_sync_memory_size", "512")?;
     s.fixed("idle_wait_ms", "200")?;
     s.fixed("gossip_interval_ms", "1000")?;

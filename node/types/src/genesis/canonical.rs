@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Accounts, Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, EvmOptions, FORMAT_VERSION, Genesis,
-    GenesisAccount, GenesisError, Predeploy, Seat, StateKind, limits,
+    GenesisAccount, GenesisError, Predeploy, SNAPSHOT_INTERVAL_DEFAULT, Seat, StateKind, limits,
 };
 use crate::permissions::{Grantees, PermissionError, Permissions};
 use crate::{Address, B256, GroupId, HashFn, NodeId, SealerSet};
@@ -43,6 +43,8 @@ struct Document {
     privacy_contracts: bool,
     protocol_version: u32,
     sealers: Vec<NodeId>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    snapshot_interval: Option<u64>,
     state: StateKind,
     timestamp_ms: u64,
 }
@@ -203,6 +205,7 @@ impl From<&Genesis> for Document {
             privacy_contracts: genesis.evm_options.privacy_contracts,
             protocol_version: genesis.protocol_version,
             sealers: genesis.sealers.as_slice().to_vec(),
+            snapshot_interval: Some(genesis.snapshot_interval).filter(|it| *it != SNAPSHOT_INTERVAL_DEFAULT),
             state: genesis.state,
             timestamp_ms: genesis.timestamp_ms,
         }
@@ -238,6 +241,7 @@ impl Document {
             },
             sealers: SealerSet::new(self.sealers),
             state: self.state,
+            snapshot_interval: self.snapshot_interval.unwrap_or(SNAPSHOT_INTERVAL_DEFAULT),
             evm_chain_id: self.evm_chain_id,
             evm_hash: self.evm_hash,
             evm_options: EvmOptions {

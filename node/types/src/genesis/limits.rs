@@ -28,6 +28,8 @@ pub(super) const STEPS: RangeInclusive<u64> = 100..=10_000;
 pub(super) const GAS_LIMITS: RangeInclusive<u64> = 100_000..=SAFE_INTEGER;
 /// Bytes of a block.
 pub(super) const BLOCK_BYTES: RangeInclusive<u64> = 65_536..=BLOCK_CONTENT_BYTES_MAX as u64;
+/// Blocks between two snapshots.
+pub(super) const SNAPSHOT_INTERVALS: RangeInclusive<u64> = 10..=1_000_000;
 /// Weight of a seat.
 pub(super) const WEIGHTS: RangeInclusive<u32> = 1..=1_000_000;
 /// Percent of the weight that a change must exceed (spec/governance.md 1: at least 50).
@@ -71,6 +73,7 @@ pub(super) fn check(source: &str, genesis: &Genesis) -> Result<(), GenesisError>
     range("evmChainId", genesis.evm_chain_id, EVM_CHAIN_IDS)?;
     range("gasLimit", genesis.gas_limit, GAS_LIMITS)?;
     range("blockBytes", genesis.block_bytes, BLOCK_BYTES)?;
+    range("snapshotInterval", genesis.snapshot_interval, SNAPSHOT_INTERVALS)?;
     check_steps(source, &genesis.consensus)?;
     if !(1..=SEALERS_MAX).contains(&genesis.sealers.len()) {
         return Err(rule(

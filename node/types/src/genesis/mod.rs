@@ -25,7 +25,7 @@ use alloy_primitives::address;
 use serde::{Deserialize, Serialize};
 
 use crate::permissions::Permissions;
-use crate::{Address, FaultModel, GroupId, SealerSet, Steps};
+use crate::{Address, FaultModel, GroupId, SealerSet, Snapshots, Steps};
 
 /// The format version of the canonical document.
 pub const FORMAT_VERSION: u32 = 1;
@@ -37,6 +37,8 @@ pub const GAS_LIMIT_DEFAULT: u64 = 300_000_000;
 pub const TRANSACTIONS_DEFAULT: u32 = 1000;
 /// Bytes of a block unless genesis says otherwise.
 pub const BLOCK_BYTES_DEFAULT: u64 = 4 * 1024 * 1024;
+/// Blocks between two snapshots unless genesis says otherwise.
+pub const SNAPSHOT_INTERVAL_DEFAULT: u64 = 10_000;
 /// FISCO's default round timeout.
 pub const TIMEOUT_MS_DEFAULT: u64 = 3000;
 
@@ -58,6 +60,8 @@ pub struct Genesis {
     pub sealers: SealerSet,
     /// The commitment scheme of the state root.
     pub state: StateKind,
+    /// Every how many blocks the whole state is hashed.
+    pub snapshot_interval: u64,
     /// The chain id the EVM and Ethereum clients see.
     pub evm_chain_id: u64,
     /// The hash inside the EVM.
@@ -78,6 +82,10 @@ pub struct Genesis {
 }
 
 impl Genesis {
+    pub fn snapshots(&self) -> Snapshots {
+        Snapshots::every(self.snapshot_interval)
+    }
+
     /// A genesis with default settings, PBFT and an empty committee. Returns `None` if the chain id is too large to derive an EVM chain id
     /// from.
     pub fn with_defaults(chain_id: u64, group_id: GroupId, sealers: SealerSet) -> Option<Self> {
@@ -96,6 +104,7 @@ impl Genesis {
             },
             sealers,
             state: StateKind::Storage,
+            snapshot_interval: SNAPSHOT_INTERVAL_DEFAULT,
             evm_chain_id: default_evm_chain_id(chain_id, group_id)?,
             evm_hash: EvmHash::Keccak256,
             evm_options: EvmOptions::default(),

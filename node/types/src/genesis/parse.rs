@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::limits::{self, rule};
 use super::{
     AccountText, Accounts, AccountsError, BLOCK_BYTES_DEFAULT, Committee, ConsensusConfig, ConsensusKind, Cryptography,
-    EvmHash, EvmOptions, GAS_LIMIT_DEFAULT, Genesis, PROTOCOL_VERSION_DEFAULT, Predeploy, Seat, StateKind,
-    TIMEOUT_MS_DEFAULT, TRANSACTIONS_DEFAULT, default_evm_chain_id,
+    EvmHash, EvmOptions, GAS_LIMIT_DEFAULT, Genesis, PROTOCOL_VERSION_DEFAULT, Predeploy, SNAPSHOT_INTERVAL_DEFAULT,
+    Seat, StateKind, TIMEOUT_MS_DEFAULT, TRANSACTIONS_DEFAULT, default_evm_chain_id,
 };
 use crate::ini_file::syntax::{boolean, choice, number, thousandths};
 use crate::ini_file::{IniError, IniFile, SectionReader};
@@ -47,7 +47,7 @@ pub enum GenesisError {
 pub fn parse_genesis(file_name: &str, text: &str) -> Result<Genesis, GenesisError> {
     let mut file = IniFile::parse(file_name, text)?;
     let (consensus, sealers) = read_consensus(file_name, file.section(&["consensus"])?)?;
-    let state = read_state(file.section(&["state"])?)?;
+    let (state, snapshot_interval) = read_state(file.section(&["state"])?)?;
     let gas_limit = read_gas_limit(file.section(&["tx"])?)?;
     let (group_id, timestamp_ms) = read_group(file.section(&["group"])?)?;
     let (chain_id, cryptography, protocol_version) = read_chain(file.section(&["chain"])?)?;
@@ -71,6 +71,7 @@ pub fn parse_genesis(file_name: &str, text: &str) -> Result<Genesis, GenesisErro
         },
         sealers,
         state,
+        snapshot_interval,
         evm_chain_id,
         evm_hash,
         evm_options,
@@ -128,11 +129,13 @@ fn read_consensus(file: &str, mut section: SectionReader) -> Result<(ConsensusCo
     ))
 }
 
-fn read_state(mut section: SectionReader) -> Result<StateKind, IniError> {
+fn read_state(mut section: SectionReader) -> Result<(StateKind, u64), IniError> {
     let kinds = &[("storage", StateKind::Storage), ("mpt", StateKind::Mpt)];
     let state = section.value_or(&["type"], choice(kinds), StateKind::Storage)?;
+    let intervals = number(limits::SNAPSHOT_INTERVALS);
+    let interval = section.value_or(&["snapshot_interval"], intervals, SNAPSHOT_INTERVAL_DEFAULT)?;
     section.finish()?;
-    Ok(state)
+    Ok((state, interval))
 }
 
 fn read_gas_limit(mut section: SectionReader) -> Result<u64, IniError> {

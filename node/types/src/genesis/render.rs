@@ -1,6 +1,6 @@
 //! [`Genesis`] → `group.N.genesis`, every default written out.
 
-use super::{ConsensusKind, EvmHash, Genesis, Predeploy, StateKind};
+use super::{ConsensusKind, EvmHash, Genesis, Predeploy, SNAPSHOT_INTERVAL_DEFAULT, StateKind};
 use crate::ini_file::{IniWriter, thousandths_text};
 
 /// Writes a `group.N.genesis` that [`super::parse_genesis`] reads back to the same value.
@@ -8,6 +8,9 @@ pub fn render_genesis(genesis: &Genesis) -> String {
     let mut ini = IniWriter::default();
     write_consensus(&mut ini, genesis);
     ini.section("state").plain("type", state_name(genesis.state));
+    if genesis.snapshot_interval != SNAPSHOT_INTERVAL_DEFAULT {
+        ini.plain("snapshot_interval", genesis.snapshot_interval);
+    }
     ini.section("tx").plain("gas_limit", genesis.gas_limit);
     ini.section("group")
         .plain("id", genesis.group_id)

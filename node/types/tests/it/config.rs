@@ -119,6 +119,7 @@ proptest! {
     ) {
         let mut config = GroupConfig { min_block_generation_ms: numbers.0, ..GroupConfig::default() };
         (config.tx_pool.limit, config.tx_pool.memory_mb) = (numbers.1, numbers.2);
+        config.sync.from_snapshot = !allowed;
         (config.sync.allow_free_node, config.tx_pool.allow_unprotected) = (allowed, !allowed);
         prop_assert_eq!(parse_group_config("group.1.ini", &render_group_config(&config)).unwrap(), config);
     }
@@ -257,7 +258,7 @@ fn bad_value_error_names_location_found_and_accepted() {
     assert!(
         refusal(&format!("{tls}tls_client_auth=optional")).contains("tls_client_auth says how tls_client_ca is used")
     );
-    assert!(refusal("[storage_security]\nenable=true").contains("accepted is false"));
+    assert!(refusal("[storage_security]\nenable=maybe").contains("[storage_security] enable"));
     assert!(
         parse_group_config("group.1.ini", "[storage]\ntype=mysql")
             .unwrap_err()

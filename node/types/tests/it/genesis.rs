@@ -75,6 +75,7 @@ fn genesis() -> impl Strategy<Value = Genesis> {
             consensus,
             sealers: SealerSet::new(sealers.into_iter().map(node_id).collect()),
             state: if words.1 { StateKind::Mpt } else { StateKind::Storage },
+            snapshot_interval: if words.5 { 10_000 } else { words.3 / 8 },
             evm_chain_id: numbers.3,
             evm_hash: if words.2 { EvmHash::Sm3 } else { EvmHash::Keccak256 },
             evm_options: EvmOptions {

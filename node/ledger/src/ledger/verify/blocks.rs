@@ -11,12 +11,12 @@ use althing_types::{B256, Block, CommitCertificate, Receipt, SealerSet};
 use super::{CHANGED, Check, MISSING, OVERWRITTEN, Progress, Stop, Verification, wrong};
 use crate::copy::Changes;
 use crate::error::StorageResultExt;
-use crate::format::FORMAT_VERSION;
+use crate::format::{self, FORMAT_VERSION};
 use crate::ledger::commit::{write_block, write_head};
 use crate::ledger::open::placeholder;
 use crate::ledger::{Head, account_index};
 use crate::records::{self, BodyRecord, Identity, StoredHeader, StoredReceipt};
-use crate::state::{Layer, hash_delay, trie_root};
+use crate::state::{Layer, trie_root};
 use crate::storage::{Batch, Column, StorageError};
 use crate::trie::NodeSource;
 use crate::{LedgerError, keys};
@@ -181,8 +181,7 @@ impl Check<'_> {
         let root = match of.genesis.state {
             StateKind::Mpt => of.trie_root(head.height, &layer, &mut nodes)?,
             StateKind::Storage => {
-                let base = head.height.checked_sub(hash_delay(of.full_state_interval));
-                let due = base.filter(|base| *base > 0 && base.is_multiple_of(of.full_state_interval));
+                let due = of.genesis.snapshots().marked_by(head.height);
                 let known = chain.state_hash.filter(|(base, ..)| Some(*base) == due);
                 if let Some((.., listed)) = known {
                     why += &format!(", with the hash of the whole state in the changes of block {listed}");
@@ -337,7 +336,15 @@ impl Verification<'_> {
             group_id: self.genesis.group_id.get(),
             genesis_hash: genesis_hash(self.genesis, self.hash),
         };
-        batch.put(Column::Meta, keys::FORMAT, FORMAT_VERSION.to_be_bytes());
+        // A migration raises the format. A row that cannot be read here is reported when its column is.
+        let marker = self.store.get(Column::Meta, keys::FORMAT).ok().flatten();
+        let stored = marker.as_deref().and_then(format::of_marker);
+        let expected = stored.filter(|it| format::readable().contains(it));
+        batch.put(
+            Column::Meta,
+            keys::FORMAT,
+            expected.unwrap_or(FORMAT_VERSION).to_be_bytes(),
+        );
         batch.put(Column::Meta, keys::IDENTITY, alloy_rlp::encode(identity));
         batch.put(Column::Meta, keys::GENESIS, canonical_document(self.genesis));
     }

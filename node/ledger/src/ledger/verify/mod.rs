@@ -76,8 +76,6 @@ pub struct Verification<'a> {
     pub node: NodeId,
     pub hash: HashFn,
     pub rules: &'a dyn BlockRules,
-    /// As [`crate::OpenOptions::full_state_interval`].
-    pub full_state_interval: u64,
     pub progress: &'a dyn Fn(Progress),
 }
 

@@ -8,7 +8,7 @@ use althing_ledger::{BlockRules, Verdict, Verification};
 use althing_types::genesis::StateKind;
 use althing_types::{Address, Block, CommitCertificate, Receipt, SealerSet};
 
-use super::machine::{INTERVAL, Machine, Process, Setting, reference};
+use super::machine::{Machine, Process, Setting, reference};
 use super::support::{address, suite};
 
 /// The chain of these tests has no signatures and none of FISCO's roots.
@@ -39,7 +39,6 @@ fn verify_over(machine: &Machine, store: &dyn Storage) -> Verdict {
         node: machine.node,
         hash: suite().hash_fn(),
         rules: &Unsigned,
-        full_state_interval: INTERVAL,
         progress: &|_| {},
     };
     verification.run().unwrap()

@@ -13,11 +13,9 @@ use super::support::{Content, account, address, commit, contract, genesis, genes
 /// A ledger without a disk, hashing the whole state every `interval` blocks.
 pub(crate) fn in_memory(state: StateKind, interval: u64) -> (Arc<InMemory>, Ledger) {
     let storage = Arc::new(InMemory::new());
-    let options = OpenOptions {
-        full_state_interval: interval,
-        ..OpenOptions::default()
-    };
-    let (genesis, changes, suite) = (genesis(state), genesis_changes(), suite());
+    let options = OpenOptions::default();
+    let (mut genesis, changes, suite) = (genesis(state), genesis_changes(), suite());
+    genesis.snapshot_interval = interval;
     let opened = Ledger::open_storage(
         storage.clone(),
         "m".as_ref(),

@@ -67,6 +67,7 @@ pub(crate) fn genesis(state: StateKind) -> Genesis {
         },
         sealers: SealerSet::new((1..=4).map(node).collect()),
         state,
+        snapshot_interval: 10_000,
         evm_chain_id: 20_260 * 32_768 + 1,
         evm_hash: EvmHash::Keccak256,
         evm_options: Default::default(),
@@ -178,6 +179,8 @@ pub(crate) fn assemble(ledger: &Ledger, head: &Head, prepared: PreparedState, co
         next_sealers: next_sealers.hash(hash),
         genesis: None,
         proof_roots: None,
+        totals: ledger.next_totals(&receipts),
+        snapshot: prepared.snapshot(),
     };
     let header = Header {
         parent_hash: head.hash,

@@ -46,11 +46,9 @@ impl Storage for GatedStorage {
 }
 
 fn open(storage: &Arc<GatedStorage>) -> Ledger {
-    let options = OpenOptions {
-        full_state_interval: INTERVAL,
-        ..OpenOptions::default()
-    };
-    let (genesis, changes) = (genesis(StateKind::Storage), genesis_changes());
+    let options = OpenOptions::default();
+    let (mut genesis, changes) = (genesis(StateKind::Storage), genesis_changes());
+    genesis.snapshot_interval = INTERVAL;
     let opened = Ledger::open_storage(
         storage.clone(),
         "m".as_ref(),

@@ -1,0 +1,85 @@
+//! Snapshots: what blocks say about them, reading them for a peer, and making a ledger of one (spec/ledger.md 10).
+//!
+//! ```text
+//! member:  latest values + history ─▶ SnapshotIndex ─▶ chunks
+//! joiner:  chunks, code, blocks ─▶ Staging (a storage of its own) ─▶ trie ─▶ finish ─▶ opened as any ledger ◀─ older blocks
+//! ```
+//!
+//! Invariant: nothing here checks a certificate or a hash of what it is given. The caller has done so.
+
+mod index;
+mod old_blocks;
+mod staging;
+mod trie;
+
+use althing_types::{Receipt, SealerSet, SnapshotMark, Totals};
+
+use super::{Inner, Ledger};
+use crate::error::StorageResultExt;
+use crate::storage::Column;
+use crate::{LedgerError, keys};
+
+pub use index::SnapshotIndex;
+pub use old_blocks::OldBlock;
+pub use staging::Staging;
+
+/// A set of sealers that begins before a snapshot.
+#[derive(Clone, Debug)]
+pub struct ProvenSealers {
+    /// The first height that it decides.
+    pub first: u64,
+    pub sealers: SealerSet,
+    /// Kept for the next node that joins, because this ledger lacks the block.
+    pub proof: Vec<u8>,
+}
+
+impl Inner {
+    /// The mark that the block of this height must carry. Waits for the hash of the state.
+    pub(super) fn mark(&self, height: u64) -> Result<Option<SnapshotMark>, LedgerError> {
+        let Some(base) = self.genesis.snapshots().marked_by(height) else {
+            return Ok(None);
+        };
+        let head = self.head.read().height;
+        let header = self.header_record(base)?.ok_or(LedgerError::Stale { base, head })?;
+        Ok(Some(SnapshotMark {
+            block: header.hash,
+            state: self.hasher.hash_of(base)?,
+        }))
+    }
+}
+
+impl Ledger {
+    /// The totals that the section of the next block must carry, if it has these receipts.
+    pub fn next_totals(&self, receipts: &[Receipt]) -> Option<Totals> {
+        let head = self.head();
+        self.genesis().snapshots().is_at(head.height + 1).then(|| Totals {
+            transactions: head.transactions_total + receipts.len() as u64,
+            failed: head.failed_total + receipts.iter().filter(|it| !it.succeeded()).count() as u64,
+        })
+    }
+
+    /// The heights above `after` at which a set of sealers begins, ascending.
+    pub fn sealer_changes(&self, after: u64) -> Result<Vec<u64>, LedgerError> {
+        let (next, mut heights) = (self.head().height + 1, Vec::new());
+        for entry in self.inner.storage.iterate(Column::Meta, &keys::sealers(next)) {
+            let (key, _) = entry.during("read the sealers")?;
+            let inverted = key.strip_prefix(keys::SEALERS).and_then(keys::leading_height);
+            match inverted.map(|inverted| !inverted) {
+                Some(first) if first > after => heights.push(first),
+                _ => break,
+            }
+        }
+        heights.reverse();
+        Ok(heights)
+    }
+
+    /// [`ProvenSealers::proof`] of the set that begins at this height, if it came with a snapshot.
+    pub fn sealer_proof(&self, first: u64) -> Result<Option<Vec<u8>>, LedgerError> {
+        let stored = self.inner.storage.get(Column::Meta, &proof_key(first));
+        stored.during("read the proof of a change of sealers")
+    }
+}
+
+fn proof_key(first: u64) -> Vec<u8> {
+    [keys::SEALER_PROOFS, &keys::height(first)].concat()
+}

@@ -1,0 +1,159 @@
+//! Fills an empty storage with a snapshot. It is a ledger only after the last write.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use althing_types::genesis::StateKind;
+use althing_types::state::EMPTY_CODE_HASH;
+use althing_types::{Address, B256, Bytes, Oldest, Snapshots, U256};
+
+use super::old_blocks::{OldBlock, rows};
+use super::{ProvenSealers, proof_key, trie};
+use crate::error::StorageResultExt;
+use crate::records::{self, HeadRecord, StoredHeader};
+use crate::state::chunk_entries;
+use crate::storage::{Batch, Column, Storage};
+use crate::{Ledger, LedgerError, keys, put_oldest};
+
+const DURING: &str = "store a snapshot";
+
+/// A ledger in the making.
+#[derive(Debug)]
+pub struct Staging {
+    /// The node's ledger so far, from which identity and block 0 are taken.
+    origin: Ledger,
+    storage: Arc<dyn Storage>,
+    /// The height of the snapshot.
+    height: u64,
+}
+
+impl Staging {
+    pub const fn new(origin: Ledger, storage: Arc<dyn Storage>, height: u64) -> Self {
+        Self {
+            origin,
+            storage,
+            height,
+        }
+    }
+
+    /// Chunks may come in any order, and more than once.
+    pub fn put_chunks(&self, chunks: &[Bytes]) -> Result<(), LedgerError> {
+        let mut batch = Batch::default();
+        for (key, value) in chunks.iter().flat_map(|chunk| chunk_entries(chunk)) {
+            let is_account = key.len() == keys::ACCOUNT_BYTES;
+            batch.put(if is_account { Column::Accounts } else { Column::Slots }, key, value);
+        }
+        self.storage.write(batch).during(DURING)
+    }
+
+    /// The hashes that the chunks name, with repeats: the code of each account, and each word of the accounts that hold byte values.
+    pub fn named_values<'a>(&'a self, holders: &'a [Address]) -> impl Iterator<Item = Result<B256, LedgerError>> + 'a {
+        let code = self.storage.iterate(Column::Accounts, &[]).map(|entry| {
+            let account = records::decode_account(&Address::ZERO, &entry.during(DURING)?.1)?;
+            Ok(account.map_or(EMPTY_CODE_HASH, |account| account.code_hash))
+        });
+        let words = holders.iter().flat_map(move |holder| {
+            let slots = self.storage.iterate(Column::Slots, holder.as_slice());
+            let own =
+                slots.take_while(move |entry| !matches!(entry, Ok((key, _)) if !key.starts_with(holder.as_slice())));
+            own.map(move |entry| records::decode_slot(holder, &U256::ZERO, &entry.during(DURING)?.1).map(B256::from))
+        });
+        code.chain(words).filter(|named| *named != Ok(EMPTY_CODE_HASH))
+    }
+
+    pub fn has_value(&self, hash: &B256) -> Result<bool, LedgerError> {
+        let stored = self.storage.get(Column::Code, hash.as_slice());
+        Ok(stored.during(DURING)?.is_some())
+    }
+
+    /// Stores the first values under the first hashes.
+    pub fn put_values(&self, hashes: &[B256], values: &[Bytes]) -> Result<(), LedgerError> {
+        let mut batch = Batch::default();
+        for (hash, value) in hashes.iter().zip(values) {
+            batch.put(Column::Code, hash.as_slice(), value.to_vec());
+        }
+        self.storage.write(batch).during(DURING)
+    }
+
+    /// The ledger needs all from [`Snapshots::first_block`] to the snapshot's.
+    pub fn put_blocks(&self, blocks: Vec<OldBlock>) -> Result<(), LedgerError> {
+        self.storage.write(rows(blocks)).during(DURING)
+    }
+
+    /// Whether [`Staging::build_trie`] is needed.
+    pub fn needs_trie(&self) -> bool {
+        self.origin.genesis().state == StateKind::Mpt
+    }
+
+    /// Computes the trie of the chunks, and compares it with the snapshot's block. `scratch` is empty, and is of no use afterwards.
+    /// False if it was cancelled.
+    pub fn build_trie(&self, scratch: &dyn Storage, cancelled: &AtomicBool) -> Result<bool, LedgerError> {
+        let Some(root) = trie::build(&*self.storage, scratch, self.origin.inner.hash, cancelled)? else {
+            return Ok(false);
+        };
+        if root != self.header()?.header.state_root {
+            return Err(self.wrong("its accounts and slots do not lead to the block's state root"));
+        }
+        Ok(true)
+    }
+
+    /// Makes the snapshot's block the head. `state` is the hash in the mark, which the block that marks it will need. `changes` ascend.
+    pub fn finish(self, state: B256, changes: &[ProvenSealers]) -> Result<(), LedgerError> {
+        let (header, origin, mut batch) = (self.header()?, &self.origin.inner, Batch::default());
+        let next = changes.last().map_or(&origin.genesis.sealers, |last| &last.sealers);
+        if next.hash(origin.hash) != header.section.next_sealers {
+            return Err(self.wrong("its block names other sealers than its changes of sealers"));
+        }
+        let zero = self.origin.header(0)?.map(|zero| zero.hash).unwrap_or_default();
+        for (column, key) in [
+            (Column::Meta, keys::FORMAT),
+            (Column::Meta, keys::IDENTITY),
+            (Column::Meta, keys::GENESIS),
+            (Column::Headers, &keys::height(0)[..]),
+            (Column::Bodies, &keys::height(0)[..]),
+            (Column::BlockHashes, zero.as_slice()),
+        ] {
+            if let Some(value) = origin.storage.get(column, key).during(DURING)? {
+                batch.put(column, key, value);
+            }
+        }
+        let initial = records::encode_sealers(&origin.genesis.sealers);
+        batch.put(Column::Meta, keys::sealers(1), initial);
+        for ProvenSealers { first, sealers, proof } in changes {
+            batch.put(Column::Meta, keys::sealers(*first), records::encode_sealers(sealers));
+            batch.put(Column::Meta, proof_key(*first), proof.clone());
+        }
+        let totals = header
+            .section
+            .totals
+            .ok_or_else(|| self.wrong("its block has no totals"))?;
+        let head = HeadRecord {
+            height: self.height,
+            hash: header.hash,
+            transactions_total: totals.transactions,
+            failed_total: totals.failed,
+        };
+        batch.put(Column::Meta, keys::HEAD, alloy_rlp::encode(head));
+        let pending = [&keys::height(self.height)[..], state.as_slice()].concat();
+        batch.put(Column::Meta, keys::STATE_HASH, pending);
+        let first = Snapshots::first_block(self.height);
+        let oldest = Oldest {
+            header: first,
+            body: first,
+            receipt: first,
+            state: self.height,
+        };
+        put_oldest(&mut batch, oldest);
+        self.storage.write(batch).during(DURING)
+    }
+
+    fn header(&self) -> Result<StoredHeader, LedgerError> {
+        let row = self.storage.get(Column::Headers, &keys::height(self.height));
+        let row = row.during(DURING)?.ok_or_else(|| self.wrong("its block is missing"))?;
+        StoredHeader::read(self.height, &row)
+    }
+
+    fn wrong(&self, why: &str) -> LedgerError {
+        LedgerError::corrupt(format!("snapshot of block {}", self.height), why)
+    }
+}

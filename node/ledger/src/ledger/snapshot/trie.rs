@@ -1,0 +1,118 @@
+//! Builds the trie of a state that came as flat values.
+//!
+//! A trie is ordered by the hashes of its keys. Inserted in any other order, each batch would rewrite nodes all over it, and replaced
+//! nodes are never deleted. So a scratch storage sorts the leaves first.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use alloy_trie::{EMPTY_ROOT_HASH, TrieAccount};
+use althing_types::{Address, B256, HashFn};
+
+use crate::error::StorageResultExt;
+use crate::state::LayeredNodes;
+use crate::storage::{Batch, Column, Entry, Storage};
+use crate::trie::{Nodes, Trie};
+use crate::{LedgerError, keys, records};
+
+/// Rows of one write, and leaves that are held in memory.
+const ROWS: usize = 20_000;
+const DURING: &str = "build the trie of a snapshot";
+
+/// Writes the nodes, and returns the root. None if it was cancelled.
+pub(super) fn build(
+    storage: &dyn Storage,
+    scratch: &dyn Storage,
+    hash: HashFn,
+    cancelled: &AtomicBool,
+) -> Result<Option<B256>, LedgerError> {
+    let rows = |entries| until(entries, cancelled);
+    let (mut sorted, mut nodes) = (Writer::to(scratch), Writer::to(storage));
+    for entry in rows(storage.iterate(Column::Slots, &[])) {
+        let (key, value) = entry?;
+        let (address, slot) = keys::parse_slot(&key).ok_or_else(malformed)?;
+        let leaf = alloy_rlp::encode(records::decode_slot(&address, &slot, &value)?);
+        let place = [address.as_slice(), hash(&slot.to_be_bytes::<32>()).as_slice()].concat();
+        sorted.put(Column::Slots, &place, leaf)?;
+    }
+    sorted.flush()?;
+
+    let mut slots = rows(scratch.iterate(Column::Slots, &[])).peekable();
+    for entry in rows(storage.iterate(Column::Accounts, &[])) {
+        let (key, value) = entry?;
+        let account = records::decode_account(&Address::ZERO, &value)?.ok_or_else(malformed)?;
+        let own = std::iter::from_fn(|| slots.next_if(|slot| !matches!(slot, Ok((of, _)) if !of.starts_with(&key))));
+        let storage_root = insert_all(own, &mut nodes, hash)?;
+        let leaf = TrieAccount::new(account.nonce, account.balance, storage_root, account.code_hash);
+        sorted.put(Column::Accounts, hash(&key).as_slice(), alloy_rlp::encode(leaf))?;
+    }
+    sorted.flush()?;
+
+    let root = insert_all(rows(scratch.iterate(Column::Accounts, &[])), &mut nodes, hash)?;
+    nodes.flush()?;
+    Ok(Some(root).filter(|_| !cancelled.load(Ordering::Relaxed)))
+}
+
+fn until<'a>(
+    entries: crate::storage::Entries<'a>,
+    cancelled: &'a AtomicBool,
+) -> impl Iterator<Item = Result<Entry, LedgerError>> + 'a {
+    let entries = entries.take_while(move |_| !cancelled.load(Ordering::Relaxed));
+    entries.map(|entry| entry.during(DURING))
+}
+
+/// The root of one trie. Each key ends with the hash under which its leaf stands.
+fn insert_all(
+    leaves: impl Iterator<Item = Result<Entry, LedgerError>>,
+    writer: &mut Writer<'_>,
+    hash: HashFn,
+) -> Result<B256, LedgerError> {
+    let (mut leaves, mut root) = (leaves.peekable(), EMPTY_ROOT_HASH);
+    let source = LayeredNodes {
+        storage: writer.storage,
+        above: &[],
+    };
+    while leaves.peek().is_some() {
+        if root != EMPTY_ROOT_HASH {
+            // The next part reads the right edge of the one before it.
+            writer.flush()?;
+        }
+        let (mut trie, mut nodes) = (Trie::at(root, &source, hash), Nodes::new());
+        for leaf in leaves.by_ref().take(ROWS) {
+            let (key, value) = leaf?;
+            trie.insert(
+                &B256::from(key.last_chunk::<32>().ok_or_else(malformed)?),
+                value.into_vec(),
+            )?;
+        }
+        root = trie.seal(&mut nodes);
+        for (name, node) in nodes {
+            writer.put(Column::Trie, name.as_slice(), node)?;
+        }
+    }
+    Ok(root)
+}
+
+fn malformed() -> LedgerError {
+    LedgerError::corrupt("state of a snapshot", "a row is malformed")
+}
+
+struct Writer<'a> {
+    storage: &'a dyn Storage,
+    batch: Batch,
+}
+
+impl<'a> Writer<'a> {
+    fn to(storage: &'a dyn Storage) -> Self {
+        let batch = Batch::default();
+        Self { storage, batch }
+    }
+
+    fn put(&mut self, column: Column, key: &[u8], value: Vec<u8>) -> Result<(), LedgerError> {
+        self.batch.put(column, key, value);
+        if self.batch.len() < ROWS { Ok(()) } else { self.flush() }
+    }
+
+    fn flush(&mut self) -> Result<(), LedgerError> {
+        self.storage.write(std::mem::take(&mut self.batch)).during(DURING)
+    }
+}

@@ -1,0 +1,190 @@
+//! Spreads the wanted items over peers, one page at a time for each, and puts the pages together.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use althing_types::{DecodeError, NodeId};
+
+use super::wire::{Ask, Item, PAGE_BYTES, Page};
+
+/// The time for a page. It doubles with each that a peer misses, three times at most, which is enough for a line of 256 kbit/s.
+const PAGE_MS: u64 = 10_000;
+/// The pause of a peer that does not have an item now.
+const REST_MS: u64 = 250;
+
+/// Times are monotonic milliseconds.
+#[derive(Debug)]
+pub struct Downloads {
+    waiting: VecDeque<Wanted>,
+    sources: BTreeMap<NodeId, Source>,
+    last_id: u64,
+}
+
+#[derive(Debug)]
+struct Wanted {
+    item: Item,
+    /// The only peer that is asked, once.
+    from: Option<NodeId>,
+}
+
+#[derive(Debug, Default)]
+struct Source {
+    transfer: Option<Transfer>,
+    rests_until: u64,
+    /// The time that it has kept items. The peer with the least is asked first, so a slow one gets few.
+    spent_ms: u64,
+    missed: u32,
+    is_refused: bool,
+}
+
+#[derive(Debug)]
+struct Transfer {
+    wanted: Wanted,
+    bytes: Vec<u8>,
+    /// The id and the time of the open request; none if the next page has yet to be asked for.
+    asked: Option<(u64, u64)>,
+}
+
+impl Downloads {
+    /// Requests are numbered from `first_id`. It must be above those of an earlier instance, whose late answers would be taken for false ones.
+    pub fn new(first_id: u64) -> Self {
+        Self {
+            waiting: VecDeque::new(),
+            sources: BTreeMap::new(),
+            last_id: first_id,
+        }
+    }
+
+    /// Peers are asked until one has it.
+    pub fn want(&mut self, item: Item) {
+        self.waiting.push_back(Wanted { item, from: None });
+    }
+
+    /// It is given up if this peer lacks it, is silent or is gone.
+    pub fn want_from(&mut self, peer: NodeId, item: Item) {
+        self.waiting.push_back(Wanted { item, from: Some(peer) });
+    }
+
+    /// Gives up all items, and keeps what is known of the peers.
+    pub fn clear(&mut self) {
+        self.waiting.clear();
+        self.sources.values_mut().for_each(|source| source.transfer = None);
+    }
+
+    pub fn is_idle(&self) -> bool {
+        self.waiting.is_empty() && self.sources.values().all(|source| source.transfer.is_none())
+    }
+
+    /// The peer is not asked until it is forgiven.
+    pub fn refuse(&mut self, peer: NodeId) {
+        self.sources.entry(peer).or_default().is_refused = true;
+    }
+
+    pub fn forgive(&mut self) {
+        self.sources.values_mut().for_each(|source| source.is_refused = false);
+    }
+
+    pub fn is_refused(&self, peer: &NodeId) -> bool {
+        self.sources.get(peer).is_some_and(|source| source.is_refused)
+    }
+
+    /// The requests to send now. `peers` are those that may be asked.
+    pub fn asks(&mut self, now_ms: u64, peers: &[NodeId]) -> Vec<(NodeId, Ask)> {
+        self.take_back(now_ms, peers);
+        let mut order: Vec<(u64, NodeId)> = peers
+            .iter()
+            .map(|peer| (self.sources.entry(*peer).or_default().spent_ms, *peer))
+            .collect();
+        order.sort_unstable();
+        let mut asks = Vec::new();
+        for (_, peer) in order {
+            let Some(source) = self.sources.get_mut(&peer).filter(|source| !source.is_refused) else {
+                continue;
+            };
+            if source.transfer.is_none() && source.rests_until <= now_ms {
+                let next = self
+                    .waiting
+                    .iter()
+                    .position(|it| it.from.is_none_or(|from| from == peer));
+                source.transfer = next.and_then(|next| self.waiting.remove(next)).map(|wanted| Transfer {
+                    wanted,
+                    bytes: Vec::new(),
+                    asked: None,
+                });
+            }
+            if let Some(transfer) = source.transfer.as_mut().filter(|it| it.asked.is_none()) {
+                self.last_id += 1;
+                transfer.asked = Some((self.last_id, now_ms));
+                let ask = Ask {
+                    id: self.last_id,
+                    page: (transfer.bytes.len() / PAGE_BYTES) as u64,
+                    item: transfer.wanted.item.clone(),
+                };
+                asks.push((peer, ask));
+            }
+        }
+        asks
+    }
+
+    /// Ends the transfers of peers that are late, gone or refused.
+    fn take_back(&mut self, now_ms: u64, peers: &[NodeId]) {
+        for (peer, source) in &mut self.sources {
+            let patience_ms = PAGE_MS << source.missed.min(3);
+            let asked = source.transfer.as_ref().and_then(|transfer| transfer.asked);
+            let is_late = asked.is_some_and(|(_, at)| now_ms >= at + patience_ms);
+            if is_late {
+                source.missed += 1;
+                source.spent_ms += patience_ms;
+                source.rests_until = now_ms + patience_ms / 2;
+            }
+            let is_lost = is_late || source.is_refused || !peers.contains(peer);
+            let wanted = source.transfer.take_if(|_| is_lost).map(|transfer| transfer.wanted);
+            if let Some(wanted) = wanted.filter(|wanted| wanted.from.is_none()) {
+                self.waiting.push_front(wanted);
+            }
+        }
+        let is_usable = |peer: &NodeId| peers.contains(peer) && self.sources.get(peer).is_none_or(|it| !it.is_refused);
+        self.waiting.retain(|wanted| wanted.from.as_ref().is_none_or(is_usable));
+    }
+
+    /// Takes a peer's frame, and returns the item that it completes. A frame that was not asked for is not decoded.
+    ///
+    /// # Errors
+    /// No honest peer sends this frame. Its item goes to another peer once the caller has refused this one.
+    pub fn receive(
+        &mut self,
+        now_ms: u64,
+        peer: &NodeId,
+        frame: &[u8],
+    ) -> Result<Option<(Item, Vec<u8>)>, DecodeError> {
+        let Some(source) = self.sources.get_mut(peer) else {
+            return Ok(None);
+        };
+        let Some(transfer) = source.transfer.as_mut() else {
+            return Ok(None);
+        };
+        let page = Page::decode(frame)?;
+        let Some((_, asked_ms)) = transfer.asked.take_if(|(id, _)| *id == page.id) else {
+            return Ok(None);
+        };
+        source.spent_ms += now_ms.saturating_sub(asked_ms) + 1;
+        let total = usize::try_from(page.total).unwrap_or(usize::MAX);
+        if total == 0 {
+            source.spent_ms += REST_MS;
+            source.rests_until = now_ms + REST_MS;
+            let wanted = source.transfer.take().map(|transfer| transfer.wanted);
+            if let Some(wanted) = wanted.filter(|wanted| wanted.from.is_none()) {
+                self.waiting.push_front(wanted);
+            }
+            return Ok(None);
+        }
+        // Short pages would let a peer keep an item without end.
+        let due = total.saturating_sub(transfer.bytes.len()).min(PAGE_BYTES);
+        if total > transfer.wanted.item.bytes_max() || due == 0 || page.bytes.len() != due {
+            let why = format!("it has {} bytes of an item of {total}", page.bytes.len());
+            return Err(DecodeError::malformed("a page of a snapshot", why));
+        }
+        transfer.bytes.extend_from_slice(&page.bytes);
+        let whole = source.transfer.take_if(|transfer| transfer.bytes.len() == total);
+        Ok(whole.map(|whole| (whole.wanted.item, whole.bytes)))
+    }
+}

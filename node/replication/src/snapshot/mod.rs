@@ -1,0 +1,18 @@
+//! The rules of a node that joins from a snapshot (spec/ledger.md 10).
+//!
+//! ```text
+//! each peer ─ offer, changes of sealers ─▶ Lineage ─▶ choose ─▶ a certified mark
+//! Downloads: Ask ─▶ any peers ─▶ Page … ─▶ one item, which the host checks against the mark
+//! ```
+
+mod downloads;
+mod lineage;
+#[cfg(test)]
+mod tests;
+mod wire;
+
+pub use downloads::Downloads;
+pub use lineage::{Candidate, Choice, Lineage, Unproven, choose};
+pub use wire::{
+    Ask, BLOCKS_MAX, CHANGES_MAX, CHUNKS_MAX, Certified, Change, Item, PAGE_BYTES, Page, VALUES_MAX, WholeBlock, list,
+};

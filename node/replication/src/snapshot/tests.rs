@@ -1,0 +1,235 @@
+use std::sync::Arc;
+
+use althing_consensus::pbft::{PbftProtocol, Phase, Tag};
+use althing_consensus::{Domains, RecoveredHeight};
+use althing_crypto::{NodeKey, StandardSuite, Suite};
+use althing_types::block::header_hash;
+use althing_types::certificate::SealerSignature;
+use althing_types::{
+    B256, Bytes, CommitCertificate, GroupId, Header, NodeId, Recovery, SealerSet, Section, SnapshotMark,
+};
+
+use super::*;
+
+const GENESIS: B256 = B256::repeat_byte(9);
+
+fn hash(bytes: &[u8]) -> B256 {
+    (StandardSuite.hash_fn())(bytes)
+}
+
+fn key(number: u8) -> Arc<dyn NodeKey> {
+    StandardSuite.node_key_of(&[number; 32]).unwrap()
+}
+
+fn node(number: u8) -> NodeId {
+    NodeId::new(key(number).public_key())
+}
+
+fn alone(number: u8) -> SealerSet {
+    SealerSet::new(vec![node(number)])
+}
+
+/// A block that the only sealer has certified. Its mark tells who that was.
+fn block(height: u64, signer: u8, next: u8, recovery: Option<&Recovery>) -> Certified {
+    let section = Section {
+        protocol_version: 1,
+        unix_ms: height,
+        proposer: Bytes::new(),
+        next_sealers: alone(next).hash(hash),
+        genesis: None,
+        proof_roots: None,
+        totals: None,
+        snapshot: Some(SnapshotMark {
+            block: B256::ZERO,
+            state: B256::repeat_byte(signer),
+        }),
+    };
+    let header = Header {
+        number: height,
+        extra_data: section.hash(hash).into(),
+        ..Header::default()
+    };
+    let recovered = recovery.map(|it| RecoveredHeight {
+        height,
+        digest: it.digest(hash),
+    });
+    let tag = Tag {
+        genesis: Domains::new(GENESIS, recovered).at(height, hash),
+        height,
+        view: 0,
+        phase: Phase::Commit,
+        subject: header_hash(&header, hash),
+    };
+    let signature = key(signer).sign(&tag.digest(hash)).into();
+    let certificate = CommitCertificate {
+        height,
+        view: 0,
+        block: tag.subject,
+        signatures: vec![SealerSignature { sealer: 0, signature }],
+    };
+    Certified {
+        header,
+        section,
+        certificate: certificate.encode().into(),
+    }
+}
+
+fn handover(height: u64, from: u8, to: u8) -> Change {
+    Change {
+        block: block(height, from, to, None),
+        sealers: Bytes::copy_from_slice(node(to).as_bytes()),
+        recovery: Bytes::new(),
+    }
+}
+
+/// Of a group whose genesis names sealer 1.
+fn lineage(installed: Option<&Recovery>) -> Lineage {
+    Lineage::new(&PbftProtocol, Arc::new(StandardSuite), GENESIS, alone(1), installed)
+}
+
+fn candidate(peer: u8, changes: &[Change], height: u64, signer: u8) -> Candidate {
+    let mut lineage = lineage(None);
+    changes.iter().for_each(|change| lineage.follow(change).unwrap());
+    Candidate {
+        peer: node(peer),
+        lineage,
+        offer: block(height, signer, signer, None),
+    }
+}
+
+#[test]
+fn a_change_counts_only_if_the_sealers_before_certify_it() {
+    let other_set = Change {
+        sealers: handover(5, 1, 3).sealers,
+        ..handover(5, 1, 2)
+    };
+    let mut other_section = handover(5, 1, 3);
+    other_section.block.header = handover(5, 1, 2).block.header;
+    other_section.block.certificate = handover(5, 1, 2).block.certificate;
+    for change in [handover(5, 2, 2), other_set, other_section] {
+        assert!(matches!(lineage(None).follow(&change), Err(Unproven::False(_))));
+    }
+    let mut followed = lineage(None);
+    followed.follow(&handover(5, 1, 2)).unwrap();
+    assert!(followed.follow(&handover(4, 1, 3)).is_err());
+    let is_certified = |(height, signer)| followed.check(&block(height, signer, 2, None)).is_ok();
+    assert_eq!(
+        [(5, 1), (5, 2), (6, 1), (6, 2)].map(is_certified),
+        [true, false, false, true]
+    );
+}
+
+#[test]
+fn newer_snapshot_of_a_former_sealer_is_refused_and_named() {
+    let member = candidate(2, &[handover(5, 1, 2)], 120, 2);
+    let former = candidate(1, &[], 220, 1);
+    let (choice, failed) = choose(&[former.clone(), member, former]).unwrap();
+    assert_eq!(choice.unwrap().marked_at, 120);
+    assert!(matches!(&failed[..], [(peer, Unproven::False(_)), _] if *peer == node(1)));
+}
+
+#[test]
+fn no_snapshot_is_taken_when_two_peers_prove_different_chains() {
+    let member = candidate(2, &[handover(50, 1, 2)], 120, 2);
+    for forged in [&[handover(5, 1, 3)][..], &[handover(5, 1, 3), handover(9, 3, 1)]] {
+        let peers = choose(&[member.clone(), candidate(1, forged, 220, 3)]).unwrap_err();
+        assert!(peers.contains(&node(1)) && peers.contains(&node(2)));
+    }
+}
+
+#[test]
+fn only_the_installed_recovery_is_crossed_and_none_is_skipped() {
+    let document = Recovery {
+        genesis: GENESIS,
+        group: GroupId::try_from(1).unwrap(),
+        height: 10,
+        block: B256::ZERO,
+        replaces: None,
+        earlier: vec![],
+        sealers: alone(2),
+        tickets: vec![],
+        signatures: vec![[1; 65].into()],
+    };
+    let change = Change {
+        block: block(11, 2, 2, Some(&document)),
+        sealers: Bytes::new(),
+        recovery: document.encode().into(),
+    };
+    assert!(matches!(lineage(None).follow(&change), Err(Unproven::NotInstalled(_))));
+    let mut installed = lineage(Some(&document));
+    let of_lost_sealers = block(120, 1, 1, None);
+    assert!(matches!(installed.check(&of_lost_sealers), Err(Unproven::Without(_))));
+    installed.follow(&change).unwrap();
+    // A ledger also lists the set for the height after a recovery.
+    let again = Change {
+        block: change.block,
+        ..handover(11, 2, 2)
+    };
+    installed.follow(&again).unwrap();
+    assert_eq!(installed.check(&block(120, 2, 2, None)), Ok(()));
+    assert_eq!([10, 11].map(|height| installed.changes(height).count()), [0, 2]);
+}
+
+const HASHES: Item = Item::Hashes { height: 100 };
+
+#[test]
+fn an_item_of_several_pages_is_put_together() {
+    let (mut downloads, peers) = (Downloads::new(0), [node(1)]);
+    let item: Vec<u8> = (0..2 * PAGE_BYTES + 5).map(|at| (at % 251) as u8).collect();
+    downloads.want(HASHES);
+    let received = [(); 3].map(|()| {
+        let (peer, ask) = downloads.asks(0, &peers).remove(0);
+        let page = Page::of(&Ask::decode(&ask.encode()).unwrap(), &item);
+        downloads.receive(0, &peer, &page.encode()).unwrap()
+    });
+    assert!(received == [None, None, Some((HASHES, item))] && downloads.is_idle());
+}
+
+#[test]
+fn an_item_goes_to_another_peer_when_the_first_fails() {
+    let peers = [node(1), node(2)];
+    for fault in ["silent", "lacks it", "short page", "too large", "gone"] {
+        let mut downloads = Downloads::new(0);
+        downloads.want(HASHES);
+        let [(first, ask)] = <[_; 1]>::try_from(downloads.asks(0, &peers)).unwrap();
+        let page = |total, bytes| Page {
+            id: ask.id,
+            total,
+            bytes: vec![0; bytes].into(),
+        };
+        let sent = match fault {
+            "lacks it" => Some(page(0, 0)),
+            "short page" => Some(page(100, 1)),
+            "too large" => Some(page(1 << 40, PAGE_BYTES)),
+            _ => None,
+        };
+        if sent.is_some_and(|page| downloads.receive(1, &first, &page.encode()).is_err()) {
+            downloads.refuse(first);
+        }
+        let left: Vec<_> = peers.into_iter().filter(|it| fault != "gone" || *it != first).collect();
+        let asks = downloads.asks(if fault == "silent" { 10_000 } else { 1 }, &left);
+        assert!(
+            matches!(&asks[..], [(second, ask)] if *second != first && ask.item == HASHES),
+            "{fault}"
+        );
+        assert_eq!(downloads.receive(2, &first, b"late or unasked"), Ok(None));
+    }
+}
+
+#[test]
+fn requests_read_back_and_lists_are_bounded() {
+    let (height, first, last) = (u64::MAX, u64::MAX, 2);
+    for item in [
+        Item::Offer,
+        Item::Changes { after: 3 },
+        Item::Chunks { height, first },
+        Item::Values(vec![B256::ZERO; VALUES_MAX]),
+        Item::Blocks { first, last },
+    ] {
+        let (id, page) = (u64::MAX, u64::MAX);
+        let ask = Ask { id, page, item };
+        assert_eq!(Ask::decode(&ask.encode()), Ok(ask));
+    }
+    let three = alloy_rlp::encode(vec![1_u16; 3]);
+    assert!(list::<u16>(&three, 3).is_ok() && list::<u16>(&three, 2).is_err());
+}

@@ -1,0 +1,100 @@
+//! How far a node is with joining, for the group's other threads.
+
+use althing_types::Snapshots;
+use crossbeam_channel::{Receiver, Sender, bounded};
+use parking_lot::Mutex;
+
+use crate::group::RecoveryFile;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Stage {
+    /// This node executes all blocks.
+    Off,
+    /// It joins from a snapshot as soon as a peer is high enough to have one.
+    Looking,
+    /// No peer has proved a snapshot in time, for this reason. The first block that sync gets ends the search.
+    Yielding(String),
+    /// A snapshot is certified, so there is no way back to executing all blocks. The text is the present step.
+    Fetching(String),
+    /// The new ledger waits for the group to be opened again.
+    Done,
+}
+
+#[derive(Debug)]
+pub(in crate::group) struct Joining {
+    snapshots: Snapshots,
+    stage: Mutex<Stage>,
+    installed: Mutex<RecoveryFile>,
+    sleepers: Mutex<Vec<Sender<()>>>,
+}
+
+impl Joining {
+    pub(in crate::group) fn new(may_join: bool, snapshots: Snapshots, installed: RecoveryFile) -> Self {
+        Self {
+            snapshots,
+            stage: Mutex::new(if may_join { Stage::Looking } else { Stage::Off }),
+            installed: Mutex::new(installed),
+            sleepers: Mutex::default(),
+        }
+    }
+
+    /// Whether sync must fetch no blocks, if the highest peer is at this height.
+    pub(in crate::group) fn holds_sync(&self, highest: u64) -> bool {
+        match *self.stage.lock() {
+            Stage::Off | Stage::Yielding(_) => false,
+            Stage::Looking => self.snapshots.newest(highest).is_some(),
+            Stage::Fetching(_) | Stage::Done => true,
+        }
+    }
+
+    /// Why the group serves no clients, as the rest of a sentence that begins with its name.
+    pub(in crate::group) fn unreadiness(&self) -> Option<String> {
+        match &*self.stage.lock() {
+            Stage::Off | Stage::Looking | Stage::Yielding(_) => None,
+            Stage::Fetching(step) => Some(format!("joins from a snapshot: {step}")),
+            Stage::Done => Some("has joined from a snapshot, and opens its new ledger".to_owned()),
+        }
+    }
+
+    /// Why no snapshot is taken. Any peer can cause this, so it only explains an unreadiness that has another reason.
+    pub(in crate::group) fn failure(&self) -> Option<String> {
+        match &*self.stage.lock() {
+            Stage::Yielding(why) => Some(why.clone()),
+            _ => None,
+        }
+    }
+
+    pub(in crate::group) fn is_done(&self) -> bool {
+        *self.stage.lock() == Stage::Done
+    }
+
+    pub(in crate::group) fn install(&self, installed: RecoveryFile) {
+        *self.installed.lock() = installed;
+    }
+
+    /// Wakes the threads of a group that stops.
+    pub(in crate::group) fn wake(&self) {
+        for sleeper in self.sleepers.lock().iter() {
+            let _ = sleeper.try_send(());
+        }
+    }
+
+    pub(super) fn may_join(&self) -> bool {
+        *self.stage.lock() != Stage::Off
+    }
+
+    pub(super) fn set(&self, stage: Stage) {
+        *self.stage.lock() = stage;
+    }
+
+    pub(super) fn installed(&self) -> RecoveryFile {
+        self.installed.lock().clone()
+    }
+
+    /// A function that wakes the receiver, as [`Self::wake`] does too.
+    pub(super) fn waker(&self) -> (impl Fn() + use<>, Receiver<()>) {
+        let (sender, receiver) = bounded(1);
+        self.sleepers.lock().push(sender.clone());
+        (move || sender.try_send(()).unwrap_or_default(), receiver)
+    }
+}

@@ -1,0 +1,205 @@
+//! The thread that answers joining members. Each has one request at a time and a pause after it, as in sync.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+
+use althing_ledger::{Hold, SnapshotIndex};
+use althing_network::{Inbound, Inbox};
+use althing_replication::snapshot::{Ask, Item, Page};
+use althing_replication::sync::Requests;
+use althing_types::{NodeId, Snapshots};
+use crossbeam_channel::Receiver;
+use tracing::{debug, warn};
+
+use super::sources::{self, Read};
+use crate::group::context::Context;
+
+/// A joining node may be away for so long, which covers the opening of its new ledger.
+const ABSENCE_MS: u64 = 60_000;
+/// The longest time for which one request keeps pruning back.
+const VISIT_MS: u64 = 24 * 3_600_000;
+const REVIEW_MS: u64 = 1_000;
+
+/// A member that was offered a snapshot, and has not caught up yet.
+struct Visit {
+    /// The height of its snapshot.
+    base: u64,
+    _hold: Hold,
+    began_ms: u64,
+    seen_ms: u64,
+}
+
+pub(super) struct Server {
+    context: Arc<Context>,
+    requests: Requests<Ask>,
+    visits: BTreeMap<NodeId, Visit>,
+    /// By the height of their snapshots; none if the walk has failed.
+    indexes: BTreeMap<u64, Option<SnapshotIndex>>,
+    walk: Option<Walk>,
+    /// Before this time only the newest snapshot is walked, so that older ones take a fifth of a core at most.
+    rests_until_ms: u64,
+}
+
+struct Walk {
+    base: u64,
+    began_ms: u64,
+    thread: JoinHandle<Option<SnapshotIndex>>,
+}
+
+impl Server {
+    pub(super) fn new(context: Arc<Context>) -> Self {
+        Self {
+            context,
+            requests: Requests::default(),
+            visits: BTreeMap::new(),
+            indexes: BTreeMap::new(),
+            walk: None,
+            rests_until_ms: 0,
+        }
+    }
+
+    /// Runs until it is woken in a group that stops.
+    pub(super) fn run(mut self, woken: &Receiver<()>, inbox: &Inbox) {
+        let clock = self.context.clock;
+        while !self.context.stopping.load(Ordering::Relaxed) {
+            inbox.serve(|inbound| self.receive(&inbound));
+            self.review(clock.monotonic_ms());
+            let debt_ms = self.context.outlet.bandwidth_debt_ms();
+            if debt_ms == 0 {
+                self.serve(clock.monotonic_ms());
+            }
+            let due = self.requests.next_due();
+            let wait_ms = due.map(|at| at.saturating_sub(clock.monotonic_ms()).max(debt_ms));
+            match wait_ms.or_else(|| (!self.visits.is_empty()).then_some(REVIEW_MS)) {
+                _ if !inbox.is_empty() => {}
+                Some(wait_ms) => drop(woken.recv_timeout(Duration::from_millis(wait_ms))),
+                None => drop(woken.recv()),
+            }
+        }
+        // It holds the ledger open.
+        if let Some(walk) = self.walk {
+            let _ = walk.thread.join();
+        }
+    }
+
+    fn receive(&mut self, Inbound { peer, payload, .. }: &Inbound) {
+        let context = &self.context;
+        match Ask::decode(payload) {
+            Ok(ask) => self.requests.push(*peer, ask, context.clock.monotonic_ms()),
+            Err(error) => {
+                context.metrics.message_refused("malformed");
+                warn!(peer = %peer.short(), "{error}");
+                context.outlet.punish(peer);
+            }
+        }
+    }
+
+    fn newest(&self) -> Option<u64> {
+        let ledger = &self.context.ledger;
+        ledger.genesis().snapshots().newest(ledger.head().height)
+    }
+
+    /// Ends the visits of members that have caught up or are gone, and drops the indexes that none of the others uses.
+    fn review(&mut self, now_ms: u64) {
+        let (view, newest) = (self.context.view.load(), self.newest().unwrap_or(0));
+        let ledger = &self.context.ledger;
+        let recent = ledger
+            .head()
+            .height
+            .saturating_sub(ledger.genesis().snapshots().delay());
+        self.visits.retain(|peer, visit| {
+            let status = view.peers.iter().find(|(other, _)| other == peer);
+            if status.is_some() {
+                visit.seen_ms = now_ms;
+            }
+            let has_caught_up = status.is_some_and(|(_, status)| status.height >= recent);
+            !has_caught_up && now_ms < visit.seen_ms + ABSENCE_MS && now_ms < visit.began_ms + VISIT_MS
+        });
+        if let Some(walk) = self.walk.take_if(|walk| walk.thread.is_finished()) {
+            self.rests_until_ms = now_ms + 4 * (now_ms - walk.began_ms);
+            self.indexes.insert(walk.base, walk.thread.join().ok().flatten());
+        }
+        let is_used = |base: u64| base == newest || self.visits.values().any(|visit| visit.base == base);
+        self.indexes.retain(|base, _| is_used(*base));
+    }
+
+    fn serve(&mut self, now_ms: u64) {
+        let Some((peer, ask)) = self.requests.take_due(now_ms) else {
+            return;
+        };
+        let began = Instant::now();
+        let read = self.read(peer, &ask.item, now_ms);
+        let read =
+            read.inspect_err(|error| debug!(peer = %peer.short(), "a part of a snapshot is not served: {error}"));
+        let page = Page::of(&ask, &read.ok().flatten().unwrap_or_default());
+        self.requests.charge(peer, page.bytes.len(), began.elapsed(), now_ms);
+        self.context.outlet.snapshot_page(&peer, page.encode());
+    }
+
+    fn read(&mut self, peer: NodeId, item: &Item, now_ms: u64) -> Read {
+        let ledger = self.context.ledger.clone();
+        match item {
+            // A former member's snapshot is true but old, and the blocks after it may be pruned.
+            Item::Offer if !self.context.outlet.audience().includes_own() => Ok(None),
+            Item::Offer => match self.newest() {
+                Some(base) => {
+                    self.visit(peer, base, now_ms);
+                    sources::offer(&ledger, base)
+                }
+                None => Ok(None),
+            },
+            Item::Changes { after } => sources::changes(&ledger, *after),
+            Item::Hashes { height } => {
+                let joined = |index: &SnapshotIndex| index.hashes().iter().flat_map(|hash| hash.0).collect();
+                Ok(self.index(peer, *height, now_ms).map(joined))
+            }
+            Item::Chunks { height, first } => match self.index(peer, *height, now_ms) {
+                Some(index) => sources::chunks(&ledger, index, *first),
+                None => Ok(None),
+            },
+            Item::Values(hashes) => sources::values(&ledger, hashes),
+            Item::Blocks { first, last } => sources::blocks(&ledger, *first, *last),
+        }
+    }
+
+    fn visit(&mut self, peer: NodeId, base: u64, now_ms: u64) {
+        let visit = Visit {
+            base,
+            _hold: self.context.ledger.hold(Snapshots::first_block(base)),
+            began_ms: now_ms,
+            seen_ms: now_ms,
+        };
+        self.visits.insert(peer, visit);
+    }
+
+    /// None until the state is walked, which this begins.
+    fn index(&mut self, peer: NodeId, base: u64, now_ms: u64) -> Option<&SnapshotIndex> {
+        let (newest, known) = (self.newest()?, self.visits.get(&peer).map(|visit| visit.base));
+        let ledger = &self.context.ledger;
+        if !(ledger.oldest().state..=newest).contains(&base) || !ledger.genesis().snapshots().is_at(base) {
+            return None;
+        }
+        if known != Some(base) {
+            self.visit(peer, base, now_ms);
+        }
+        let may_walk = self.walk.is_none() && (base == newest || now_ms >= self.rests_until_ms);
+        if may_walk && !self.indexes.contains_key(&base) {
+            let (context, span) = (Arc::clone(&self.context), tracing::Span::current());
+            let walk = move || {
+                let walked = context.ledger.index_snapshot(base, &context.stopping);
+                let warn = |error: &_| span.in_scope(|| warn!("the snapshot of block {base} is not served: {error}"));
+                walked.inspect_err(warn).ok().flatten()
+            };
+            let thread = std::thread::Builder::new().name("state-hash".to_owned());
+            self.walk = thread.spawn(walk).ok().map(|thread| Walk {
+                base,
+                began_ms: now_ms,
+                thread,
+            });
+        }
+        self.indexes.get(&base)?.as_ref()
+    }
+}
