@@ -11,7 +11,7 @@ endif
 BIN := $(or $(CARGO_TARGET_DIR),target)/debug
 SAMPLE ?= deploy/samples/four-agencies
 
-.PHONY: help up down status doctor test test-full conformance e2e cluster cluster-down bench recording screenshot chart sim year torture fuzz dist fmt clippy deny audit docs book
+.PHONY: help up down status doctor test test-full conformance e2e cluster cluster-down bench recording screenshot chart sim year torture record fuzz dist fmt clippy deny audit docs book
 
 help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## (.*)/  make \1\t\2/' | expand -t 20
@@ -88,6 +88,10 @@ torture: ## Kill random nodes with SIGKILL under load; ROUNDS=50
 	@cargo build --workspace --bins
 	@ALTHING_TORTURE_ROUNDS=$(or $(ROUNDS),50) cargo test --workspace --test local -- --nocapture \
 		kills_lose_no_acknowledged_transaction
+
+record: ## Record the ledgers and frames of this format and peer protocol, in node/tests/recorded
+	@scripts/setup.sh build
+	@ALTHING_RECORD=1 cargo test --package althing-node --test it -- recorded:: recorder::
 
 fuzz: ## Fuzz every decoder of untrusted input, SECONDS=60 each (0: no limit) and RUNS=N inputs at most; DECODER=name for one
 	@scripts/fuzz.sh $(or $(SECONDS),60) $(DECODER)

@@ -7,5 +7,5 @@ use std::process::ExitCode;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    althing_node::program::main()
+    althing_node::program::main(althing_node::release::Release::THIS)
 }

@@ -127,7 +127,7 @@ pub(super) fn system_cases(sealer: &NodeId) -> anyhow::Result<Vec<Case>> {
     let verify = selector("sm2Verify(bytes32,bytes,bytes32,bytes32)");
     let verify = [&verify[..], &[1; 32], &word(128), &[0x5a; 64], &word(64), &key].concat();
     // The hash of block 0, which holds this code, goes into the call's third word: PUSH0, BLOCKHASH, PUSH1 68, MSTORE.
-    let proof = alive_call(sealer, 0, B256::ZERO, &[0x5a; 64]);
+    let proof = alive_call(sealer, 0, B256::ZERO, 1, &[0x5a; 64]);
     let mut cases = vec![
         called("sm3() of 0 bytes", 0x5006, &with_bytes("sm3(bytes)", &[])),
         called("sm3() of 16 KiB", 0x5006, &with_bytes("sm3(bytes)", &[0; 16 << 10])),

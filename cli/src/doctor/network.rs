@@ -90,8 +90,8 @@ fn explain(reason: &str) -> (&'static str, &'static str) {
             "check the peer's address and nodeID: two nodes may share an address, or a node got a new key",
         ),
         "protocol_version" => (
-            "the peer uses another version (TLS below 1.3, or another protocol)",
-            "run compatible versions on both nodes",
+            "the peer uses TLS below 1.3, or none of this node's peer protocols",
+            "upgrade the node with the older program, one release at a time",
         ),
         "duplicate" => (
             "the peer's identity is connected already from another process",

@@ -1,7 +1,9 @@
 //! The changes that are open to a vote, with their votes and effects. Pure.
 
 use althing_governance::{Ballot, BlockTime, ChangeId, Role, Subject, SystemConfig};
-use althing_operator::governance::{ChainView, Change, Effect, OpenChange, Stage, entries, open, value_text};
+use althing_operator::governance::{
+    AwaitedSealer, ChainView, Change, Effect, OpenChange, Stage, awaited_sealers, entries, open, value_text,
+};
 use althing_operator::name::{AgencyName, GroupName};
 use althing_operator::status::ObjectRef;
 use althing_types::{Address, GroupId};
@@ -33,6 +35,9 @@ pub struct Approval {
     #[serde(skip)]
     pub voted_at: Vec<BlockTime>,
     pub missing: Vec<String>,
+    /// The sealers that a protocol version with its votes waits for.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub awaited: Vec<AwaitedSealer>,
     /// The agencies without a seat that ask for it.
     pub asked_by: Vec<String>,
     /// Whether a manifest of this namespace declares it.
@@ -118,6 +123,7 @@ fn on_chain(
         voted: voted.iter().map(|(account, _)| names.agency(account)).collect(),
         voted_at: voted.iter().map(|(_, at)| *at).collect(),
         missing: missing.into_iter().map(|account| names.agency(account)).collect(),
+        awaited: awaited_sealers(view, &ballot.request, names).unwrap_or_default(),
         asked_by: vec![],
         declared: false,
         effect: Some(change.effect.clone()),
@@ -149,6 +155,7 @@ fn recorded(name: &GroupName, group: &GroupState, change: &Change) -> Option<App
         voted: vec![],
         voted_at: vec![],
         missing: vec![],
+        awaited: vec![],
         asked_by: vec![],
         declared: change.stage == Stage::AwaitingApproval,
         effect: roles.map(|((from, to), kind)| Effect::of_role(group.sealers.len(), from, to, kind.fault_model())),

@@ -38,6 +38,9 @@ fn block(approval: &Approval, program: &str, paint: Painter) -> String {
         "votes",
         &format!("{} of {}{voted}{missing}", approval.votes, approval.needed),
     );
+    for sealer in &approval.awaited {
+        text += &field("waits", &sealer.to_string());
+    }
     if let Some(agency) = approval.may_vote.first() {
         text += &field("do", &format!("{program} vote {id} --as {agency}"));
     }

@@ -182,6 +182,14 @@ impl Consequences {
                 Tone::Info,
                 t!(cx, "Its transactions take effect again.", "该账户的交易恢复生效。"),
             ),
+            Effect::Version => all.say(
+                Tone::Warning,
+                t!(
+                    cx,
+                    "It passes once every sealer's program supports it. It cannot be undone, and observers with older programs stop.",
+                    "所有共识节点的程序都支持该版本后才会通过。此变更无法撤销，运行旧程序的观察节点将停止。"
+                ),
+            ),
             Effect::Setting { voted, .. } => all.say(
                 Tone::Info,
                 match voted {

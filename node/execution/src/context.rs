@@ -127,12 +127,13 @@ pub struct BlockContext {
 
 impl BlockContext {
     /// The system configuration that the block is held to.
-    pub(crate) const fn in_force(&self) -> SystemConfig {
+    pub(crate) const fn in_force(&self, protocol_version: u32) -> SystemConfig {
         SystemConfig {
             transactions: self.limits.transactions,
             gas: self.limits.gas,
             timeout_ms: self.limits.timeout_ms,
             heartbeat_ms: self.limits.heartbeat_ms,
+            protocol_version,
         }
     }
 

@@ -63,7 +63,7 @@ pub(crate) fn machine<'a>(
             rules.state(),
             system::system_addresses(rules.version(), rules.options()).collect(),
         ));
-    let contracts = Contracts::new(rules, block.in_force());
+    let contracts = Contracts::new(rules, block.in_force(rules.version()));
     Evm::new_with_inspector(context, None, instructions(rules.spec()), contracts)
 }
 

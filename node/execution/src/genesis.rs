@@ -16,7 +16,7 @@ const ERC1820_REGISTRY: Address = Predeploy::Erc1820.address();
 
 /// The code system contracts carry, so that Solidity's size check before a call passes (spec/ledger.md 5): one `INVALID`. It
 /// runs only where the protocol version has no such contract, and there a call must fail. `STOP` would look like success.
-const STUB: [u8; 1] = [0xfe];
+pub(crate) const STUB: [u8; 1] = [0xfe];
 
 const MULTICALL3_CODE: [u8; 3808] = code(include_bytes!("../data/multicall3.hex"));
 const CREATE2_CODE: [u8; 69] = code(include_bytes!("../data/create2.hex"));

@@ -15,20 +15,10 @@ use revm::primitives::hardfork::SpecId;
 
 use crate::BlockContext;
 use crate::evm_hash::hash_of;
-use crate::system::PROTOCOL_VERSION_MAX;
-
-/// Contract code a version-1 account may hold: FISCO's 256 KiB.
-const CODE_BYTES_MAX: usize = 0x4_0000;
+use crate::versions::{Revision, UnknownProtocolVersion, Versions};
 
 /// A constant, because the sealers share no randomness before the block exists and the proposer must not choose the value.
 const PREVRANDAO: B256 = B256::ZERO;
-
-/// A protocol version this code does not support.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "protocol version {0} is not known; this program supports up to {PROTOCOL_VERSION_MAX}, a newer one may support more"
-)]
-pub struct UnknownProtocolVersion(pub u32);
 
 /// The rules of execution under one protocol version.
 ///
@@ -42,9 +32,9 @@ pub struct UnknownProtocolVersion(pub u32);
 /// - none of the system calls of Ethereum's beacon chain (EIP-2935, EIP-4788, EIP-7002, EIP-7251).
 #[derive(Clone, Debug)]
 pub struct Rules {
+    versions: Versions,
     version: u32,
-    spec: SpecId,
-    code_bytes_max: usize,
+    revision: Revision,
     suite: Arc<dyn Suite>,
     evm_hash: HashFn,
     options: EvmOptions,
@@ -52,11 +42,27 @@ pub struct Rules {
 }
 
 impl Rules {
-    /// The rules of a group.
+    /// The rules of a group's block 1.
     pub fn of_genesis(genesis: &Genesis, suite: Arc<dyn Suite>) -> Result<Self, UnknownProtocolVersion> {
-        Ok(Self {
+        Self::among(Versions::RELEASED, genesis, suite)
+    }
+
+    /// The same in a program with these versions.
+    pub fn among(versions: Versions, genesis: &Genesis, suite: Arc<dyn Suite>) -> Result<Self, UnknownProtocolVersion> {
+        let first = Self {
+            versions,
             options: genesis.evm_options,
-            ..Self::of_version(genesis.protocol_version, suite, genesis.evm_hash)?.with_state(genesis.state)
+            ..Self::of_version(1, suite, genesis.evm_hash)?.with_state(genesis.state)
+        };
+        first.at(genesis.protocol_version)
+    }
+
+    /// The rules of the same group under a protocol version.
+    pub fn at(&self, version: u32) -> Result<Self, UnknownProtocolVersion> {
+        Ok(Self {
+            version,
+            revision: self.versions.revision(version)?,
+            ..self.clone()
         })
     }
 
@@ -67,18 +73,15 @@ impl Rules {
 
     /// The rules of a protocol version, in an edition, with a hash inside the EVM. All else is as in a default genesis.
     pub fn of_version(version: u32, suite: Arc<dyn Suite>, evm_hash: EvmHash) -> Result<Self, UnknownProtocolVersion> {
-        match version {
-            1..=PROTOCOL_VERSION_MAX => Ok(Self {
-                version,
-                spec: SpecId::OSAKA,
-                code_bytes_max: CODE_BYTES_MAX,
-                suite,
-                evm_hash: hash_of(evm_hash),
-                options: EvmOptions::default(),
-                state: StateKind::Storage,
-            }),
-            unknown => Err(UnknownProtocolVersion(unknown)),
-        }
+        Ok(Self {
+            versions: Versions::RELEASED,
+            version,
+            revision: Versions::RELEASED.revision(version)?,
+            suite,
+            evm_hash: hash_of(evm_hash),
+            options: EvmOptions::default(),
+            state: StateKind::Storage,
+        })
     }
 
     /// The protocol version.
@@ -88,12 +91,12 @@ impl Rules {
 
     /// Bytes of code an account may hold.
     pub const fn code_bytes_max(&self) -> usize {
-        self.code_bytes_max
+        self.revision.code_bytes_max
     }
 
     /// Bytes of initialisation code a creation may carry.
     pub const fn init_code_bytes_max(&self) -> usize {
-        self.code_bytes_max * 2
+        self.revision.code_bytes_max * 2
     }
 
     pub(crate) const fn suite(&self) -> &Arc<dyn Suite> {
@@ -119,16 +122,16 @@ impl Rules {
     }
 
     pub(crate) const fn spec(&self) -> SpecId {
-        self.spec
+        self.revision.spec
     }
 
     /// The EVM's configuration on a chain.
     pub(crate) fn cfg(&self, evm_chain_id: u64) -> CfgEnv {
-        let mut cfg = CfgEnv::new_with_spec(self.spec);
+        let mut cfg = CfgEnv::new_with_spec(self.revision.spec);
         cfg.chain_id = evm_chain_id;
         cfg.tx_chain_id_check = true;
         cfg.tx_gas_limit_cap = Some(u64::MAX);
-        cfg.limit_contract_code_size = Some(self.code_bytes_max);
+        cfg.limit_contract_code_size = Some(self.revision.code_bytes_max);
         cfg.limit_contract_initcode_size = Some(self.init_code_bytes_max());
         cfg
     }
@@ -150,14 +153,14 @@ impl Rules {
 
     /// Ethereum's precompiled contracts, by the names of EIP-7910.
     pub fn precompiles(&self) -> impl Iterator<Item = (String, Address)> {
-        let all = EthPrecompiles::new(self.spec).precompiles.inner();
+        let all = EthPrecompiles::new(self.revision.spec).precompiles.inner();
         all.iter().map(|(address, it)| (it.id().name().to_owned(), *address))
     }
 
     /// Whether the group has a built-in contract at an address, which is then warm.
     pub(crate) fn is_precompile(&self, address: &Address) -> bool {
         crate::system::is_contract(self.version, self.options, address)
-            || EthPrecompiles::new(self.spec).contains(address)
+            || EthPrecompiles::new(self.revision.spec).contains(address)
     }
 }
 
@@ -170,7 +173,6 @@ mod tests {
     #[test]
     fn an_unknown_protocol_version_is_refused_by_number() {
         let error = Rules::of_version(9999, Arc::new(StandardSuite), EvmHash::Keccak256).unwrap_err();
-        assert_eq!(error, UnknownProtocolVersion(9999));
         assert!(error.to_string().starts_with("protocol version 9999 is not known"));
     }
 

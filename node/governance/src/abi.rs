@@ -44,8 +44,8 @@ sol! {
         function withdrawPermission(string permission, uint64 votedIn) returns (int256 code, string reason);
         /// Retries an approved change that was deferred.
         function advance(bytes32 id) returns (int256 code, string reason);
-        /// Proves that a node lives and holds a block.
-        function alive(string node, uint64 height, bytes32 blockHash, bytes signature) returns (int256 code, string reason);
+        /// Proves that a node lives, holds a block, and supports the protocol versions up to `version`.
+        function alive(string node, uint64 height, bytes32 blockHash, uint32 version, bytes signature) returns (int256 code, string reason);
         /// Asks to disturb a node until then, milliseconds since 1970. `askedIn` is the height of the block in which the lease that is there
         /// was asked for, which only its holder may ask for anew; 0 for a new one. While it is another account's turn, the caller takes a place in line.
         function askLease(string node, string reason, uint64 untilMs, bool pause, uint64 askedIn) returns (int256 code, string reason);

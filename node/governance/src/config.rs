@@ -15,6 +15,8 @@ const TX_GAS_LIMIT: &str = "tx_gas_limit";
 const CONSENSUS_TIMEOUT: &str = "consensus_timeout";
 /// Seconds without a block after which an empty one is made; 0 for none. FISCO has no such key.
 const HEARTBEAT: &str = "heartbeat";
+/// The key of the protocol version, which only rises. FISCO has no such key.
+pub const PROTOCOL_VERSION: &str = "protocol_version";
 
 /// A key with the values it takes.
 struct Key {
@@ -23,7 +25,7 @@ struct Key {
     accepted: &'static str,
 }
 
-const KEYS: [Key; 4] = [
+const KEYS: [Key; 5] = [
     Key {
         name: TX_COUNT_LIMIT,
         values: 1..=althing_types::codec::BLOCK_TRANSACTIONS_MAX as u64,
@@ -47,6 +49,11 @@ const KEYS: [Key; 4] = [
         values: 0..=3_600,
         accepted: "1 to 3600 seconds, or 0 for no empty blocks",
     },
+    Key {
+        name: PROTOCOL_VERSION,
+        values: 1..=65_535,
+        accepted: "a version above the one in force, up to 65535",
+    },
 ];
 
 /// The names of all keys.
@@ -65,7 +72,8 @@ pub fn check_setting(key: &str, value: &str) -> Result<(), GovernanceRefusal> {
         accepted,
     };
     let found = KEYS.iter().find(|found| found.name == key);
-    let found = found.ok_or_else(|| refusal("tx_count_limit, tx_gas_limit, consensus_timeout, heartbeat"))?;
+    let found =
+        found.ok_or_else(|| refusal("tx_count_limit, tx_gas_limit, consensus_timeout, heartbeat, protocol_version"))?;
     // One way of writing a number: what is voted on has one identity.
     let number = value.parse::<u64>().ok().filter(|number| number.to_string() == value);
     if number.is_some_and(|number| found.values.contains(&number)) {
@@ -91,6 +99,7 @@ pub struct SystemConfig {
     pub timeout_ms: u64,
     /// The time without a block after which an empty one is made, milliseconds; 0 for none.
     pub heartbeat_ms: u64,
+    pub protocol_version: u32,
 }
 
 impl From<&Genesis> for SystemConfig {
@@ -100,6 +109,7 @@ impl From<&Genesis> for SystemConfig {
             gas: genesis.gas_limit,
             timeout_ms: genesis.consensus.timeout_ms,
             heartbeat_ms: genesis.consensus.heartbeat_ms.unwrap_or_default(),
+            protocol_version: genesis.protocol_version,
         }
     }
 }
@@ -112,6 +122,7 @@ impl SystemConfig {
             TX_GAS_LIMIT => Some(self.gas.to_string()),
             CONSENSUS_TIMEOUT => Some(thousandths_text(self.timeout_ms)),
             HEARTBEAT => Some(thousandths_text(self.heartbeat_ms)),
+            PROTOCOL_VERSION => Some(self.protocol_version.to_string()),
             _ => None,
         }
     }
@@ -127,6 +138,7 @@ impl Governance {
             gas: voted(TX_GAS_LIMIT).unwrap_or(genesis.gas),
             timeout_ms: voted(CONSENSUS_TIMEOUT).map_or(genesis.timeout_ms, |seconds| seconds.saturating_mul(1_000)),
             heartbeat_ms: voted(HEARTBEAT).map_or(genesis.heartbeat_ms, |seconds| seconds.saturating_mul(1_000)),
+            protocol_version: self.protocol_version().max(genesis.protocol_version),
         }
     }
 

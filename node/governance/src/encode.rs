@@ -8,7 +8,7 @@ use althing_types::recovery::RecoveredHeight;
 use althing_types::{Address, B256, FaultModel, NodeId};
 
 use crate::permissions::PermissionsDocument;
-use crate::records::{ApprovedChange, BlockedReason, LapsedChange, Lease, Place, Vote};
+use crate::records::{ApprovedChange, BlockedReason, LapsedChange, Lease, Place, Proven, Vote};
 use crate::{BlockTime, Governance, Role, Setting, Subject, Value};
 
 /// The first byte; another layout has another one.
@@ -77,11 +77,14 @@ struct AccountRow {
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
+#[rlp(trailing)]
 struct MemberRow {
     node: [u8; 64],
     role: u8,
     /// 0 for none: no block is as old.
     proof_ms: u64,
+    /// The protocol version in that proof; absent for 1.
+    version: Option<u32>,
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
@@ -166,7 +169,8 @@ impl Governance {
         let members = self.members.iter().map(|(node, role)| MemberRow {
             node: *node.as_bytes(),
             role: *role as u8,
-            proof_ms: self.proofs.get(node).copied().unwrap_or(0),
+            proof_ms: self.proofs.get(node).map_or(0, |it| it.unix_ms),
+            version: self.proofs.get(node).map(|it| it.version).filter(|it| *it > 1),
         });
         let proposed = self.proposed_grantees();
         let document = Document {
@@ -253,7 +257,8 @@ impl Document {
             let node = NodeId::new(row.node);
             members.insert(node, role(row.role)?);
             if row.proof_ms != 0 {
-                proofs.insert(node, row.proof_ms);
+                let (unix_ms, version) = (row.proof_ms, row.version.unwrap_or(1));
+                proofs.insert(node, Proven { unix_ms, version });
             }
         }
         let mut votes: BTreeMap<Subject, BTreeMap<Address, Vote>> = BTreeMap::new();

@@ -27,10 +27,11 @@ mod role;
 mod size;
 mod state;
 mod time;
+mod version;
 mod vote;
 
 pub use change::{Change, ChangeId, ChangeRequest, Subject, Value};
-pub use config::{SystemConfig, check_setting, setting_names};
+pub use config::{PROTOCOL_VERSION, SystemConfig, check_setting, setting_names};
 pub use encode::DecodeError;
 pub use event::{Event, GovernanceOutcome, LapseReason};
 pub use lease::{LEASE_MS_MAX, LeaseRequest, TURN_MS};
@@ -41,3 +42,4 @@ pub use refusal::{GovernanceRefusal, RecoveryRefusal};
 pub use role::Role;
 pub use state::{Governance, GovernanceLimits};
 pub use time::{BlockTime, VOTE_MS, WAIT_MS_MAX};
+pub use version::AwaitedVersion;

@@ -96,6 +96,15 @@ pub(crate) struct Place {
     pub(crate) turn_since_ms: Option<u64>,
 }
 
+/// The newest proof of life of a member.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Proven {
+    /// The time of the block that it has shown to hold, milliseconds since 1970.
+    pub(crate) unix_ms: u64,
+    /// The newest protocol version that its program supported then.
+    pub(crate) version: u32,
+}
+
 /// A value that was voted on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Setting {

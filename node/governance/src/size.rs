@@ -71,7 +71,10 @@ mod tests {
     #[test]
     fn state_is_charged_for_proofs() {
         let mut state = empty_state();
-        state.proofs = (0..100).map(|n| (althing_types::NodeId::new([n; 64]), 1)).collect();
+        let proven = crate::records::Proven { unix_ms: 1, version: 1 };
+        state.proofs = (0..100)
+            .map(|n| (althing_types::NodeId::new([n; 64]), proven))
+            .collect();
         assert!(state.memory_bytes() >= 100 * 128);
     }
 

@@ -2,11 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use althing_types::genesis::PROTOCOL_VERSION_DEFAULT;
 use althing_types::permissions::Permissions;
 use althing_types::recovery::RecoveredHeight;
 use althing_types::{Address, B256, FaultModel, Genesis, NodeId, SealerSet};
 
-use crate::records::{ApprovedChange, LapsedChange, Lease, Place, Vote};
+use crate::config::PROTOCOL_VERSION;
+use crate::records::{ApprovedChange, LapsedChange, Lease, Place, Proven, Vote};
 use crate::{Ballot, BlockTime, Event, GovernanceRefusal, LapseReason, Role, Setting, Subject, Value};
 
 /// Bounds on the state, so that no account can make the state large.
@@ -56,8 +58,7 @@ pub struct Governance {
     pub(crate) approved: VecDeque<ApprovedChange>,
     /// The latest decision on each node, if it lapsed.
     pub(crate) lapsed: BTreeMap<NodeId, LapsedChange>,
-    /// The time of the newest block that each node has shown to hold, milliseconds since 1970.
-    pub(crate) proofs: BTreeMap<NodeId, u64>,
+    pub(crate) proofs: BTreeMap<NodeId, Proven>,
     pub(crate) lease: Option<Lease>,
     /// The accounts that wait for the lease.
     pub(crate) line: VecDeque<Place>,
@@ -78,6 +79,11 @@ impl Governance {
     pub fn new(genesis: &Genesis, genesis_hash: B256) -> Self {
         let sealers = genesis.sealers.as_slice().iter();
         let seats = genesis.committee.seats.iter();
+        // A vote is checked against this state alone, and must not lower the version.
+        let version = (genesis.protocol_version > PROTOCOL_VERSION_DEFAULT).then(|| {
+            let value = genesis.protocol_version.to_string();
+            (PROTOCOL_VERSION.to_owned(), Setting { value, since: 0 })
+        });
         Self {
             genesis: genesis_hash,
             fault_model: genesis.consensus.kind.fault_model(),
@@ -86,7 +92,7 @@ impl Governance {
             threshold: genesis.committee.threshold,
             epoch: 0,
             epoch_since: None,
-            config: BTreeMap::new(),
+            config: version.into_iter().collect(),
             counters: BTreeMap::new(),
             votes: BTreeMap::new(),
             ended: BTreeMap::new(),
@@ -228,7 +234,7 @@ impl Governance {
     /// Whether members should prove that they live: something waits for it.
     pub fn needs_proofs(&self) -> bool {
         // The blocks of the proofs also move the time that ends an unused turn.
-        !self.approved.is_empty() || self.lease.is_some() || !self.line.is_empty()
+        !self.approved.is_empty() || self.lease.is_some() || !self.line.is_empty() || self.agreed_version().is_some()
     }
 
     /// A subject's target value: the latest approved one if it is still pending, otherwise the current one.

@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use althing_types::codec::SEALERS_MAX;
 use althing_types::{Address, BLOCK_LIMIT_BLOCKS, NodeId};
 
+use crate::config::PROTOCOL_VERSION;
 use crate::records::{ApprovedChange, Ballot, Vote};
 use crate::{
     BlockTime, Change, ChangeId, ChangeRequest, Event, Governance, GovernanceLimits, GovernanceOutcome,
-    GovernanceRefusal, LapseReason, Role, Setting, Subject, Value,
+    GovernanceRefusal, LapseReason, Role, Setting, Subject, Value, version,
 };
 
 /// The percentages above which a change may pass.
@@ -52,10 +53,15 @@ impl Governance {
         };
         let change = self.change(&ballot.request, ballot.force);
         let id = change.id(self.genesis, self.epoch);
+        let is_version = subject == version::subject();
+        if is_version {
+            self.make_room_for_version_vote();
+        }
         self.ended.remove(&(subject.clone(), account));
         self.votes.entry(subject.clone()).or_default().insert(account, vote);
         self.events.push(Event::Voted { account, id });
-        if !self.has_passed(&subject, &ballot.request.to(), ballot.force) {
+        // A version passes with the last of the proofs that follow its votes.
+        if is_version || !self.has_passed(&subject, &ballot.request.to(), ballot.force) {
             return Ok(GovernanceOutcome::Recorded);
         }
         self.pass(now, change, id);
@@ -203,6 +209,7 @@ impl Governance {
                 found: u64::from(*percent),
                 accepted: "50 to 99",
             }),
+            ChangeRequest::Config(key, value) if key == PROTOCOL_VERSION => self.check_version(value),
             ChangeRequest::Config(..) => Ok(()),
             ChangeRequest::Operator(account, operator) => self.check_operator(account, *operator),
             ChangeRequest::Frozen(account, true) if self.seats.contains_key(account) => {
@@ -341,7 +348,7 @@ impl Governance {
     }
 
     /// Advances the counter and drops competing votes. A change of role is queued; any other is applied at once.
-    fn pass(&mut self, now: BlockTime, change: Change, id: ChangeId) {
+    pub(crate) fn pass(&mut self, now: BlockTime, change: Change, id: ChangeId) {
         let subject = change.request.subject();
         self.counters.insert(subject.clone(), change.number);
         self.votes.remove(&subject);

@@ -1,12 +1,112 @@
-//! The format version on disk, checked before anything else is read.
+//! The format version on disk, checked before anything else is read, and the migrations that raise it (ADR 0097).
 
+use std::ops::RangeInclusive;
 use std::path::Path;
+use std::sync::OnceLock;
 
-use crate::storage::{Column, Storage, StorageError};
+use tracing::info;
+
+use crate::storage::{Batch, Column, Storage, StorageError};
 use crate::{OpenError, keys};
 
-/// The format this program writes and reads. Earlier formats have other column families, indexes, gas prices or receipts.
+/// The format of a new ledger, and the oldest that is read. It covers the vote log and a store's rows too.
 pub const FORMAT_VERSION: u32 = 6;
+
+/// The migrations of this release: the first leads to `FORMAT_VERSION + 1`, and so on.
+pub const MIGRATIONS: &[Migration] = &[];
+
+static OF_PROGRAM: OnceLock<&[Migration]> = OnceLock::new();
+
+/// Adds a bounded number of writes to the batch. It gets the cursor that it returned last, which is empty at first, and returns none at the end.
+pub type Step = fn(&dyn Storage, &[u8], &mut Batch) -> Result<Option<Vec<u8>>, StorageError>;
+
+/// The way from one format to the next. A ledger is opened, and may be copied, in the middle of it, so readers must accept both forms.
+#[derive(Clone, Copy, Debug)]
+pub struct Migration {
+    /// It waits for this protocol version, so that the former program can come back until the vote.
+    pub since: u32,
+    pub step: Step,
+}
+
+/// Replaces [`MIGRATIONS`] in this process. Only a call before the first ledger is opened has an effect.
+pub fn install(migrations: &'static [Migration]) {
+    OF_PROGRAM.get_or_init(|| migrations);
+}
+
+/// The migrations of this process.
+pub fn migrations() -> &'static [Migration] {
+    OF_PROGRAM.get_or_init(|| MIGRATIONS)
+}
+
+/// The formats that this process reads.
+pub fn readable() -> RangeInclusive<u32> {
+    FORMAT_VERSION..=FORMAT_VERSION + migrations().len() as u32
+}
+
+/// The format in a marker; none for other bytes.
+pub(crate) fn of_marker(marker: &[u8]) -> Option<u32> {
+    marker.try_into().ok().map(u32::from_be_bytes)
+}
+
+/// Why a ledger of this format is not read, and what to do; none if it is.
+pub(crate) fn refusal(found: u32) -> Option<String> {
+    let (oldest, newest) = readable().into_inner();
+    let advice = match found {
+        _ if found > newest => "a newer release has migrated it, so install that release again",
+        _ if found < oldest => "it is from before the first release, so run the program that wrote it",
+        _ => return None,
+    };
+    Some(format!(
+        "has format {found}, this program reads format {oldest} to {newest}; {advice}. The ledger is unchanged"
+    ))
+}
+
+/// Refuses a format that is not read. It needs nothing else of a ledger, so it comes before any other row is decoded.
+pub(crate) fn refuse_other(storage: &dyn Storage, folder: &Path) -> Result<(), OpenError> {
+    let marker = storage
+        .get(Column::Meta, keys::FORMAT)
+        .map_err(|source| OpenError::Storage {
+            folder: folder.into(),
+            source,
+        })?;
+    let why = marker.as_deref().and_then(of_marker).and_then(refusal);
+    why.map_or(Ok(()), |why| {
+        Err(OpenError::Format {
+            folder: folder.into(),
+            why,
+        })
+    })
+}
+
+/// Runs the migrations that are due under a protocol version, and returns the format. Each batch records how far it has come, so after a
+/// crash the next call goes on. The first one raises the format: no older program may read a part of the new form.
+pub fn migrate(storage: &dyn Storage, migrations: &[Migration], protocol_version: u32) -> Result<u32, StorageError> {
+    let marker = storage.get(Column::Meta, keys::FORMAT)?;
+    let unreadable = || StorageError::Corrupt("its format marker is unreadable".into());
+    let mut format = marker.as_deref().and_then(of_marker).ok_or_else(unreadable)?;
+    let mut unfinished = storage.get(Column::Meta, keys::MIGRATION)?;
+    for (to, migration) in (FORMAT_VERSION + 1..).zip(migrations) {
+        let mut cursor = match unfinished.take_if(|_| to == format) {
+            Some(cursor) => Some(cursor),
+            None if to == format + 1 && migration.since <= protocol_version => Some(Vec::new()),
+            None => continue,
+        };
+        info!("the ledger is being migrated to format {to}");
+        while let Some(from) = cursor {
+            let mut batch = Batch::default();
+            cursor = (migration.step)(storage, &from, &mut batch)?;
+            batch.put(Column::Meta, keys::FORMAT, to.to_be_bytes());
+            match &cursor {
+                Some(cursor) => batch.put(Column::Meta, keys::MIGRATION, cursor.as_slice()),
+                None => batch.delete(Column::Meta, keys::MIGRATION),
+            }
+            storage.write(batch)?;
+        }
+        info!("the ledger is migrated to format {to}");
+        format = to;
+    }
+    Ok(format)
+}
 
 /// The result of inspecting a ledger folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,17 +123,10 @@ pub fn check(storage: &dyn Storage, folder: &Path) -> Result<FormatStatus, OpenE
         folder: folder.into(),
         source,
     };
-    let wrong = |found: String| OpenError::Format {
-        folder: folder.into(),
-        found,
-        expected: FORMAT_VERSION,
-    };
+    refuse_other(storage, folder)?;
     match storage.get(Column::Meta, keys::FORMAT).map_err(failed)? {
-        Some(bytes) if bytes == FORMAT_VERSION.to_be_bytes() => Ok(FormatStatus::Ledger),
-        Some(bytes) => match <[u8; 4]>::try_from(&bytes[..]) {
-            Ok(version) => Err(wrong(u32::from_be_bytes(version).to_string())),
-            Err(_) => Err(failed(StorageError::Corrupt("its format marker is unreadable".into()))),
-        },
+        Some(marker) if of_marker(&marker).is_some() => Ok(FormatStatus::Ledger),
+        Some(_) => Err(failed(StorageError::Corrupt("its format marker is unreadable".into()))),
         None => match storage.seek(Column::Headers, &[], &[]).map_err(failed)? {
             None => Ok(FormatStatus::Empty),
             Some(_) => Err(failed(StorageError::Corrupt(

@@ -120,6 +120,8 @@ pub struct PeerInfo {
     pub groups: Vec<ServedGroup>,
     /// The software version it gave.
     pub software: String,
+    /// The peer protocol of its connections. A message of a later one must not be sent to it.
+    pub protocol: u16,
     /// SHA-256 of its set of chain certificates: a difference is expected only while a chain certificate rolls over.
     pub trust_hash: [u8; 32],
     /// Milliseconds since 1970 when its first live connection came up.

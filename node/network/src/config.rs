@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use crate::edition::TlsEdition;
+use crate::hello::PEER_PROTOCOLS;
 
 /// The fixed configuration of a node's network. Reloadable values are in [`Settings`](crate::Settings).
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -15,6 +17,8 @@ pub struct Config {
     pub listen: SocketAddr,
     /// The software version sent to peers, at most [`MAX_SOFTWARE_BYTES`](crate::MAX_SOFTWARE_BYTES) bytes.
     pub software: String,
+    /// The peer protocols that the program speaks.
+    pub protocols: RangeInclusive<u16>,
     /// Limits; the defaults suit a node with some hundred peers.
     pub limits: Limits,
     /// Intervals and timeouts.
@@ -28,6 +32,7 @@ impl Config {
             edition,
             listen,
             software: software.into(),
+            protocols: PEER_PROTOCOLS,
             limits: Limits::default(),
             timing: Timing::default(),
         }

@@ -106,6 +106,7 @@ impl NetworkContext {
     /// Our hello on a lane, saying that we serve `groups`.
     pub(crate) fn hello(&self, lane: Lane, credentials: &Credentials, groups: &[ServedGroup]) -> Hello {
         Hello {
+            protocols: self.config.protocols.clone(),
             lane,
             node_id: self.own,
             instance: self.instance,

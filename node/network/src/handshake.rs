@@ -75,8 +75,9 @@ impl HandshakeAttempt {
     /// Adds the connection to the table, probing one that occupies its slot. False if that one is alive and of the same process.
     async fn admit(&self, connection: &Arc<Connection>, hello: &Hello) -> Result<bool, Refusal> {
         let node_id = connection.node_id;
+        let protocol = hello.negotiate(&self.context.config.protocols)?;
         loop {
-            match self.context.table.admit(connection, hello, unix_ms()) {
+            match self.context.table.admit(connection, hello, protocol, unix_ms()) {
                 Admission::Admitted => return Ok(true),
                 Admission::TooManyPeers => {
                     let detail = format!("{} peers are connected already", self.context.config.limits.peers);

@@ -1,8 +1,8 @@
-//! The hello message, exchanged before the first frame of any group.
+//! The hello message, exchanged before the first frame of any group. It is sent before a peer protocol is agreed, so its layout never changes.
 //!
 //! | bytes | field |
 //! | --- | --- |
-//! | 2 | protocol version |
+//! | 2, 2 | the oldest and the newest peer protocol of the sender |
 //! | 1 | lane: 0 consensus, 1 bulk |
 //! | 64 | nodeID of the sender |
 //! | 8 | instance: drawn at start, so that a restarted process is told from a second connection of the same |
@@ -10,14 +10,16 @@
 //! | 1, … | software version, UTF-8 |
 //! | 2, (4 + 32)… | groups in ascending order with their genesis hashes |
 
+use std::ops::RangeInclusive;
+
 use althing_types::{B256, GroupId, NodeId};
 use bytes::{Buf, BufMut as _, Bytes, BytesMut};
 
 use crate::api::{Lane, MAX_GROUPS, MAX_SOFTWARE_BYTES, ServedGroup};
 use crate::refusal::{Refusal, RefusalReason};
 
-/// The version of everything after TLS.
-pub(crate) const PROTOCOL: u16 = 14;
+/// The versions of everything after the hello that this release speaks (docs/operations/upgrade.md).
+pub const PEER_PROTOCOLS: RangeInclusive<u16> = 14..=14;
 
 /// The longest text of a refusal on the wire, bytes.
 const MAX_REFUSAL_BYTES: usize = 400;
@@ -25,6 +27,7 @@ const MAX_REFUSAL_BYTES: usize = 400;
 /// The first frame of either side.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Hello {
+    pub(crate) protocols: RangeInclusive<u16>,
     pub(crate) lane: Lane,
     pub(crate) node_id: NodeId,
     pub(crate) instance: u64,
@@ -34,9 +37,29 @@ pub(crate) struct Hello {
 }
 
 impl Hello {
+    /// The newest peer protocol that both sides speak. Each side computes the same.
+    pub(crate) fn negotiate(&self, own: &RangeInclusive<u16>) -> Result<u16, Refusal> {
+        let newest = *self.protocols.end().min(own.end());
+        if self.protocols.contains(&newest) && own.contains(&newest) {
+            return Ok(newest);
+        }
+        // Both sides log this text, so it says neither "this node" nor "the peer".
+        let detail = format!(
+            "node {} ({}) speaks the peer protocols {} to {}, the other node {} to {}; upgrade the one with the lower numbers, one release at a time",
+            self.node_id.short(),
+            self.software,
+            self.protocols.start(),
+            self.protocols.end(),
+            own.start(),
+            own.end()
+        );
+        Err(Refusal::new(RefusalReason::ProtocolVersion, detail).of(self.node_id))
+    }
+
     pub(crate) fn encode(&self) -> Bytes {
         let mut out = BytesMut::with_capacity(110 + self.software.len() + 36 * self.groups.len());
-        out.put_u16(PROTOCOL);
+        out.put_u16(*self.protocols.start());
+        out.put_u16(*self.protocols.end());
         out.put_u8(match self.lane {
             Lane::Consensus => 0,
             Lane::Bulk => 1,
@@ -55,11 +78,8 @@ impl Hello {
     }
 
     pub(crate) fn decode(mut bytes: Bytes) -> Result<Self, Refusal> {
-        let protocol = bytes.try_get_u16().map_err(|_| truncated("protocol version"))?;
-        if protocol != PROTOCOL {
-            let detail = format!("the peer uses protocol version {protocol}, accepted is {PROTOCOL}");
-            return Err(Refusal::new(RefusalReason::ProtocolVersion, detail));
-        }
+        let mut protocol = || take(&mut bytes, "peer protocols").map(u16::from_be_bytes);
+        let protocols = protocol()?..=protocol()?;
         let lane = match bytes.try_get_u8().map_err(|_| truncated("lane"))? {
             0 => Lane::Consensus,
             1 => Lane::Bulk,
@@ -71,6 +91,7 @@ impl Hello {
         let software = take_software(&mut bytes)?;
         let groups = take_groups(&mut bytes)?;
         Ok(Self {
+            protocols,
             lane,
             node_id,
             instance,
@@ -178,6 +199,7 @@ mod tests {
             genesis_hash: B256::repeat_byte(group as u8),
         };
         Hello {
+            protocols: 14..=15,
             lane: Lane::Bulk,
             node_id: NodeId::new([3; 64]),
             instance: 42,
@@ -217,12 +239,40 @@ mod tests {
     }
 
     #[test]
-    fn another_protocol_version_is_named() {
-        let mut bytes = BytesMut::from(sample().encode().as_ref());
-        bytes[1] += 1;
+    fn newest_common_protocol_is_chosen_or_both_ranges_are_named() {
+        for (own, chosen) in [(14..=14, 14), (9..=14, 14), (14..=15, 15), (15..=20, 15), (1..=20, 15)] {
+            assert_eq!(sample().negotiate(&own), Ok(chosen));
+        }
+        for (own, words) in [(12..=13, "12 to 13"), (16..=17, "16 to 17")] {
+            let refusal = sample().negotiate(&own).unwrap_err();
+            assert_eq!(refusal.reason, RefusalReason::ProtocolVersion);
+            assert!(refusal.detail.contains("14 to 15") && refusal.detail.contains(words));
+        }
+        let backwards = Hello {
+            protocols: RangeInclusive::new(15, 14),
+            ..sample()
+        };
+        assert!(backwards.negotiate(&(1..=20)).is_err());
+    }
+
+    #[test]
+    fn recorded_frames_of_peer_protocol_14_are_read() {
+        let recorded = include_bytes!("../../tests/recorded/frames/14/handshake");
+        let mut stream = BytesMut::from(&recorded[..]);
+        let mut next = |module| {
+            let frame = crate::frame::take_frame(&mut stream, |_, _| 1 << 16).unwrap().unwrap();
+            assert_eq!((frame.group, frame.module), (0, module));
+            frame.payload
+        };
+        let hello = Hello {
+            protocols: 14..=14,
+            ..sample()
+        };
+        assert_eq!(Hello::decode(next(1)), Ok(hello));
+        assert_eq!(decode_groups(next(5)), Ok(sample().groups));
         assert_eq!(
-            Hello::decode(bytes.freeze()).unwrap_err().reason,
-            RefusalReason::ProtocolVersion
+            decode_refusal(next(2)),
+            Refusal::new(RefusalReason::ProtocolVersion, "because")
         );
     }
 

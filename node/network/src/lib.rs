@@ -51,6 +51,7 @@ pub use api::{
 pub use config::{Config, Limits, Timing};
 pub use edition::TlsEdition;
 pub use handle::{Network, NetworkHandle, ReloadOutcome, StartError};
+pub use hello::PEER_PROTOCOLS;
 pub use inbox::Inbox;
 pub use lists::{Blacklist, Lists, Serial, SerialError};
 pub use refusal::{Direction, Refusal, RefusalReason, RefusalRecord};

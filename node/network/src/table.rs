@@ -45,6 +45,7 @@ struct Peer {
     bulk: Option<Arc<Connection>>,
     groups: Vec<ServedGroup>,
     software: String,
+    protocol: u16,
     trust_hash: [u8; 32],
     since_unix_ms: u64,
 }
@@ -59,6 +60,7 @@ impl Peer {
             bulk: None,
             groups: Vec::new(),
             software,
+            protocol: 0,
             trust_hash,
             since_unix_ms,
         }
@@ -197,7 +199,7 @@ impl PeerTable {
     }
 
     /// Puts a connection into the table, if its slot is free or it may take it over.
-    pub(crate) fn admit(&self, connection: &Arc<Connection>, hello: &Hello, unix_ms: u64) -> Admission {
+    pub(crate) fn admit(&self, connection: &Arc<Connection>, hello: &Hello, protocol: u16, unix_ms: u64) -> Admission {
         let node_id = connection.node_id;
         let mut peers = self.peers.write();
         if !peers.contains_key(&node_id) && peers.len() >= self.max_peers {
@@ -234,6 +236,7 @@ impl PeerTable {
         };
         *slot = Some(Arc::clone(connection));
         peer.software.clone_from(&hello.software);
+        peer.protocol = protocol;
         peer.trust_hash = hello.trust_hash;
         if connection.lane == Lane::Consensus {
             peer.groups.clone_from(&hello.groups);
@@ -262,6 +265,7 @@ impl PeerTable {
                 agency,
                 name,
                 software = peer.software,
+                peer_protocol = peer.protocol,
                 "peer up"
             );
             drop(self.events.send(NetworkEvent::PeerUp {
@@ -390,6 +394,7 @@ fn info(node_id: NodeId, peer: &Peer) -> Option<PeerInfo> {
         lanes: peer.connections().map(|connection| connection.lane).collect(),
         groups: peer.groups.clone(),
         software: peer.software.clone(),
+        protocol: peer.protocol,
         trust_hash: peer.trust_hash,
         since_unix_ms: peer.since_unix_ms,
     })

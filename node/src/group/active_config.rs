@@ -80,6 +80,7 @@ impl ActiveConfig {
                 tx_gas_limit = config.gas,
                 consensus_timeout_ms = config.timeout_ms,
                 heartbeat_ms = config.heartbeat_ms,
+                protocol_version = config.protocol_version,
                 "the system configuration has changed"
             );
             self.next.store(Arc::new(config));

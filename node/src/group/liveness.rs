@@ -1,4 +1,4 @@
-//! Proofs of life, which state that this node runs, is in sync and may vote. They are sent while a change on the chain requires them
+//! Proofs of life, which state that this node runs, is in sync and may vote, and which protocol versions it supports. They are sent while a change on the chain requires them
 //! (spec/ledger.md 4).
 //!
 //! An abstaining node (spec/ledger.md 3) sends no proof: a change that relied on it could cost the group its quorum, and the abstention
@@ -19,6 +19,7 @@ use tracing::{debug, warn};
 
 use super::context::Context;
 use super::txpool::Origin;
+use crate::release::Release;
 
 /// The normal interval between proofs.
 const PAUSE_MS: u64 = 10_000;
@@ -114,7 +115,7 @@ impl Liveness {
             .filter(|found| found.needs_proofs() && found.role(&self.context.own) != Role::Free);
         let pending_change = match wanted {
             None => PendingChange::Nothing,
-            Some(found) if found.is_proven(&self.context.own, now) => PendingChange::Proven,
+            Some(found) if found.has_current_proof(&self.context.own, supported(), now) => PendingChange::Proven,
             Some(_) => PendingChange::Unproven,
         };
         self.checked_at = Some((head.height, pending_change));
@@ -151,9 +152,15 @@ impl Liveness {
             &self.context.own,
             height,
             &block,
+            supported(),
         );
-        alive_call(&self.context.own, height, block, &self.key.sign(&digest))
+        alive_call(&self.context.own, height, block, supported(), &self.key.sign(&digest))
     }
+}
+
+/// The newest protocol version that this program supports.
+fn supported() -> u32 {
+    Release::running().versions.newest()
 }
 
 /// The interval between proofs. It starts short while a first valid proof, or one after a lease, is awaited, and backs off so that a proof

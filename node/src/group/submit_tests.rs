@@ -17,7 +17,7 @@ use crate::metrics::NodeMetrics;
 fn admission(fixture: &Fixture) -> Admission {
     Admission {
         suite: Edition::Standard.suite(),
-        rules: fixture.assembler.rules().clone(),
+        rules: fixture.assembler.genesis_rules().clone(),
         active_config: fixture.assembler.active_config().clone(),
         used: fixture.assembler.used().clone(),
         ids: *fixture.assembler.ids(),
@@ -124,7 +124,7 @@ impl Closed {
         match number % 2 {
             0 => self
                 .account
-                .call(GOVERNANCE, alive_call(&node(2), 0, block, &[1; 64]), &block, 100),
+                .call(GOVERNANCE, alive_call(&node(2), 0, block, 1, &[1; 64]), &block, 100),
             _ => self.account.call(self.account.address(), Bytes::new(), &block, 100),
         }
     }

@@ -41,7 +41,7 @@ pub enum Stage {
     Asked,
     /// An agency of this namespace votes for it only when a person says so.
     AwaitingApproval,
-    /// It has its votes, and is carried out step by step.
+    /// It has its votes, and is carried out step by step. A protocol version waits for the sealers' programs.
     Approved,
     /// It has its votes, and gave way to others because a step lacked something for too long.
     GaveWay,

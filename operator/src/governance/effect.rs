@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use althing_governance::{ChangeRequest, Governance, Role};
+use althing_governance::{ChangeRequest, Governance, PROTOCOL_VERSION, Role};
 use althing_types::permissions::{Grantee, Permission};
 use althing_types::{Address, FaultModel};
 
@@ -37,6 +37,8 @@ pub enum Effect {
         added: Vec<Grantee>,
         removed: Vec<Grantee>,
     },
+    /// The protocol version rises.
+    Version,
     /// `voted` is the value of an earlier vote; without one, that of the genesis is in force.
     Setting {
         key: String,
@@ -123,6 +125,7 @@ impl Effect {
                     removed: before.difference(after).cloned().collect(),
                 }
             }
+            ChangeRequest::Config(key, _) if key == PROTOCOL_VERSION => Self::Version,
             ChangeRequest::Config(key, _) => Self::Setting {
                 key: key.clone(),
                 voted: state.config(key).map(str::to_owned),
@@ -199,6 +202,9 @@ impl fmt::Display for Effect {
                 let removed = removed.iter().map(|entry| format!("removes {entry}"));
                 f.write_str(&added.chain(removed).collect::<Vec<_>>().join("; "))
             }
+            Self::Version => f.write_str(
+                "passes once every sealer's program supports it; cannot be undone, and observers with older programs stop",
+            ),
             Self::Setting {
                 key,
                 voted: Some(value),

@@ -18,6 +18,7 @@ mod effect;
 mod entry;
 mod names;
 pub mod rpc;
+mod version;
 mod view;
 mod votes;
 
@@ -27,5 +28,6 @@ pub use change::{Change, Stage, value_text, wish_text};
 pub use effect::{Deployment, Effect, Majority, Tolerance};
 pub use entry::{Entry, entries, requested_entries};
 pub use names::{Names, short};
+pub use version::{AwaitedSealer, awaited_sealers};
 pub use view::{ChainView, ResponseError, best_source, keep_newest};
 pub use votes::{AgencyRequest, VotePlan, Voter, VotingContext, plan_votes};

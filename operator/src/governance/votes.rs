@@ -9,7 +9,7 @@ use althing_governance::{
 use althing_types::Address;
 
 use super::change::status_text;
-use super::{Act, Call, ChainView, Change, Entry, Names, Stage, short, value_text};
+use super::{Act, Call, ChainView, Change, Entry, Names, Stage, awaited_sealers, short, value_text};
 use crate::name::{AgencyName, GroupName};
 use crate::status::abridge_list;
 use crate::transaction::ChainTarget;
@@ -109,7 +109,9 @@ impl Comparison<'_> {
                     continue;
                 };
                 let id = state.id_of(&state.change(&request, vote.force));
-                open.insert(id, self.change(id, &request, vote.force, Stage::Voting, None));
+                let awaited = self.awaited(&request);
+                let stage = awaited.as_ref().map_or(Stage::Voting, |_| Stage::Approved);
+                open.insert(id, self.change(id, &request, vote.force, stage, awaited));
             }
         }
         for pending in state.pending(self.chain.now) {
@@ -125,6 +127,16 @@ impl Comparison<'_> {
             open.insert(pending.id, change);
         }
         self.changes = open;
+    }
+
+    /// Why a protocol version with its votes has not passed; none for any other request.
+    fn awaited(&self, request: &ChangeRequest) -> Option<String> {
+        let sealers = awaited_sealers(self.chain, request, self.context.names)?;
+        Some(if sealers.is_empty() {
+            "it passes with the next proof of life".to_owned()
+        } else {
+            format!("it waits for sealers: {}", abridge_list(sealers.iter()).join("; "))
+        })
     }
 
     fn change(
@@ -288,6 +300,7 @@ impl Comparison<'_> {
         }
         let id = self.state().id_of(&self.state().change(&entry.request, entry.force));
         let (stage, why) = match (refused, manual_voters.is_empty()) {
+            _ if let Some(why) = self.awaited(&entry.request) => (Stage::Approved, why),
             (Some(refusal), _) => (Stage::Refused, refusal),
             (None, false) => (
                 Stage::AwaitingApproval,

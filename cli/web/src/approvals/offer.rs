@@ -52,6 +52,22 @@ impl<'a> Open<'a> {
             );
             consequences.say(Tone::Bad, text);
         }
+        for sealer in approval.awaited.iter() {
+            let node = &sealer.name;
+            let text = match sealer.supports {
+                Some(newest) => t!(
+                    cx,
+                    "It waits for an upgrade of {node}, which supports only up to {newest}.",
+                    "等待 {node} 升级：它最高只支持 {newest}。"
+                ),
+                None => t!(
+                    cx,
+                    "It waits for a proof of life of {node}.",
+                    "等待 {node} 的在线证明。"
+                ),
+            };
+            consequences.say(Tone::Info, text);
+        }
         let title = change::title_of(cx, approval);
         Some(Self {
             approval,

@@ -40,14 +40,14 @@ pub(crate) use checks::{
     is_of_a_node, is_sending_closed, may_send, may_send_in, may_write, record_creation, send_mask_in,
 };
 pub(crate) use contracts::parallel_config::Declaration;
-pub(crate) use contracts::{is_contract, is_refused};
+pub(crate) use contracts::{NEWEST_WITH_CONTRACT, is_contract, is_refused, later_addresses};
 pub(crate) use dispatch::Contracts;
 pub(crate) use governance_state::genesis_storage;
 pub(crate) use selectors::canonical;
 
 pub use addresses::{CHAIN_GOVERNANCE, CONSENSUS, CRYPTO, GOVERNANCE, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG};
 pub use contracts::governance::{alive_call, alive_digest};
-pub use contracts::{PROTOCOL_VERSION_MAX, system_addresses};
+pub use contracts::system_addresses;
 pub use governance_layout::{changed_governance, governance};
 pub use recovery::{check_recovery, recovery_signers};
 pub use recovery_transaction::{calls_recover, carried_recovery, recover_call};

@@ -9,15 +9,17 @@ use alloy_sol_types::{SolCall, SolValue};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_governance::{SystemConfig, abi};
 use althing_types::genesis::EvmOptions;
-use althing_types::{Address, B256, Bytes, Genesis, GroupId, NodeId, SealerSet, U256};
+use althing_types::{Address, B256, Bytes, ChangeSet, Genesis, GroupId, NodeId, SealerSet, StateReader, U256};
 
 use super::contracts::contracts;
 use super::contracts::example::{CONTRACT, Example};
 use crate::evm_hash::selector;
 use crate::memory::MemoryState;
-use crate::{BlockContext, BlockLimits, CallContext, CallOutcome, CallRequest, ChainIds, Rules, genesis_changes};
+use crate::{
+    BlockContext, BlockLimits, CallContext, CallOutcome, CallRequest, ChainIds, Rules, Stubbed, genesis_changes,
+};
 
-const LATER: u32 = super::PROTOCOL_VERSION_MAX;
+const LATER: u32 = super::NEWEST_WITH_CONTRACT;
 const ALL: EvmOptions = EvmOptions {
     millisecond_timestamps: true,
     privacy_contracts: true,
@@ -40,6 +42,7 @@ fn output(version: u32, to: Address, input: &[u8]) -> Option<Vec<u8>> {
         gas: 1_000_000,
         timeout_ms: 3_000,
         heartbeat_ms: 0,
+        protocol_version: version,
     };
     let context = CallContext {
         rules: &rules,
@@ -92,6 +95,34 @@ fn block_0_has_a_stub_only_from_the_contract_s_version_on() {
             .contains_key(&CONTRACT.address)
     };
     assert!(has_stub(LATER) && !has_stub(1));
+}
+
+#[test]
+fn first_block_of_a_raised_version_adds_the_stub() {
+    let (address, balance) = (CONTRACT.address, U256::from(7));
+    let first = Rules::of_genesis(&genesis(1), Arc::new(StandardSuite)).unwrap();
+    let later = first.at(LATER).unwrap();
+    let added = |rules, before: &ChangeSet| {
+        let (state, mut changes) = (MemoryState::new(before), ChangeSet::default());
+        let stubbed = Stubbed::new(rules, &state).unwrap();
+        let account = stubbed.account(&address).unwrap().unwrap();
+        let code = stubbed.code(&account.code_hash).unwrap();
+        stubbed.add_to(&mut changes);
+        (account, code, changes)
+    };
+    let mut state = genesis_changes(&genesis(1), B256::ZERO);
+    let funded = althing_types::Account {
+        nonce: 0,
+        balance,
+        code_hash: althing_types::EMPTY_CODE_HASH,
+    };
+    state.accounts.insert(address, Some(funded));
+    assert!(added(&first, &state).2.is_empty());
+    let (account, code, changes) = added(&later, &state);
+    assert_eq!((account.balance, &code[..]), (balance, &[0xfe][..]));
+    assert_eq!(changes.accounts, [(address, Some(account))].into());
+    state.accounts.extend(changes.accounts);
+    assert!(added(&later, &state).2.is_empty());
 }
 
 #[test]

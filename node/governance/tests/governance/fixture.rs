@@ -104,6 +104,7 @@ impl Fixture {
                 node: node(number),
                 height: self.now.height - 1,
                 unix_ms: self.now.unix_ms,
+                version: 1,
             };
             self.group.alive(self.now, &proof).unwrap();
         }

@@ -131,6 +131,7 @@ impl Model {
                         node: node(number),
                         height: now.height - 1,
                         unix_ms: now.unix_ms,
+                        version: 1,
                     };
                     if self.fixture.group.alive(now, &proof).is_ok() {
                         self.proved.retain(|(node, _)| *node != proof.node);

@@ -10,4 +10,5 @@ mod leases;
 mod membership;
 mod permissions;
 mod recovery;
+mod versions;
 mod votes;

@@ -112,6 +112,7 @@ fn proof_counts_from_block_time_and_older_one_is_ignored() {
             node: node(1),
             height: fixture.now.height - 1,
             unix_ms: fixture.now.unix_ms - ago_ms,
+            version: 1,
         };
         fixture.group.alive(fixture.now, &proof).unwrap();
         fixture.group.live(fixture.now).len()
@@ -131,6 +132,7 @@ fn a_proof_is_about_a_late_block_and_by_a_member() {
         node: node(number),
         height,
         unix_ms: 1,
+        version: 1,
     };
     for height in [1_000 - 257, 1_000, 1_001] {
         let refused = fixture.group.alive(fixture.now, &proof(1, height)).unwrap_err();

@@ -105,6 +105,11 @@ impl Changes {
 
     /// Adds the row to the batch of a block.
     pub(super) fn add_to(batch: &mut Batch) {
+        // A migration may write headers, and is no block.
+        let last = batch.operations().last();
+        if last.is_some_and(|it| it.column == Column::Meta && it.key == keys::MIGRATION) {
+            return;
+        }
         let (mut changes, mut height, mut old) = (Self::default(), None, Bytes::new());
         for operation in batch.operations() {
             let key = || Bytes::copy_from_slice(&operation.key);

@@ -136,6 +136,13 @@ impl Ledger {
         let head = load_head(storage.as_ref(), &stored, hash).map_err(damaged)?;
         let inner = Inner::new(storage, stored, suite, options, head);
         inner.check_chain().map_err(damaged)?;
+        let version = inner.head.read().section.protocol_version;
+        format::migrate(inner.storage.as_ref(), format::migrations(), version).map_err(|source| {
+            OpenError::Storage {
+                folder: folder.into(),
+                source,
+            }
+        })?;
         inner.hasher.start(inner.head.read().height);
         Ok(OpenedLedger {
             ledger: Self { inner: Arc::new(inner) },

@@ -165,3 +165,17 @@ fn topics(mut bytes: &[u8]) -> Option<Vec<(String, u64)>> {
     }
     Some(topics)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn recorded_frames_of_peer_protocol_14_are_read() {
+        for kind in HELD..=COMMIT {
+            let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/recorded/frames/14/rare");
+            let recorded = Bytes::from(std::fs::read(format!("{folder}/amop-{kind:02x}")).unwrap());
+            assert_eq!(PeerMessage::decode(recorded.clone()).unwrap().encode(), recorded);
+        }
+    }
+}

@@ -343,6 +343,10 @@ impl Executor {
         context.subscribers.notify([GroupEvent::Committed { height, hash }]);
         let _ = context.sync.send(SyncEvent::Committed);
         self.notify(DriverEvent::Written { height, transactions });
+        // At once, and not at the next block: in an idle group the node would look healthy until then.
+        if let Err(why) = context.assembler.rules_after(height) {
+            self.fatal("the committee has raised the protocol version", why);
+        }
         true
     }
 

@@ -120,7 +120,11 @@ impl Admission {
     /// Decodes, checks and recovers the sender. This is the costly part, free of locks.
     pub fn admit(&self, raw: Bytes, origin: Origin) -> Result<RecoveredTransaction, PoolError> {
         let transaction = Transaction::decode(raw, self.suite.hash_fn())?;
-        check_stateless(&self.rules, &self.active_config.limits(), &self.ids, &transaction)?;
+        let config = self.active_config.config();
+        // Under an unknown version the group has halted, and nothing in the pool is executed.
+        let raised = self.rules.at(config.protocol_version);
+        let rules = raised.as_ref().unwrap_or(&self.rules);
+        check_stateless(rules, &self.active_config.limits_of(&config), &self.ids, &transaction)?;
         if origin.is_ours() && !self.allow_unprotected && !is_replay_protected(&transaction) {
             return Err(PoolError::Unprotected { accepted: self.ids.evm });
         }

@@ -15,7 +15,7 @@ use super::scheduler::Origin;
 const PER_SECOND: u64 = 1;
 
 static PROOF_BYTES: LazyLock<usize> =
-    LazyLock::new(|| alive_call(&NodeId::new([0; 64]), 0, B256::ZERO, &[0; 64]).len());
+    LazyLock::new(|| alive_call(&NodeId::new([0; 64]), 0, B256::ZERO, 1, &[0; 64]).len());
 
 /// Whether a transaction has no more in it than `OwnAccount` puts into a proof of life or an empty one.
 pub(super) fn has_form_of_a_node(transaction: &Transaction) -> bool {

@@ -26,7 +26,7 @@ fn set_key(folder: &Folder, entry: &str, digit: &str) {
     fs::rename(folder.file("key.new"), folder.file("encryption").join(entry)).unwrap();
 }
 
-fn encrypt(folder: &Folder) {
+pub(crate) fn encrypt(folder: &Folder) {
     fs::create_dir(folder.file("encryption")).unwrap();
     set_key(folder, "key", "a");
     folder.replace("config.ini", "[log]", "[storage_security]\nenable=true\n[log]");

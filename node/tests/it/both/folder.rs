@@ -103,16 +103,20 @@ impl Folder {
     pub(crate) fn new() -> Self {
         let chain = Authority::chain();
         let agency = chain.agency("agency-a");
-        Self::of(Arc::new(chain), Arc::new(agency))
+        Self::of(Arc::new(chain), Arc::new(agency), key())
     }
 
     /// Another node of the same agency; it too is the only sealer of its group 1.
     pub(crate) fn beside(&self) -> Self {
-        Self::of(Arc::clone(&self.chain), Arc::clone(&self.agency))
+        self.beside_with(key())
     }
 
-    fn of(chain: Arc<Authority>, agency: Arc<Authority>) -> Self {
-        let key = key();
+    /// The same with this key.
+    pub(crate) fn beside_with(&self, key: Key) -> Self {
+        Self::of(Arc::clone(&self.chain), Arc::clone(&self.agency), key)
+    }
+
+    fn of(chain: Arc<Authority>, agency: Arc<Authority>, key: Key) -> Self {
         let folder = Self {
             path: tempfile::tempdir().unwrap(),
             ports: Ports::free(),

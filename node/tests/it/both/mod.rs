@@ -27,6 +27,7 @@ pub(crate) mod lifecycle;
 mod limits;
 mod mount;
 mod pool;
+pub(crate) mod recorded;
 mod rights;
 mod status;
 mod surroundings;

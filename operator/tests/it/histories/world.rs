@@ -226,6 +226,7 @@ impl World {
                 node: node(number),
                 height: self.now.height - 1,
                 unix_ms: self.now.unix_ms,
+                version: 1,
             };
             // The chain refuses proofs from nodes outside the group.
             drop(self.chain.alive(self.now, &proof));

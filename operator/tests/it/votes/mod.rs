@@ -103,6 +103,7 @@ impl Fixture {
                 node: self.id(name),
                 height: self.now.height - 1,
                 unix_ms: self.now.unix_ms - 1_000,
+                version: 1,
             };
             drop(self.chain.alive(self.now, &proof));
         }
@@ -156,6 +157,37 @@ fn acts_are_spread_over_plans_when_groups_are_many() {
         assert_eq!(acts.iter().map(|act| act.agency.as_str()).collect::<Vec<_>>(), [agency]);
         fixture.block(&acts);
     }
+}
+
+#[test]
+fn voted_protocol_version_names_the_sealers_that_lack_it() {
+    let mut fixture = Fixture::new();
+    fixture.declare(json!({"systemConfig": [{"key": "protocol_version", "value": "2", "change": 1}]}));
+    let plan = fixture.plan();
+    fixture.block(&plan.acts);
+    let prove = |fixture: &mut Fixture, versions: &[(&str, u32)]| {
+        let held = fixture.now;
+        fixture.block(&[]);
+        for &(name, version) in versions {
+            let proof = Proof {
+                node: fixture.id(name),
+                height: held.height,
+                unix_ms: held.unix_ms,
+                version,
+            };
+            fixture.chain.alive(fixture.now, &proof).unwrap();
+        }
+        fixture.publish_reports();
+        fixture.plan()
+    };
+    let plan = prove(&mut fixture, &[("node-0", 2), ("node-2", 2), ("node-3", 1)]);
+    assert_eq!((plan.acts.len(), stages(&plan)), (0, vec![Stage::Approved]));
+    let why =
+        "it waits for sealers: node-3 supports only up to 1 and needs an upgrade; node-1 has no current proof of life";
+    assert_eq!(status(&plan).facts.changes[0].blocked_by.as_deref(), Some(why));
+    assert!(in_sync(&plan).2.contains(why));
+    let plan = prove(&mut fixture, &[("node-1", 2), ("node-3", 2)]);
+    assert_eq!((stages(&plan), in_sync(&plan).0), (vec![], ConditionStatus::True));
 }
 
 #[test]
@@ -402,6 +434,7 @@ fn a_change_that_gave_way_is_advanced_once_it_can_go_on() {
         node: fixture.id("node-0"),
         height: fixture.now.height - 1,
         unix_ms: fixture.now.unix_ms - 1,
+        version: 1,
     };
     for _ in 0..2 {
         drop(fixture.chain.alive(fixture.now, &proof));

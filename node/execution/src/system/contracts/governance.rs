@@ -42,29 +42,31 @@ const NO_NODE_ID: (i32, &str) = (BAD_NODE_ID, "InvalidNodeId");
 /// The same for an unknown permission, or entries that it does not take.
 const INVALID_PERMISSION: (i32, &str) = (NO_PERMISSION, "InvalidPermission");
 
-/// The digest that a node signs to prove that it holds a block of a group.
-pub fn alive_digest(hash: HashFn, genesis: &B256, node: &NodeId, height: u64, block: &B256) -> B256 {
-    hash(&alive_bytes(genesis, node, height, block))
+/// The digest that a node signs to prove that it holds a block of a group, and supports the protocol versions up to `version`.
+pub fn alive_digest(hash: HashFn, genesis: &B256, node: &NodeId, height: u64, block: &B256, version: u32) -> B256 {
+    hash(&alive_bytes(genesis, node, height, block, version))
 }
 
 /// The call that brings such a proof to [`GOVERNANCE`].
-pub fn alive_call(node: &NodeId, height: u64, block: B256, signature: &[u8]) -> Bytes {
+pub fn alive_call(node: &NodeId, height: u64, block: B256, version: u32, signature: &[u8]) -> Bytes {
     let call = aliveCall {
         node: node.to_string(),
         height,
         blockHash: block,
+        version,
         signature: Bytes::copy_from_slice(signature),
     };
     call.abi_encode().into()
 }
 
-fn alive_bytes(genesis: &B256, node: &NodeId, height: u64, block: &B256) -> Vec<u8> {
+fn alive_bytes(genesis: &B256, node: &NodeId, height: u64, block: &B256, version: u32) -> Vec<u8> {
     [
         ALIVE,
         genesis.as_slice(),
         node.as_bytes(),
         &height.to_be_bytes(),
         block.as_slice(),
+        &version.to_be_bytes(),
     ]
     .concat()
 }
@@ -284,7 +286,7 @@ fn alive(governance: &mut Governance, env: &mut Call<'_, '_>, call: &aliveCall) 
     if hash != call.blockHash {
         return Ok(Err((NO_PERMISSION, "WrongBlock")));
     }
-    let signed = alive_bytes(&governance.genesis(), &node, call.height, &hash);
+    let signed = alive_bytes(&governance.genesis(), &node, call.height, &hash, call.version);
     if !env.is_signed(&node, &env.hash(&signed), &call.signature) {
         return Ok(Err((NO_PERMISSION, "InvalidSignature")));
     }
@@ -292,6 +294,7 @@ fn alive(governance: &mut Governance, env: &mut Call<'_, '_>, call: &aliveCall) 
         node,
         height: call.height,
         unix_ms,
+        version: call.version,
     };
     Ok(Ok(governance.alive(now, &proof)))
 }

@@ -48,8 +48,8 @@ const CONTRACTS: &[(u32, Option<GenesisOption>, Contract)] = &[
     (1000, None, example::CONTRACT),
 ];
 
-/// The newest protocol version that this program can execute.
-pub const PROTOCOL_VERSION_MAX: u32 = {
+/// The newest protocol version that adds a contract.
+pub(crate) const NEWEST_WITH_CONTRACT: u32 = {
     let (mut newest, mut rows) = (1, CONTRACTS);
     while let [(since, ..), rest @ ..] = rows {
         if *since > newest {
@@ -96,6 +96,12 @@ pub(crate) fn is_refused(version: u32, options: EvmOptions, address: &Address) -
 pub fn system_addresses(version: u32, options: EvmOptions) -> impl Iterator<Item = Address> {
     let own = contracts(version, options).map(|contract| contract.address);
     own.filter(|address| !RESERVED.contains(address)).chain(RESERVED)
+}
+
+/// The addresses of the contracts that came after version 1. A group that was created earlier has no stubs of them in block 0.
+pub(crate) fn later_addresses(version: u32, options: EvmOptions) -> impl Iterator<Item = Address> {
+    let all = contracts(version, options).map(|contract| contract.address);
+    all.filter(move |address| version > 1 && !is_contract(1, options, address))
 }
 
 /// The signatures of all versions and options.

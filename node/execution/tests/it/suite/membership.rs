@@ -120,7 +120,7 @@ fn vote_does_not_count_when_expired_before_the_next() {
 fn liveness_proof_fails_with_wrong_ledger_or_signature() {
     let mut chain = Chain::new();
     let height = chain.height;
-    let signed = |genesis: &B256| key(1).sign(&alive_digest(suite().hash_fn(), genesis, &node(1), height, &BLOCK));
+    let signed = |genesis: &B256| key(1).sign(&alive_digest(suite().hash_fn(), genesis, &node(1), height, &BLOCK, 1));
     let other_ledger = signed(&B256::repeat_byte(4)).to_vec();
     for signature in [
         other_ledger,
@@ -130,11 +130,11 @@ fn liveness_proof_fails_with_wrong_ledger_or_signature() {
         vec![7; 65],
         vec![1; 4_096],
     ] {
-        let (code, reason) = chain.code_and_reason(9, alive_call(&node(1), height, BLOCK, &signature).to_vec());
+        let (code, reason) = chain.code_and_reason(9, alive_call(&node(1), height, BLOCK, 1, &signature).to_vec());
         assert_eq!(code, -50_000);
         assert!(reason.contains("InvalidSignature"), "{reason}");
     }
-    let call = alive_call(&node(1), height, BLOCK, &signed(&GENESIS));
+    let call = alive_call(&node(1), height, BLOCK, 1, &signed(&GENESIS));
     assert_eq!(chain.code_and_reason(9, call.to_vec()), (1, String::new()));
 }
 

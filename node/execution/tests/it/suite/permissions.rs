@@ -191,7 +191,7 @@ fn a_pool_follows_the_genesis_and_takes_proofs_from_nodes() {
     genesis.permissions.set(Send, grantees);
     let state = MemoryState::new(&genesis_changes(&genesis, B256::ZERO));
     let permission = SendPermission::of(&state).unwrap();
-    let proof = alive_call(&node(1), 1, B256::ZERO, &[]).to_vec();
+    let proof = alive_call(&node(1), 1, B256::ZERO, 1, &[]).to_vec();
     for (from, to, from_node, is_taken) in [
         (7, place(1), false, true),
         (8, place(1), true, false),

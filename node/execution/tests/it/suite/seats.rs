@@ -109,8 +109,8 @@ fn seat_acts_directly_and_never_through_a_contract() {
 fn managers_proofs_and_reads_pass_through_a_contract() {
     let mut chain = Chain::new();
     let [relay, contract] = [RELAY, STORE].map(|code| chain.deploy(sender(7), code));
-    let digest = alive_digest(suite().hash_fn(), &GENESIS, &node(1), chain.height, &BLOCK);
-    let proof = alive_call(&node(1), chain.height, BLOCK, &key(1).sign(&digest));
+    let digest = alive_digest(suite().hash_fn(), &GENESIS, &node(1), chain.height, &BLOCK, 1);
+    let proof = alive_call(&node(1), chain.height, BLOCK, 1, &key(1).sign(&digest));
     let mut relayed = |to, input: &[u8]| code(&mut chain, 7, Some(relay), to, input);
     assert!(relayed(GOVERNANCE, &proof) >= 0);
     assert_eq!(relayed(PERMISSION, &grant_write(contract, sender(9))), 1);

@@ -53,7 +53,7 @@ impl Check<'_> {
 
     fn row(&mut self, column: Column, key: &[u8], value: &[u8]) {
         match column {
-            Column::Meta if OVERWRITTEN.contains(&key) || key.starts_with(keys::OWN) => {}
+            Column::Meta if OVERWRITTEN.contains(&key) || key == keys::MIGRATION || key.starts_with(keys::OWN) => {}
             // Several blocks may write the same row, so these cannot be counted. A genesis of the SM edition chooses the hash of code.
             Column::Code | Column::Trie => {
                 let is_keccak = || column == Column::Code && alloy_primitives::keccak256(value)[..] == *key;

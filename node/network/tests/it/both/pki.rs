@@ -103,6 +103,14 @@ impl Key {
         Self { curve, secret }
     }
 
+    /// The same key in every run; `number` is 1 to 127.
+    pub(crate) fn numbered(number: u8) -> Self {
+        Self {
+            curve: edition().curve(),
+            secret: [number; 32],
+        }
+    }
+
     /// 04 and X‖Y.
     pub(crate) fn point(&self) -> Vec<u8> {
         match self.curve {

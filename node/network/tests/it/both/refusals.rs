@@ -367,12 +367,24 @@ async fn tls_1_2_is_refused() {
 }
 
 #[tokio::test]
+async fn peer_with_newer_protocols_is_met_on_a_common_one() {
+    let house = house().await;
+    let files = house.agency.node("node-1");
+    let mut raw = Raw(Dial::new(&files).tls(house.node.local_address()).await.unwrap());
+    let mut newer = hello(files.node_id, Lane::Bulk);
+    newer[3] = 200;
+    raw.write(&frame(0, 1, &newer)).await;
+    raw.read_frame().await.unwrap();
+    assert_eq!(house.node.peers()[0].protocol, *althing_network::PEER_PROTOCOLS.end());
+}
+
+#[tokio::test]
 async fn another_protocol_version_is_refused() {
     let house = house().await;
     let files = house.agency.node("node-1");
     let mut raw = Raw(Dial::new(&files).tls(house.node.local_address()).await.unwrap());
     let mut other = hello(files.node_id, Lane::Bulk);
-    other[1] += 1;
+    other[..4].copy_from_slice(&[0, 1, 0, 13]);
     raw.write(&frame(0, 1, &other)).await;
     house.node.refuses(RefusalReason::ProtocolVersion).await;
 }

@@ -232,6 +232,7 @@ impl World {
                     node: id(i),
                     height: now.height - 1,
                     unix_ms: now.unix_ms - ms,
+                    version: 1,
                 };
                 drop(chain.alive(now, &proof));
             }

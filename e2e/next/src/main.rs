@@ -1,0 +1,44 @@
+//! A later release of the node, invented for the tests of upgrades (ADR 0097). It links the same libraries as `althing-node`, with one more
+//! peer protocol, ledger format and protocol version. No archive or image has it.
+
+use std::process::ExitCode;
+
+use althing_execution::{PROTOCOL_VERSION_MAX, Revision, Versions};
+use althing_ledger::StoredHeader;
+use althing_ledger::format::{MIGRATIONS, Migration};
+use althing_ledger::storage::{Batch, Column, Storage, StorageError};
+use althing_node::release::Release;
+
+const VERSION: u32 = PROTOCOL_VERSION_MAX + 1;
+/// So few that a short ledger takes several steps.
+const HEADERS_OF_A_STEP: usize = 4;
+
+fn main() -> ExitCode {
+    let this = Release::THIS;
+    let revision = Revision {
+        since: VERSION,
+        code_bytes_max: 1_000,
+        ..Revision::FIRST
+    };
+    let migration = Migration {
+        since: VERSION,
+        step: list_versions,
+    };
+    althing_node::program::main(Release {
+        peer_protocols: *this.peer_protocols.start()..=this.peer_protocols.end() + 1,
+        migrations: [MIGRATIONS, &[migration]].concat().leak(),
+        versions: Versions([this.versions.0, &[revision]].concat().leak()),
+    })
+}
+
+/// Gives each block a row with its protocol version.
+fn list_versions(storage: &dyn Storage, from: &[u8], batch: &mut Batch) -> Result<Option<Vec<u8>>, StorageError> {
+    let mut headers = storage.iterate(Column::Headers, from);
+    for entry in headers.by_ref().take(HEADERS_OF_A_STEP) {
+        let (key, row) = entry?;
+        let header: StoredHeader = alloy_rlp::decode_exact(&row).map_err(|it| StorageError::Corrupt(it.to_string()))?;
+        let version = header.section.protocol_version.to_be_bytes();
+        batch.put(Column::Meta, [b"version/", &key[..]].concat(), version);
+    }
+    Ok(headers.next().transpose()?.map(|(key, _)| key.into()))
+}

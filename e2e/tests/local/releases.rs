@@ -1,0 +1,120 @@
+//! The way to a release with another peer protocol, ledger format and protocol version (docs/operations/upgrade.md). `e2e/next` is that release.
+
+use althing_e2e::{Consortium, Manifests, Member, PATIENCE, Rpc, StorePlan, binary, run, until};
+use althing_servers::{Engine, Server};
+use serde_json::{Value, json};
+
+use crate::load::{Load, is_all_there};
+use crate::room;
+
+const VOTE: &str = "  agreed: {systemConfig: [{key: protocol_version, value: \"2\", change: 1}]}\n  genesis:";
+/// Creates 2,000 bytes of code. The next release's protocol version allows 1,000.
+const LARGE_CONTRACT: &str = "0x6107d05ff3";
+const MIGRATED: &str = "the ledger is migrated to format 7";
+
+/// Waits until transactions that were sent from now on are acknowledged.
+async fn goes_on(load: &Load) -> anyhow::Result<()> {
+    let wanted = load.count() + 4;
+    until("more transactions", PATIENCE, || async { load.count() >= wanted }).await
+}
+
+async fn logs(node: &Member, words: &str) -> anyhow::Result<()> {
+    until(words, PATIENCE, || async { node.log().contains(words) }).await
+}
+
+async fn version(rpc: &Rpc) -> Option<String> {
+    let asked = json!([1, "protocol_version"]);
+    rpc.call("getSystemConfigByKey", asked).await.ok()
+}
+
+async fn takes_large_contract(rpc: &Rpc, height: u64) -> bool {
+    let asked = json!([{"data": LARGE_CONTRACT}, format!("{height:#x}")]);
+    rpc.call::<Value>("eth_call", asked).await.is_ok()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn group_is_upgraded_rolled_back_and_raised_under_load() -> anyhow::Result<()> {
+    let _room = room::enter().await;
+    let (server, mut manifests) = (Server::start(Engine::PostgreSql)?, Manifests::uniform(4, 1));
+    manifests.stores.insert(3, StorePlan::new(server.uri("node3")?));
+    let consortium = Consortium::start(&manifests).await?;
+    let nodes = consortium.members()?;
+    let clients = nodes.iter().map(|it| it.rpc(1)).collect::<anyhow::Result<Vec<_>>>()?;
+    let (rpc, next) = (&clients[1], binary("althing-node-next")?);
+    let next = ["--node-binary", &next.to_string_lossy(), "--trial-seconds", "1"];
+    let accounts = vec![consortium.account("a", rpc).await?, consortium.account("b", rpc).await?];
+    let load = Load::start(accounts, &clients);
+    goes_on(&load).await?;
+
+    // The first node with the new program meets the others on the old peer protocol, and later on the new one.
+    consortium.up_with(&next).await?;
+    for node in &nodes {
+        logs(node, "peer_protocol=15").await?;
+    }
+    goes_on(&load).await?;
+    consortium.up_with(&["--trial-seconds", "1"]).await?;
+    goes_on(&load).await?;
+
+    // All are back on the old program, so the vote waits.
+    let declared = manifests.render().replace("  genesis:", VOTE);
+    std::fs::write(consortium.manifests().join("consortium.yaml"), declared)?;
+    let said = consortium.up_with(&["--timeout", "5"]).await;
+    let said = said.unwrap_or_else(|error| error.to_string());
+    assert!(said.contains("it waits for sealers"), "{said}");
+    until("the old programs to be named", PATIENCE, || async {
+        let Ok(mut althing) = consortium.althing() else {
+            return false;
+        };
+        let said = run(althing.arg("approvals"), PATIENCE).await.unwrap_or_default();
+        (0..4).all(|node| said.contains(&format!("node-{node} supports only up to 1")))
+    })
+    .await?;
+    assert_eq!(version(rpc).await.as_deref(), Some("1"));
+
+    consortium.up_with(&next).await?;
+    let is_raised = || async { version(rpc).await.as_deref() == Some("2") };
+    until("the vote to pass", PATIENCE, is_raised).await?;
+    goes_on(&load).await?;
+    goes_on(&load).await?;
+    assert!(nodes.iter().all(|node| !node.log().contains(MIGRATED)));
+    for number in [0, 3] {
+        consortium.member(number)?.stop().await?;
+        consortium.up_with(&next).await?;
+        logs(&nodes[number], MIGRATED).await?;
+        goes_on(&load).await?;
+    }
+    // A migrated store is taken over.
+    consortium.member(3)?.stop().await?;
+    nodes[3].lose_disk()?;
+    consortium.up_with(&next).await?;
+
+    // The old program refuses the migrated ledger, which the new one opens afterwards.
+    consortium.member(0)?.stop().await?;
+    let mut old = nodes[0].start_as_it_is()?;
+    logs(&nodes[0], "has format 7, this program reads format 6 to 6").await?;
+    old.kill().await?;
+    consortium.up_with(&next).await?;
+
+    // With a ledger that it can read, it follows the chain up to the vote.
+    consortium.member(0)?.stop().await?;
+    nodes[0].lose_disk()?;
+    let mut old = nodes[0].start_as_it_is()?;
+    logs(
+        &nodes[0],
+        "Install a release of althing-node that supports protocol version 2",
+    )
+    .await?;
+    let last = clients[0].height().await?;
+    assert!(nodes[0].log().contains(&format!("stops before block {}", last + 1)));
+    assert!(takes_large_contract(rpc, last).await && !takes_large_contract(rpc, last + 1).await);
+    goes_on(&load).await?;
+    old.kill().await?;
+    consortium.up_with(&next).await?;
+
+    let acknowledged = load.stop().await;
+    consortium.ledgers_are_equal(1, &nodes, PATIENCE).await?;
+    for client in &clients {
+        is_all_there(&acknowledged, client).await;
+    }
+    Ok(())
+}

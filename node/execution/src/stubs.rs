@@ -1,0 +1,69 @@
+//! The stubs of the system contracts that a vote on the protocol version has added to a group.
+
+use std::collections::BTreeMap;
+
+use althing_types::{Account, Address, B256, Bytes, ChangeSet, StateError, StateReader, U256};
+
+use crate::Rules;
+use crate::evm_hash::code_hash;
+use crate::genesis::STUB;
+use crate::system::later_addresses;
+
+/// A parent's state as a block under some rules begins with it. It differs only for the first block of a version that adds contracts.
+pub struct Stubbed<'a> {
+    parent: &'a dyn StateReader,
+    stubs: BTreeMap<Address, Account>,
+}
+
+impl<'a> Stubbed<'a> {
+    pub fn new(rules: &Rules, parent: &'a dyn StateReader) -> Result<Self, StateError> {
+        let mut stubs = BTreeMap::new();
+        for address in later_addresses(rules.version(), rules.options()) {
+            // Every ledger has this code since block 0.
+            let code_hash = code_hash(rules.evm_hash(), &STUB);
+            let found = parent.account(&address)?;
+            if found.is_none_or(|account| account.code_hash != code_hash) {
+                let stub = Account {
+                    nonce: 1,
+                    // Anybody could have paid to the address.
+                    balance: found.map_or(U256::ZERO, |account| account.balance),
+                    code_hash,
+                };
+                stubs.insert(address, stub);
+            }
+        }
+        Ok(Self { parent, stubs })
+    }
+
+    /// Completes the changes of a block that was executed over this state.
+    pub fn add_to(&self, changes: &mut ChangeSet) {
+        for (address, stub) in &self.stubs {
+            changes.accounts.entry(*address).or_insert(Some(*stub));
+        }
+    }
+}
+
+impl StateReader for Stubbed<'_> {
+    fn account(&self, address: &Address) -> Result<Option<Account>, StateError> {
+        match self.stubs.get(address) {
+            Some(stub) => Ok(Some(*stub)),
+            None => self.parent.account(address),
+        }
+    }
+
+    fn storage(&self, address: &Address, slot: &U256) -> Result<U256, StateError> {
+        self.parent.storage(address, slot)
+    }
+
+    fn code(&self, code_hash: &B256) -> Result<Bytes, StateError> {
+        self.parent.code(code_hash)
+    }
+
+    fn block_hash(&self, height: u64) -> Result<Option<B256>, StateError> {
+        self.parent.block_hash(height)
+    }
+
+    fn block_ms(&self, height: u64) -> Result<Option<u64>, StateError> {
+        self.parent.block_ms(height)
+    }
+}

@@ -1,0 +1,99 @@
+//! Raising the protocol version: a vote that passes only once every sealer has proved that its program supports the version
+//! (spec/governance.md 1, ADR 0097).
+
+use althing_types::NodeId;
+use althing_types::genesis::PROTOCOL_VERSION_DEFAULT;
+
+use crate::config::PROTOCOL_VERSION;
+use crate::{BlockTime, ChangeRequest, Governance, GovernanceRefusal, Subject, Value};
+
+/// A protocol version that has its votes, and waits for sealers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AwaitedVersion {
+    pub version: u32,
+    /// The sealers that it waits for, ascending, each with the newest version that it supports. None for one without a current proof.
+    pub sealers: Vec<(NodeId, Option<u32>)>,
+}
+
+pub(crate) fn subject() -> Subject {
+    Subject::Config(PROTOCOL_VERSION.to_owned())
+}
+
+impl Governance {
+    /// The protocol version of the next block.
+    pub fn protocol_version(&self) -> u32 {
+        let voted = self.config(PROTOCOL_VERSION).and_then(|value| value.parse().ok());
+        voted.unwrap_or(PROTOCOL_VERSION_DEFAULT)
+    }
+
+    /// The version that has its votes and has not passed.
+    pub fn awaited_version(&self, now: BlockTime) -> Option<AwaitedVersion> {
+        let (version, since_ms) = self.agreed_version()?;
+        // A proof from before the vote says nothing: its node may have gone back to an older program since.
+        let supported = |node: &NodeId| {
+            let proven = self.proofs.get(node).filter(|it| it.unix_ms >= since_ms);
+            proven.filter(|_| self.is_live(node, now)).map(|it| it.version)
+        };
+        let sealers = self.sealers();
+        let all = sealers.as_slice().iter().map(|node| (*node, supported(node)));
+        Some(AwaitedVersion {
+            version,
+            sealers: all.filter(|(_, supported)| *supported < Some(version)).collect(),
+        })
+    }
+
+    /// Whether another proof of a node whose program supports `version` would tell the chain nothing new.
+    pub fn has_current_proof(&self, node: &NodeId, version: u32, now: BlockTime) -> bool {
+        let since_ms = self.agreed_version().map_or(0, |(_, since_ms)| since_ms);
+        let proven = self.proofs.get(node);
+        self.is_proven(node, now) && proven.is_some_and(|it| it.version == version && it.unix_ms >= since_ms)
+    }
+
+    /// The version with enough votes, and the time of the vote that made them enough. Later votes must not move that time, or one seat
+    /// could outdate the proofs again and again.
+    pub(crate) fn agreed_version(&self) -> Option<(u32, u64)> {
+        let mut votes: Vec<_> = self.votes.get(&subject())?.iter().collect();
+        votes.sort_by_key(|(_, vote)| vote.at.height);
+        let (needed, mut weights) = (self.required_weight(), std::collections::BTreeMap::new());
+        votes.into_iter().find_map(|(account, vote)| {
+            let Value::Text(text) = &vote.to else { return None };
+            let weight: &mut u64 = weights.entry(text).or_default();
+            *weight += u64::from(self.seats.get(account).copied().unwrap_or(0));
+            (*weight >= needed).then_some((text.parse().ok()?, vote.at.unix_ms))
+        })
+    }
+
+    pub(crate) fn check_version(&self, value: &str) -> Result<(), GovernanceRefusal> {
+        if value
+            .parse()
+            .is_ok_and(|version: u32| version > self.protocol_version())
+        {
+            return Ok(());
+        }
+        Err(GovernanceRefusal::Config {
+            key: PROTOCOL_VERSION.to_owned(),
+            value: value.to_owned(),
+            accepted: "a version above the one in force",
+        })
+    }
+
+    /// Without a committee every account can vote, and only here do such votes stay. The newest replaces all others, which bounds them.
+    pub(crate) fn make_room_for_version_vote(&mut self) {
+        if self.seats.is_empty() {
+            let subject = subject();
+            self.votes.remove(&subject);
+            self.ended.retain(|(found, _), _| *found != subject);
+        }
+    }
+
+    pub(crate) fn try_pass_version(&mut self, now: BlockTime) {
+        if let Some(awaited) = self.awaited_version(now).filter(|it| it.sealers.is_empty()) {
+            let request = ChangeRequest::Config(PROTOCOL_VERSION.to_owned(), awaited.version.to_string());
+            let change = self.change(&request, false);
+            let id = self.id_of(&change);
+            self.pass(now, change, id);
+            // Observers with older programs stop here, and must not be made sealers on the strength of their last proofs.
+            self.proofs.retain(|_, it| it.version >= awaited.version);
+        }
+    }
+}

@@ -1,0 +1,103 @@
+//! The frames in `tests/recorded`, which every later build must read (docs/operations/upgrade.md). A file's name is its module and kind.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use althing_consensus::{BlockSummary, Limits, protocol_of};
+use althing_crypto::{StandardSuite, Suite};
+use althing_replication::{bundles, compact, gossip, snapshot, takeover};
+use althing_types::genesis::ConsensusKind;
+use althing_types::{B256, Block, Bytes, Transaction};
+use anyhow::{anyhow, bail, ensure};
+
+use crate::group::fork::ForkMessage;
+use crate::group::sync::SyncMessage;
+
+fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path())
+}
+
+/// Also verifies the signatures, so that a change of what is signed shows.
+fn consensus(folder: &Path, payload: &[u8]) -> anyhow::Result<()> {
+    if compact::Message::decode(payload)?.is_some() || takeover::Message::decode(payload)?.is_some() {
+        return Ok(());
+    }
+    let hash = StandardSuite.hash_fn();
+    let describe = |bytes: &Bytes| {
+        let block = Block::decode(bytes, hash).ok()?;
+        Some(BlockSummary {
+            height: block.height(),
+            parent: block.header.parent_hash,
+            hash: block.hash(hash),
+            unix_ms: block.section.unix_ms,
+        })
+    };
+    let protocol = protocol_of(if folder.ends_with("raft") {
+        ConsensusKind::Raft
+    } else {
+        ConsensusKind::Pbft
+    });
+    let genesis = B256::from_slice(&fs::read(folder.join("genesis"))?);
+    let message = protocol.read_message(payload, Limits { block_bytes: 1 << 20 });
+    let verified = message.and_then(|it| it.verify(None, &describe, &StandardSuite, genesis.into()));
+    verified.map(drop).map_err(|refusal| anyhow!("{refusal:?}"))
+}
+
+fn read(folder: &Path, (module, kind): (&str, &str), payload: &[u8]) -> anyhow::Result<()> {
+    let hash = StandardSuite.hash_fn();
+    match (module, payload) {
+        ("8", _) => consensus(folder, payload)?,
+        ("9", _) => {
+            let message = SyncMessage::decode(payload)?;
+            ensure!(message.encode() == *payload, "it is written differently");
+            if let SyncMessage::Blocks(blocks) = message {
+                for synced in blocks {
+                    ensure!(Block::decode(&synced.block, hash)?.height() == synced.certificate.height);
+                }
+            }
+        }
+        ("10", [0 | 1, ..]) => ensure!(!gossip::decode_hashes(payload)?.is_empty()),
+        ("10", _) => {
+            for raw in gossip::decode(payload)?
+                .batches
+                .into_iter()
+                .flat_map(|it| it.transactions)
+            {
+                Transaction::decode(raw, hash)?;
+            }
+        }
+        ("11", _) => drop(ForkMessage::decode(payload)?),
+        ("12", _) => ensure!(snapshot::Ask::decode(payload)?.encode() == *payload),
+        ("13", _) => {
+            let item = snapshot::Page::decode(payload)?.bytes;
+            match kind {
+                "00" => drop(alloy_rlp::decode_exact::<snapshot::Certified>(&item)?),
+                "01" => drop(snapshot::list::<snapshot::Change>(&item, snapshot::CHANGES_MAX)?),
+                "02" => ensure!(item.len().is_multiple_of(32)),
+                "05" => drop(snapshot::list::<snapshot::WholeBlock>(&item, snapshot::BLOCKS_MAX)?),
+                _ => drop(snapshot::list::<Bytes>(&item, snapshot::VALUES_MAX)?),
+            }
+        }
+        ("bundles", _) => drop(bundles::Message::decode(payload).map_err(|it| anyhow!("{it:?}"))?),
+        // The crate that has its decoder reads it.
+        ("amop", _) => {}
+        _ => bail!("no decoder is named for its module"),
+    }
+    Ok(())
+}
+
+#[test]
+fn recorded_frames_of_every_peer_protocol_are_read() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recorded/frames");
+    let mut count = 0;
+    for folder in entries(&root).flat_map(|it| entries(&it)).filter(|it| it.is_dir()) {
+        for file in entries(&folder) {
+            if let Some(name) = file.file_name().unwrap().to_str().unwrap().split_once('-') {
+                let outcome = read(&folder, name, &fs::read(&file).unwrap());
+                assert!(outcome.is_ok(), "{}: {outcome:?}", file.display());
+                count += 1;
+            }
+        }
+    }
+    assert!(count >= 30, "{count}");
+}

@@ -1,0 +1,49 @@
+//! The numbers by which one release of the program differs from the next (docs/operations/upgrade.md).
+
+use std::fmt;
+use std::ops::RangeInclusive;
+use std::sync::OnceLock;
+
+use althing_execution::Versions;
+use althing_ledger::format::{self, Migration};
+
+static OF_PROGRAM: OnceLock<Release> = OnceLock::new();
+
+/// A program's `main` names its release. No setting, argument or variable can, so a node supports exactly what it was built with.
+#[derive(Clone, Debug)]
+pub struct Release {
+    pub peer_protocols: RangeInclusive<u16>,
+    pub migrations: &'static [Migration],
+    pub versions: Versions,
+}
+
+impl Release {
+    /// That of `althing-node`.
+    pub const THIS: Self = Self {
+        peer_protocols: althing_network::PEER_PROTOCOLS,
+        migrations: format::MIGRATIONS,
+        versions: Versions::RELEASED,
+    };
+
+    pub(crate) fn install(self) {
+        format::install(OF_PROGRAM.get_or_init(|| self).migrations);
+    }
+
+    /// That of this process.
+    pub(crate) fn running() -> &'static Self {
+        OF_PROGRAM.get_or_init(|| Self::THIS)
+    }
+}
+
+impl fmt::Display for Release {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (peers, oldest) = (&self.peer_protocols, format::FORMAT_VERSION);
+        writeln!(f, "peer protocols     {} to {}", peers.start(), peers.end())?;
+        writeln!(
+            f,
+            "ledger formats     {oldest} to {}",
+            oldest as usize + self.migrations.len()
+        )?;
+        write!(f, "protocol versions  1 to {}", self.versions.newest())
+    }
+}

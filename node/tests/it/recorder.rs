@@ -1,0 +1,176 @@
+//! Records the frames between two sealers for `tests/recorded`, when `make record` runs it. `src/recorded_frames.rs` reads them.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::sync::Arc;
+
+use alloy_primitives::{Address, B256};
+use alloy_rlp::Decodable as _;
+use althing_network::{
+    Config, Inbox, Lists, Network, NetworkHandle, PEER_PROTOCOLS, PeerAddress, PemText, ServedGroup, Settings,
+};
+use althing_replication::snapshot::Page;
+use althing_types::{GroupId, NodeId};
+use bytes::Bytes;
+use parking_lot::Mutex;
+use prometheus_client::registry::Registry;
+use serde_json::json;
+
+use crate::standard::account::Account;
+use crate::standard::edition;
+use crate::standard::folder::{Folder, genesis, identity};
+use crate::standard::recorded::{is_recording, recorded};
+use crate::standard::running::Running;
+use crate::standard::voted::receipt;
+
+/// A module of a group, and the first byte of a payload. All RLP lists count as 0xc0, and the messages of snapshots by the kind of their item.
+type Kind = (u16, u8);
+
+const MODULES: std::ops::RangeInclusive<u16> = 8..=13;
+const TRANSACTIONS: Kind = (10, 0xc0);
+
+/// The line between two nodes.
+#[derive(Default)]
+struct Line {
+    /// The longest frame of each kind.
+    seen: BTreeMap<Kind, Bytes>,
+    is_lost: Option<fn(Kind) -> bool>,
+    /// The kind of item that each request of a snapshot asked for, by its id.
+    asked: BTreeMap<u64, u8>,
+}
+
+impl Line {
+    /// Returns whether the frame arrives.
+    fn carry(&mut self, module: u16, payload: &Bytes) -> bool {
+        let byte = match module {
+            12 => {
+                let fields: Vec<u64> = {
+                    let mut list = alloy_rlp::Header::decode_bytes(&mut &payload[..], true).unwrap();
+                    (0..3).map(|_| u64::decode(&mut list).unwrap()).collect()
+                };
+                self.asked.insert(fields[0], fields[2] as u8);
+                fields[2] as u8
+            }
+            13 => self.asked[&Page::decode(payload).unwrap().id],
+            _ => payload[0].min(0xc0),
+        };
+        let longest = self.seen.entry((module, byte)).or_default();
+        if longest.len() < payload.len() {
+            longest.clone_from(payload);
+        }
+        !self.is_lost.is_some_and(|is_lost| is_lost((module, byte)))
+    }
+}
+
+/// A peer of `node` with the identity of `other`.
+async fn stand_in(node: &Folder, other: &Folder, served: ServedGroup) -> (NetworkHandle, NodeId, Vec<Inbox>) {
+    let text = |name: &str| PemText::new(name, fs::read_to_string(other.file(&identity(name))).unwrap());
+    let settings = Settings {
+        certificate: text("node.crt"),
+        key: text("node.key"),
+        node_id: None,
+        roots: vec![text("ca.crt")],
+        lists: Lists::default(),
+        peers: vec![PeerAddress {
+            address: format!("127.0.0.1:{}", node.ports.p2p),
+            node_id: None,
+        }],
+    };
+    let config = Config::new(edition().tls(), "127.0.0.1:0".parse().unwrap(), "recorder");
+    let network = Network::start(config, settings, &mut Registry::default())
+        .await
+        .unwrap();
+    let inboxes = MODULES.map(|module| network.register(served.group, module, || ()));
+    let inboxes = inboxes.collect();
+    network.set_groups(vec![served]);
+    (network, node.node_id.parse().unwrap(), inboxes)
+}
+
+async fn relay(ends: [(NetworkHandle, NodeId, Vec<Inbox>); 2], group: GroupId, line: Arc<Mutex<Line>>) {
+    let mut ticks = tokio::time::interval(std::time::Duration::from_millis(5));
+    loop {
+        ticks.tick().await;
+        for ((.., inboxes), (network, to, _)) in ends.iter().zip(ends.iter().rev()) {
+            for (module, inbox) in MODULES.zip(inboxes) {
+                while inbox.serve(|frame| {
+                    if line.lock().carry(module, &frame.payload) {
+                        let _ = network.send(to, frame.lane, group, module, frame.payload);
+                    }
+                }) {}
+            }
+        }
+    }
+}
+
+fn record(consensus: &str) {
+    let first = Folder::new();
+    let folders = [first.beside(), first];
+    let text = genesis(&[&folders[0].node_id, &folders[1].node_id], 1).replace("pbft", consensus);
+    let text = text.replace("type=storage", "type=storage\nsnapshot_interval=10");
+    let start = |folder: &Folder| {
+        folder.write("conf/group.1.genesis", &text);
+        Running::start(&folder.file("config.ini"), folder.ports)
+    };
+    let [one, other] = folders.each_ref().map(start);
+    let hash = |found: &serde_json::Value| serde_json::from_value::<B256>(found.clone()).unwrap();
+    let served = ServedGroup {
+        group: GroupId::try_from(1).unwrap(),
+        genesis_hash: hash(&one.ask("getBlockHashByNumber", json!([1, "0x0"]))["result"]),
+    };
+    let (runtime, line) = (tokio::runtime::Runtime::new().unwrap(), Arc::<Mutex<Line>>::default());
+    let ends = [(0, 1), (1, 0)].map(|(node, as_)| runtime.block_on(stand_in(&folders[node], &folders[as_], served)));
+    runtime.spawn(relay(ends, served.group, Arc::clone(&line)));
+    let sees = |kind: Kind| one.until(&format!("{kind:?}"), |_| line.lock().seen.contains_key(&kind));
+    let mut account = Account::new(&one, 1);
+    for _ in 0..14 {
+        receipt(&one, &account.send(Address::ZERO, vec![], 21_000).unwrap());
+    }
+
+    // Without votes the round ends, and without transactions their hashes are announced and asked for.
+    line.lock().is_lost = Some(|kind| kind.0 == 8 || kind == TRANSACTIONS);
+    let large = |node, number| Account::new(node, number).send(Address::ZERO, vec![1; 3_000], 500_000);
+    let waiting = [large(&one, 2), large(&other, 3)];
+    sees((10, 1));
+    // The voter asks for the transactions of a compact proposal.
+    line.lock().is_lost = Some(|kind| kind == TRANSACTIONS);
+    sees((8, 0x13));
+    line.lock().is_lost = None;
+    waiting
+        .iter()
+        .for_each(|hash| drop(receipt(&one, hash.as_ref().unwrap())));
+
+    // A wiped node fetches a snapshot and blocks.
+    other.stop();
+    fs::remove_dir_all(folders[1].file("data")).unwrap();
+    let other = start(&folders[1]);
+    [(13, 5), (9, 2)].into_iter().for_each(sees);
+    waiting
+        .iter()
+        .for_each(|hash| drop(receipt(&other, hash.as_ref().unwrap())));
+
+    let folder = recorded(&format!("frames/{}/{consensus}", PEER_PROTOCOLS.end()));
+    let _ = fs::remove_dir_all(&folder);
+    fs::create_dir_all(&folder).unwrap();
+    let status = one.ask("althing_status", json!([]));
+    fs::write(
+        folder.join("genesis"),
+        hash(&status["result"]["groups"]["1"]["genesisHash"]),
+    )
+    .unwrap();
+    // All but the consensus is the same under both protocols.
+    let is_kept = |module: u16| module == 8 || consensus == "pbft";
+    for ((module, byte), payload) in line.lock().seen.iter().filter(|(kind, _)| is_kept(kind.0)) {
+        fs::write(folder.join(format!("{module}-{byte:02x}")), payload).unwrap();
+    }
+}
+
+#[test]
+fn frames_of_the_newest_peer_protocol_are_recorded() {
+    for consensus in ["pbft", "raft"] {
+        if is_recording() {
+            record(consensus);
+        }
+        let folder = recorded(&format!("frames/{}/{consensus}", PEER_PROTOCOLS.end()));
+        assert!(folder.exists(), "{} is missing; run make record", folder.display());
+    }
+}
