@@ -147,7 +147,8 @@ impl Sweep {
             self.stretch.bytes += key.len() + value.len();
             match pruned {
                 // A recovery is in the block at which a sealer set begins.
-                Some(height) if column == Column::Bodies && (height == 0 || self.ledger.sealers_begin_at(height)?) => {}
+                Some(height)
+                    if column == Column::Bodies && (height == 0 || self.ledger.sealers_begin_at(height)?) => {}
                 Some(_) => batch.delete(column, key),
                 None => {}
             }

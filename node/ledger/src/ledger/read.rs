@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use althing_types::transaction::Transaction;
-use althing_types::{Address, B256, Block, Bytes, CommitCertificate, Part, RecoveredTransaction, SealerSet, U256, fisco};
+use althing_types::{
+    Address, B256, Block, Bytes, CommitCertificate, Part, RecoveredTransaction, SealerSet, U256, fisco,
+};
 
 use super::StateAt;
 use super::recent::RecentBlock;
