@@ -226,11 +226,13 @@ pub struct Choice {
     pub mark: SnapshotMark,
 }
 
+type Failed = Vec<(NodeId, Unproven)>;
+
 /// Takes the newest offer that the sealers of its height have certified, according to the lineage that has the changes of all others.
 /// Former sealers keep their keys, so one peer that proves their removal outweighs any number that leave it out.
 ///
 /// Also returns the peers whose offers fail. The error names two peers that have proved different chains.
-pub fn choose(candidates: &[Candidate]) -> Result<(Option<Choice>, Vec<(NodeId, Unproven)>), Box<[NodeId; 2]>> {
+pub fn choose(candidates: &[Candidate]) -> Result<(Option<Choice>, Failed), Box<[NodeId; 2]>> {
     let Some(longest) = candidates.iter().max_by_key(|it| it.lineage.sets.len()) else {
         return Ok((None, Vec::new()));
     };

@@ -16,4 +16,5 @@ pub use event::{SyncEvent, SyncOutput};
 pub use host::{Local, SyncHost};
 pub use machine::{BlockSync, TICK_MS};
 pub use message::{Request, Status, SyncMessage, SyncedBlock};
+pub use requests::Requests;
 pub use view::{LAG_BLOCKS_MAX, STATUS_AGE_MS_MAX, SyncView, live};

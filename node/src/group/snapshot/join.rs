@@ -120,9 +120,8 @@ fn join(fetch: &mut Fetch, folders: &Folders, choice: &Choice) -> Result<(), Bre
             proof: proof.to_vec(),
         });
     let changes: Vec<_> = changes.collect();
-    let next = changes
-        .last()
-        .map_or(&context.ledger.genesis().sealers, |it| &it.sealers);
+    let initial = &context.ledger.genesis().sealers;
+    let next = changes.last().map_or(initial, |it| &it.sealers);
     // A peer may have left a change out, or a recovery has replaced the set before it decided a block.
     if next.hash(context.suite.hash_fn()) != named {
         return Err(Break::Stalled(format!(

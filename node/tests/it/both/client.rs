@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 use super::pki::Key;
 use super::running::PATIENCE;
 
-trait Stream: Read + Write {}
-impl<T: Read + Write> Stream for T {}
+trait Stream: Read + Write + Send {}
+impl<T: Read + Write + Send> Stream for T {}
 
 /// One connection.
 pub(crate) struct Client {
