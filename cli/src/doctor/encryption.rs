@@ -56,7 +56,7 @@ mod tests {
                 wrapped_by: None,
                 problem: problem.map(str::to_owned),
             });
-            assert_eq!(examine(&Scene::of(&seen)).first().map(|it| it.symptom), expected);
+            assert_eq!(examine(&Scene::of(&seen)).pop().map(|it| it.symptom), expected);
         }
     }
 }

@@ -60,6 +60,7 @@ impl TransitKey {
 }
 
 impl Vault {
+    #[expect(deprecated, reason = "ring stays the provider of our connections")]
     pub(super) fn new(url: &str, token: Option<&str>, authorities: Option<&str>) -> anyhow::Result<Self> {
         let key = TransitKey::parse(url)?;
         let token = token.and_then(|token| HeaderValue::from_str(token).ok());
