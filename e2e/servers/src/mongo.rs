@@ -17,12 +17,7 @@ use crate::{Engine, Options, PASSWORD, Server, USER, tls};
 const ROOT: &str = "root";
 
 fn program(name: &str) -> anyhow::Result<PathBuf> {
-    let home = || std::env::home_dir().unwrap_or_default().join(".cache/althing");
-    let cache = std::env::var_os("ALTHING_CACHE").map_or_else(home, PathBuf::from);
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let folders = std::iter::once(cache.join("mongodb/bin")).chain(std::env::split_paths(&path));
-    let found = folders.map(|folder| folder.join(name)).find(|file| file.is_file());
-    found.context("MongoDB is not installed; run scripts/setup.sh mongodb")
+    crate::process::program("mongodb", name)
 }
 
 fn collection(group: u32, column: &str) -> String {

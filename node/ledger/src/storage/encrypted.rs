@@ -16,17 +16,23 @@ pub(super) fn through(cipher: Option<&Cipher>, disk: Arc<dyn Storage>) -> Result
             "{why}, or let the node fetch the ledger anew (docs/operations/encryption.md)"
         )))
     };
-    let marker = disk.get(Column::Meta, MARKER)?.filter(|it| it.len() == Cipher::OVERHEAD);
+    let marker = disk
+        .get(Column::Meta, MARKER)?
+        .filter(|it| it.len() == Cipher::OVERHEAD);
     let Some(cipher) = cipher.cloned() else {
         return match marker {
-            Some(_) => refuse("it is encrypted, and the node is not; set spec.encryption ([storage_security] enable) again"),
+            Some(_) => {
+                refuse("it is encrypted, and the node is not; set spec.encryption ([storage_security] enable) again")
+            }
             None => Ok(disk),
         };
     };
     let storage = Encrypted { disk, cipher };
     if let Some(marker) = marker {
         if storage.open(Column::Meta, MARKER, marker).is_err() {
-            return refuse("it is encrypted under another data key; stop the node and put back the disk.key that belongs to it");
+            return refuse(
+                "it is encrypted under another data key; stop the node and put back the disk.key that belongs to it",
+            );
         }
         return Ok(Arc::new(storage));
     }
@@ -42,7 +48,11 @@ pub(super) fn through(cipher: Option<&Cipher>, disk: Arc<dyn Storage>) -> Result
 }
 
 fn after_marker(column: Column, from: &[u8]) -> &[u8] {
-    if column == Column::Meta && from == MARKER { &[0] } else { from }
+    if column == Column::Meta && from == MARKER {
+        &[0]
+    } else {
+        from
+    }
 }
 
 /// The format's number is not encrypted, so that every program can refuse one that it does not know.
@@ -96,7 +106,9 @@ impl Storage for Encrypted {
 
     fn write(&self, mut batch: Batch) -> Result<(), StorageError> {
         for operation in &mut batch.operations {
-            if let Some(value) = &mut operation.value && !is_clear(operation.column, &operation.key) {
+            if let Some(value) = &mut operation.value
+                && !is_clear(operation.column, &operation.key)
+            {
                 *value = self.cipher.seal(&place(operation.column, &operation.key), value);
             }
         }
