@@ -114,7 +114,7 @@ fn first_block_of_a_raised_version_adds_the_stub() {
     let funded = althing_types::Account {
         nonce: 0,
         balance,
-        code_hash: althing_types::EMPTY_CODE_HASH,
+        code_hash: althing_types::state::EMPTY_CODE_HASH,
     };
     state.accounts.insert(address, Some(funded));
     assert!(added(&first, &state).2.is_empty());
