@@ -254,7 +254,7 @@ impl Archive {
         self.get(&index.name.part(part), index.attempt)
     }
 
-    /// Deletes all series but the newest `keep`, and the parts of full backups that were never finished.
+    /// Deletes all series but the newest `keep`, with the parts that an earlier deletion has left.
     pub(super) fn retain(&self, listing: &Listing, keep: usize) -> anyhow::Result<()> {
         for (&series, numbers) in listing.iter().rev().skip(keep) {
             let indexes = numbers
@@ -263,15 +263,20 @@ impl Archive {
             let indexes: Vec<_> = indexes.collect();
             self.delete(futures::stream::iter(indexes).boxed())?;
         }
-        let is_kept = |series: u64| listing.keys().rev().take(keep).any(|kept| *kept == series);
+        let oldest_kept = listing.keys().rev().take(keep).min().copied().unwrap_or(0);
         let folders = self.wait(self.store.list_with_delimiter(Some(&self.path("parts"))))?;
         for folder in folders.common_prefixes {
             let series = folder.filename().and_then(|name| name.parse().ok());
-            if series.is_some_and(|series| !is_kept(series)) {
-                self.delete(self.store.list(Some(&folder)).map_ok(|found| found.location).boxed())?;
+            if let Some(series) = series.filter(|series| *series < oldest_kept) {
+                self.delete_parts(series)?;
             }
         }
         Ok(())
+    }
+
+    pub(super) fn delete_parts(&self, series: u64) -> anyhow::Result<()> {
+        let parts = self.store.list(Some(&self.path(&format!("parts/{series:08}"))));
+        self.delete(parts.map_ok(|found| found.location).boxed())
     }
 
     fn delete(&self, paths: futures::stream::BoxStream<'static, object_store::Result<Path>>) -> anyhow::Result<()> {

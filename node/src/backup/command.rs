@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -16,8 +16,8 @@ use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
 use super::archive::{Archive, Name, Source};
-use super::restore::{Lost, Restore};
-use super::{date, lock, schedule};
+use super::restore::{LEDGER, Lost, Restore};
+use super::{date, lock, schedule, scratch_in};
 use crate::files::NodeFiles;
 use crate::group::{GroupSpec, check_certificate};
 use crate::one_line::one_line;
@@ -118,8 +118,7 @@ impl Node<'_> {
             }
             Action::List => list(&Archive::open(&source, CancellationToken::new())?),
             Action::Verify { scratch } => {
-                let parent = scratch.as_ref().unwrap_or(&spec.folder);
-                let folder = parent.join(format!("verify-{}-{group}", self.own.short()));
+                let folder = scratch_in(scratch.as_ref().unwrap_or(&spec.folder), &source);
                 self.restore(&source, &spec, None, |restore| verify(restore, &folder))
             }
             Action::Restore { height } => self.restore(&source, &spec, *height, |restore| {
@@ -141,7 +140,7 @@ impl Node<'_> {
         height: Option<u64>,
         work: impl FnOnce(&Restore<'_>) -> anyhow::Result<Report>,
     ) -> anyhow::Result<Report> {
-        let shown = Cell::new(Instant::now());
+        let (shown, stop) = (Cell::new(Instant::now()), CancellationToken::new());
         let progress = |at, of| {
             if shown.get().elapsed() < PROGRESS {
                 return;
@@ -149,11 +148,11 @@ impl Node<'_> {
             shown.set(Instant::now());
             // The reader is gone, and in a pod nothing else would end this process.
             if writeln!(std::io::stderr(), "group {}: {at} of {of}", source.group).is_err() {
-                std::process::exit(1);
+                stop.cancel();
             }
         };
         work(&Restore {
-            archive: &Archive::open(source, CancellationToken::new())?,
+            archive: &Archive::open(source, stop.clone())?,
             engines: &crate::encryption::engines(self.files, &self.config, &self.suite)?,
             source,
             spec,
@@ -183,10 +182,27 @@ fn list(archive: &Archive) -> anyhow::Result<Report> {
     Ok((indexes.into(), lines))
 }
 
-fn verify(restore: &Restore<'_>, folder: &std::path::Path) -> anyhow::Result<Report> {
+/// A disk that the check fills would halt the running node. The copy is about as large as the ledger, and compaction needs more.
+fn require_room(ledger: &Path, scratch: &Path) -> anyhow::Result<()> {
+    let files = std::fs::read_dir(ledger).into_iter().flatten().flatten();
+    let bytes: u64 = files.filter_map(|file| Some(file.metadata().ok()?.len())).sum();
+    let disk = rustix::fs::statvfs(scratch)?;
+    let (free, needed) = (disk.f_bavail.saturating_mul(disk.f_frsize), bytes + bytes / 2);
+    ensure!(
+        free >= needed,
+        "the disk of {} has {} MiB free, and the check needs {}; raise spec.storage.size, or name another disk with --scratch",
+        scratch.display(),
+        free >> 20,
+        needed >> 20
+    );
+    Ok(())
+}
+
+fn verify(restore: &Restore<'_>, folder: &Path) -> anyhow::Result<Report> {
     let _lock = lock(folder)?.context("another check of this backup runs")?;
     let check = || {
-        let built = restore.build(&folder.join("block"), &mut Lost::default())?;
+        require_room(&restore.spec.folder.join(LEDGER), folder)?;
+        let built = restore.build(&folder.join(LEDGER), &mut Lost::default())?;
         let ledger = built.with_context(|| none(restore.archive))?;
         let head = ledger.head();
         if head.height > 0 {

@@ -17,7 +17,7 @@ mod take;
 mod target;
 
 use std::fs::{File, TryLockError};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
@@ -50,6 +50,11 @@ fn lock(folder: &Path) -> anyhow::Result<Option<File>> {
         Err(TryLockError::WouldBlock) => Ok(None),
         Err(TryLockError::Error(error)) => Err(error).with_context(|| format!("lock {}", path.display())),
     }
+}
+
+/// The folder in which `backup verify` restores a ledger.
+fn scratch_in(folder: &Path, source: &Source) -> PathBuf {
+    folder.join(format!("verify-{}-{}", source.node.short(), source.group))
 }
 
 /// A time as RFC 3339, in whole seconds.

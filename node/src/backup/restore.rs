@@ -21,7 +21,7 @@ use crate::clock::unix_seconds;
 use crate::group::{GroupSpec, Replay, VOTES_FILE};
 use crate::one_line::one_line;
 
-const LEDGER: &str = "block";
+pub(super) const LEDGER: &str = "block";
 const STAGED: &str = "block.restoring";
 /// A ledger from a snapshot, which the next opening puts in place.
 const JOINED: &str = "block.joined";
@@ -143,7 +143,10 @@ impl Restored {
             );
         }
         if let Some(folder) = &self.replaced {
-            text += &format!(". The former files are in {}", folder.display());
+            text += &format!(
+                ". The former files are in {}; delete them once the node is in sync",
+                folder.display()
+            );
         }
         text + ". The node abstains at first; if the other sealers are no quorum, the group needs a recovery (docs/operations/ledger-backups.md)"
     }
@@ -245,7 +248,7 @@ impl Restore<'_> {
             listing.is_empty(),
             "every full backup is later than the block to return to, which is that of --height or of spec.recovery; restore from another \
              node, or move {} away so that this one fetches the ledger",
-            self.archive.shown("index")
+            self.archive.shown("")
         );
         Ok(None)
     }

@@ -15,7 +15,7 @@ use tracing::error;
 
 use super::archive::{Archive, Source};
 use super::take::Backup;
-use super::{GLANCE, lock, pause};
+use super::{GLANCE, lock, pause, scratch_in};
 use crate::clock::{Clock, unix_seconds};
 use crate::durable;
 use crate::one_line::one_line;
@@ -120,6 +120,11 @@ impl Worker {
     }
 
     fn take(&self, is_full: bool) -> anyhow::Result<GoodBackup> {
+        // A check that was killed has left a whole ledger.
+        let scratch = scratch_in(&self.folder, &self.source);
+        if let Some(Ok(Some(_lock))) = scratch.exists().then(|| lock(&scratch)) {
+            let _ = fs::remove_dir_all(&scratch);
+        }
         let backup = Backup {
             archive: &Archive::open(&self.source, self.stop.clone())?,
             ledger: &self.ledger,

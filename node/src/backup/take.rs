@@ -69,8 +69,6 @@ impl Backup<'_> {
     pub(super) fn take(&self) -> anyhow::Result<GoodBackup> {
         let (archive, keep) = (self.archive, self.config.keep as usize);
         let mut listing = archive.list()?;
-        // First, because the remains of a failed attempt may be what fills the target.
-        archive.retain(&listing, usize::MAX)?;
         let (series, numbers) = listing
             .last_key_value()
             .map_or((0, &[][..]), |(series, it)| (*series, &it[..]));
@@ -123,6 +121,8 @@ impl Backup<'_> {
     }
 
     fn full(&self, series: u64) -> anyhow::Result<u64> {
+        // The remains of a failed attempt may be what fills the target.
+        self.archive.delete_parts(series)?;
         let mut dump = self.ledger.dump()?;
         let index = self.index(Name { series, number: 0 }, &dump.head)?;
         self.write(index, || Ok(dump.page(PART_BYTES)?))

@@ -452,6 +452,7 @@ fn only(object: &ObjectRef, all: StatusFacts) -> StatusFacts {
             image: all.image,
             previous_image: all.previous_image,
             store: all.store,
+            last_backup_time: None,
             address: all.address,
             certificate: all.certificate,
             attestation: all.attestation,

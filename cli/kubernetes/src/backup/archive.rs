@@ -260,16 +260,25 @@ mod tests {
         ];
         let manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());
         let written = serde_json::to_vec(&Archive::of(&manifests, items).unwrap().0).unwrap();
-        let titles: Vec<_> = Archive::parse(&written).unwrap().items.iter().map(Item::title).collect();
+        let titles: Vec<_> = Archive::parse(&written)
+            .unwrap()
+            .items
+            .iter()
+            .map(Item::title)
+            .collect();
         assert_eq!(titles, ["Secret/given"]);
     }
 
     #[test]
     fn restored_node_finds_its_groups_marked_as_begun() {
-        let text = format!("[consensus]\nnode.0={}\n[group]\nid=7\ntimestamp=1\n[chain]\nid=20260\n", "a".repeat(128));
+        let text = format!(
+            "[consensus]\nnode.0={}\n[group]\nid=7\ntimestamp=1\n[chain]\nid=20260\n",
+            "a".repeat(128)
+        );
         let genesis = GenesisDocument::of(parse_genesis("group.7.genesis", &text).unwrap()).unwrap();
         let metadata = json!({"name": "a-config", "annotations": {annotation::ACCEPTED: "{}"}});
-        let map = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"group.7.genesis": text}});
+        let map =
+            json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"group.7.genesis": text}});
         let mut item: Item = serde_json::from_value(map).unwrap();
         item.mark_groups_as_begun();
         assert_eq!(item.data["group.7.begun"], format!("{}\n", genesis.hash));

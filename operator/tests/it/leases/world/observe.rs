@@ -62,6 +62,7 @@ impl World {
             protocol_version: 1,
             tls: althing_operator::plan::report::TlsReport::default(),
             stores: Default::default(),
+            backups: Default::default(),
             encryption: None,
             groups: groups.map(group_report).collect(),
         }
