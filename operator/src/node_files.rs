@@ -133,6 +133,9 @@ pub fn node_files(
         let authority = connection.ca_secret_name.as_deref().unwrap_or_default();
         decided.push_str(&format!("{folder} {} {authority}\n", connection.secret_name));
     }
+    for secret in &own.spec.secrets {
+        decided.push_str(&format!("{} {}\n", secret.folder, secret.name));
+    }
     Ok(NodeFiles {
         files,
         restart_digest: keccak256(decided),

@@ -242,7 +242,7 @@ fn of(reason: Reason) -> Advice {
             User,
         ),
         Reason::Halted => (
-            "after a full disk, raise spec.storage.size: the group goes on by itself. Remove any other cause that is named, then kubectl rollout \
+            "after a full disk, raise spec.storage.size: the group goes on by itself, as it does when an awaited data key comes. Remove any other cause that is named, then kubectl rollout \
              restart its StatefulSet: it starts again with its data. Where the data are damaged, read docs/operations/lost.md before the volume is deleted",
             User,
         ),

@@ -92,7 +92,12 @@ fn return_blocks(copy: &LocalCopy, tie: &Tie) -> Result<(), StorageError> {
 
 /// Ends the move of a disk that has every block. The store is marked first: a crash after that leaves the disk bound, and no successor
 /// can take over a vote log that has gone on in the file.
-pub(super) fn release(copy: &LocalCopy, votes: &Votes, votes_file: &Path, cipher: Option<&crate::Cipher>) -> Result<(), StorageError> {
+pub(super) fn release(
+    copy: &LocalCopy,
+    votes: &Votes,
+    votes_file: &Path,
+    cipher: Option<&crate::Cipher>,
+) -> Result<(), StorageError> {
     let (disk, mut blocks) = (&copy.link.disk, copy.blocks.lock());
     let claim = blocks.claim()?;
     let moved_out = Standing {
