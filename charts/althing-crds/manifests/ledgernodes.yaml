@@ -800,6 +800,11 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              previousImage:
+                description: The image before the last upgrade. The node goes back to it without a trial.
+                maxLength: 512
+                nullable: true
+                type: string
               source:
                 description: >-
                   The origin of the facts that are in force. Of a manifest and a bundle from
