@@ -26,10 +26,12 @@ async fn second_group_and_moved_node_need_no_file() {
         .await
         .unwrap();
 
-    let commands = r#"port=$(b status -o json | grep -oE '"p2p": "127.0.0.1:[0-9]+' | cut -d: -f3 | sed -n 3p)
-        sed -i "0,/^  agency: agency-b/s//&\n  p2p: {advertise: \"localhost:$port\"}/" agency-b/nodes.yaml
+    // The restart takes a quorum of A's sealers and a lease. Group 2 could not spare node-2.
+    let commands = r#"port=$(( $(b status -o json | grep -oE '"p2p": "127.0.0.1:[0-9]+' | cut -d: -f3 | sed -n 2p) + 5 ))
+        sed -i "/name: node-3/,\$ s/^  agency: agency-b/&\n  p2p: {port: $port}/" agency-b/nodes.yaml
         b up
-        until a up >/dev/null && a status -o json >status && grep -q "localhost:$port" status; do sleep 0.5; done
+        until a up >/dev/null && grep -q ":$port" ../state-a/default/nodes/node-0/nodes.json; do sleep 0.5; done
+        until a status >status && grep -q '4 of 4' status; do sleep 0.5; done
         a doctor
         "#;
     desk.run_commands(commands, PATIENCE).await.unwrap();

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::StoreConnection;
 use althing_governance::logs::Removals;
-use althing_types::GroupId;
 use althing_types::store::StoreStatus;
+use althing_types::{GroupId, NodeId};
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -59,6 +59,8 @@ pub struct Observed {
     pub reports: BTreeMap<NodeName, NodeReport>,
     /// The certificates that running nodes and their peers present to each other.
     pub tls: BTreeMap<NodeName, TlsReport>,
+    /// From an edge that gives no `reports`: the sealers that participating own nodes see live. Nothing else tells of other agencies' sealers.
+    pub live_sealers: BTreeSet<(GroupId, NodeId)>,
     /// The newest protocol version that each running node supports.
     pub protocol_versions: BTreeMap<NodeName, u32>,
     /// The state of each chain, as reported by local nodes that are in sync. Omits groups without a report.

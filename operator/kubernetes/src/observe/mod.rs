@@ -61,6 +61,7 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         stopping: pods.stopping(),
         reports: input.poll.reports.clone(),
         tls: shown(input),
+        live_sealers: BTreeSet::new(),
         protocol_versions: input
             .poll
             .reports

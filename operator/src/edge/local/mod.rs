@@ -262,6 +262,12 @@ impl Observe for LocalEdge {
             trial: self.trial,
             chains,
             heard,
+            live_sealers: nodes
+                .values()
+                .flat_map(|report| &report.groups)
+                .filter(|(_, group)| group.takes_part())
+                .flat_map(|(id, group)| group.live.iter().map(|sealer| (*id, *sealer)))
+                .collect(),
             protocol_versions: nodes
                 .iter()
                 .map(|(node, report)| (node.clone(), report.protocol_version))

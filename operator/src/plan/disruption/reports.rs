@@ -205,7 +205,9 @@ impl<'a> ReportIndex<'a> {
         };
         let is_live = |sealer: &Sealer| match &sealer.node {
             Some(node) if sealer.is_own => self.is_in_sync(group, node),
-            _ => sealer.id.is_some_and(|id| live_peers.contains(&id)),
+            _ => sealer
+                .id
+                .is_some_and(|id| live_peers.contains(&id) || self.observed.live_sealers.contains(&(group.id, id))),
         };
         let genesis_mismatches = self
             .reports_of(group.id)
