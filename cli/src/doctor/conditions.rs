@@ -141,7 +141,11 @@ mod tests {
                 let condition = json!({"type": kind, "status": truth, "reason": reason, "message": "m", "lastTransitionTime": "2026-01-01T00:00:00Z"});
                 let status = json!({"object": {"group": "group-1"}, "conditions": [condition], "facts": {}});
                 let found = examine(&scene, &[serde_json::from_value(status).unwrap()], &[]);
-                if truth != kind.when_well() && (kind == ConditionType::Stalled || !is_measured(reason)) {
+                let is_asked_for = kind == ConditionType::Suspended || reason == Reason::Suspended;
+                if truth != kind.when_well()
+                    && !is_asked_for
+                    && (kind == ConditionType::Stalled || !is_measured(reason))
+                {
                     assert_eq!(found.len(), 1, "{condition}");
                 }
             }

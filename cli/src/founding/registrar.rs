@@ -92,7 +92,10 @@ pub(super) fn check_invite(view: &View, args: &InviteArgs) -> anyhow::Result<Gro
     let group = match (&args.group, groups.as_slice()) {
         (Some(group), all) if all.contains(group) => group.clone(),
         (None, [only]) => only.clone(),
-        _ => bail!("which group? --group one of {groups:?}"),
+        (_, all) => {
+            let names: Vec<_> = all.iter().map(GroupName::as_str).collect();
+            bail!("which group? --group one of {}", names.join(", "))
+        }
     };
     // Each applicant would record a genesis of its own, and all but one would have to delete it.
     if draft(view, &group)?.is_some() {

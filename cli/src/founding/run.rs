@@ -400,7 +400,8 @@ impl<S: Site> Session<'_, S> {
                 None => return Ok(open().flat_map(|it| it.missing.clone()).collect()),
                 // The operator may cast the same vote at this moment, so a failure is looked at again.
                 Some((approval, voter)) => match vote::cast(&lookout, &scene, approval, voter, false).await {
-                    Ok(_) => continue,
+                    Ok(_) if started.elapsed() < self.timeout => continue,
+                    Ok(_) => format!("the vote on {} is the last that was cast", approval.subject),
                     Err(error) => describe_error(&error),
                 },
             };

@@ -151,7 +151,9 @@ impl Site for Company {
         let all = up::read(folder)?;
         let mut manifests = all.namespaces.values().next().unwrap().clone();
         let namespace = manifests.namespace.clone();
-        let mut edge = LocalEdge::open(LocalSettings::new(self.path("state"), "no-node"))?;
+        // The edge names the node's program by its contents.
+        fs::write(self.path("no-node"), "")?;
+        let mut edge = LocalEdge::open(LocalSettings::new(self.path("state"), self.path("no-node")))?;
         for _ in 0..20 {
             let mut plan = plan_once(&mut edge, &all, &manifests, Timestamp::now())?;
             plan.steps.retain(|step| !matches!(step, Step::StartProcess(_)));

@@ -58,6 +58,14 @@ async fn third_company_joins_a_group_of_the_sm_edition() {
     let repeated = "a approve agency-c --dir agency-a\nb approve agency-c --dir agency-b\n";
     let said = desk.run_commands(repeated, PATIENCE).await.unwrap();
     assert_eq!(said.matches("have passed").count(), 2, "{said}");
+
+    // Issue 60, fault 3: the partners' doctor names a sealer that is down, and the joiner's folder brings it back.
+    let commands = r#"c down
+        until ! a doctor >found && grep -q 'agency-c-0 of agency-c' found; do sleep 0.5; done
+        c up
+        until a doctor && c doctor; do sleep 0.5; done
+        "#;
+    desk.run_commands(commands, PATIENCE).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]

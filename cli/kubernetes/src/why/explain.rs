@@ -398,6 +398,10 @@ mod tests {
         for kind in variants::<ConditionType>() {
             let unwell = variants::<ConditionStatus>().filter(|truth| *truth != kind.when_well());
             for (truth, reason) in unwell.flat_map(|it| variants::<Reason>().map(move |reason| (it, reason))) {
+                // A suspension is asked for.
+                if kind == ConditionType::Suspended || reason == Reason::Suspended {
+                    continue;
+                }
                 snapshot.manifests.nodes.insert(node_name(0), well.clone());
                 let unwell = condition(
                     &format!("{kind:?}"),
