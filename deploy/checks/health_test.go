@@ -124,46 +124,55 @@ status:
   conditions:
     - {type: Ready, status: "True", message: runs, observedGeneration: 2}`, "Progressing", "runs"},
 		{"a group has lost its quorum", `
+metadata: {generation: 1}
 status:
   conditions:
     - {type: Reconciling, status: "True", reason: NoQuorum, message: no block}
     - {type: QuorumAtRisk, status: "True"}`, "Degraded", "no block"},
 		{"a group has had no quorum yet", `
+metadata: {generation: 1}
 status:
   conditions:
     - {type: Reconciling, status: "True", reason: NoQuorum, message: no block}
     - {type: QuorumAtRisk, status: Unknown}`, "Progressing", "no block"},
 		{"a ledger is corrupt", `
+metadata: {generation: 1}
 status:
   conditions:
     - {type: Reconciling, status: "True", reason: Halted, message: has halted}`, "Degraded", "has halted"},
 		{"a container has crashed", `
+metadata: {generation: 1}
 status:
   conditions:
     - {type: Reconciling, status: "True", reason: ContainerCrashes, message: exit code 1}`, "Degraded", "exit code 1"},
 		{"between two crashes", `
+metadata: {generation: 1}
 status:
   conditions:
     - {type: Ready, status: "True"}
     - {type: CrashLoop, status: "True", message: keeps ending}`, "Degraded", "keeps ending"},
 		{"an upgrade has stopped", `
+metadata: {generation: 1}
 status:
   blockedBy: UpgradeStopped
   conditions:
     - {type: Ready, status: "True"}
     - {type: RestartPending, status: "True", message: has ended on node-1}`, "Degraded", "node-1"},
 		{"an image is on trial", `
+metadata: {generation: 1}
 status:
   blockedBy: NewImageProvenFirst
   conditions:
     - {type: Ready, status: "True"}
     - {type: RestartPending, status: "True", message: on trial}`, "Progressing", "on trial"},
 		{"suspended", `
+metadata: {generation: 1}
 status:
   conditions:
     - {type: Ready, status: "True"}
     - {type: Suspended, status: "True", message: data kept}`, "Suspended", "data kept"},
 		{"a suspension waits", `
+metadata: {generation: 1}
 status:
   conditions:
     - {type: Ready, status: "True"}

@@ -253,7 +253,6 @@ fn sentence(text: &str) -> String {
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use std::collections::BTreeMap;
     use std::sync::Arc;
 
     use althing_operator::manifest::NamespaceManifests;

@@ -106,7 +106,8 @@ spec: {agency: bank, storage: {engine: PostgreSQL, connection: {secretName: data
     #[test]
     fn secret_reaches_only_private_files_and_follows_changes() {
         let state = tempfile::tempdir().unwrap();
-        let mut edge = LocalEdge::open(LocalSettings::new(state.path(), "no-node")).unwrap();
+        let program = tempfile::NamedTempFile::new().unwrap();
+        let mut edge = LocalEdge::open(LocalSettings::new(state.path(), program.path())).unwrap();
         let folder = edge.layout().nodes(&namespace()).join("node-0/store");
         let now = jiff::Timestamp::now();
         for (fields, uri, has_authority) in [
