@@ -319,11 +319,12 @@ fn live(child: &Child) -> LiveChild {
             );
             let container = body.pointer_mut("/spec/template/spec/containers/0").unwrap();
             let probe = serde_json::json!({"successThreshold": 1, "httpGet": {"scheme": "HTTP"}});
-            merge(
-                container,
-                serde_json::json!({"terminationMessagePath": "/dev/termination-log", "startupProbe": probe,
-                    "livenessProbe": probe, "readinessProbe": probe}),
-            );
+            container["terminationMessagePath"] = "/dev/termination-log".into();
+            for name in ["startupProbe", "livenessProbe", "readinessProbe"] {
+                if let Some(found) = container.get_mut(name) {
+                    merge(found, probe.clone());
+                }
+            }
         }
         _ => {}
     }

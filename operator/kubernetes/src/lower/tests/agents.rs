@@ -70,7 +70,8 @@ fn bridge_adds_children_and_changes_no_other() {
 
 #[test]
 fn agent_is_kept_while_held_and_deleted_when_unwanted() {
-    assert!(writes_after(|_| ()).is_empty());
+    let at_rest = writes_after(|_| ());
+    assert!(at_rest.is_empty(), "{at_rest:#?}");
     let unlabelled = writes_after(|it| {
         let secret = (BridgeName::new("rlc").unwrap(), "other".to_owned());
         it.observed.endpoint_faults.insert(secret, String::new());
