@@ -299,7 +299,7 @@ fn a_group_that_halted_on_a_node_is_said_with_its_reason() {
     );
     assert_eq!(
         condition(&plan, "Group/group-1", ConditionType::InSync).message,
-        "not in sync: node-0"
+        "not in sync: node-0, on which the group has halted: the ledger cannot be read"
     );
 }
 
