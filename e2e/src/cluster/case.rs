@@ -10,7 +10,7 @@ use anyhow::{Context, bail, ensure};
 use k8s_openapi::api::core::v1::Namespace;
 use kube::api::{DeleteParams, DynamicObject, Patch, PatchParams};
 use kube::core::GroupVersionKind;
-use kube::{Api, Client, Resource};
+use kube::{Api, Client, Resource, ResourceExt};
 use serde_json::json;
 use tokio::process::Command;
 
@@ -27,8 +27,12 @@ use crate::Shell;
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// How long one call of kubectl may take.
 const KUBECTL: Duration = Duration::from_secs(60);
+/// How long the cluster may take to remove a namespace: it waits behind those of all other cases.
+const REMOVAL: Duration = Duration::from_secs(420);
 /// The longest start of a namespace's name that is taken from the case's: a suffix still fits.
 const LONGEST: usize = 44;
+/// On each namespace of a case, with the name of its first.
+const CASE_LABEL: &str = "althing.dev/e2e-case";
 
 /// One case on a cluster.
 ///
@@ -99,11 +103,18 @@ impl Case {
         Ok(name)
     }
 
-    /// Makes a namespace of this very name, which no other case uses; it goes with the case. One that is there already is somebody's.
+    /// Makes a namespace of this very name; it goes with the case. It waits for one of an earlier case to go; any other is somebody's.
     pub async fn own_namespace(&self, name: &str) -> anyhow::Result<()> {
         let namespaces: Api<Namespace> = Api::all(self.client());
+        let what = format!("the namespace {name} of a case to go");
+        let left = self.eventually(&what, REMOVAL, || async {
+            let found = namespaces.get_opt(name).await?;
+            let is_of_a_case = found.as_ref().is_some_and(|it| it.labels().contains_key(CASE_LABEL));
+            ensure!(!is_of_a_case, "it is there");
+            Ok(found)
+        });
         ensure!(
-            namespaces.get_opt(name).await?.is_none(),
+            left.await?.is_none(),
             "the namespace {name} is there already, and this case makes and deletes one of that name; name another cluster in {KUBECONFIG_VARIABLE}, or \
              unset it to have one started"
         );
@@ -265,7 +276,7 @@ impl Case {
     /// The names of the namespaces that the case has made.
     async fn namespaces(&self) -> anyhow::Result<Vec<String>> {
         let namespaces: Api<Namespace> = Api::all(self.client());
-        let mine = kube::api::ListParams::default().labels(&format!("althing.dev/e2e-case={}", self.namespace));
+        let mine = kube::api::ListParams::default().labels(&format!("{CASE_LABEL}={}", self.namespace));
         let found = namespaces.list(&mine).await.context("list the case's namespaces")?;
         Ok(found.into_iter().filter_map(|it| it.metadata.name).collect())
     }
@@ -291,7 +302,7 @@ impl Case {
             "apiVersion": "v1",
             "kind": "Namespace",
             "metadata": {"name": name, "labels": {
-                "althing.dev/e2e-case": self.namespace,
+                CASE_LABEL: self.namespace,
                 "pod-security.kubernetes.io/enforce": "restricted",
             }},
         });

@@ -6,6 +6,7 @@ use althing_e2e::cluster::Case;
 use althing_e2e::operator::definitions;
 use althing_e2e::{Page, Shell};
 use anyhow::Context;
+use tokio::sync::Mutex;
 
 /// In this order, each with the section that is followed; where none is named, the whole page is.
 const PAGES: [(&str, Option<&str>); 3] = [
@@ -15,6 +16,8 @@ const PAGES: [(&str, Option<&str>); 3] = [
 ];
 /// The namespaces that the pages name.
 const NAMESPACES: [&str; 3] = ["agency-a", "agency-b", "agency-c"];
+/// Held by the case that has those namespaces.
+static TURN: Mutex<()> = Mutex::const_new(());
 /// For one page; each command that waits says itself how long.
 const PATIENCE: Duration = Duration::from_secs(600);
 
@@ -39,6 +42,7 @@ async fn follow(case: &Case, desk: &Shell, commands: &str) -> anyhow::Result<()>
 
 /// Issue 60, done when 1. The laptop is the machine beside the cluster.
 pub(crate) async fn five_commands_found_a_group_and_six_add_a_laptop(case: Case) -> anyhow::Result<()> {
+    let _turn = TURN.lock().await;
     let mut desk = founded(&case, "agency-a agency-b").await?;
     let cluster = case.target().cluster().context("a cluster of this machine")?;
     desk.set("LAPTOP", cluster.network().gateway().to_string());
@@ -70,6 +74,7 @@ async fn founded(case: &Case, agencies: &str) -> anyhow::Result<Shell> {
 }
 
 pub(crate) async fn documented_start_join_rotation_and_revocation_work(case: Case) -> anyhow::Result<()> {
+    let _turn = TURN.lock().await;
     let desk = founded(&case, "agency-a agency-b agency-c").await?;
     // The later pages have C on a cluster.
     let on_laptop = commands_of_start("## Add an agency", 6)?;

@@ -311,6 +311,10 @@ impl Interrupted {
         writes.values().map(interrupted).sum()
     }
 
+    fn distinct(&self) -> usize {
+        self.writes.lock().unwrap_or_else(PoisonError::into_inner).len()
+    }
+
     fn has_hit(&self, resource: &str, name: &str) -> bool {
         let writes = self.writes.lock().unwrap_or_else(PoisonError::into_inner);
         writes
@@ -343,8 +347,12 @@ impl Interrupted {
             let ended = self.case.eventually("the step to end as usual", PATIENCE, is_so).await;
             return ended.with_context(|| self.operator.log_tail());
         }
-        let deadline = Instant::now() + PATIENCE;
+        let (mut deadline, mut known) = (Instant::now() + PATIENCE, self.distinct());
         loop {
+            // A write that was never tried before is progress, however slowly the machine starts operators.
+            if self.distinct() > known {
+                (deadline, known) = (Instant::now() + PATIENCE, self.distinct());
+            }
             let mut held = self.proxy.held();
             self.operator.halt().await?;
             self.proxy.cut();

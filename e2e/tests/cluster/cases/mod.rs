@@ -101,6 +101,8 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(agencies::operators_whose_namespaces_overlap_do_not_fight),
         // The others. Those with further clusters or many operators stand apart: side by side they starve each other.
         case!(outages::lost_or_drained_machines_and_a_restored_store_stop_no_group),
+        // Far from the other case of these pages, which needs the same namespaces.
+        case!(documents::five_commands_found_a_group_and_six_add_a_laptop),
         case!(registry::registrar_without_nodes_rolls_over_and_revokes_agency),
         case!(misoperations::quorum_holds_and_node_heals_when_one_node_is_disturbed),
         case!(misoperations::operator_reports_mistakes_that_heal_without_restart),
@@ -136,7 +138,6 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(protocols::raft_survives_a_vote_a_rollout_and_a_killed_leader),
         case!(protocols::aura_survives_a_vote_a_rollout_and_a_killed_leader),
         case!(home_chain::home_chain_has_four_peers_each_and_seals_in_turn),
-        case!(documents::five_commands_found_a_group_and_six_add_a_laptop),
         case!(documents::documented_start_join_rotation_and_revocation_work),
         case!(clock::fast_clock_issues_nothing_and_locks_no_successor_out),
         case!(turns::a_restart_that_a_person_asks_for_waits_for_its_turn),
