@@ -416,15 +416,13 @@ fn group_needs_pinned_hash_when_a_sealer_is_external() {
     let hash = status.facts.genesis_hash.unwrap().to_string();
     assert!(ready.message.contains(&hash), "{}", ready.message);
     let runs = |plan: &NamespacePlan| {
-        plan.desired
-            .processes
-            .iter()
-            .map(|p| p.node.to_string())
-            .collect::<Vec<_>>()
+        let members = plan.desired.processes.iter().filter(|p| !p.groups.is_empty());
+        members.map(|p| p.node.to_string()).collect::<Vec<_>>()
     };
-    assert_eq!(runs(&plan), ["node-4", "node-5"], "only nodes outside the group run");
+    // The nodes run without the group, because they bring the partner's signed hash.
+    assert_eq!((plan.desired.processes.len(), runs(&plan)), (5, vec![]));
     let (_, plan) = edge.converge(&shared(&external, Some(hash)), "trade", now());
-    assert_eq!(runs(&plan), ["node-0", "node-1", "node-2", "node-4", "node-5"]);
+    assert_eq!(runs(&plan), ["node-0", "node-1", "node-2"]);
     let peers = &plan.desired.network[0].peers;
     assert!(
         peers.iter().any(|peer| peer.address == "b.example:30300"),

@@ -97,7 +97,7 @@ fn agency_says_which_of_its_nodes_have_yet_to_stop() {
     let found = agency.condition(ConditionType::Suspended).unwrap();
     assert_eq!(
         (found.status, found.message.as_str()),
-        (ConditionStatus::False, "not stopped yet: node-0")
+        (ConditionStatus::False, "not stopped yet: node-0, node-2")
     );
 }
 
