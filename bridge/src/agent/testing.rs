@@ -49,6 +49,7 @@ impl Agent {
             endpoints: Endpoints::Nodes {
                 urls: urls[side].clone(),
                 tls: None,
+                tokens: Vec::new(),
             },
             finality: althing_bridge_types::Finality::Depth(0),
             contracts: deployment.sides[side].founder,

@@ -55,6 +55,9 @@ pub enum Endpoints {
         urls: Vec<String>,
         /// Needed for `https`.
         tls: Option<ClientTls>,
+        /// For plain ports, a file for each URL with that node's admin token, which passes the permission read. One may be missing.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        tokens: Vec<PathBuf>,
     },
     /// A file with a URL on each line. The agent believes an answer that more than half of them give. Such URLs may hold API keys, so
     /// messages name them by their position.

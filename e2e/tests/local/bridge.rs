@@ -1,10 +1,14 @@
 //! A bridge between anvil and a group, through `althing up` and `althing bridge`.
 
+use std::io::Write;
+
 use alloy_primitives::{Address, U256};
 use althing_bridge::state::Bridge;
-use althing_bridge_types::{Side, Stage, Transfer};
+use althing_bridge_types::{PROGRAM, Side, Stage, Transfer};
 use althing_e2e::bridge::{Bridged, SUPPLY};
-use althing_e2e::{PATIENCE, repository, run, until};
+use althing_e2e::{PATIENCE, binary, repository, run, until};
+use althing_operator::edge::local::LocalView;
+use althing_operator::name::Namespace;
 use serde_json::{Value, json};
 use tokio::process::Command;
 
@@ -63,6 +67,34 @@ async fn a_user_delivers_a_withdrawal_while_the_agents_lack_gas() {
     assert_eq!(delivered.stage, Stage::Delivered);
     let held = bridge.balance(Side::Foreign, bridged.user.address()).await;
     assert_eq!(held.unwrap(), U256::from(SUPPLY));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn agents_restart_for_another_program_and_for_no_other_cause() {
+    let _room = room::enter().await;
+    let bridged = Bridged::start("").await.unwrap();
+    let (consortium, namespace) = (&bridged.consortium, Namespace::new("trade").unwrap());
+    let [node, agent] = ["althing-node", PROGRAM].map(|name| {
+        let copy = consortium.scratch().join(name);
+        std::fs::copy(binary(name).unwrap(), &copy).unwrap();
+        copy
+    });
+    let pids = || {
+        let agents = LocalView::new(&consortium.state()).agents(&namespace).unwrap();
+        [0, 1].map(|it| agents[it].pid.unwrap())
+    };
+    let (before, options) = (pids(), ["--node-binary", node.to_str().unwrap()]);
+    consortium.up_with(&options).await.unwrap();
+    assert_eq!(pids(), before);
+
+    let release = std::fs::File::options().append(true).open(&agent);
+    release.unwrap().write_all(b"next").unwrap();
+    consortium.up_with(&options).await.unwrap();
+    for pid in pids() {
+        let program = std::fs::read_link(format!("/proc/{pid}/exe")).unwrap();
+        assert_eq!(program, agent.canonicalize().unwrap());
+    }
+    assert_eq!(transfer(&bridged, "deposit 1 --key KEY").await.stage, Stage::Delivered);
 }
 
 /// Runs Hyperlane's command line with a registry that has only the two chains.

@@ -24,7 +24,13 @@ const VALIDATORS_MAX: usize = 64;
 /// The agents that may run; any other is stopped. One without a value cannot be planned now, and stays as it is.
 pub type Agents = BTreeMap<AgentName, Option<Agent>>;
 
-/// An agent that should run. Beside its configuration, its folder needs its key, the URLs, and for TLS the agency's [`crate::sdk`] files.
+/// The admin token of a node with a plain port, in an agent's folder.
+pub fn token_file(node: &NodeName) -> String {
+    format!("{node}.token")
+}
+
+/// An agent that should run. Beside its configuration, its folder needs its key, the URLs, and either the agency's [`crate::sdk`] files for
+/// TLS or the [`token_file`] of each of its nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Agent {
     pub config: Config,

@@ -2,6 +2,7 @@
 
 use althing_bridge_types::{Cause, Endpoints, Finality, Problem, Sides};
 use althing_crds::v1alpha1::Bridge;
+use althing_operator::manifest::Manifests;
 use althing_operator::name::{AgentName, BridgeName};
 use althing_operator::plan::agent::{AgentReport, InForce, ObservedAgent};
 use althing_operator::plan::{Identity, NamespacePlan};
@@ -9,7 +10,14 @@ use althing_operator::status::{Condition, ConditionStatus, ConditionType, Object
 use althing_types::genesis::Cryptography;
 use serde_json::{Value, json};
 
-use crate::support::{EDITION, MemoryEdge, changed, now, running, sample};
+use crate::support::{EDITION, MemoryEdge, changed, now};
+
+/// The sample, in which each of three agencies has a node in `group-1`.
+fn sample() -> Manifests {
+    changed(&crate::support::sample(), "trade", |it| {
+        it.nodes.get_mut("node-2").unwrap().spec.agency = "agency-c".to_owned();
+    })
+}
 
 fn address(digit: &str) -> String {
     format!("0x{}", digit.repeat(40))
@@ -52,7 +60,8 @@ fn ready(plan: &NamespacePlan) -> &Condition {
 
 /// All three agents work, and the contracts list these of them. None in the SM edition, which has no bridges.
 fn working(listed: usize) -> Option<MemoryEdge> {
-    let (_, mut edge) = running();
+    let mut edge = MemoryEdge::default();
+    edge.converge(&sample(), "trade", now());
     let plan = apply(&mut edge, json!({}));
     if EDITION == Cryptography::Sm {
         assert!(ready(&plan).message.contains("SM edition"), "{:?}", ready(&plan));
@@ -112,7 +121,10 @@ fn agent_asks_only_the_nodes_of_its_agency() {
     let nodes = &crate::support::namespace_of(&sample(), "trade").nodes;
     assert!(planned.nodes.iter().all(|it| nodes[it].spec.agency == "agency-b"));
     let foreign = &planned.config.chains.foreign;
-    assert!(matches!(&foreign.endpoints, Endpoints::Nodes { urls, tls: None } if urls[0].ends_with("/group/2")));
+    let Endpoints::Nodes { urls, tls, tokens } = &foreign.endpoints else {
+        panic!("{foreign:?}");
+    };
+    assert!(urls[0].ends_with("/group/2") && tls.is_none() && tokens.len() == urls.len());
     assert_eq!(
         (foreign.finality, planned.config.settings.signers.len()),
         (Finality::Depth(0), 3)

@@ -39,10 +39,17 @@ impl Files {
         let key = read(&key_file)?;
         let mut urls: Sides<Zeroizing<String>> = Sides::default();
         let mut tls: Sides<Option<ClientTls>> = Sides::default();
+        let mut tokens: Sides<Vec<Option<Zeroizing<String>>>> = Sides::default();
         for side in Side::BOTH {
             match &config.chains[side].endpoints {
                 Source::File(path) => urls[side] = read(&folder.join(path))?,
-                Source::Nodes { urls: all, tls: files } => {
+                Source::Nodes {
+                    urls: all,
+                    tls: files,
+                    tokens: paths,
+                } => {
+                    // A node replaces its token at each start, and one that is down must not stop the agent.
+                    tokens[side] = paths.iter().map(|it| read(&folder.join(it)).ok()).collect();
                     urls[side] = all.join("\n").into();
                     tls[side] = files.as_ref().map(|files| ClientTls {
                         ca_file: folder.join(&files.ca_file),
@@ -64,7 +71,7 @@ impl Files {
         }
         check_settings(&config.settings)?;
         let connect = |side: Side| {
-            let endpoints = connect(&config.chains[side], &urls[side], tls[side].as_ref());
+            let endpoints = connect(&config.chains[side], &urls[side], tls[side].as_ref(), &tokens[side]);
             endpoints.with_context(|| format!("the endpoints of {side}"))
         };
         Ok(Some(Self {
@@ -79,7 +86,12 @@ impl Files {
     }
 }
 
-fn connect(chain: &Chain, text: &str, tls: Option<&ClientTls>) -> anyhow::Result<Endpoints> {
+fn connect(
+    chain: &Chain,
+    text: &str,
+    tls: Option<&ClientTls>,
+    tokens: &[Option<Zeroizing<String>>],
+) -> anyhow::Result<Endpoints> {
     let lines = text.lines().map(str::trim);
     let urls: Vec<&str> = lines.filter(|it| !it.is_empty() && !it.starts_with('#')).collect();
     ensure!(!urls.is_empty(), "there is no URL");
@@ -97,7 +109,11 @@ fn connect(chain: &Chain, text: &str, tls: Option<&ClientTls>) -> anyhow::Result
             !urls[..index].contains(url),
             "{name} is listed twice, and would have two votes"
         );
-        transports.push(Http::new(&name, url, tls)?);
+        let http = Http::new(&name, url, tls)?;
+        transports.push(match tokens.get(index) {
+            Some(Some(token)) => http.with_token(token)?,
+            _ => http,
+        });
     }
     Ok(Endpoints::new(chain.chain_id, transports, needed))
 }

@@ -12,7 +12,7 @@ use crate::controller::group::GroupFacts;
 use crate::controller::key::{self, KeyEvidence};
 use crate::controller::{Context, Hold, Outcome};
 use crate::name::{AgencyName, AgentName, BridgeName, GroupName, NodeName};
-use crate::plan::agent::{Agent, KEY_FILE, ObservedAgent, URLS_FILE};
+use crate::plan::agent::{Agent, KEY_FILE, ObservedAgent, URLS_FILE, token_file};
 use crate::plan::{Endpoint, Identity, KeyOrder, RpcSecurity};
 use crate::sdk;
 use crate::status::{ObjectRef, Reason};
@@ -330,7 +330,9 @@ impl Planner<'_> {
             return Err(Hold::pending(Reason::DependencyNotReady, text));
         };
         asked.extend(nodes.iter().map(|(node, _)| (*node).clone()));
+        let plain = nodes.iter().filter(|(_, it)| it.rpc_security == RpcSecurity::Plain);
         Ok(Endpoints::Nodes {
+            tokens: plain.map(|(node, _)| token_file(node).into()).collect(),
             urls: nodes
                 .iter()
                 .map(|(_, it)| format!("{}/group/{id}", origin(it)))

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use althing_bridge_types::{CONFIG_FILE, PROGRAM, STATUS_BYTES_MAX, STATUS_PATH, Status};
+use althing_types::config::ADMIN_TOKEN_FILE;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
@@ -15,7 +16,7 @@ use super::supervise::{Children, POLL_INTERVAL, Supervisor};
 use super::{LocalError, apply};
 use crate::manifest::Manifests;
 use crate::name::{AgentName, BridgeName, Namespace};
-use crate::plan::agent::{Agent, KEY_FILE, ObservedAgent, URLS_FILE};
+use crate::plan::agent::{Agent, KEY_FILE, ObservedAgent, URLS_FILE, token_file};
 use crate::plan::{Identity, NamespacePlan, PodProblem, PodProblemKind};
 
 const RECORD_FILE: &str = "process.json";
@@ -40,6 +41,8 @@ struct Record {
     id: Option<ProcessId>,
     /// Why it could not be started.
     failure: Option<String>,
+    /// The SHA-256 of the program that was started.
+    program: Option<String>,
 }
 
 fn urls<'a>(all: &'a Manifests, namespace: &Namespace, name: &str) -> Result<&'a [u8], String> {
@@ -141,10 +144,16 @@ impl Supervisor {
         }
     }
 
+    pub(super) fn agent_binary(&self) -> PathBuf {
+        self.binary.with_file_name(PROGRAM)
+    }
+
+    /// `program` is the SHA-256 of [`Self::agent_binary`]. Without one, running agents keep theirs.
     pub(super) fn run_agents(
         &self,
         all: &Manifests,
         plan: &NamespacePlan,
+        program: Option<&str>,
         children: &mut Children,
     ) -> Result<(), LocalError> {
         let namespace = &plan.namespace;
@@ -154,12 +163,13 @@ impl Supervisor {
             let folder = self.layout.agent(namespace, name);
             let has_changed = self.write_agent_files(all, namespace, name, agent)?;
             let record = read_record(&folder).unwrap_or_default();
+            let is_replaced = program.is_some() && program != record.program.as_deref();
             // It would follow its files by itself, but its next answer might still be about the old ones.
-            if has_changed {
+            if has_changed || is_replaced {
                 self.stop_agent(name, &folder, &record)?;
             }
             if live(&folder, &record).is_none() {
-                self.start_agent(&folder, record.port, children)?;
+                self.start_agent(&folder, record.port, program, children)?;
             }
         }
         Ok(())
@@ -193,11 +203,22 @@ impl Supervisor {
                 has_changed = true;
             }
         }
+        // Links, because a node makes a new token at each start.
+        for node in &agent.nodes {
+            let token = self.layout.data(namespace, node).join(ADMIN_TOKEN_FILE);
+            durable::link(&self.layout.agent(namespace, name).join(token_file(node)), &token)?;
+        }
         Ok(has_changed)
     }
 
     /// The record is written before and after the start, so a crash in between leaves no untracked process.
-    fn start_agent(&self, folder: &Path, last_port: u16, children: &mut Children) -> Result<(), LocalError> {
+    fn start_agent(
+        &self,
+        folder: &Path,
+        last_port: u16,
+        program: Option<&str>,
+        children: &mut Children,
+    ) -> Result<(), LocalError> {
         let any_port = || {
             TcpListener::bind((self.listen, 0))
                 .and_then(|it| it.local_addr())
@@ -206,9 +227,16 @@ impl Supervisor {
         let port = Some(last_port)
             .filter(|it| *it != 0 && port::is_free(self.listen, *it))
             .unwrap_or_else(any_port);
-        let write =
-            |id, failure| durable::write_json(&folder.join(RECORD_FILE), &Record { port, id, failure }, Mode::Private);
-        let binary = self.binary.with_file_name(PROGRAM);
+        let write = |id, failure| {
+            let record = Record {
+                port,
+                id,
+                failure,
+                program: program.map(str::to_owned),
+            };
+            durable::write_json(&folder.join(RECORD_FILE), &record, Mode::Private)
+        };
+        let binary = self.agent_binary();
         if !binary.is_file() {
             let why = format!(
                 "{} is missing; copy it there from the release archive, or build it (cargo build -p {PROGRAM})",

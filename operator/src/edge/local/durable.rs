@@ -102,6 +102,16 @@ pub(super) fn remove(path: &Path) -> Result<(), LocalError> {
     }
 }
 
+/// Makes `path` a symbolic link to `target`, which need not exist.
+pub(super) fn link(path: &Path, target: &Path) -> Result<(), LocalError> {
+    let target = std::path::absolute(target).map_err(|e| LocalError::file("find", target, e))?;
+    if fs::read_link(path).is_ok_and(|found| found == target) {
+        return Ok(());
+    }
+    remove(path)?;
+    std::os::unix::fs::symlink(target, path).map_err(|e| LocalError::file("link", path, e))
+}
+
 /// Reads a file of ours; none when it is not there.
 pub(super) fn read(path: &Path) -> Result<Option<Vec<u8>>, LocalError> {
     let file = match File::open(path) {

@@ -13,7 +13,7 @@
 //!     nodes/<node>/               config.ini nodes.json conf/{ca.crt,node.crt,node.key,node.nodeid,channel.*,group.N.*} data/ log/
 //!                                 store/{uri,ca.crt,client.pem} (0600)
 //!     processes/<node>.json       what was started: plan, pid, start time, boot
-//!     agents/<bridge>.<agency>/   agent.json, agent.key, urls, process.json (all 0600), log/
+//!     agents/<bridge>.<agency>/   agent.json, agent.key, urls, process.json (all 0600), log/, and links <node>.token
 //!     accepted.json               the specs that worked last
 //!     bundles.json                the newest travelling bundle of each agency
 //!     source                      the path of the manifests that `althing up` was given last

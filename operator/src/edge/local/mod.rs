@@ -133,6 +133,8 @@ pub struct LocalEdge {
     trial: SignedDuration,
     /// Read once, when the first node is placed.
     program: Option<String>,
+    /// Likewise, for the first agent.
+    agent_program: Option<String>,
     children: Children,
     reap_timeout: Duration,
     reports: BTreeMap<Namespace, LocalReports>,
@@ -163,6 +165,7 @@ impl LocalEdge {
             first,
             trial: settings.trial,
             program: None,
+            agent_program: None,
             children: Children::new(),
             reap_timeout: settings.reap_timeout,
             reports: BTreeMap::new(),
@@ -317,7 +320,11 @@ impl Apply for LocalEdge {
     }
 
     fn run_agents(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {
-        self.supervisor.run_agents(all, plan, &mut self.children)
+        if self.agent_program.is_none() && !plan.desired.agents.is_empty() {
+            self.agent_program = program::sha256(&self.supervisor.agent_binary()).ok();
+        }
+        let program = self.agent_program.as_deref();
+        self.supervisor.run_agents(all, plan, program, &mut self.children)
     }
 
     fn keep_accepted(&mut self, namespace: &Namespace, specs: &BTreeMap<ObjectRef, String>) -> Result<(), LocalError> {

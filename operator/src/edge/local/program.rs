@@ -1,4 +1,4 @@
-//! Identifies the node's program by its contents: a release that is unpacked again is no upgrade, and one that is put back is a revert.
+//! Identifies a program by its contents: a release that is unpacked again is no upgrade, and one that is put back is a revert.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader};
@@ -20,7 +20,7 @@ pub(super) fn name(binary: &Path) -> Result<String, LocalError> {
     Ok(format!("{NODE_BINARY}@{digest:.DIGITS$}"))
 }
 
-fn sha256(path: &Path) -> io::Result<String> {
+pub(super) fn sha256(path: &Path) -> io::Result<String> {
     let (mut file, mut digest) = (
         BufReader::with_capacity(1 << 20, File::open(path)?),
         Context::new(&SHA256),

@@ -129,6 +129,7 @@ impl StatusContext<'_> {
 struct Client<'a> {
     agency: &'a str,
     account: Address,
+    /// Otherwise it shows its nodes' admin tokens, and may always read.
     has_certificate: bool,
     /// Whether its transactions fail.
     is_refused: bool,
@@ -138,10 +139,7 @@ impl Client<'_> {
     fn lack(&self, permissions: &Permissions) -> Option<String> {
         let (agency, account) = (self.agency, self.account);
         let (read, send) = (permissions.get(Permission::Read), permissions.get(Permission::Send));
-        if !read.is_open() && !self.has_certificate {
-            return Some("permission read lacks everybody, and an agent of althing up shows no certificate; open it by a vote, or run the bridge on Kubernetes".to_owned());
-        }
-        if !read.is_open() && !read.name_client(agency, &format!("{agency}-sdk")) {
+        if self.has_certificate && !read.is_open() && !read.name_client(agency, &format!("{agency}-sdk")) {
             return Some(format!(
                 "it may not read; have the committee add certificate/{agency}/{agency}-sdk to permission read"
             ));
@@ -308,7 +306,7 @@ mod tests {
             format!("administrator/{:#x}", Address::repeat_byte(2)),
         );
         assert_eq!(lack(Permission::Read, "agency/bank", true, false), "");
-        assert!(lack(Permission::Read, "agency/bank", false, false).contains("no certificate"));
+        assert_eq!(lack(Permission::Read, "agency/shop", false, false), "");
         assert!(lack(Permission::Read, "agency/shop", true, false).contains("certificate/bank/bank-sdk"));
         assert_eq!(lack(Permission::Send, &own, true, true), "");
         assert!(lack(Permission::Send, "nobody", true, false).contains(&own));
