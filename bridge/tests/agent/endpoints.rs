@@ -57,6 +57,26 @@ async fn qubit_an_endpoint_that_invents_a_deposit_is_outvoted() {
 }
 
 #[tokio::test]
+async fn one_wrong_balance_of_the_lock_raises_no_alarm() {
+    let mut rig = Rig::new().await;
+    let is_wrong = Arc::new(AtomicBool::new(false));
+    let once = Arc::clone(&is_wrong);
+    let url = proxy(&rig, Side::Foreign, move |request, answer| {
+        let data = request["params"][0]["data"].as_str().unwrap_or_default();
+        if data.starts_with("0x70a08231") && once.swap(false, Relaxed) {
+            answer["result"] = json!(format!("0x{:064x}", 0));
+        }
+    });
+    rig.agents[0].set_urls(&[&url.await]).unwrap();
+    rig.warm_up().await;
+    is_wrong.store(true, Relaxed);
+    rig.deposit(ALICE, 5).await;
+    rig.completes(2, 0).await;
+    let log = rig.agents[0].log();
+    assert!(!is_wrong.load(Relaxed) && !log.contains("Deficit"), "{log}");
+}
+
+#[tokio::test]
 async fn omni_ethpow_an_endpoint_of_another_chain_is_refused() {
     let mut rig = Rig::new().await;
     let fork = proxy(&rig, Side::Foreign, |request, answer| {
@@ -128,8 +148,8 @@ async fn a_validator_that_floods_a_block_hides_no_signature() {
             *answer = json!({"error": {"code": -32005, "message": "query returned more than 10000 results"}});
         }
     });
-    let urls = vec![url.await];
-    let nodes = Endpoints::Nodes { urls, tls: None };
+    let (urls, tls, tokens) = (vec![url.await], None, vec![]);
+    let nodes = Endpoints::Nodes { urls, tls, tokens };
     rig.declare(|it| it.config.chains.home.endpoints = nodes.clone());
     rig.warm_up().await;
     let problem = rig.agents[0].reports(Cause::FalseSignature, "a flood").await;

@@ -1,7 +1,7 @@
 //! Faults of POA Network's TokenBridge, and attacks on public bridges.
 
 use alloy_primitives::{Address, B256, Bytes, U256};
-use alloy_sol_types::sol;
+use alloy_sol_types::{SolCall, sol};
 use althing_bridge::abi::{Erc20, Hook, Mailbox, Multisig, Ownable, Twin};
 use althing_bridge::rpc::Client;
 use althing_bridge::testing::{self, TestToken};
@@ -17,6 +17,8 @@ sol! {
     function handle(uint32 origin, bytes32 sender, bytes body);
     function postDispatch(bytes metadata, bytes message);
     function verify(bytes metadata, bytes message);
+    function deposit(uint256 assets, address receiver);
+    function withdraw(uint256 assets, address receiver, address owner);
 }
 
 /// Has a contract begin the same transfer twice in one transaction, and delivers both.
@@ -266,6 +268,21 @@ async fn hyperlane_a_plain_transfer_to_the_lock_is_only_a_surplus() {
     rig.deliver(Foreign, &message).await.unwrap();
     let amounts = rig.unchecked().amounts(Foreign).await.unwrap();
     assert_eq!((amounts.held, amounts.sent), (U256::from(107), 1));
+}
+
+#[tokio::test]
+async fn hyperlane_the_locks_vault_backs_nothing_and_takes_nothing() {
+    let rig = Rig::start().await;
+    let (lock, user) = (rig.deployment.sides.foreign.router, rig.user.address());
+    let held = async || rig.unchecked().amounts(Foreign).await.unwrap().held;
+    let take = |assets: u64| Call::new(lock, &withdrawCall::new((U256::from(assets), user, user)));
+    rig.begin(Foreign, ALICE, 100).await;
+    let put = Call::new(lock, &depositCall::new((U256::from(7), user)));
+    rig.send(Foreign, &put).await.unwrap();
+    assert_eq!(held().await, U256::from(100));
+    rig.send(Foreign, &take(8)).await.unwrap_err();
+    rig.send(Foreign, &take(7)).await.unwrap();
+    assert_eq!(held().await, U256::from(100));
 }
 
 #[tokio::test]

@@ -57,6 +57,8 @@ pub(super) struct Agent {
     halted: Option<Instant>,
     /// Since when the events have not added up, and whether all were read again since.
     doubted: Option<(Instant, bool)>,
+    /// Whether the last step found a deficit.
+    was_short: bool,
 }
 
 impl Agent {
@@ -75,6 +77,7 @@ impl Agent {
                 progress: Sides::default(),
                 halted: None,
                 doubted: None,
+                was_short: false,
             },
         }
     }
@@ -121,14 +124,21 @@ impl Agent {
             again,
         } = step;
         self.add_faults(&mut status);
-        if status.problem(Cause::Deficit).is_some() {
+        let is_short = status.problem(Cause::Deficit).is_some();
+        if is_short {
             self.doubt();
         } else {
             self.doubted = None;
         }
-        publish(publisher, |it| {
-            (it.status, it.longest_wait_ms) = (status, longest_wait_ms)
-        });
+        // An endpoint that is just changing its newest block can give the state of another. Signing stops at once, and the alarm waits
+        // for a second reading.
+        if !std::mem::replace(&mut self.was_short, is_short) && is_short {
+            (self.progress.foreign.read, self.progress.home.read) = (None, None);
+        } else {
+            publish(publisher, |it| {
+                (it.status, it.longest_wait_ms) = (status, longest_wait_ms)
+            });
+        }
         for side in [Side::Home, Side::Foreign] {
             let new = self.price(side, std::mem::take(&mut jobs[side])).await;
             for transaction in again[side].iter().chain(&new) {
