@@ -18,14 +18,18 @@ const FILE_BYTES_MAX: u64 = 64 * 1024;
 
 /// Reads a key file of any form. A passphrase is looked for only if the key has one.
 pub(crate) fn read(purpose: KeyPurpose, file: &Path) -> anyhow::Result<PrivateKey> {
-    let bytes = beginning(file)?;
-    Ok(match PrivateKey::read(purpose, &bytes, None) {
-        Err(KeyError::Locked) => PrivateKey::read(purpose, &bytes, Some(&passphrase(file)?)),
+    open(purpose, file, &beginning(file)?)
+}
+
+/// The same, with the [`beginning`] of the file, which may be a pipe.
+pub(crate) fn open(purpose: KeyPurpose, file: &Path, bytes: &[u8]) -> anyhow::Result<PrivateKey> {
+    Ok(match PrivateKey::read(purpose, bytes, None) {
+        Err(KeyError::Locked) => PrivateKey::read(purpose, bytes, Some(&passphrase(file)?)),
         other => other,
     }?)
 }
 
-fn beginning(file: &Path) -> io::Result<Zeroizing<Vec<u8>>> {
+pub(crate) fn beginning(file: &Path) -> io::Result<Zeroizing<Vec<u8>>> {
     let mut bytes = Zeroizing::new(vec![]);
     File::open(file)?.take(FILE_BYTES_MAX).read_to_end(&mut bytes)?;
     Ok(bytes)

@@ -12,6 +12,7 @@ use alloy_primitives::{Address, B256};
 use althing_bridge::{Artifacts, Key, Party};
 use althing_bridge_types::{Side, Sides};
 use althing_operator::name::AgencyName;
+use althing_operator::plan::KeyPurpose;
 use althing_operator::plan::agent::URLS_FILE;
 use anyhow::{Context, ensure};
 use clap::{Args, Subcommand};
@@ -19,10 +20,9 @@ use serde_json::json;
 
 use self::site::Site;
 use crate::args::GlobalArgs;
+use crate::key_file;
 use crate::output::{self, Format};
 use crate::scene::{Backend, LocalBackend};
-
-const KEY_FILE_BYTES_MAX: u64 = 64 * 1024;
 
 #[derive(Debug, Args)]
 pub struct Options {
@@ -46,7 +46,7 @@ pub struct Options {
 enum Command {
     /// Create the contracts on both chains, and print the Bridge's field `contracts`; after a failure, run it again
     Deploy {
-        /// The key of an account that pays on the foreign chain and holds some of the token: PEM or hex digits
+        /// The key of an account that pays on the foreign chain and holds some of the token: PEM, a keystore or hex digits
         #[arg(long, value_name = "FILE")]
         key: PathBuf,
         /// The agency whose governance account deploys on the group [default: the account of --key]
@@ -66,7 +66,7 @@ enum Command {
     Deliver {
         /// The hash of the deposit or the withdrawal
         transaction: B256,
-        /// The key of any account that can send on the destination: PEM or hex digits
+        /// The key of any account that can send on the destination: PEM, a keystore or hex digits
         #[arg(long, value_name = "FILE")]
         key: PathBuf,
     },
@@ -76,7 +76,7 @@ enum Command {
 struct TransferArgs {
     /// In whole tokens, such as 1.5
     amount: String,
-    /// The key of the account that has the tokens: PEM or hex digits
+    /// The key of the account that has the tokens: PEM, a keystore or hex digits
     #[arg(long, value_name = "FILE")]
     key: PathBuf,
     /// The recipient on the other chain [default: the same account]
@@ -184,8 +184,12 @@ async fn deploy(
 
 fn read_key(file: &Path) -> anyhow::Result<Key> {
     let read = || {
-        let text = std::io::read_to_string(std::io::Read::take(std::fs::File::open(file)?, KEY_FILE_BYTES_MAX))?;
-        anyhow::Ok(Key::parse(&text)?)
+        let bytes = key_file::beginning(file)?;
+        if let Ok(key) = Key::parse(str::from_utf8(&bytes).unwrap_or_default()) {
+            return anyhow::Ok(key);
+        }
+        let key = key_file::open(KeyPurpose::Account, file, &bytes)?;
+        Ok(Key::parse(&key.to_pem())?)
     };
     read().with_context(|| format!("read the key in {}", file.display()))
 }

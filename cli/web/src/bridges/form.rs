@@ -101,7 +101,7 @@ fn limits(view: View<'_>, origin: Side) -> String {
         (None, Some(most)) => t!(view, "At most {most}. ", "单笔至多 {most}。"),
         (None, None) => String::new(),
     };
-    let left = view.chains[origin.other()].left_today.map(|it| view.digits(it));
+    let left = view.chains[origin.other()].left_today.map(|it| view.rest(it));
     let left = left.map(|left| t!(view, "Left of the daily limit: {left}.", "今日剩余限额：{left}。"));
     range + &left.unwrap_or_default()
 }

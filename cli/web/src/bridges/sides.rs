@@ -26,19 +26,20 @@ pub(super) fn side(view: View<'_>, side: Side) -> Markup {
         Finality::Finalized => html! { (t!(cx, "By the tag ", "依据标签 ")) code { "finalized" } },
         Finality::Safe => html! { (t!(cx, "By the tag ", "依据标签 ")) code { "safe" } },
     };
+    let agency = |account| view.bridge.signers.iter().find(|it| it.account == Some(account));
+    let named = (chain.validators.iter()).map(|it| (agency(*it).map(|it| it.agency.as_str()), it));
+    let mut named: Vec<_> = named.collect();
+    named.sort_unstable();
     let validators = html! {
         div { (t!(cx, "{needed} of these {all} must sign", "以下 {all} 个中需 {needed} 个签名", needed = chain.threshold, all = chain.validators.len())) }
         div.row {
-            @for account in &chain.validators {
-                @let signer = view.bridge.signers.iter().find(|it| it.account == Some(*account));
-                (ui::hash(cx, &account.to_string(), signer.map(|it| it.agency.as_str()), None))
-            }
+            @for (agency, account) in named { (ui::hash(cx, &account.to_string(), agency, None)) }
         }
     };
     let daily = html! {
         (limit(chain.limits.per_day))
         @if let Some(left) = chain.left_today {
-            div.muted.small { (t!(cx, "{left} may still arrive here", "还可转入 {left}", left = view.digits(left))) }
+            div.muted.small { (t!(cx, "{left} may still arrive here", "还可转入 {left}", left = view.rest(left))) }
         }
     };
     let senders = if chain.has_allow_list {

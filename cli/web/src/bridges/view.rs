@@ -71,6 +71,15 @@ impl<'a> View<'a> {
         }
     }
 
+    /// The rest of a daily limit, which grows with every block. From one token on, it is rounded down to hundredths.
+    pub(super) fn rest(&self, units: U256) -> String {
+        let digits = self.digits(units);
+        match digits.split_once('.') {
+            Some((whole, fraction)) if whole != "0" => format!("{whole}.{fraction:.2}"),
+            _ => digits,
+        }
+    }
+
     /// `1,204.5 RLC`.
     pub(super) fn tokens(&self, units: U256) -> String {
         format!("{} {}", self.digits(units), self.token.symbol)
