@@ -69,7 +69,7 @@ async fn definitions_are_kept_when_their_folder_is_deleted(case: &Case) -> anyho
         althing_e2e::repository().join("crds/manifests").display()
     );
     let objects = case.kubectl(&["get", &folder, "--output=name"]).await?;
-    ensure!(objects.lines().count() == 4, "{objects}");
+    ensure!(objects.lines().count() == 5, "{objects}");
     for object in objects.lines() {
         let refusal = refused_delete(case, object).await?;
         ensure!(

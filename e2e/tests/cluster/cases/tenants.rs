@@ -52,12 +52,7 @@ pub(crate) async fn foreign_objects_are_refused_until_they_consent(case: Case) -
     let key = read_secret(&case, "trade-chain-key", "key.pem").await?;
     let certificate = read_secret(&case, "trade-chain", "tls.crt").await?;
 
-    put_secret(
-        &tenant,
-        "company-ca",
-        json!({"tls.key": key, "tls.crt": format!("{certificate}\n{key}")}),
-    )
-    .await?;
+    put_secret(&tenant, "company-ca", json!({"tls.key": key, "tls.crt": key})).await?;
     tenant.apply(&registrar("{secretName: company-ca}")).await?;
     let consortium = Object::of(&tenant, "consortiums", "trade");
     let said = consortium
@@ -73,8 +68,13 @@ pub(crate) async fn foreign_objects_are_refused_until_they_consent(case: Case) -
         !consortium.get().await?.to_string().contains(line),
         "the key is published"
     );
-    put_secret(&tenant, "company-ca", json!({"tls.key": key, "tls.crt": certificate})).await?;
+    // OpenSSL reads a certificate beside a key, and so does the operator. Only the certificate leaves the Secret.
+    let both = format!("{certificate}\n{key}");
+    put_secret(&tenant, "company-ca", json!({"tls.key": key, "tls.crt": both})).await?;
     whole(&tenant, CONVERGENCE).await?;
+    let public = tenant.kubectl(&["get", "consortiums,agencies,configmaps", "--output=json"]);
+    let handed_out = read_secret(&tenant, "agency-a-ca", "ca.crt").await?;
+    ensure!(!(public.await? + &handed_out).contains(line), "the key is published");
 
     put_secret(&tenant, "payments-key", json!({"key.pem": key})).await?;
     let foreign = tenant.get("secret/payments-key").await?;
