@@ -67,7 +67,8 @@ async fn one_wrong_balance_of_the_lock_raises_no_alarm() {
             answer["result"] = json!(format!("0x{:064x}", 0));
         }
     });
-    rig.agents[0].set_urls(&[&url.await]).unwrap();
+    let url = url.await;
+    rig.agents[0].set_urls(&[&url]).unwrap();
     rig.warm_up().await;
     is_wrong.store(true, Relaxed);
     rig.deposit(ALICE, 5).await;

@@ -73,7 +73,7 @@ async fn a_user_delivers_a_withdrawal_while_the_agents_lack_gas() {
 async fn agents_restart_for_another_program_and_for_no_other_cause() {
     let _room = room::enter().await;
     let bridged = Bridged::start("").await.unwrap();
-    let (consortium, namespace) = (&bridged.consortium, Namespace::new("trade").unwrap());
+    let (consortium, namespace) = (&bridged.consortium, Namespace::new("default").unwrap());
     let [node, agent] = ["althing-node", PROGRAM].map(|name| {
         let copy = consortium.scratch().join(name);
         std::fs::copy(binary(name).unwrap(), &copy).unwrap();
