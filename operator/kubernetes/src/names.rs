@@ -38,6 +38,8 @@ pub mod label {
     pub const AGENCY: &str = "althing.dev/agency";
     /// On pods of nodes, with a group's name behind it: manifests make the node a sealer of the group.
     pub const SEALS: &str = "seals.althing.dev/";
+    /// On the pod of a sealer that demands to stand apart: `Machines` or `Zones`.
+    pub const APART: &str = "althing.dev/apart";
     /// On pods of nodes, with a group's name behind it: the group's Service leads to the pod.
     pub const SERVES: &str = "serves.althing.dev/";
     /// On pods of applications: `true` lets them reach RPC, channel and metrics of the nodes of their namespace.

@@ -1,8 +1,10 @@
 //! Pods under a platform's demands (docs/operations/platform.md).
 
-use althing_e2e::cluster::Case;
+use althing_e2e::cluster::{Case, lookup_pod};
 use althing_e2e::operator::{Operator, Options};
 use anyhow::{Context, ensure};
+use k8s_openapi::api::core::v1::Pod;
+use kube::api::PostParams;
 use serde_json::json;
 
 use super::consortium::{CONVERGENCE, ledger, manifests, whole};
@@ -25,17 +27,37 @@ async fn says(case: &Case, objects: &str, words: &[&str]) -> anyhow::Result<()> 
     .await
 }
 
-/// A policy refuses as `restricted-v2` does. It cannot assign, so in the end the case writes the ids itself.
+/// Two policies do as `restricted-v2` does: one assigns the ids that a pod leaves open, the other refuses ids outside the range.
 pub(crate) async fn node_runs_with_the_ids_that_openshift_assigns(case: Case) -> anyhow::Result<()> {
     let name = case.namespace();
-    let head = format!("apiVersion: admissionregistration.k8s.io/v1\nmetadata: {{name: {name}}}");
+    let [head, beta] = ["v1", "v1beta1"]
+        .map(|it| format!("apiVersion: admissionregistration.k8s.io/{it}\nmetadata: {{name: {name}}}"));
+    let pods = format!(
+        "matchConstraints:
+    namespaceSelector: {{matchLabels: {{kubernetes.io/metadata.name: {name}}}}}
+    resourceRules: [{{apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods]}}]"
+    );
     let policy = format!(
-        "{head}
+        "{beta}
+kind: MutatingAdmissionPolicy
+spec:
+  {pods}
+  reinvocationPolicy: Never
+  mutations:
+    - patchType: JSONPatch
+      jsonPatch:
+        expression: >-
+          [JSONPatch{{op: 'add', path: '/spec/securityContext/runAsUser', value: object.spec.securityContext.?runAsUser.orValue({ASSIGNED})}},
+          JSONPatch{{op: 'add', path: '/spec/securityContext/fsGroup', value: object.spec.securityContext.?fsGroup.orValue({ASSIGNED})}}]
+---
+{beta}
+kind: MutatingAdmissionPolicyBinding
+spec: {{policyName: {name}}}
+---
+{head}
 kind: ValidatingAdmissionPolicy
 spec:
-  matchConstraints:
-    namespaceSelector: {{matchLabels: {{kubernetes.io/metadata.name: {name}}}}}
-    resourceRules: [{{apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods]}}]
+  {pods}
   validations:
     - message: unable to validate against any security context constraint
       expression: >-
@@ -50,11 +72,13 @@ spec: {{policyName: {name}, validationActions: [Deny]}}
     );
     case.apply(&policy).await?;
     case.eventually("the policy to be in force", CONVERGENCE, || async {
-        let root = r#"--overrides={"spec": {"securityContext": {"fsGroup": 1}}}"#;
-        let tried = case
-            .kubectl(&["run", "probe", "--image=none", root, "--dry-run=server"])
-            .await;
-        ensure!(format!("{tried:?}").contains("context constraint") || format!("{tried:?}").contains("PodSecurity"));
+        let trial = PostParams {
+            dry_run: true,
+            ..PostParams::default()
+        };
+        let probe = serde_yaml::from_str(&lookup_pod("probe", "[]", "", ""))?;
+        let tried = case.api::<Pod>().create(&trial, &probe).await;
+        ensure!(format!("{tried:?}").contains("context constraint"), "{tried:?}");
         Ok(())
     })
     .await?;
@@ -69,16 +93,11 @@ spec: {{policyName: {name}, validationActions: [Deny]}}
     };
     let operator = Operator::start_with(&case, options).await?;
     whole(&case, CONVERGENCE).await?;
-    operator.stop().await?;
-
-    let ids = json!({"securityContext": {"runAsUser": ASSIGNED, "fsGroup": ASSIGNED}});
-    case.patch("statefulset/node-0", &json!({"spec": {"template": {"spec": ids}}}))
-        .await?;
-    case.kubectl(&["delete", "pod/node-0-0"]).await?;
     ledger(&case, 1).advance(CONVERGENCE).await?;
     let pod = case.get("pod/node-0-0").await?.context("the pod")?;
     ensure!(pod["spec"]["securityContext"]["runAsUser"] == ASSIGNED);
-    let policies = "validatingadmissionpolicybinding,validatingadmissionpolicy";
+    operator.stop().await?;
+    let policies = "validatingadmissionpolicybinding,validatingadmissionpolicy,mutatingadmissionpolicybinding,mutatingadmissionpolicy";
     case.kubectl(&["delete", policies, name]).await.map(drop)
 }
 

@@ -111,15 +111,26 @@ pub(super) fn sealer_labels(node: &NodeContext<'_>) -> BTreeMap<String, String> 
         .collect()
 }
 
+/// The label of a sealer that demands to stand apart. The scheduler also holds a new pod to the demands of those that run, so a demand
+/// selects only pods that make the same one: else a pod whose demand was relaxed would wait for the restart of all others.
+pub(super) fn apart_label(apart: Option<Apart>) -> Option<(String, String)> {
+    let value = match apart? {
+        Apart::Preferred => return None,
+        Apart::Machines => "Machines",
+        Apart::Zones => "Zones",
+    };
+    Some((label::APART.to_owned(), value.to_owned()))
+}
+
 /// Sealers of one group prefer different machines and, less, different zones: one machine lost should be one sealer lost. The other nodes
 /// of the consortium matter where that leaves a choice. `apart` turns one of the preferences into a demand.
 fn anti_affinity(consortium: &str, sealer_labels: &BTreeMap<String, String>, apart: Option<Apart>) -> Affinity {
-    let term = |weight, topology: &str, group: Option<(&String, &String)>| {
+    let term = |weight, topology: &str, more: &[(&String, &String)]| {
         let mut labels = BTreeMap::from([
             (label::NAME.to_owned(), label::ALTHING_NODE.to_owned()),
             (label::PART_OF.to_owned(), consortium.to_owned()),
         ]);
-        labels.extend(group.map(|(label, value)| (label.clone(), value.clone())));
+        labels.extend(more.iter().map(|&(label, value)| (label.clone(), value.clone())));
         WeightedPodAffinityTerm {
             weight,
             pod_affinity_term: PodAffinityTerm {
@@ -134,24 +145,21 @@ fn anti_affinity(consortium: &str, sealer_labels: &BTreeMap<String, String>, apa
     };
     let groups = sealer_labels
         .iter()
-        .flat_map(|group| [term(100, HOSTNAME, Some(group)), term(50, ZONE, Some(group))]);
-    let terms = groups.chain([term(10, HOSTNAME, None), term(5, ZONE, None)]);
+        .flat_map(|group| [term(100, HOSTNAME, &[group]), term(50, ZONE, &[group])]);
+    let terms = groups.chain([term(10, HOSTNAME, &[]), term(5, ZONE, &[])]);
     let demanded = match apart.filter(|_| !sealer_labels.is_empty()) {
         None | Some(Apart::Preferred) => None,
         Some(Apart::Machines) => Some(HOSTNAME),
         Some(Apart::Zones) => Some(ZONE),
     };
-    let demands = |topology| {
-        Vec::from_iter(
-            sealer_labels
-                .iter()
-                .map(|it| term(0, topology, Some(it)).pod_affinity_term),
-        )
+    let demands = |(topology, (key, value))| {
+        let of_group = |group| term(0, topology, &[group, (&key, &value)]).pod_affinity_term;
+        sealer_labels.iter().map(of_group).collect()
     };
     Affinity {
         pod_anti_affinity: Some(PodAntiAffinity {
             preferred_during_scheduling_ignored_during_execution: Some(terms.collect()),
-            required_during_scheduling_ignored_during_execution: demanded.map(demands),
+            required_during_scheduling_ignored_during_execution: demanded.zip(apart_label(apart)).map(demands),
         }),
         node_affinity: (demanded == Some(ZONE)).then(in_a_zone),
         ..Affinity::default()

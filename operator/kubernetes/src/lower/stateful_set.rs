@@ -22,6 +22,7 @@ pub(super) fn stateful_set(node: &NodeContext<'_>) -> Child {
     let image = image.unwrap_or(&node.lowering.settings.node_image);
     let mut labels = names::pod_labels(name, &node.process.agency, node.builder.consortium.as_ref());
     labels.extend(pod::sealer_labels(node));
+    labels.extend(pod::apart_label(node.builder.template.sealers_apart));
     labels.extend(node.builder.template.labels.clone());
     let mut annotations = node.builder.template.annotations.clone();
     annotations.insert(
