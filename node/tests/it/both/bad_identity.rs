@@ -101,7 +101,7 @@ fn startup_error_names_file_when_certificate_is_invalid() {
     for file in ["node.crt", "ca.crt"].map(identity) {
         let folder = Folder::new();
         folder.write(&file, "nothing");
-        refuses_before_any_ledger(&folder, &[&file, "found no certificate", "BEGIN CERTIFICATE"]);
+        refuses_before_any_ledger(&folder, &[&file, "no PEM block", "BEGIN CERTIFICATE"]);
         folder.write(&file, "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
         refuses_before_any_ledger(&folder, &[&file]);
     }
