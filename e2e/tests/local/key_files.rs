@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use althing_e2e::{Shell, repository};
+use althing_e2e::{Shell, binary, repository};
 
 use crate::room;
 
@@ -37,6 +37,7 @@ END
 async fn keys_are_taken_in_any_form_and_under_a_passphrase() {
     let _room = room::enter().await;
     let desk = Shell::new().unwrap();
+    desk.install("althing-node", &binary("althing-node").unwrap()).unwrap();
     let run = async |commands: &str| {
         let all = format!("exec 2>&1\n{START}{commands}");
         desk.run_commands(&all, COMMANDS).await.unwrap().to_lowercase()

@@ -63,8 +63,12 @@ async fn new_program_stops_where_it_ends_and_else_reaches_all() -> anyhow::Resul
     let status = consortium.althing()?.arg("status").output().await?;
     assert_eq!(String::from_utf8(status.stdout)?.matches("althing-node@").count(), 2);
 
-    let said = consortium.up_with(&["--trial-seconds", "600"]).await?;
-    assert_eq!(said.matches("restart node-").count(), 1, "{said}");
+    // The way back has no trial, and restarts only the node that had the new program.
+    let before = consortium.members()?;
+    consortium.up_with(&["--trial-seconds", "600"]).await?;
+    let mut restarted = consortium.members()?;
+    restarted.retain(|now| before.iter().all(|it| it.pid != now.pid));
+    assert_eq!((restarted.len(), running(&consortium, &next).len()), (1, 0));
     consortium.up_with(&options("1")).await?;
     assert_eq!(running(&consortium, &next).len(), 4);
     Ok(())
