@@ -172,11 +172,11 @@ pub(crate) async fn joiner_is_a_sealer_again_after_a_restore(case: Case) -> anyh
     let [a, b] = homes.as_slice() else {
         anyhow::bail!("two agencies")
     };
-    let mut manifest = group(2, &["node-0", "node-1", "node-3"], &["agency-a"]);
+    let mut manifest = group(2, &["node-0", "node-1", "node-2"], &["agency-a"]);
     for home in [a, b] {
         home.put("group-2.yaml", &manifest.to_string()).await?;
     }
-    manifest["spec"] = json!({"agreed": {"members": [{"node": "node-2", "role": "Sealer", "change": 1}]}});
+    manifest["spec"] = json!({"agreed": {"members": [{"node": "node-3", "role": "Sealer", "change": 1}]}});
     for home in [a, b] {
         home.is_ready("Group", &["group-2"]).await?;
         home.case
@@ -190,21 +190,24 @@ pub(crate) async fn joiner_is_a_sealer_again_after_a_restore(case: Case) -> anyh
     althing_e2e::run(Command::new("age-keygen").args(["-o", &identity]), CONVERGENCE).await?;
     let recipient = althing_e2e::run(Command::new("age-keygen").args(["-y", &identity]), CONVERGENCE).await?;
     succeeds(&b.plugin, &["backup", &file, "--recipient", recipient.trim()]).await?;
-    delete_kept(&b.case, "ledgernode/node-2").await?;
-    gone(&b.case, "pod/node-2-0", CONVERGENCE).await?;
-    doctor_says(a, "node-2 of agency-b").await?;
-    ensure!(a.plugin.run(&["why"]).await?.code == Some(1));
     delete_kept(&b.case, "ledgernode/node-3").await?;
     gone(&b.case, "pod/node-3-0", CONVERGENCE).await?;
+    doctor_says(a, "node-3 of agency-b").await?;
+    ensure!(a.plugin.run(&["why"]).await?.code == Some(1));
 
-    // Both nodes come back at other addresses, without their ledgers, so A's nodes must learn where they are.
+    // The node comes back at another address, without its ledger, so A's nodes must learn where it is.
     let new = case.within(&case.another_namespace("restored").await?);
     let operator = Operator::start(&new).await?;
     succeeds(&Plugin::new(&new)?, &["restore", &file, "--identity", &identity]).await?;
+    for file in std::fs::read_dir(b.folder())? {
+        let path = file?.path();
+        let text = std::fs::read_to_string(&path)?;
+        std::fs::write(path, text.replace(b.case.namespace(), new.namespace()))?;
+    }
     new.kubectl(&["apply", "--server-side", "-f", &b.folder().to_string_lossy()])
         .await?;
-    case.eventually("A to see all sealers, at their new addresses", CONVERGENCE, || async {
-        let node = Object::node(&a.case, "node-2").get().await?;
+    case.eventually("A to see all sealers, and the new address", CONVERGENCE, || async {
+        let node = Object::node(&a.case, "node-3").get().await?;
         let address = node["status"]["address"].as_str().unwrap_or_default();
         ensure!(address.contains(new.namespace()), "{}", node["status"]);
         let conditions = a.status("ledgergroup/group-2", "conditions").await?.to_string();

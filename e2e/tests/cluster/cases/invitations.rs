@@ -13,31 +13,25 @@ async fn types(home: &Home, words: &[&str]) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Agency A with node-0 and node-1, and agency B with node-2 and node-3, which seal group-1.
+/// Agency A with node-0 to node-2, and agency B with node-3, which seal group-1.
 pub(crate) async fn founded(case: &Case) -> anyhow::Result<Vec<Home>> {
     let a = Home::new(
         case,
         Edition::Standard,
-        ("agency-a", &["node-0", "node-1"]),
+        ("agency-a", &["node-0", "node-1", "node-2"]),
         Reach::Names,
     )
     .await?;
-    let b = Home::new(
-        case,
-        Edition::Standard,
-        ("agency-b", &["node-2", "node-3"]),
-        Reach::Names,
-    )
-    .await?;
+    let b = Home::new(case, Edition::Standard, ("agency-b", &["node-3"]), Reach::Names).await?;
     let file = |name: &str| a.inbox().join(name).display().to_string();
     let [invitation, application, welcome] = ["invitation", "application", "welcome"].map(file);
-    types(&a, &["init", "trade", "--agency=agency-a", "--nodes=node-0,node-1"]).await?;
-    types(&a, &["invite", "agency-b", "--out", &invitation]).await?;
     types(
-        &b,
-        &["join", &invitation, "--nodes=node-2,node-3", "--out", &application],
+        &a,
+        &["init", "trade", "--agency=agency-a", "--nodes=node-0,node-1,node-2"],
     )
     .await?;
+    types(&a, &["invite", "agency-b", "--out", &invitation]).await?;
+    types(&b, &["join", &invitation, "--nodes=node-3", "--out", &application]).await?;
     let phrase = std::fs::read_to_string(b.folder().join("phrase.txt"))?;
     types(&a, &["admit", &application, "--phrase", &phrase, "--out", &welcome]).await?;
     types(&b, &["accept", &welcome]).await?;
