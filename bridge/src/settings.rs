@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use alloy_primitives::{Address, U256};
-use althing_bridge_types::{Limits, Settings, Token};
+use althing_bridge_types::{Founding, Limits, Settings, Token};
 
 use crate::abi::Hook;
 
@@ -29,7 +29,7 @@ pub struct OnChain {
     pub paused: bool,
     pub era: u64,
     /// The first owners. Until they were replaced, they could do anything.
-    pub founders: Vec<Address>,
+    pub founding: Founding,
     pub token: Token,
     /// No event of the bridge is older.
     pub first_block: u64,

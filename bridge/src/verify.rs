@@ -2,7 +2,7 @@
 
 use alloy_primitives::{Address, B256, Bytes, keccak256};
 use alloy_sol_types::{SolCall, SolValue};
-use althing_bridge_types::{Side, Token};
+use althing_bridge_types::{Founding, Side, Token};
 use serde_json::json;
 
 use crate::abi::{Charter, Founder, Hook, Lock, Mailbox, Multisig, Ownable, Router, Safe};
@@ -234,7 +234,10 @@ impl Reader<'_> {
             listed: list.accounts.into_iter().collect(),
             paused: self.get(hook, Hook::pausedCall).await?,
             era: self.get(hook, Hook::eraCall).await?,
-            founders: charter.validators,
+            founding: Founding {
+                threshold: charter.threshold,
+                accounts: charter.validators.into_iter().collect(),
+            },
             token: Token {
                 address: charter.token,
                 name: charter.name,

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use alloy_primitives::keccak256;
 use althing_bridge_types::{
-    CONFIG_FILE, Cause, Chain, Config, Endpoints, Problem, STATUS_PATH, Settings, Side, Sides, Status, Timing,
-    arguments,
+    CONFIG_FILE, Cause, Chain, Config, Endpoints, Founding, Problem, STATUS_PATH, Settings, Side, Sides, Status,
+    Timing, arguments,
 };
 use anyhow::{Context, bail};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -60,6 +60,7 @@ impl Agent {
             key_file: "key".into(),
             chains: Sides::from_fn(chain),
             token: deployment.token,
+            founding: Some(Founding::of(settings)),
             settings: settings.clone(),
             reconciled: 0,
             timing: Timing::default(),

@@ -81,6 +81,7 @@ impl World {
             key_file: "key".into(),
             chains: Sides::from_fn(chain),
             token: Address::repeat_byte(9),
+            founding: None,
             settings: settings(&keys, 2),
             reconciled: 0,
             timing: Timing {

@@ -234,3 +234,23 @@ async fn hyperlane_a_transfer_above_the_limit_holds_up_no_other() {
     next_day(&rig, Side::Home).await;
     rig.completes(3, 0).await;
 }
+
+#[tokio::test]
+async fn a_weaker_founding_than_the_declared_one_is_refused() {
+    let mut rig = Rig::new().await;
+    rig.deposit(ALICE, 5).await;
+    let founding = rig.agents[0].config.founding.clone();
+    rig.declare(|it| it.config.founding = None);
+    rig.agents[0].config.settings.threshold = 3;
+    rig.agents[1].config.settings.signers.pop();
+    rig.start();
+    for agent in 0..2 {
+        let problem = rig.agents[agent]
+            .reports(Cause::WrongContracts, "{threshold: 2, ")
+            .await;
+        assert!(problem.unwrap().remedy.contains("spec.contracts.founding"));
+        assert_eq!(rig.nonce(Side::Home, agent).await, 0);
+    }
+    rig.declare(|it| it.config.founding.clone_from(&founding));
+    rig.completes(1, 0).await;
+}

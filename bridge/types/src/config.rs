@@ -23,6 +23,9 @@ pub struct Config {
     pub chains: Sides<Chain>,
     /// The ERC-20 token on the foreign chain.
     pub token: Address,
+    /// The first owners whom this agency trusts. Without it, they are those of `settings`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub founding: Option<Founding>,
     /// The settings that this agency declares. Those in the contracts stay in force until enough agents have signed the change.
     pub settings: Settings,
     /// The era that this agency declares (spec/bridge.md 5): 0 at first, and one more after each reconciliation.
@@ -102,6 +105,29 @@ pub struct Settings {
     pub allow_list: Option<BTreeSet<Address>>,
     #[serde(default)]
     pub paused: bool,
+}
+
+/// The first owners of a bridge. A threshold of them could have kept a hidden way to the tokens, which no later change ends.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Founding {
+    pub threshold: u8,
+    pub accounts: BTreeSet<Address>,
+}
+
+impl Founding {
+    /// That of a bridge which is deployed with these settings.
+    pub fn of(settings: &Settings) -> Self {
+        Self {
+            threshold: settings.threshold,
+            accounts: settings.signers.iter().map(|it| it.account).collect(),
+        }
+    }
+
+    /// Whether all who reach the threshold of `found` also reach this one.
+    pub fn admits(&self, found: &Self) -> bool {
+        found.threshold >= self.threshold && found.accounts.is_subset(&self.accounts)
+    }
 }
 
 /// An agency that signs, and the account of its agent.

@@ -7,7 +7,9 @@ mod status;
 
 use std::net::SocketAddr;
 
-pub use config::{Chain, ClientTls, Config, ConfigError, Endpoints, Finality, Limits, Settings, Signer, Timing};
+pub use config::{
+    Chain, ClientTls, Config, ConfigError, Endpoints, Finality, Founding, Limits, Settings, Signer, Timing,
+};
 pub use problem::{Cause, Problem};
 pub use status::{ChainStatus, Change, Side, Sides, Stage, Status, Sums, Token, Transfer};
 

@@ -35,7 +35,7 @@ pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
                 "mailbox": own.mailbox, "hook": own.hook, "safe": own.safe, "held": sums.held, "sent": sums.sent,
                 "limits": set.limits, "leftToday": set.limits.per_day.map(|_| sums.left),
                 "allowList": set.restricted.then_some(&set.listed), "paused": set.paused, "era": set.era,
-                "validators": set.validators, "threshold": set.threshold, "founders": set.founders, "changes": set.safe_nonce,
+                "validators": set.validators, "threshold": set.threshold, "founding": set.founding, "changes": set.safe_nonce,
             })
         });
         let signers = coins
@@ -73,12 +73,16 @@ pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
     row("signatures", &|it| {
         format!("{} of {}", settings[it].threshold, settings[it].validators.len())
     });
+    row("signatures at first", &|it| {
+        let first = &settings[it].founding;
+        format!("{} of {}", first.threshold, first.accounts.len())
+    });
     row("changes so far", &|it| settings[it].safe_nonce.to_string());
 
     let mut signers = Table::new(&["AGENCY", "ACCOUNT", "SIGNS", "FOUNDER", "FOREIGN COINS"]);
     let mut add = |agency: &str, account: &Address, coins: Option<U256>| {
         let signs = sides(|it| settings[it].validators.contains(account));
-        let founder = sides(|it| settings[it].founders.contains(account));
+        let founder = sides(|it| settings[it].founding.accounts.contains(account));
         let coins = or_dash(coins.map(|it| amount::number(it, COIN_DECIMALS)));
         signers.row(vec![agency.to_owned(), account.to_string(), signs, founder, coins]);
     };
@@ -87,7 +91,7 @@ pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
     }
     let on_chain = [&settings.foreign, &settings.home].into_iter();
     let on_chain: std::collections::BTreeSet<_> = on_chain
-        .flat_map(|it| it.validators.iter().chain(&it.owners).chain(&it.founders))
+        .flat_map(|it| it.validators.iter().chain(&it.owners).chain(&it.founding.accounts))
         .collect();
     for stranger in on_chain
         .into_iter()

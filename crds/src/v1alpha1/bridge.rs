@@ -201,6 +201,21 @@ pub struct BridgeContracts {
     /// On the group, likewise.
     #[schemars(length(equal = 42), regex(pattern = ADDRESS))]
     pub home: String,
+    /// The first owners whom this agency trusts. Agents refuse contracts that began with a lower threshold or another account.
+    /// Defaults to `signers` and `threshold`, so it is needed before a first signer is replaced or the threshold is raised.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub founding: Option<BridgeFounding>,
+}
+
+/// The first owners of the contracts. A threshold of them could have kept a hidden way to all tokens.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+pub struct BridgeFounding {
+    /// The threshold at the deployment.
+    #[schemars(range(min = 2, max = 32))]
+    pub threshold: i32,
+    /// The signers' accounts at the deployment.
+    #[schemars(length(min = 2, max = 32), inner(length(equal = 42), regex(pattern = ADDRESS)))]
+    pub accounts: Vec<String>,
 }
 
 /// The observed state of a bridge. Heights, sums and transfers change too often for it: `althing bridge status` shows them.

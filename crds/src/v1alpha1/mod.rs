@@ -20,8 +20,8 @@ pub use agency::{
     Agency, AgencySpec, AgencyStatus, AgencyTrust, Approval, ExternalAgency, SignedGenesis, SignedWishes, WishedSeat,
 };
 pub use bridge::{
-    Bridge, BridgeContracts, BridgeFinality, BridgeLimits, BridgeSigner, BridgeSignerStatus, BridgeSpec, BridgeStatus,
-    BridgeToken, FinalityTag, ForeignChain,
+    Bridge, BridgeContracts, BridgeFinality, BridgeFounding, BridgeLimits, BridgeSigner, BridgeSignerStatus,
+    BridgeSpec, BridgeStatus, BridgeToken, FinalityTag, ForeignChain,
 };
 pub use common::{Attestation, DeletionPolicy, FactSource};
 pub use consortium::{

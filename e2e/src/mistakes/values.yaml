@@ -31,6 +31,7 @@ objects:
 around:
   Bridge:
     contracts: {foreign: *account, home: *account}
+    contracts.founding: {threshold: 2, accounts: &founders [*account, "0x3333333333333333333333333333333333333333"]}
   Consortium:
     "registrar.admit[]": {agency: agency-b, csrFingerprint: &fingerprint aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
     revocations: {sequence: 1}
@@ -69,6 +70,8 @@ values:
   Bridge:
     allowList: {usual: [*account], wrong: [&zero "0x0000000000000000000000000000000000000000"]}
     contracts.foreign: {wrong: *zero}
+    contracts.founding.accounts: {usual: *founders, wrong: [*account, *zero]}
+    contracts.founding.threshold: {usual: 2}
     contracts.home: {wrong: *zero}
     foreign.chainId: {usual: 100, large: 9007199254740991}
     foreign.endpointsSecretName: {others: agency-a-governance}

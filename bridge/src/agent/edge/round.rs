@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use althing_bridge_types::{Cause, Endpoints as Source, Finality, Problem, Side, Sides, Status};
+use althing_bridge_types::{Cause, Endpoints as Source, Finality, Founding, Problem, Side, Sides, Status};
 use futures::future::join_all;
 use tokio::sync::watch::Sender;
 use tokio::time::Instant;
@@ -27,6 +27,8 @@ const PATIENCES_PER_CHECK: u32 = 4;
 enum Halt {
     Failed(Failure),
     Wrong(String),
+    /// The first owners, whom the manifest does not admit.
+    Founded(Founding),
     EventsMissing,
     /// The chain's height is below that of its anchor.
     Behind(u64, u64),
@@ -214,9 +216,13 @@ impl Agent {
             Some(block) => block,
             None => {
                 let checked = endpoints.agreed(async |it| Ok(reader::check(it, &deployment, side, head).await?));
-                *progress
-                    .first_block
-                    .insert(checked.await?.map_err(Halt::Wrong)?.first_block)
+                let (found, config) = (checked.await?.map_err(Halt::Wrong)?, &self.files.config);
+                // The founding never changes, and a new configuration passes here again.
+                let present = Founding::of(&config.settings);
+                if !config.founding.as_ref().unwrap_or(&present).admits(&found.founding) {
+                    return Err(Halt::Founded(found.founding));
+                }
+                *progress.first_block.insert(found.first_block)
             }
         };
         while progress.read.is_none() {
@@ -334,6 +340,19 @@ fn problem(side: Side, halt: &Halt) -> Problem {
             fault.clone(),
             "check spec.contracts; if the contracts were changed by hand, the Safe's owners must undo that",
         ),
+        Halt::Founded(Founding { threshold, accounts }) => {
+            let accounts: Vec<String> = accounts.iter().map(|it| format!("\"{it}\"")).collect();
+            (
+                Cause::WrongContracts,
+                format!(
+                    "on {side}, the first owners had a lower threshold or other accounts than the manifest names: \
+                     {{threshold: {threshold}, accounts: [{}]}}",
+                    accounts.join(", ")
+                ),
+                "so many of them could have kept a hidden way to all tokens; if your agency trusts that they have not, \
+                 write this value into spec.contracts.founding, and otherwise deploy a new bridge",
+            )
+        }
         Halt::Failed(Failure::Rpc(error @ Error::WrongChain { .. })) => (
             Cause::WrongChain,
             format!("on {side}, {error}"),

@@ -301,6 +301,7 @@ impl Planner<'_> {
                 },
             },
             token: bridge.token,
+            founding: bridge.founding.clone(),
             settings: Settings {
                 signers: signers.collect(),
                 ..bridge.settings.clone()

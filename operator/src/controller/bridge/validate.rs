@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use alloy_primitives::U256;
-use althing_bridge_types::{Finality, Limits, Settings, Sides};
-use althing_crds::v1alpha1::{Bridge, BridgeFinality, BridgeLimits, BridgeSpec, FinalityTag};
+use althing_bridge_types::{Finality, Founding, Limits, Settings, Sides};
+use althing_crds::v1alpha1::{Bridge, BridgeFinality, BridgeFounding, BridgeLimits, BridgeSpec, FinalityTag};
 use althing_types::Address;
 
 use crate::controller::{Hold, Outcome};
@@ -23,6 +23,7 @@ pub struct ValidatedBridge {
     /// Without `signers`, which needs the own accounts too.
     pub settings: Settings,
     pub contracts: Option<Sides<Address>>,
+    pub founding: Option<Founding>,
     pub reconciled: u64,
 }
 
@@ -55,6 +56,7 @@ pub fn validate(name: &BridgeName, object: &Bridge) -> Outcome<ValidatedBridge> 
             home: address("spec.contracts.home", &it.home)?,
         })
     });
+    let first_owners = spec.contracts.as_ref().and_then(|it| it.founding.as_ref());
     Ok(ValidatedBridge {
         name: name.clone(),
         group: group("spec.group", &spec.group)?,
@@ -70,8 +72,17 @@ pub fn validate(name: &BridgeName, object: &Bridge) -> Outcome<ValidatedBridge> 
             paused: spec.paused,
         },
         contracts: contracts.transpose()?,
+        founding: first_owners.map(founding).transpose()?,
         reconciled: spec.reconciled.unwrap_or_default().unsigned_abs(),
     })
+}
+
+fn founding(spec: &BridgeFounding) -> Outcome<Founding> {
+    let threshold = u8::try_from(spec.threshold)
+        .map_err(|_| Hold::field("spec.contracts.founding.threshold", spec.threshold, "2 to 32"))?;
+    let account = |text: &String| address("spec.contracts.founding.accounts", text);
+    let accounts = spec.accounts.iter().map(account).collect::<Outcome<_>>()?;
+    Ok(Founding { threshold, accounts })
 }
 
 fn group(field: &str, name: &str) -> Outcome<GroupName> {
