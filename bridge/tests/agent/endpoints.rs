@@ -156,3 +156,17 @@ async fn a_validator_that_floods_a_block_hides_no_signature() {
     let problem = rig.agents[0].reports(Cause::FalseSignature, "a flood").await;
     assert!(problem.unwrap().message.starts_with("agency-c"));
 }
+
+#[tokio::test]
+async fn a_slow_endpoint_of_three_is_named_and_left_out() {
+    let mut rig = Rig::new().await;
+    // It takes connections, and never answers.
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let slow = format!("http://{}", listener.local_addr().unwrap());
+    let second = proxy(&rig, Side::Foreign, |_, _| ()).await;
+    let first = rig.anvils.foreign.url.clone();
+    rig.declare(|it| it.set_urls(&[&slow, &first, &second]).unwrap());
+    rig.warm_up().await;
+    let named = rig.agents[0].reports(Cause::EndpointFaulty, "endpoint 1 is much slower");
+    named.await.unwrap();
+}

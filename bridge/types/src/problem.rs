@@ -39,7 +39,7 @@ pub enum Cause {
     TransactionsStuck,
     /// A signer published a signature that is invalid, or for a transfer that does not exist.
     FalseSignature,
-    /// An endpoint fails or is outvoted, and the others suffice.
+    /// An endpoint fails, is slow or is outvoted, and the others suffice.
     EndpointFaulty,
     /// The destination refuses a signed transfer for now.
     Undeliverable,

@@ -4,14 +4,16 @@ use std::cmp::Reverse;
 use std::time::Duration;
 
 use alloy_primitives::{B256, Bytes};
-use futures::future::join_all;
+use futures::stream::{FuturesUnordered, StreamExt};
 use serde_json::json;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use crate::rpc::{Client, Error, Http, Transport};
 
 /// A faulty endpoint is left out this long while the others suffice, because each request to it may cost a timeout.
 const REST: Duration = Duration::from_secs(30);
+/// Once enough endpoints have answered, the others get as long again, and this much more.
+const GRACE: Duration = Duration::from_secs(2);
 
 /// The reasons for which a chain gives no answer that can be believed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -76,13 +78,24 @@ impl Endpoints {
         &mut self,
         asked: Vec<usize>,
         request: impl AsyncFn(&Client) -> Result<T, Failure>,
+        is_same: impl Fn(&T, &T) -> bool,
     ) -> Result<Vec<(usize, T)>, Failure> {
-        let results = join_all(asked.iter().map(|at| request(&self.all[*at].client))).await;
+        let needed = self.needed;
+        let suffice = |results: &[Option<Result<T, Failure>>]| {
+            let answers: Vec<&T> = results.iter().flatten().flatten().collect();
+            let votes = |one: &T| answers.iter().filter(|other| is_same(one, other)).count();
+            answers.iter().any(|one| votes(one) >= needed)
+        };
+        let results = gather(asked.iter().map(|at| request(&self.all[*at].client)), suffice).await;
         let (mut answers, mut failures) = (Vec::new(), Vec::new());
         for (at, result) in asked.into_iter().zip(results) {
             match result {
-                Ok(answer) => answers.push((at, answer)),
-                Err(failure) => {
+                None => {
+                    let fault = format!("{} is much slower than the others", self.all[at].name);
+                    self.all[at].fault = Some((Instant::now(), fault));
+                }
+                Some(Ok(answer)) => answers.push((at, answer)),
+                Some(Err(failure)) => {
                     if let Failure::Rpc(error) = &failure {
                         self.all[at].fault = Some((Instant::now(), error.to_string()));
                     }
@@ -107,14 +120,18 @@ impl Endpoints {
         request: impl AsyncFn(&Client) -> Result<T, Error>,
         key: impl Fn(&T) -> K,
     ) -> Result<T, Failure> {
-        let mut answers = self.ask(self.usable(), async |it| Ok(request(it).await?)).await?;
+        let mut answers = self
+            .ask(self.usable(), async |it| Ok(request(it).await?), |_, _| true)
+            .await?;
         answers.sort_by_key(|it| Reverse(key(&it.1)));
         Ok(answers.swap_remove(self.needed - 1).1)
     }
 
     /// The newest block that enough endpoints have.
     pub(super) async fn height(&mut self) -> Result<u64, Failure> {
-        let mut answers = self.ask(self.usable(), async |it| Ok(it.height().await?)).await?;
+        let mut answers = self
+            .ask(self.usable(), async |it| Ok(it.height().await?), |_, _| true)
+            .await?;
         for (at, height) in &answers {
             self.all[*at].height = *height;
             // Where all are compared, only an answer that agrees ends a fault.
@@ -135,7 +152,7 @@ impl Endpoints {
         if self.needed == 1 {
             asked.truncate(1);
         }
-        let mut answers = self.ask(asked, request).await?;
+        let mut answers = self.ask(asked, request, T::eq).await?;
         let votes = |answer: &T| answers.iter().filter(|it| it.1 == *answer).count();
         let winner = answers.iter().position(|it| votes(&it.1) >= self.needed);
         let winner = winner.ok_or(Failure::Disagreement)?;
@@ -147,10 +164,25 @@ impl Endpoints {
         Ok(answers.swap_remove(winner).1)
     }
 
+    /// The results that come in time. A refusal counts as a reply.
+    async fn replies<T, F: Future<Output = Result<T, Error>>>(
+        &self,
+        requests: impl Iterator<Item = F>,
+    ) -> Vec<Result<T, Error>> {
+        let suffice = |results: &[Option<Result<T, Error>>]| {
+            let replies = results.iter().flatten();
+            replies
+                .filter(|it| !matches!(it, Err(Error::Unreachable { .. })))
+                .count()
+                >= self.needed
+        };
+        gather(requests, suffice).await.into_iter().flatten().collect()
+    }
+
     /// Like `ranked`, but any one answer suffices, and a refusal is no fault. The error is a contract's reason, if one gave it.
     pub(super) async fn estimate(&self, request: impl AsyncFn(&Client) -> Result<u64, Error>) -> Result<u64, Error> {
         let asked = self.usable().into_iter().take(2 * self.needed - 1);
-        let results = join_all(asked.map(|at| request(&self.all[at].client))).await;
+        let results = self.replies(asked.map(|at| request(&self.all[at].client))).await;
         let mut answers: Vec<u64> = results.iter().flatten().copied().collect();
         answers.sort_by_key(|it| Reverse(*it));
         answers.truncate(self.needed);
@@ -168,8 +200,31 @@ impl Endpoints {
                 .client
                 .request::<B256>("eth_sendRawTransaction", json!([raw]))
         };
-        let results = join_all(self.usable().into_iter().map(send)).await;
+        let results = self.replies(self.usable().into_iter().map(send)).await;
         let is_taken = results.iter().any(Result::is_ok);
         results.into_iter().find_map(Result::err).filter(|_| !is_taken)
     }
+}
+
+/// The results in order, with None for the late ones. A slow endpoint must not set the pace of all.
+async fn gather<T, F: Future<Output = T>>(
+    requests: impl Iterator<Item = F>,
+    suffice: impl Fn(&[Option<T>]) -> bool,
+) -> Vec<Option<T>> {
+    let begun = Instant::now();
+    let numbered = requests.enumerate().map(|(at, it)| async move { (at, it.await) });
+    let mut waiting: FuturesUnordered<_> = numbered.collect();
+    let mut results: Vec<Option<T>> = std::iter::repeat_with(|| None).take(waiting.len()).collect();
+    while !suffice(&results)
+        && let Some((at, result)) = waiting.next().await
+    {
+        results[at] = Some(result);
+    }
+    let rest = async {
+        while let Some((at, result)) = waiting.next().await {
+            results[at] = Some(result);
+        }
+    };
+    let _ = timeout(begun.elapsed() + GRACE, rest).await;
+    results
 }

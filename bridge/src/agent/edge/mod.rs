@@ -17,6 +17,9 @@ use self::files::Files;
 use self::round::Agent;
 use self::serve::{Published, publish};
 
+/// Only a round renews the status, which must not look well while one drags on.
+const ROUND_MAX: Duration = Duration::from_secs(60);
+
 /// Runs an agent with the configuration in `file`, and serves its status. It ends only if the listener fails.
 pub async fn run(file: PathBuf, listener: TcpListener) -> std::io::Result<()> {
     let (publisher, published) = watch::channel(Published::default());
@@ -41,12 +44,24 @@ async fn work(file: PathBuf, publisher: watch::Sender<Published>) -> std::conver
                     agent = Some(next);
                 }
                 if let Some(agent) = &mut agent {
-                    Box::pin(agent.round(&publisher)).await;
                     poll_ms = agent.files.config.timing.poll_ms;
+                    let mut round = Box::pin(agent.round(&publisher));
+                    if tokio::time::timeout(ROUND_MAX, &mut round).await.is_err() {
+                        publish(&publisher, |it| it.interrupt(overdue()));
+                        round.await;
+                    }
                 }
             }
         }
         tokio::time::sleep(Duration::from_millis(poll_ms)).await;
+    }
+}
+
+fn overdue() -> Problem {
+    Problem {
+        cause: Cause::CatchingUp,
+        message: format!("the agent has waited for the chains for over {} s", ROUND_MAX.as_secs()),
+        remedy: "wait if it has just started, and otherwise replace the slow endpoints".to_owned(),
     }
 }
 
