@@ -70,7 +70,8 @@ impl Audit {
             });
         }
         // The amount of an unknown delivery is on one side of the sums only, so a lagging endpoint would look like a theft.
-        if self.unknown.is_empty() && !sums.deficit().is_zero() {
+        let may_lag = !self.unknown.is_empty() && !self.unknown.values().copied().any(is_old);
+        if !may_lag && !sums.deficit().is_zero() {
             problems.push(deficit(sums));
         }
         Verdict {
@@ -219,6 +220,7 @@ fn deficit(sums: Sums) -> Problem {
             "the lock lacks {} of the token's smallest unit: it holds {locked} for a supply of {supply} and {under_way} under way",
             sums.deficit()
         ),
-        remedy: "set spec.paused, find the cause, and transfer the missing amount to the lock".to_owned(),
+        remedy: "set spec.paused and find the cause: unless a chain has lost blocks, signers' keys may be stolen and must be replaced; \
+                 then transfer the missing amount to the lock".to_owned(),
     }
 }

@@ -71,6 +71,8 @@ async fn tokenbridge_a_mint_without_a_deposit_stops_the_agents() {
     rig.withdraw(10).await;
     let problem = rig.agents[0].reports(Cause::Unreconciled, "lacks 500").await.unwrap();
     assert!(problem.message.contains(&forged.id().to_string()), "{problem:?}");
+    let alarm = rig.agents[0].reports(Cause::Deficit, "lacks 500").await.unwrap();
+    assert!(alarm.remedy.contains("stolen"), "{alarm:?}");
     assert_eq!(rig.after_reading(0).await.transfers[0].signers.len(), 0);
 }
 
