@@ -19,7 +19,7 @@ use serde_json::Value;
 
 use super::Options;
 use crate::describe_error;
-use crate::scene::{Backend, Scene};
+use crate::scene::{Backend, BridgeVerdict, Scene};
 
 /// A backend waits only as long as suits `status`. All requests here may be repeated.
 const ATTEMPTS: usize = 3;
@@ -30,6 +30,8 @@ pub(super) struct Site {
     pub accounts: BTreeMap<String, Address>,
     pub clients: Sides<Client>,
     pub program: &'static str,
+    /// The verdict from the own agents' reports, if it is that no transfer would arrive.
+    pub stop: Option<BridgeVerdict>,
 }
 
 impl Site {
@@ -73,6 +75,8 @@ impl Site {
         let accounts = reported.chain(given).collect();
 
         let scene = Scene::of(&observation);
+        let state = scene.bridges.iter().find(|it| it.name == *name);
+        let stop = state.map(|it| it.verdict).filter(|it| it.is_stop());
         let foreign = match (&declared.foreign, &options.foreign_url) {
             (Foreign::Group(group, _), _) => group_client(backend, &scene, group).await?,
             (Foreign::Chain(id), Some(url)) => Client::of_urls(*id, url)?,
@@ -88,6 +92,7 @@ impl Site {
             accounts,
             clients: Sides { foreign, home },
             program,
+            stop,
         })
     }
 

@@ -43,7 +43,7 @@ pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
             .map(|(agency, account, gas)| json!({"agency": agency, "account": account, "gasBalance": gas}));
         let (name, signers) = (&site.declared.name, signers.collect::<Vec<_>>());
         return output::json(
-            &json!({"name": name.as_str(), "token": settings.home.token, "chains": chains, "signers": signers}),
+            &json!({"name": name.as_str(), "stop": site.stop, "token": settings.home.token, "chains": chains, "signers": signers}),
         );
     }
 
@@ -52,8 +52,11 @@ pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
     let mut row = |name: &str, cell: &dyn Fn(Side) -> String| {
         table.row(vec![name.to_owned(), cell(Side::Foreign), cell(Side::Home)])
     };
-    row("state", &|it| {
-        if settings[it].paused { "paused" } else { "open" }.to_owned()
+    row("state", &|it| match (site.stop, settings[it].paused) {
+        (Some(stop), true) => format!("paused, {}", stop.as_str()),
+        (Some(stop), false) => stop.as_str().to_owned(),
+        (None, true) => "paused".to_owned(),
+        (None, false) => "open".to_owned(),
     });
     row("chain id", &|it| deployment.sides[it].chain_id.to_string());
     row("token", &|it| deployment.token_on(it).to_string());

@@ -25,6 +25,12 @@ struct Seen {
 }
 
 pub(super) async fn begin(site: &Site, origin: Side, args: &TransferArgs, format: Format) -> anyhow::Result<()> {
+    ensure!(
+        site.stop.is_none(),
+        "the bridge has stopped, so the {} would not arrive; `{} doctor` says why",
+        origin.transfer(),
+        site.program
+    );
     let (key, bridge) = (read_key(&args.key)?, site.verified().await?);
     let (token, account) = (&bridge.settings.home.token, key.address());
     let (units, recipient) = (amount::parse(&args.amount, token.decimals)?, args.to.unwrap_or(account));

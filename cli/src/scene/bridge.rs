@@ -102,6 +102,11 @@ pub enum AgentHealth {
 }
 
 impl BridgeVerdict {
+    /// Whether the contracts would take a transfer that no agent carries on.
+    pub const fn is_stop(self) -> bool {
+        matches!(self, Self::Stopped | Self::Deficit)
+    }
+
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Well => "well",

@@ -3,7 +3,10 @@
 use std::io::Write;
 
 use alloy_primitives::{Address, U256};
+use althing_bridge::Call;
+use althing_bridge::abi::Erc20;
 use althing_bridge::state::Bridge;
+use althing_bridge::testing::fund;
 use althing_bridge_types::{PROGRAM, Side, Stage, Transfer};
 use althing_e2e::bridge::{Bridged, SUPPLY};
 use althing_e2e::{PATIENCE, binary, repository, run, until};
@@ -45,6 +48,23 @@ async fn tokens_are_deposited_and_withdrawn() {
     for (side, account, units) in balances {
         assert_eq!(bridge.balance(side, account).await.unwrap(), U256::from(units));
     }
+
+    // The token takes one unit out of the lock.
+    let (foreign, lock) = (&bridged.clients.foreign, bridged.deployment.sides.foreign.router);
+    fund(foreign, lock).await.unwrap();
+    let (to, amount) = (ALICE, U256::ONE);
+    let theft = Call::new(bridged.deployment.token, &Erc20::transferCall { to, amount });
+    let theft = json!([{"from": lock, "to": theft.to, "data": theft.data}]);
+    for (method, params) in [
+        ("anvil_impersonateAccount", json!([lock])),
+        ("eth_sendTransaction", theft),
+    ] {
+        foreign.request::<Value>(method, params).await.unwrap();
+    }
+    let is_shown = || async { bridged.command("status").await.unwrap().contains("deficit") };
+    until("the deficit", PATIENCE, is_shown).await.unwrap();
+    let refusal = bridged.command("deposit 1 --key KEY").await.unwrap_err().to_string();
+    assert!(refusal.contains("the bridge has stopped"), "{refusal}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
