@@ -52,15 +52,8 @@ impl<'a> Bridge<'a> {
 
     pub async fn amounts(&self, side: Side) -> Result<Amounts, Error> {
         let (client, own) = (&self.clients[side], &self.deployment.sides[side]);
-        let held = match side {
-            Side::Foreign => {
-                let vault = client.call(own.router, &Lock::totalAssetsCall, Block::Latest).await?;
-                self.balance(side, own.router).await?.saturating_sub(vault)
-            }
-            Side::Home => client.call(own.router, &Erc20::totalSupplyCall, Block::Latest).await?,
-        };
         Ok(Amounts {
-            held,
+            held: held(client, &self.deployment, side, Block::Latest).await?,
             // The last block of an idle group may be days old.
             left: client.call(own.hook, &Hook::leftCall, Block::Pending).await?.toLeave,
             sent: client.call(own.mailbox, &Mailbox::nonceCall, Block::Latest).await?,
@@ -143,12 +136,7 @@ impl<'a> Bridge<'a> {
             let (filter, mut from) = (Filter { address, topics }, self.settings.home.first_block);
             while from <= head && !signatures.contains_key(&validator) {
                 let (logs, last) = match client.logs(&filter, from, head).await {
-                    Err(
-                        Error::TooLong { .. }
-                        | Error::Refused {
-                            code: LIMIT_EXCEEDED, ..
-                        },
-                    ) => break,
+                    Err(error) if error.is_too_much() => break,
                     found => found?,
                 };
                 let events = logs.iter().filter_map(|log| log.decode::<Hook::Signed>(address));
@@ -165,5 +153,15 @@ impl<'a> Bridge<'a> {
     }
 }
 
-/// The code of a group for a search with too many results.
-const LIMIT_EXCEEDED: i64 = -32005;
+/// The locked tokens, or the supply of the twin. Those in the lock's vault belong to its depositors.
+pub(crate) async fn held(client: &Client, deployment: &Deployment, side: Side, at: Block) -> Result<U256, Error> {
+    let router = deployment.sides[side].router;
+    match side {
+        Side::Foreign => {
+            let balance = Erc20::balanceOfCall { account: router };
+            let balance = client.call(deployment.token, &balance, at).await?;
+            Ok(balance.saturating_sub(client.call(router, &Lock::totalAssetsCall, at).await?))
+        }
+        Side::Home => client.call(router, &Erc20::totalSupplyCall, at).await,
+    }
+}

@@ -5,6 +5,8 @@ use alloy_sol_types::{Revert, SolError};
 use serde_json::Value;
 
 const TEXT_CHARACTERS_MAX: usize = 400;
+/// A group's code for a search with too many results.
+const LIMIT_EXCEEDED: i64 = -32005;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
@@ -41,6 +43,18 @@ pub enum Error {
 }
 
 impl Error {
+    /// Whether a search has more results than one answer holds.
+    pub(crate) const fn is_too_much(&self) -> bool {
+        matches!(
+            self,
+            Self::TooLong { .. }
+                | Self::Refused {
+                    code: LIMIT_EXCEEDED,
+                    ..
+                }
+        )
+    }
+
     /// Reads the member `error` of an answer.
     pub(super) fn of(endpoint: &str, error: &Value) -> Self {
         let (code, message) = (error["code"].as_i64(), error["message"].as_str().unwrap_or_default());

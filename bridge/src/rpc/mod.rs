@@ -67,6 +67,12 @@ fn shaped<T: DeserializeOwned>(method: &str, result: Value) -> Result<T, Error> 
     serde_json::from_value(result).map_err(|_| Error::Malformed { method })
 }
 
+/// The URLs of a list, which has one on each line, and may have comments.
+pub(crate) fn listed_urls(text: &str) -> impl Iterator<Item = &str> {
+    let lines = text.lines().map(str::trim);
+    lines.filter(|it| !it.is_empty() && !it.starts_with('#'))
+}
+
 impl Client {
     /// An endpoint is used only while it reports `chain_id`.
     pub fn new(chain_id: u64, transports: Vec<Box<dyn Transport>>) -> Self {
@@ -84,12 +90,8 @@ impl Client {
 
     /// A client of the URLs in `text`, one on each line. Messages call them "endpoint 1" and so on.
     pub fn of_urls(chain_id: u64, text: &str) -> anyhow::Result<Self> {
-        let urls = text
-            .lines()
-            .map(str::trim)
-            .filter(|it| !it.is_empty() && !it.starts_with('#'));
         let mut transports: Vec<Box<dyn Transport>> = Vec::new();
-        for (position, url) in (1..).zip(urls) {
+        for (position, url) in (1..).zip(listed_urls(text)) {
             transports.push(Box::new(Http::new(&format!("endpoint {position}"), url, None)?));
         }
         Ok(Self::new(chain_id, transports))

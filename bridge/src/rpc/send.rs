@@ -21,7 +21,12 @@ impl Client {
         if let Some(to) = to.to() {
             transaction["to"] = json!(to);
         }
-        let estimate: u64 = self.request::<U64>("eth_estimateGas", json!([transaction])).await?.to();
+        self.ample_gas(json!([transaction])).await
+    }
+
+    /// Like [`Self::gas`], for the parameters of `eth_estimateGas`.
+    pub(crate) async fn ample_gas(&self, params: serde_json::Value) -> Result<u64, Error> {
+        let estimate: u64 = self.request::<U64>("eth_estimateGas", params).await?.to();
         let ample = estimate.saturating_add(estimate / 8 + 60_000);
         Ok(ample.min(GAS_MAX.max(estimate)))
     }

@@ -7,6 +7,8 @@ mod status;
 
 use std::net::SocketAddr;
 
+use alloy_primitives::Address;
+
 pub use config::{
     Chain, ClientTls, Config, ConfigError, Endpoints, Finality, Founding, Limits, Settings, Signer, Timing,
 };
@@ -29,4 +31,10 @@ pub fn arguments(config_file: &str, listen: SocketAddr) -> Vec<String> {
     ["--config", config_file, "--listen", &listen.to_string()]
         .map(str::to_owned)
         .into()
+}
+
+/// Whether `text`, which was read as `address`, is in mixed case and lacks the checksum of EIP-55. Tokens for such an address are lost.
+pub fn is_mistyped(address: Address, text: &str) -> bool {
+    let is_mixed = text.contains(|it| ('a'..='f').contains(&it)) && text.contains(|it| ('A'..='F').contains(&it));
+    is_mixed && address.to_checksum(None) != text
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use alloy_primitives::{Address, B256};
 use althing_bridge::{Artifacts, Key, Party};
-use althing_bridge_types::{Side, Sides};
+use althing_bridge_types::{Side, Sides, is_mistyped};
 use althing_operator::name::AgencyName;
 use althing_operator::plan::KeyPurpose;
 use althing_operator::plan::agent::URLS_FILE;
@@ -197,8 +197,7 @@ fn read_key(file: &Path) -> anyhow::Result<Key> {
 /// Tokens for a mistyped address are lost, so capitals must be those of its checksum (EIP-55).
 fn recipient(text: &str) -> Result<Address, &'static str> {
     let address = text.parse().map_err(|_| "expected 0x and 40 hex digits")?;
-    let is_right = text == text.to_lowercase() || Address::parse_checksummed(text, None).is_ok();
-    is_right
+    (!is_mistyped(address, text))
         .then_some(address)
         .ok_or("its checksum is wrong; look for a typing error")
 }

@@ -9,7 +9,7 @@ use zeroize::Zeroizing;
 
 use super::endpoints::Endpoints;
 use crate::key::Key;
-use crate::rpc::Http;
+use crate::rpc::{Http, listed_urls};
 use crate::settings::check_settings;
 
 /// Each endpoint gets every request.
@@ -92,8 +92,7 @@ fn connect(
     tls: Option<&ClientTls>,
     tokens: &[Option<Zeroizing<String>>],
 ) -> anyhow::Result<Endpoints> {
-    let lines = text.lines().map(str::trim);
-    let urls: Vec<&str> = lines.filter(|it| !it.is_empty() && !it.starts_with('#')).collect();
+    let urls: Vec<&str> = listed_urls(text).collect();
     ensure!(!urls.is_empty(), "there is no URL");
     let (word, needed) = match chain.endpoints {
         Source::Nodes { .. } => ("node", 1),

@@ -1,23 +1,22 @@
 //! Reads one chain through one endpoint. Every request names its block, so that the answers of several can be compared.
 
-use alloy_primitives::{Address, B256, U64, U256};
+use alloy_primitives::{Address, B256, U256};
 use alloy_sol_types::{SolEvent, sol};
 use althing_bridge_types::Side;
 use serde::Deserialize;
 use serde_json::json;
 
 use super::endpoints::Failure;
-use crate::abi::{Call, Erc20, Hook, Lock, Mailbox, Safe};
+use crate::abi::{Call, Hook, Mailbox, Safe};
 use crate::agent::reading::{BlockId, Events, Reading, Sent, Snapshot};
 use crate::deployment::Deployment;
 use crate::rpc::{Block, Client, Error, Filter, Log};
 use crate::settings::OnChain;
+use crate::state::held;
 use crate::verify::{VerifyError, verify};
 
 /// A group's governance contract. Other chains have no events at this address.
 const GOVERNANCE: Address = alloy_primitives::address!("0000000000000000000000000000000000001100");
-/// A group's code for a search with too many results.
-const LIMIT_EXCEEDED: i64 = -32005;
 
 sol! {
     event Recovered(bytes32 indexed id, uint64 height);
@@ -152,14 +151,7 @@ impl Request<'_> {
 
     async fn snapshot(&self, client: &Client, settings: OnChain) -> Result<Snapshot, Error> {
         let (own, at) = (&self.deployment.sides[self.side], Block::Number(self.to));
-        let held = match self.side {
-            Side::Foreign => {
-                let balance = Erc20::balanceOfCall { account: own.router };
-                let balance = client.call(self.deployment.token, &balance, at).await?;
-                balance.saturating_sub(client.call(own.router, &Lock::totalAssetsCall, at).await?)
-            }
-            Side::Home => client.call(own.router, &Erc20::totalSupplyCall, at).await?,
-        };
+        let held = held(client, self.deployment, self.side, at).await?;
         let left = match settings.limits.per_day {
             Some(_) => client.call(own.hook, &Hook::leftCall, at).await?.toArrive,
             None => U256::MAX,
@@ -237,12 +229,7 @@ pub(super) async fn board(
         let topics = vec![vec![Hook::Signed::SIGNATURE_HASH], senders];
         match client.logs(&Filter { address: hook, topics }, from, to).await {
             Ok((logs, last)) => Ok(Some((logs.iter().filter_map(|it| it.decode(hook)).collect(), last))),
-            Err(
-                Error::TooLong { .. }
-                | Error::Refused {
-                    code: LIMIT_EXCEEDED, ..
-                },
-            ) => Ok(None),
+            Err(error) if error.is_too_much() => Ok(None),
             Err(error) => Err(error),
         }
     };
@@ -261,9 +248,8 @@ pub(super) async fn board(
     Ok(found)
 }
 
-/// The gas for a call, with a margin: the cost of a daily limit depends on the time of the block.
+/// The gas for a call at a block, with a margin.
 pub(super) async fn gas(client: &Client, from: Address, call: &Call, at: Block) -> Result<u64, Error> {
     let params = json!([{"from": from, "to": call.to, "data": call.data}, at]);
-    let estimate: u64 = client.request::<U64>("eth_estimateGas", params).await?.to();
-    Ok(estimate.saturating_add(estimate / 8 + 60_000))
+    client.ample_gas(params).await
 }

@@ -5,7 +5,7 @@ use alloy_sol_types::SolCall;
 use althing_bridge::abi::Erc20::{allowanceCall, approveCall, balanceOfCall};
 use althing_bridge::abi::Hook::checkCall;
 use althing_bridge::abi::Router::transferRemoteCall;
-use althing_bridge_types::{Cause, Side, Transfer};
+use althing_bridge_types::{Cause, Side, Transfer, is_mistyped};
 use althing_cli::bridge::amount;
 use althing_cli::scene::BridgeVerdict;
 use serde_json::{Value, json};
@@ -70,8 +70,7 @@ fn recipient(view: View<'_>, text: &str) -> Result<Address, String> {
             "收款地址应为 0x 加 40 位十六进制数字。"
         ));
     };
-    // EIP-55: only an address in mixed case has a checksum.
-    if ![address.to_string(), text.to_lowercase()].contains(&text.to_owned()) && digits != digits.to_uppercase() {
+    if is_mistyped(address, text) {
         return Err(t!(
             view,
             "The recipient's checksum is wrong: a character may be mistyped.",

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use alloy_primitives::U256;
-use althing_bridge_types::{Finality, Founding, Limits, Settings, Sides};
+use althing_bridge_types::{Finality, Founding, Limits, Settings, Sides, is_mistyped};
 use althing_crds::v1alpha1::{Bridge, BridgeFinality, BridgeFounding, BridgeLimits, BridgeSpec, FinalityTag};
 use althing_types::Address;
 
@@ -93,8 +93,7 @@ fn group(field: &str, name: &str) -> Outcome<GroupName> {
 fn address(field: &str, text: &str) -> Outcome<Address> {
     let found = text.parse::<Address>().ok().filter(|it| !it.is_zero());
     let found = found.ok_or_else(|| Hold::field(field, text, "an address other than 0"))?;
-    let is_mixed = text.contains(|it| ('a'..='f').contains(&it)) && text.contains(|it| ('A'..='F').contains(&it));
-    if is_mixed && found.to_checksum(None) != text {
+    if is_mistyped(found, text) {
         let accepted = "an address in one case, or with the right checksum in its capitals; look for a typing error";
         return Err(Hold::field(field, text, accepted));
     }
