@@ -71,6 +71,8 @@ async fn tokenbridge_a_mint_without_a_deposit_stops_the_agents() {
     rig.withdraw(10).await;
     let problem = rig.agents[0].reports(Cause::Unreconciled, "lacks 500").await.unwrap();
     assert!(problem.message.contains(&forged.id().to_string()), "{problem:?}");
+    let alarm = rig.agents[0].reports(Cause::Deficit, "lacks 500").await.unwrap();
+    assert!(alarm.remedy.contains("stolen"), "{alarm:?}");
     assert_eq!(rig.after_reading(0).await.transfers[0].signers.len(), 0);
 }
 
@@ -233,4 +235,24 @@ async fn hyperlane_a_transfer_above_the_limit_holds_up_no_other() {
     assert!(rig.agents[0].until(is_passed).await.unwrap().obstacle().is_none());
     next_day(&rig, Side::Home).await;
     rig.completes(3, 0).await;
+}
+
+#[tokio::test]
+async fn a_weaker_founding_than_the_declared_one_is_refused() {
+    let mut rig = Rig::new().await;
+    rig.deposit(ALICE, 5).await;
+    let founding = rig.agents[0].config.founding.clone();
+    rig.declare(|it| it.config.founding = None);
+    rig.agents[0].config.settings.threshold = 3;
+    rig.agents[1].config.settings.signers.pop();
+    rig.start();
+    for agent in 0..2 {
+        let problem = rig.agents[agent]
+            .reports(Cause::WrongContracts, "{threshold: 2, ")
+            .await;
+        assert!(problem.unwrap().remedy.contains("spec.contracts.founding"));
+        assert_eq!(rig.nonce(Side::Home, agent).await, 0);
+    }
+    rig.declare(|it| it.config.founding.clone_from(&founding));
+    rig.completes(1, 0).await;
 }
