@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::{Consortium, Trust};
 use althing_operator::controller::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_wishes};
+use althing_operator::controller::claims::Claims;
 use althing_operator::controller::edition;
 use althing_operator::genesis::{self, GenesisDocument, GenesisInputs};
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, ConsortiumName, GroupName};
+use althing_operator::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use althing_operator::pki::{Request, request};
 use althing_types::GroupId;
 use anyhow::{Context, bail, ensure};
@@ -120,7 +121,7 @@ fn own_facts(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>> {
     Ok(objects)
 }
 
-/// The newest facts of the other certified agencies, without what they signed about other groups.
+/// The newest facts of the other certified agencies and their declared Nodes, without what they signed about other groups.
 fn facts_of_others(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>> {
     let mut all = vec![];
     for (name, agency) in view.known.agencies.iter().filter(|(_, it)| it.spec.external.is_some()) {
@@ -134,6 +135,14 @@ fn facts_of_others(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>>
             objects = vec![document("Agency", name.as_str(), json!(agency.spec))];
             objects.extend(nodes.map(|(name, it)| document("Node", name.as_str(), json!(it.spec))));
         }
+        // An agency can sign any name. Only a manifest here says that the name is its own.
+        let is_declared = |node: &str| {
+            view.known
+                .nodes
+                .get(node)
+                .is_some_and(|it| it.spec.agency == name.as_str())
+        };
+        objects.retain(|it| it["kind"] != "Node" || is_declared(name_of(it)));
         let mut is_certified = false;
         for object in objects.iter_mut().filter(|it| it["kind"] == "Agency") {
             let external = object["spec"]["external"].as_object_mut().context("no facts")?;
@@ -189,13 +198,23 @@ pub(super) fn invitation(view: &View, args: &InviteArgs, group: &GroupName) -> a
     {
         return Ok(open);
     }
+    let objects = [own_facts(view, group)?, facts_of_others(view, group)?].concat();
+    check_as_applicant(view, &objects).context("`join` would refuse the facts that the invitation passes on")?;
     Ok(Invitation {
         from: view.own_agency()?.0.clone(),
         to: args.agency.clone(),
         expires: Timestamp::from_second(view.now.as_second())? + SignedDuration::from_hours(24 * i64::from(args.days)),
         terms,
-        objects: [own_facts(view, group)?, facts_of_others(view, group)?].concat(),
+        objects,
     })
+}
+
+/// Checks the facts of all agencies together, in a namespace that has only the Consortium.
+fn check_as_applicant(view: &View, objects: &[Value]) -> anyhow::Result<()> {
+    let mut blank = view.with(view.folder.clone())?;
+    blank.known.agencies.clear();
+    blank.known.nodes.clear();
+    blank.checked_facts(objects).map(drop)
 }
 
 /// Checks that an application has one agency and its nodes, all signed by the key of its request.
@@ -217,6 +236,9 @@ fn verified(view: &View, application: &Application) -> anyhow::Result<(Namespace
             && request.cryptography == edition::declared(found),
         "the signing request in the file has another name, account or edition than the application"
     );
+    let mut claims = Claims::of_agency(name.as_str(), consortium.as_str(), external);
+    claims.nodes.extend(facts.nodes.keys().map(NodeName::as_str));
+    claims.check(&view.known).map_err(error_of)?;
     let (key, newest) = (Some(request.key()), None);
     let statement = Statement::agency(name.as_str(), consortium.as_str(), external);
     check(

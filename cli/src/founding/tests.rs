@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::Site;
 use super::letter::Letter;
 use super::testing::{Company, forged};
+use crate::yaml_text::to_yaml;
 
 /// Two companies, up to the call.
 struct Founding {
@@ -131,6 +132,30 @@ async fn registrar_authenticates_the_request() {
     }
     let with_node = forged(&it.application, |it| it["objects"][1] = objects(&of_thief)[1].clone());
     it.a.refuses(&admit(&it.b), &with_node, "signature").await;
+}
+
+#[tokio::test]
+async fn registrar_admits_no_account_of_another_agency() {
+    let it = Founding::new("").await;
+    let mut other = objects(&it.application)[0].clone();
+    other["metadata"]["name"] = json!("agency-x");
+    fs::write(it.a.path("git/x.yaml"), to_yaml(&other).unwrap()).unwrap();
+    it.a.refuses(&admit(&it.b), &it.application, "which Agency/agency-x has")
+        .await;
+}
+
+#[tokio::test]
+async fn invitation_passes_on_only_declared_nodes() {
+    let it = Founding::new("").await;
+    it.finish().await;
+    let node = "apiVersion: althing.dev/v1alpha1\nkind: Node\nmetadata: {name: agency-c-0}\nspec: {agency: agency-b}\n";
+    fs::write(it.b.path("git/more.yaml"), node).unwrap();
+    it.b.apply(&it.b.path("git"), &[], false).await.unwrap();
+    assert!(it.b.bundle().contains("agency-c-0"));
+    it.a.received.replace(Some(it.b.bundle()));
+    let invitation = it.a.runs("invite agency-c", "").await;
+    assert!(invitation.contains("agency-b-0") && !invitation.contains("agency-c-0"));
+    applicant(&invitation, "").await;
 }
 
 #[tokio::test]

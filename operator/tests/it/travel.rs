@@ -266,6 +266,32 @@ fn forged_and_huge_bundles_are_refused_with_a_sentence() {
 }
 
 #[test]
+fn newcomer_with_a_taken_account_is_held_alone() {
+    let (mut a, _) = acquainted();
+    let of_b = a.documents.iter().find(|it| it["metadata"]["name"] == "b").unwrap();
+    let spec = of_b["spec"].clone();
+    // It is planned before b.
+    a.put("Agency", "ab", spec);
+    let status = a.status("Agency/ab");
+    assert!(format!("{status:?}").contains("which Agency/b has"), "{status:?}");
+    assert_eq!(status.facts.governance_account, None);
+    assert!(a.status("Agency/b").is(ConditionType::Ready));
+}
+
+#[test]
+fn bundle_with_a_node_of_another_agency_is_refused() {
+    let (mut a, mut b) = acquainted();
+    a.put("Node", "a-1", json!({"agency": "a"}));
+    b.put("Node", "a-1", json!({"agency": "b"}));
+    a.hear(b.bundle("b"));
+    let status = a.status("Agency/b");
+    assert!(
+        status.notes().is_some_and(|it| it.contains("b for Node/a-1")),
+        "{status:?}"
+    );
+}
+
+#[test]
 fn planted_record_hides_no_bundle() {
     let (mut a, mut b) = acquainted();
     let mut record = Record::read(&b.edge.observed.bundles["b"]).unwrap();

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use althing_crds::v1alpha1::{Agency, ExternalAgency, ExternalNode, Group, Node};
 use althing_operator::controller::Hold;
 use althing_operator::controller::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_wishes};
+use althing_operator::controller::claims::Claims;
 use althing_operator::controller::node::external_id;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, GroupName, NodeName};
@@ -90,6 +91,11 @@ impl Checks<'_> {
             found.refuse("spec.external", "facts", accepted);
             return found.all;
         }
+        let claims = Claims::of_agency(name.as_str(), &agency.spec.consortium, external);
+        let checked = claims
+            .check(self.context.known)
+            .and_then(|()| claims.check(self.bundle));
+        checked.err().into_iter().for_each(|hold| found.add_obstacle(hold));
         if let Some(Err(error)) = external.certificate_signing_request.as_deref().map(request::verify) {
             let accepted = "a certificate signing request in PEM";
             found.refuse("spec.external.certificateSigningRequest", &error.to_string(), accepted);
@@ -142,6 +148,10 @@ impl Checks<'_> {
                 "facts",
                 "facts of other agencies' nodes; this one is your own",
             );
+            return found.all;
+        }
+        if let Err(hold) = Claims::of_node(&node.spec.agency, name.as_str()).check(self.context.known) {
+            found.add_obstacle(hold);
             return found.all;
         }
         let Some(issuer) = self.issuer(&node.spec.agency) else {

@@ -244,6 +244,23 @@ fn another_key_or_nodeid_under_a_known_name_is_refused() {
 }
 
 #[test]
+fn account_and_node_of_another_agency_are_refused() {
+    let exporter = certified();
+    let mut given = bundle(&exporter, &[]);
+    let known = imported(namespace(&exporter.certificate), &given);
+    given[0]["metadata"]["name"] = json!("agency-c");
+    given[1]["spec"]["agency"] = json!("agency-c");
+    let changes = plan_import(&known, JOINS, &given[..2]);
+    for (change, words) in changes
+        .iter()
+        .zip(["which Agency/agency-a has", "agency-c for Node/node-0"])
+    {
+        let all = change.refusals.join("\n");
+        assert!(all.contains(words), "{all}");
+    }
+}
+
+#[test]
 fn a_node_whose_agency_is_unknown_is_refused() {
     let exporter = certified();
     let known = namespace(&exporter.certificate);

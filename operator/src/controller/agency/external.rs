@@ -9,6 +9,7 @@ use super::ValidatedAgency;
 use super::plan::{AgencyFacts, Orders, agency_profile, check_under_chain, kept_certificate, within_dates};
 use crate::controller::attestation::{self, Baseline, Statement};
 use crate::controller::certificate::{self, Certificate, DesiredCertificate};
+use crate::controller::claims::Claims;
 use crate::controller::consortium::ChainFacts;
 use crate::controller::{Context, Hold, Outcome, edition};
 use crate::name::AgencyName;
@@ -34,6 +35,20 @@ pub(super) fn external(
     accounts: &mut BTreeMap<AgencyName, Address>,
     orders: &mut Orders,
 ) -> Outcome<AgencyFacts> {
+    // Before anything is signed: a certificate would vouch for the account.
+    let certified = form.certificate.and_then(|it| it.facts.governance_account);
+    let asked = form.request.map(|(request, _)| request.governance_account);
+    let claimed = [form.governance_account, certified, asked].into_iter().flatten();
+    let claims = Claims {
+        agency: agency.name.as_str(),
+        accounts: claimed.map(|it| (agency.consortium.as_str(), it)).collect(),
+        nodes: vec![],
+    };
+    if let Err(hold) = claims.check_observed(ctx) {
+        let facts = in_force(ctx, agency, chain, hold)?;
+        accounts.insert(agency.name.clone(), facts.governance_account);
+        return Ok(facts);
+    }
     let is_admitted = |request: &Request| {
         let admitted = chain.consortium.admitted.get(&agency.name);
         chain.issuer.is_some() && admitted == Some(&request.fingerprint)

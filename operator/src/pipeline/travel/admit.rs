@@ -8,9 +8,10 @@ use althing_types::Address;
 use super::{is_agency, is_node, is_plain, pinned_key};
 use crate::controller::attestation::{self, Baseline, FIELD, Statement};
 use crate::controller::certificate::Certificate;
+use crate::controller::claims::Claims;
 use crate::controller::consortium::ChainFacts;
 use crate::controller::{Context, Hold};
-use crate::name::AgencyName;
+use crate::name::{AgencyName, NodeName};
 use crate::pipeline::outcomes::Outcomes;
 use crate::pki::inspect;
 use crate::plan::{Identity, PublicKey};
@@ -174,7 +175,7 @@ impl Arrival<'_> {
         Ok(())
     }
 
-    /// Every attestation holds, and none is older than that of the bundle before.
+    /// Nothing in it is another agency's, every attestation holds, and none is older than that of the bundle before.
     fn check_facts(&self, contents: &Contents, before: Option<&Contents>) -> Result<(), String> {
         let (name, facts, key) = (self.name.as_str(), &contents.facts, Some(self.key));
         if !is_agency(facts) || !contents.nodes.values().all(is_node) {
@@ -191,6 +192,9 @@ impl Arrival<'_> {
             return Err("its facts contradict its certificate".to_owned());
         }
         let words = |(Hold::Pending(obstacle) | Hold::Stalled(obstacle)): Hold| obstacle.message;
+        let mut claims = Claims::of_agency(name, contents.consortium.as_str(), facts);
+        claims.nodes.extend(contents.nodes.keys().map(NodeName::as_str));
+        claims.check_observed(self.ctx).map_err(words)?;
         let newest = before.and_then(|it| it.facts.attestation.as_ref());
         let statement = Statement::agency(name, contents.consortium.as_str(), facts);
         attestation::check(FIELD, facts.attestation.as_ref(), &statement, Baseline { key, newest }).map_err(words)?;

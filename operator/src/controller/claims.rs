@@ -1,0 +1,106 @@
+//! An agency's signature proves that it states a fact, not that the account or the Node is its own. Every reader of foreign facts asks here.
+
+use althing_crds::v1alpha1::{Agency, ExternalAgency};
+use althing_types::Address;
+
+use super::{Context, Hold, Outcome};
+use crate::manifest::NamespaceManifests;
+use crate::name::AgencyName;
+use crate::pki::{inspect, request};
+use crate::plan::Identity;
+use crate::status::ObjectRef;
+
+/// The things that another agency's facts call its own.
+#[derive(Clone, Debug)]
+pub struct Claims<'a> {
+    pub agency: &'a str,
+    /// Governance accounts, each with the name of its Consortium.
+    pub accounts: Vec<(&'a str, Address)>,
+    pub nodes: Vec<&'a str>,
+}
+
+impl<'a> Claims<'a> {
+    /// The claims of an Agency, without Nodes.
+    pub fn of_agency(agency: &'a str, consortium: &'a str, external: &ExternalAgency) -> Self {
+        Self {
+            agency,
+            accounts: accounts_in(external).into_iter().map(|it| (consortium, it)).collect(),
+            nodes: vec![],
+        }
+    }
+
+    /// The claim of one Node.
+    pub fn of_node(agency: &'a str, node: &'a str) -> Self {
+        Self {
+            agency,
+            accounts: vec![],
+            nodes: vec![node],
+        }
+    }
+
+    /// Refuses an account or a Node that another agency has in these manifests, which carry their statuses.
+    pub fn check(&self, known: &NamespaceManifests) -> Outcome<()> {
+        self.check_with(known, |_, agency| {
+            agency.status.as_ref()?.governance_account.as_ref()?.parse().ok()
+        })
+    }
+
+    /// The same for the operator, which observes statuses and keys apart from the manifests.
+    pub(crate) fn check_observed(&self, ctx: &Context<'_>) -> Outcome<()> {
+        self.check_with(ctx.manifests, |name, _| {
+            let recorded = ctx.facts(&ObjectRef::Agency(name.clone()));
+            let own = || {
+                ctx.identity(&Identity::Governance(name.clone()))?
+                    .key
+                    .public()?
+                    .account()
+            };
+            recorded.and_then(|it| it.governance_account).or_else(own)
+        })
+    }
+
+    fn check_with(
+        &self,
+        known: &NamespaceManifests,
+        established: impl Fn(&AgencyName, &Agency) -> Option<Address>,
+    ) -> Outcome<()> {
+        for node in &self.nodes {
+            if let Some(other) = known.nodes.get(*node).filter(|it| it.spec.agency != self.agency) {
+                let found = format!("{} for Node/{node}", self.agency);
+                let accepted = format!("{}, whose Node has that name here", other.spec.agency);
+                return Err(Hold::field("spec.agency", found, &accepted));
+            }
+        }
+        // An established agency keeps its account. Of two newcomers with one account neither gets it: nothing tells which one lies.
+        let kept = known.agencies.get_key_value(self.agency);
+        let kept = kept.and_then(|(name, agency)| established(name, agency));
+        for (consortium, account) in self.accounts.iter().filter(|(_, it)| Some(*it) != kept) {
+            let has_it = |name: &AgencyName, agency: &Agency| match established(name, agency) {
+                Some(found) => found == *account,
+                None => agency.spec.external.iter().any(|it| accounts_in(it).contains(account)),
+            };
+            let other = known.agencies.iter().find(|(name, agency)| {
+                name.as_str() != self.agency && agency.spec.consortium == *consortium && has_it(name, agency)
+            });
+            if let Some((other, _)) = other {
+                let found = format!("{account:#x}, which Agency/{other} has");
+                let accepted = format!(
+                    "an account of {} alone, since a seat belongs to an account",
+                    self.agency
+                );
+                return Err(Hold::field("spec.external.governanceAccount", found, &accepted));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The account as it is stated, certified and requested. Honest facts name one.
+fn accounts_in(external: &ExternalAgency) -> Vec<Address> {
+    let stated = external.governance_account.as_deref().and_then(|it| it.parse().ok());
+    let certificate = external.certificate.as_deref();
+    let certified = certificate.and_then(|pem| inspect::first(pem).ok()?.governance_account);
+    let asked = external.certificate_signing_request.as_deref();
+    let asked = asked.and_then(|pem| Some(request::verify(pem).ok()?.governance_account));
+    [stated, certified, asked].into_iter().flatten().collect()
+}
