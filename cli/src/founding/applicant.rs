@@ -5,7 +5,7 @@ use althing_operator::controller::attestation::{Baseline, FIELD, Statement, chec
 use althing_operator::name::{AgencyName, NodeName};
 use althing_operator::pki::{inspect, request};
 use anyhow::{Context, ensure};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::args::JoinArgs;
 use super::folder::Folder;
@@ -107,6 +107,21 @@ fn check_repeated(view: &View, terms: &Terms, to: &AgencyName) -> anyhow::Result
             && group["spec"]["genesis"]["timestamp"] == terms.spec["genesis"]["timestamp"]
             && group["spec"]["genesis"]["hash"] == terms.spec["genesis"]["hash"],
         "the folder answers an invitation with another chain certificate or genesis; join this one with a new folder and namespace"
+    );
+    // The folder stays as it is, and may come from an altered invitation. The phrase would then vouch for terms that are not in force.
+    let shared = |spec: &Value| {
+        let mut fields = spec.as_object().cloned().unwrap_or_default();
+        fields.retain(|field, value| !value.is_null() && !["agreed", "local", "genesis"].contains(&field.as_str()));
+        fields
+    };
+    let issuing = consortium.spec.trust.as_ref().and_then(|it| it.issuing.as_ref());
+    ensure!(
+        consortium.spec.revocations == terms.revocations
+            && issuing == terms.trust.issuing.as_ref()
+            && shared(&group["spec"]) == shared(&terms.spec),
+        "the folder has other terms than this invitation; make revocations and trust.issuing of Consortium/{name}, and the fields of \
+         Group/{} beside genesis, agreed and local, equal to the invitation's, or join with a new folder and namespace",
+        terms.group
     );
     Ok(())
 }

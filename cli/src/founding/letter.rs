@@ -62,7 +62,7 @@ impl Terms {
 #[serde(deny_unknown_fields)]
 pub(super) struct Application {
     pub(super) from: AgencyName,
-    /// [`Invitation::id`].
+    /// [`Invitation::id`]. Unsigned, and only for a clear error: the phrase of the application covers it.
     pub(super) invitation: B256,
     /// A founder's nodes in the genesis.
     pub(super) sealers: Vec<NodeName>,

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use alloy_primitives::B256;
 use althing_crds::v1alpha1::Agency;
 use althing_operator::pki::{inspect, request};
 use anyhow::Context;
@@ -10,6 +11,8 @@ use anyhow::Context;
 use crate::bundle::inspect::phrase;
 
 const DIGITS: usize = 30;
+/// In an applicant's folder: the phrase for the registrar.
+pub(super) const APPLICATION_PHRASE_FILE: &str = "application-phrase.txt";
 
 /// Six groups of five digits.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,5 +63,10 @@ impl Phrase {
         words.sort();
         words.insert(0, name.to_owned());
         Ok(Self(phrase(&words.join(" "), Some(key), account.as_deref())))
+    }
+
+    /// The phrase of an application: over the applicant's own, and the invitation as it saw it. Nothing else authenticates that.
+    pub(super) fn answering(&self, invitation: B256) -> Self {
+        Self(phrase(&format!("{self} answers {invitation}"), None, None))
     }
 }

@@ -18,7 +18,7 @@ use super::args::{AdmitArgs, InviteArgs};
 use super::folder::{DRAFT, Folder, INVITED, name_of, parse};
 use super::init::seat;
 use super::letter::{Application, Invitation, Letter, Terms, Welcome};
-use super::phrase::Phrase;
+use super::phrase::{APPLICATION_PHRASE_FILE, Phrase};
 use super::view::{View, error_of};
 use crate::bundle::ExportArgs;
 use crate::bundle::export::{self, GenesisDocuments, document};
@@ -262,8 +262,9 @@ pub(super) fn admit(view: &View, application: &Application, args: &AdmitArgs) ->
     let (facts, request) = verified(view, application)?;
     let agency = facts.agencies.get(name).context("no Agency")?;
     ensure!(
-        Phrase::of(name.as_str(), agency, &[])? == args.phrase,
-        "the phrase is not that of this application. Have {name} read it out again; if it still differs, the file is not theirs"
+        Phrase::of(name.as_str(), agency, &[])?.answering(invitation.id()) == args.phrase,
+        "the phrase is not that of this application. Have {name} read out its {APPLICATION_PHRASE_FILE} again; if it still \
+         differs, the file is not theirs, or your invitation was altered on its way"
     );
     let mut admitted = found.spec.registrar.iter().flat_map(|it| &it.admit);
     match admitted.find(|it| it.agency == name.as_str()) {

@@ -16,7 +16,7 @@ use super::args::{AcceptArgs, AdmitArgs, ApproveArgs, Command, InitArgs, InviteA
 use super::folder::{DRAFT, Folder, INVITED};
 use super::init::FIRST_GROUP;
 use super::letter::{Invitation, Letter};
-use super::phrase::Phrase;
+use super::phrase::{APPLICATION_PHRASE_FILE, Phrase};
 use super::view::View;
 use super::{Site, applicant, approve, init, registrar};
 use crate::output::{self, Format};
@@ -283,12 +283,20 @@ impl<S: Site> Session<'_, S> {
         self.commit(&view, folder, false).await?;
         let (view, application) = self.until(|view| applicant::application(view, &invitation)).await?;
         let (name, agency) = view.own_agency()?;
-        self.keep_phrase(&view, view.folder.clone(), &Phrase::of(name.as_str(), agency, &[])?)?;
+        let own = Phrase::of(name.as_str(), agency, &[])?;
+        let (answer, mut folder) = (own.answering(application.invitation), view.folder.clone());
+        folder
+            .files
+            .insert(APPLICATION_PHRASE_FILE.to_owned(), format!("{answer}\n"));
+        self.keep_phrase(&view, folder, &own)?;
+        // The one that `admit` takes.
+        self.report.phrase = Some(answer.to_string());
         let file = self.send(&Letter::Application(application), out)?;
         for (member, phrase) in applicant::phrases_of_members(&view, &invitation.from)? {
+            let yours = if member == invitation.from { &answer } else { &own };
             self.next(
                 format!("you and {member}"),
-                format!("read out your phrases by telephone; theirs must be {phrase}"),
+                format!("read out your phrases by telephone; yours for them is {yours}, and theirs must be {phrase}"),
             );
         }
         self.next(
@@ -339,6 +347,7 @@ impl<S: Site> Session<'_, S> {
             self.note(format!("{group} runs."));
         } else {
             self.note(format!("Your nodes run, and wait to be voted into {group}."));
+            self.report.phrase = Some(Phrase::of(welcome.to.as_str(), view.own_agency()?.1, &[])?.to_string());
             let approve = format!("[kubectl] althing approve {} --phrase \"YOUR PHRASE\"", welcome.to);
             self.next("each agency with a seat", approve);
         }

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::Site;
 use super::letter::Letter;
+use super::phrase::Phrase;
 use super::testing::{Company, forged};
 
 /// Two companies, up to the call.
@@ -31,7 +32,19 @@ async fn applicant(invitation: &str, options: &str) -> (Company, String) {
 }
 
 fn admit(applicant: &Company) -> String {
-    format!("admit FILE {}", applicant.phrase())
+    format!(
+        "admit FILE --phrase '{}'",
+        applicant.read("git/application-phrase.txt").trim()
+    )
+}
+
+/// With the phrase that the applicant would have for this invitation.
+fn admit_for(applicant: &Company, invitation: &str) -> String {
+    let Letter::Invitation(invitation) = Letter::read(invitation).unwrap() else {
+        panic!()
+    };
+    let own: Phrase = applicant.read("git/phrase.txt").parse().unwrap();
+    format!("admit FILE --phrase '{}'", own.answering(invitation.id()))
 }
 
 fn objects(text: &str) -> Value {
@@ -134,6 +147,31 @@ async fn registrar_authenticates_the_request() {
 }
 
 #[tokio::test]
+async fn altered_invitation_fails_on_the_applicants_phrase() {
+    let it = Founding::new("").await;
+    let id = json!(Letter::read(&it.application).unwrap())["invitation"].clone();
+    let altered = forged(&it.invitation, |it| it["expires"] = json!("2999-01-01T00:00:00Z"));
+    let (deceived, application) = applicant(&altered, "").await;
+    let covered = forged(&application, |it| it["invitation"] = id);
+    it.a.refuses(&admit(&deceived), &covered, "the phrase is not").await;
+    let with_own = format!("admit FILE {}", deceived.phrase());
+    it.a.refuses(&with_own, &covered, "the phrase is not").await;
+
+    // A second `join` must not vouch for terms that the folder lacks.
+    let issuing = forged(&it.invitation, |it| {
+        it["terms"]["trust"]["issuing"] = json!("ab".repeat(32))
+    });
+    let recovery = forged(&it.invitation, |it| {
+        it["terms"]["spec"]["recovery"] = json!({"height": 1})
+    });
+    for other in [issuing, recovery] {
+        deceived.refuses("join FILE", &other, "other terms").await;
+    }
+    let application = deceived.runs("join FILE", &it.invitation).await;
+    it.a.runs(&admit(&deceived), &application).await;
+}
+
+#[tokio::test]
 async fn members_authenticate_each_other_despite_the_registrar() {
     let it = Founding::new("").await;
     it.finish().await;
@@ -169,8 +207,12 @@ async fn group_starts_only_on_equal_signed_genesis_hashes() {
         .await;
     let id = json!(Letter::read(&it.application).unwrap())["invitation"].clone();
     let covered = forged(&application, |it| it["invitation"] = id);
-    it.a.refuses(&admit(&deceived), &covered, "has not signed the genesis")
-        .await;
+    it.a.refuses(
+        &admit_for(&deceived, &it.invitation),
+        &covered,
+        "has not signed the genesis",
+    )
+    .await;
     let fewer = forged(&it.application, |it| it["sealers"] = json!(["agency-b-0"]));
     it.a.refuses(&admit(&it.b), &fewer, "has not signed the genesis").await;
 
@@ -264,7 +306,7 @@ async fn bad_files_are_refused_and_change_nothing() {
         panic!()
     };
     let late = forged(&it.application, |it| it["invitation"] = json!(old.id()));
-    a.refuses(&admit(b), &late, "expired").await;
+    a.refuses(&admit_for(b, &expired), &late, "expired").await;
     let application = b.runs("join FILE", &a.runs("invite agency-b", "").await).await;
     let welcome = a.runs(&admit(b), &application).await;
     new.refuses("accept FILE", &welcome, "begin with").await;

@@ -19,7 +19,7 @@ pub(crate) async fn founded(options_of_init: &str) -> Shell {
         r#"a init trade --agency agency-a --nodes node-0,node-1 --dir agency-a {options_of_init}
         a invite agency-b --dir agency-a
         b join agency-b-invitation.yaml --nodes node-2,node-3 --dir agency-b
-        a admit agency-b-application.yaml --phrase "$(cat agency-b/phrase.txt)" --dir agency-a
+        a admit agency-b-application.yaml --phrase "$(cat agency-b/application-phrase.txt)" --dir agency-a
         b accept agency-b-welcome.yaml --dir agency-b
         "#
     );
@@ -48,7 +48,7 @@ async fn third_company_joins_a_group_of_the_sm_edition() {
     let desk = founded("--sm").await;
     let commands = r#"a invite agency-c --dir agency-a
         c join agency-c-invitation.yaml --dir agency-c
-        a admit agency-c-application.yaml --phrase "$(cat agency-c/phrase.txt)" --dir agency-a
+        a admit agency-c-application.yaml --phrase "$(cat agency-c/application-phrase.txt)" --dir agency-a
         c accept agency-c-welcome.yaml --phrase "$(cat agency-a/phrase.txt)" --phrase "$(cat agency-b/phrase.txt)" --dir agency-c
         a approve agency-c --dir agency-a | grep 'Next, agency-b'
         b approve agency-c --phrase "$(cat agency-c/phrase.txt)" --dir agency-b | grep passed

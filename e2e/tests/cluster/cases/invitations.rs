@@ -38,7 +38,7 @@ pub(crate) async fn founded(case: &Case) -> anyhow::Result<Vec<Home>> {
         &["join", &invitation, "--nodes=node-2,node-3", "--out", &application],
     )
     .await?;
-    let phrase = std::fs::read_to_string(b.folder().join("phrase.txt"))?;
+    let phrase = std::fs::read_to_string(b.folder().join("application-phrase.txt"))?;
     types(&a, &["admit", &application, "--phrase", &phrase, "--out", &welcome]).await?;
     types(&b, &["accept", &welcome]).await?;
     a.is_ready("Group", &["group-1"]).await?;
