@@ -18,11 +18,17 @@ use tracing::{info, warn};
 
 /// An answer to the operator takes no further bundle from this size on.
 const ANSWER_BYTES: usize = 128 << 10;
+/// The operator hands a refused bundle over again in every poll.
+const LOG_INTERVAL: Duration = Duration::from_secs(60);
+/// The refusals logged of one call, in which the operator's own bundles come first.
+const LOGGED_MAX: usize = 8;
 
 /// The bundles of this node. They are in memory only: operator and peers hand them over again after a restart.
 #[derive(Debug)]
 pub struct Bundles {
     relay: Mutex<Relay>,
+    /// When refusals of the operator's bundles were last logged.
+    logged: Mutex<Option<Instant>>,
     network: NetworkHandle,
     suite: Arc<dyn Suite>,
 }
@@ -46,6 +52,7 @@ impl Bundles {
     ) -> (Arc<Self>, impl Future<Output = ()> + Send + use<>) {
         let bundles = Arc::new(Self {
             relay: Mutex::default(),
+            logged: Mutex::default(),
             network: network.clone(),
             suite,
         });
@@ -63,7 +70,9 @@ impl Bundles {
             };
             self.relay.lock().take(bundle, self).err()
         });
-        let refusals = refused.map(|refusal| refusal.to_string()).collect();
+        let refused: Vec<_> = refused.collect();
+        self.log_refusals(&refused);
+        let refusals = refused.iter().map(ToString::to_string).collect();
         let relay = self.relay.lock();
         let (held, mut bytes) = (relay.held(), 0);
         let unknown = held.iter().filter(|(digest, _)| !known.contains(digest));
@@ -82,6 +91,22 @@ impl Bundles {
             bundles: bundles.collect(),
             held: held.iter().map(|(digest, _)| *digest).collect(),
             refusals,
+        }
+    }
+
+    fn log_refusals(&self, refused: &[Refusal]) {
+        let mut logged = self.logged.lock();
+        if refused.is_empty() || logged.is_some_and(|at| at.elapsed() < LOG_INTERVAL) {
+            return;
+        }
+        *logged = Some(Instant::now());
+        drop(logged);
+        for refusal in refused.iter().take(LOGGED_MAX) {
+            if matches!(refusal, Refusal::Old { .. }) {
+                info!(event = "bundle_refused", peer = "operator", "{refusal}");
+            } else {
+                warn!(event = "bundle_refused", peer = "operator", "{refusal}");
+            }
         }
     }
 

@@ -84,7 +84,7 @@ pub(super) async fn converge(
     let mut starts = BTreeMap::new();
     let mut last_step = Instant::now();
     let mut rounds_with_steps = 0;
-    let mut voted = BTreeSet::new();
+    let (mut voted, mut refused) = (BTreeSet::new(), BTreeSet::new());
     let mut copies = vec![];
     let mut routine = Routine::default();
     let (mut heard, mut founded, mut repeats) = (BTreeMap::<_, Heard>::new(), vec![], 0);
@@ -96,7 +96,7 @@ pub(super) async fn converge(
                 view.bundles(&namespace.namespace)?,
                 heard.entry(&namespace.namespace).or_default(),
             );
-            *heard = travel::exchange(&view, namespace, heard).await?;
+            *heard = travel::exchange(&view, namespace, heard, &mut refused, progress).await?;
             let reports = LocalReports {
                 heard: heard.clone(),
                 chains: chain::fetch_chains(&view, &namespace.namespace).await?,

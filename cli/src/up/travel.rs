@@ -1,18 +1,23 @@
 //! Hands this machine's nodes the stored bundles, and fetches those that peers have sent.
 
+use std::collections::BTreeSet;
+
 use althing_operator::edge::local::LocalView;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::plan::{NamespacePlan, Step};
 use althing_operator::status::{ConditionType, ObjectRef, Reason};
 use althing_operator::travel::{Answer, Exchange, Heard};
 
+use crate::progress::Progress;
 use crate::rpc::NodeClient;
 
-/// A node that does not answer is left out: the next round, or its peers, make up for it.
+/// A node that does not answer is left out: the next round, or its peers, make up for it. `said` has the refusals that were shown.
 pub(super) async fn exchange(
     view: &LocalView,
     manifests: &NamespaceManifests,
     before: &Heard,
+    said: &mut BTreeSet<String>,
+    progress: &mut Progress,
 ) -> anyhow::Result<Heard> {
     let Some(exchange) = Exchange::new(manifests, &view.bundles(&manifests.namespace)?, before) else {
         return Ok(Heard::new());
@@ -27,8 +32,15 @@ pub(super) async fn exchange(
         let Ok::<Answer, _>(answer) = client.post("/", &exchange.ask()).await else {
             continue;
         };
-        if let Some(request) = exchange.hand_over(&node.process.node, &answer) {
-            let _ = client.post::<Answer>("/", &request).await;
+        if let Some(request) = exchange.hand_over(&node.process.node, &answer)
+            && let Ok(second) = client.post::<Answer>("/", &request).await
+        {
+            for why in second.refusals(&answer) {
+                let line = format!("Node/{} refuses a bundle: {why}", node.process.node);
+                if said.insert(line.clone()) {
+                    progress.done(&line);
+                }
+            }
         }
         answers.push(answer);
     }

@@ -28,6 +28,20 @@ pub struct Answer {
 struct Held {
     held: BTreeSet<B256>,
     bundles: Vec<SignedBundle>,
+    #[serde(default)]
+    refusals: Vec<String>,
+}
+
+impl Answer {
+    /// The node's reasons in this answer to [`Exchange::hand_over`]. None while its `first` answer brings bundles: the records that
+    /// these replace are refused as old, which needs no person.
+    pub fn refusals(self, first: &Self) -> Vec<String> {
+        if first.result.bundles.is_empty() {
+            self.result.refusals
+        } else {
+            vec![]
+        }
+    }
 }
 
 /// The state of a namespace at the beginning of a poll.
@@ -104,4 +118,17 @@ impl<'a> Exchange<'a> {
 
 fn request(known: &[&B256], given: &[&SignedBundle]) -> Value {
     json!({"jsonrpc": "2.0", "id": 1, "method": "althing_exchangeBundles", "params": [known, given]})
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn refusals_of_a_node_are_read() {
+        let answer = |refusals: &[&str]| -> Answer {
+            serde_json::from_value(json!({"result": {"held": [], "bundles": [], "refusals": refusals}})).unwrap()
+        };
+        assert_eq!(answer(&["expired"]).refusals(&answer(&[])), ["expired"]);
+    }
 }
