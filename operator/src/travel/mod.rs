@@ -14,3 +14,6 @@ mod record;
 pub use bundle::{BUNDLE_BYTES_MAX, Contents, SignedBundle};
 pub use exchange::{Answer, Exchange, Heard};
 pub use record::{Record, manifests_of};
+
+/// The bound of the schema on genesis hashes and on wishes.
+pub(crate) const GROUPS_MAX: usize = 64;

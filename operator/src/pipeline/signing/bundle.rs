@@ -14,10 +14,7 @@ use crate::name::{AgencyName, GroupName};
 use crate::pipeline::outcomes::Outcomes;
 use crate::plan::Identity;
 use crate::status::ObjectRef;
-use crate::travel::{BUNDLE_BYTES_MAX, Contents, SignedBundle};
-
-/// The bound of the schema on genesis hashes and on wishes.
-const GROUPS_MAX: usize = 64;
+use crate::travel::{BUNDLE_BYTES_MAX, Contents, GROUPS_MAX, SignedBundle};
 
 fn object(agency: &AgencyName) -> String {
     format!("Bundle/{agency}")

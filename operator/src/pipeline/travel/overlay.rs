@@ -13,10 +13,7 @@ use crate::name::{AgencyName, NodeName};
 use crate::pki::inspect;
 use crate::plan::{Identity, Observed};
 use crate::status::ObjectRef;
-use crate::travel::Record;
-
-/// The bound of the schema on genesis hashes and on wishes.
-const GROUPS_MAX: usize = 64;
+use crate::travel::{GROUPS_MAX, Record};
 
 /// The effect of the records on the manifests.
 #[derive(Clone, Debug, Default)]
