@@ -337,9 +337,13 @@ impl<S: Site> Session<'_, S> {
         };
         let (view, group) = (self.view().await?, &welcome.group);
         let folder = applicant::accept(&view, &welcome, &args.phrases)?;
-        for (member, phrase) in applicant::check_phrases(&view, &welcome.from, &args.phrases)? {
-            self.note(format!("Not checked here: {member} must have read out {phrase}."));
+        let unchecked = applicant::check_phrases(&view, &welcome.from, &args.phrases)?;
+        // At once: the report comes only when the nodes run.
+        let mut progress = Progress::new();
+        for (member, phrase) in unchecked {
+            progress.done(&format!("Not checked here: {member} must have read out {phrase}."));
         }
+        progress.finish();
         let is_founder = is_founder(&view, group);
         self.commit(&view, folder, is_founder).await?;
         let view = self.until_running(is_founder.then_some(group.as_str())).await?;
