@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::args::JoinArgs;
 use super::folder::Folder;
-use super::init::{GROUP, Ground, add_agency, nodes_beside};
+use super::init::{GROUP, Ground, add_agency, check_node_options, nodes_beside};
 use super::letter::{Application, Invitation, Terms, Welcome};
 use super::phrase::Phrase;
 use super::registrar::add_founder;
@@ -42,6 +42,7 @@ pub(super) fn join(view: &View, invitation: &Invitation, args: &JoinArgs, ground
         add_own(&mut folder, invitation, args, ground)?;
     } else {
         check_repeated(view, terms, to)?;
+        check_node_options(&folder, std::slice::from_ref(to), &args.nodes, ground)?;
     }
     let facts = view.with(folder.clone())?.checked_facts(&invitation.objects)?;
     folder.take(&facts)?;

@@ -145,6 +145,11 @@ impl Folder {
         Ok(self.find(kind, name)?.2)
     }
 
+    /// The name of the file that has an object.
+    pub(super) fn file_of(&self, kind: &str, name: &str) -> anyhow::Result<String> {
+        Ok(self.find(kind, name)?.0)
+    }
+
     /// Appends an object to a file, below a comment.
     pub(super) fn add(
         &mut self,

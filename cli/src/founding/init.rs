@@ -5,7 +5,7 @@ use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 
 use super::args::{InitArgs, NodeArgs, Nodes};
-use super::folder::{DRAFT, Folder};
+use super::folder::{DRAFT, Folder, name_of};
 use super::view::View;
 use crate::scene::Place;
 
@@ -42,6 +42,16 @@ pub(super) fn init(view: &View, args: &InitArgs, ground: Ground, chain_id: i64) 
             is_same,
             "the folder has Consortium/{name} already, with other settings; edit its manifests, or take another folder and namespace"
         );
+        ensure!(
+            !args.sm || json!(found.spec.cryptography) == "SM",
+            "--sm differs from spec.cryptography in {}, for which the keys are made; take another folder and namespace",
+            folder.file_of("Consortium", name.as_str())?
+        );
+        ensure!(
+            !args.alone || !folder.files.contains_key(&format!("{FIRST_GROUP}.{DRAFT}")),
+            "--alone differs from the folder; rename {FIRST_GROUP}.{DRAFT} to {FIRST_GROUP}.yaml, and repeat this command"
+        );
+        check_node_options(&folder, &args.agencies, &args.nodes, ground)?;
         return Ok(folder);
     }
     let spec = json!({
@@ -74,6 +84,51 @@ pub(super) fn init(view: &View, args: &InitArgs, ground: Ground, chain_id: i64) 
     let file = format!("{FIRST_GROUP}.{}", if is_draft { DRAFT } else { "yaml" });
     folder.add(&file, GROUP, ("Group", FIRST_GROUP), spec)?;
     Ok(folder)
+}
+
+/// A repeated command keeps the folder's Nodes, so an option that asks for others would be lost.
+pub(super) fn check_node_options(
+    folder: &Folder,
+    agencies: &[AgencyName],
+    args: &NodeArgs,
+    ground: Ground,
+) -> anyhow::Result<()> {
+    let mut nodes = folder.objects();
+    nodes.retain(|it| it["kind"] == "Node" && it["spec"]["external"].is_null());
+    for (index, node) in nodes.iter().enumerate() {
+        let (name, spec) = (name_of(node), &node["spec"]);
+        if agencies.iter().all(|it| spec["agency"] != it.as_str()) {
+            continue;
+        }
+        let file = folder.file_of("Node", name)?;
+        let siblings = nodes.iter().filter(|it| it["spec"]["agency"] == spec["agency"]);
+        let siblings: Vec<_> = siblings.map(name_of).collect();
+        let is_same = args.nodes.as_ref().is_none_or(|given| match given {
+            Nodes::Count(count) => usize::from(*count) == siblings.len(),
+            Nodes::Named(names) => {
+                names.len() == siblings.len() && names.iter().all(|it| siblings.contains(&it.as_str()))
+            }
+        });
+        ensure!(
+            is_same,
+            "--nodes differs from the folder, which has {}; edit the Nodes in {file} and the Group's sealers, or take another folder and namespace",
+            siblings.join(", ")
+        );
+        if let Some(advertise) = &args.advertise {
+            let wanted = p2p(advertise, &NodeName::new(name)?, index, ground)?;
+            ensure!(
+                spec["p2p"]["advertise"] == wanted["advertise"],
+                "--advertise differs from the folder, whose Nodes stay as they are; set spec.p2p of Node/{name} in {file} to {wanted}, and repeat this command"
+            );
+        }
+        if let Some(size) = &args.storage {
+            ensure!(
+                spec["storage"]["size"] == size.as_str(),
+                "--storage differs from the folder, whose Nodes stay as they are; set spec.storage.size of Node/{name} in {file} to {size}, and repeat this command"
+            );
+        }
+    }
+    Ok(())
 }
 
 pub(super) fn seat(agency: &AgencyName) -> Value {

@@ -272,6 +272,29 @@ async fn bad_files_are_refused_and_change_nothing() {
 }
 
 #[tokio::test]
+async fn repeated_command_refuses_options_that_it_would_drop() {
+    let same = "--nodes 2 --advertise {node}.example --storage 5Gi";
+    let (a, invitation) = registrar(same).await;
+    let (b, _) = applicant(&invitation, same).await;
+    let init = "init trade --agency agency-a";
+    for (company, command) in [(&a, init), (&b, "join FILE")] {
+        company.runs(&format!("{command} {same}"), &invitation).await;
+        for (option, words) in [
+            ("--advertise other.example", "set spec.p2p of Node/"),
+            ("--storage 9Gi", "in nodes.yaml to 9Gi"),
+            ("--nodes 3", "--nodes differs"),
+            ("--nodes one,two", "--nodes differs"),
+        ] {
+            company
+                .refuses(&format!("{command} {option}"), &invitation, words)
+                .await;
+        }
+    }
+    a.refuses(&format!("{init} --sm"), "", "spec.cryptography").await;
+    a.refuses(&format!("{init} --alone"), "", "group-1.draft").await;
+}
+
+#[tokio::test]
 async fn commands_can_be_repeated_and_keep_edits() {
     let (a, b) = (Company::new(), Company::new());
     a.runs("init trade --agency agency-a --advertise a.example:4000", "")
