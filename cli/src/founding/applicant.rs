@@ -5,7 +5,7 @@ use althing_operator::controller::attestation::{Baseline, FIELD, Statement, chec
 use althing_operator::name::{AgencyName, NodeName};
 use althing_operator::pki::{inspect, request};
 use anyhow::{Context, ensure};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::args::JoinArgs;
 use super::folder::Folder;
@@ -109,7 +109,34 @@ fn check_repeated(view: &View, terms: &Terms, to: &AgencyName) -> anyhow::Result
             && group["spec"]["genesis"]["hash"] == terms.spec["genesis"]["hash"],
         "the folder answers an invitation with another chain certificate or genesis; join this one with a new folder and namespace"
     );
+    let own = view.own_nodes();
+    let [kept, offered] = [&group["spec"], &terms.spec].map(|spec| {
+        let mut genesis = spec["genesis"].clone();
+        if let Some(Value::Array(sealers)) = genesis.pointer_mut("/sealers") {
+            sealers.retain(|it| own.iter().all(|node| *it != node.as_str()));
+        }
+        if let Some(Value::Array(seats)) = genesis.pointer_mut("/committee/seats") {
+            seats.retain(|it| it["agency"] != to.as_str());
+        }
+        json!({"groupId": spec["groupId"], "genesis": genesis})
+    });
+    if let Some((field, kept, offered)) = difference("spec", &kept, &offered) {
+        anyhow::bail!(
+            "{field} is {offered} in the invitation and, apart from your own entries, {kept} in {}. If you agree, correct it there, delete \
+             the recorded genesis as docs/operations/start.md says, and repeat this command",
+            view.folder.file_of("Group", terms.group.as_str())?
+        );
+    }
     Ok(())
+}
+
+/// The first field below `path` in which two values differ, and what each has there.
+fn difference<'a>(path: &str, one: &'a Value, other: &'a Value) -> Option<(String, &'a Value, &'a Value)> {
+    let (Some(left), Some(right)) = (one.as_object(), other.as_object()) else {
+        return (one != other).then(|| (path.to_owned(), one, other));
+    };
+    let mut keys = left.keys().chain(right.keys());
+    keys.find_map(|key| difference(&format!("{path}.{key}"), &one[key.as_str()], &other[key.as_str()]))
 }
 
 /// The phrases that the members must read out.

@@ -295,6 +295,15 @@ async fn repeated_command_refuses_options_that_it_would_drop() {
 }
 
 #[tokio::test]
+async fn join_names_the_field_that_a_new_invitation_changes() {
+    let it = Founding::new("").await;
+    it.a.edit("git/group-1.draft", "threshold: 50", "threshold: 66");
+    let corrected = it.a.runs("invite agency-b", "").await;
+    let words = "spec.genesis.committee.threshold is 66 in the invitation";
+    it.b.refuses("join FILE", &corrected, words).await;
+}
+
+#[tokio::test]
 async fn commands_can_be_repeated_and_keep_edits() {
     let (a, b) = (Company::new(), Company::new());
     a.runs("init trade --agency agency-a --advertise a.example:4000", "")
