@@ -261,6 +261,7 @@ impl<S: Site> Session<'_, S> {
         self.senders = view.known.agencies.into_keys().collect();
         let (view, invitation) = self.until(|view| registrar::invitation(view, args, &group)).await?;
         self.note(terms(&invitation));
+        self.report.notes.extend(view.address_notes());
         let (letter, mut folder) = (Letter::Invitation(Box::new(invitation)), view.folder.clone());
         folder
             .files
@@ -282,6 +283,7 @@ impl<S: Site> Session<'_, S> {
         self.note(terms(&invitation));
         self.commit(&view, folder, false).await?;
         let (view, application) = self.until(|view| applicant::application(view, &invitation)).await?;
+        self.report.notes.extend(view.address_notes());
         let (name, agency) = view.own_agency()?;
         self.keep_phrase(&view, view.folder.clone(), &Phrase::of(name.as_str(), agency, &[])?)?;
         let file = self.send(&Letter::Application(application), out)?;

@@ -1,6 +1,7 @@
 //! Everything that a command decides on. Pure.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 
 use althing_crds::v1alpha1::{Agency, Consortium};
 use althing_operator::controller::Hold;
@@ -144,6 +145,33 @@ impl View {
         own.map(|(name, _)| name).collect()
     }
 
+    /// Tells the addresses that other agencies are given, and warns of those that hold only here.
+    pub(super) fn address_notes(&self) -> Vec<String> {
+        let (mut all, mut local) = (vec![], vec![]);
+        for (name, node) in self.known.nodes.iter().filter(|(_, it)| it.spec.external.is_none()) {
+            let Some(address) = node.status.as_ref().and_then(|it| it.address.as_deref()) else {
+                continue;
+            };
+            all.push(format!("{name} at {address}"));
+            let p2p = json!(node.spec.p2p);
+            if is_local(
+                address,
+                p2p["advertise"].is_string() || p2p["service"] == "LoadBalancer",
+            ) {
+                local.push(name.as_str());
+            }
+        }
+        let told = (!all.is_empty()).then(|| format!("Other agencies will dial {}.", all.join(", ")));
+        let warning = (!local.is_empty()).then(|| {
+            format!(
+                "Warning: no other machine or cluster reaches {} there. If a partner runs elsewhere, repeat your `init` or `join` with \
+                 --advertise HOST, which names the fields to set.",
+                local.join(", ")
+            )
+        });
+        told.into_iter().chain(warning).collect()
+    }
+
     pub(super) fn genesis_hash(&self, group: &str) -> anyhow::Result<&str> {
         let status = self.known.groups.get(group).and_then(|it| it.status.as_ref());
         let hash = status.and_then(|it| it.genesis_hash.as_deref());
@@ -196,4 +224,36 @@ fn condition<'a>(object: &'a Value, kind: &str) -> Option<&'a Value> {
     let is_current = status["observedGeneration"].as_i64() >= object["metadata"]["generation"].as_i64();
     let mut conditions = status["conditions"].as_array().filter(|_| is_current)?.iter();
     conditions.find(|it| it["type"] == kind)
+}
+
+/// Unless a node is exposed, by `advertise` or a load balancer, its name is one that only its cluster resolves.
+fn is_local(address: &str, is_exposed: bool) -> bool {
+    match address.parse::<SocketAddr>() {
+        Ok(it) => it.ip().is_loopback() || it.ip().is_unspecified(),
+        Err(_) => {
+            !is_exposed
+                || ["localhost:", ".svc:", ".cluster.local:"]
+                    .iter()
+                    .any(|it| address.contains(*it))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_local;
+
+    #[test]
+    fn loopback_and_names_of_services_are_local() {
+        for address in [
+            "127.0.0.1:30300",
+            "[::1]:30300",
+            "localhost:30300",
+            "a-0.trade.svc:30300",
+        ] {
+            assert!(is_local(address, true), "{address}");
+        }
+        assert!(is_local("a-0.trade:30300", false));
+        assert!(!is_local("a.example:30300", true) && !is_local("192.0.2.7:30300", false));
+    }
 }
