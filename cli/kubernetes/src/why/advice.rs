@@ -164,7 +164,7 @@ fn of(reason: Reason) -> Advice {
             Operator,
         ),
         Reason::AwaitingCertificate => (
-            "give status.certificateSigningRequest of the agency to the registrar, and put the answer into spec.certificate",
+            "after `join`, send the application, then `accept` the welcome; else give status.certificateSigningRequest of the agency to the registrar, and put the answer into spec.certificate",
             OtherAgencies,
         ),
         Reason::GenesisHashDiffers => (

@@ -310,7 +310,7 @@ fn certificate_from_elsewhere(
         });
     }
     let Some(answer) = answer else {
-        let text = "status.certificateSigningRequest waits for the registrar; put its answer into spec.certificate";
+        let text = "status.certificateSigningRequest waits for the registrar; after `join`, send the application, then `accept` the welcome; else put its answer into spec.certificate";
         return Err(Hold::pending(Reason::AwaitingCertificate, text));
     };
     let field = "spec.certificate";
