@@ -107,6 +107,11 @@ fn standstill(scene: &Scene, group: &GroupState) -> Option<Finding> {
 
 /// The step that brings back each sealer that is down.
 fn quorum_advice(scene: &Scene, group: &GroupState) -> String {
+    // Before the first block no vote can be lost, and there is nothing to recover.
+    let awaited = scene.members(group.id).filter(|(node, member)| {
+        group.height == Some(0) && member.role == ChainRole::Sealer && node.state == NodeHealth::Unreached
+    });
+    let awaited: Vec<_> = awaited.map(|(node, _)| node.name.as_str()).collect();
     let sealers = scene.members(group.id).filter(|(node, member)| {
         member.role == ChainRole::Sealer && (member.is_hosted() || node.state == NodeHealth::Suspended)
     });
@@ -114,6 +119,7 @@ fn quorum_advice(scene: &Scene, group: &GroupState) -> String {
         let step = match (node.pid, member.height) {
             _ if node.state == NodeHealth::Suspended => "is suspended: remove spec.suspend, then althing up",
             (None, _) => "is stopped: althing up starts it",
+            _ if member.abstains && !awaited.is_empty() => return None,
             _ if member.abstains && member.store.is_some() => "has lost its votes, as after a restore of its store, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has made two more blocks",
             _ if member.abstains => "has lost its votes, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has made two more blocks. If it had a data folder, put that back",
             _ if member.lacks_store() => "cannot write to its store: see the finding about it",
@@ -123,6 +129,13 @@ fn quorum_advice(scene: &Scene, group: &GroupState) -> String {
         Some(format!("{} {step}\n", node.name))
     });
     let mut steps: String = steps.collect();
+    if !awaited.is_empty() {
+        return format!(
+            "not connected: {}. Ask their agencies whether they run, and check the addresses (spec.p2p.advertise) and firewalls between you\n\
+             {steps}The group begins once enough sealers are connected",
+            awaited.join(", ")
+        );
+    }
     if steps.is_empty() {
         steps.push_str("check the addresses and firewalls between this machine and the other sealers, and that p2p.max_nodes_limit leaves each sealer a place for the others\n");
     }
@@ -369,6 +382,20 @@ mod tests {
             ["makes no blocks: too few sealers live", "the node is joining the group"]
         );
         assert!(findings(Some(7)).is_empty());
+    }
+
+    #[test]
+    fn new_group_names_unreached_sealers_and_no_recovery() {
+        let advice = |height| {
+            let mut scene = scene(vec![node("a", Some(height), &["a", "b"]), node("b", None, &[])]);
+            scene.nodes[0].groups[0].abstains = true;
+            scene.nodes[1].state = NodeHealth::Unreached;
+            quorum_advice(&scene, &scene.groups[0])
+        };
+        let new = advice(0);
+        assert!(new.starts_with("not connected: b."), "{new}");
+        assert!(!new.contains("recover") && !new.contains("lost"), "{new}");
+        assert!(advice(7).contains("althing recover"));
     }
 
     #[test]
