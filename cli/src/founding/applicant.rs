@@ -13,7 +13,7 @@ use super::init::{GROUP, Ground, add_agency, check_node_options, nodes_beside};
 use super::letter::{Application, Invitation, Terms, Welcome};
 use super::phrase::Phrase;
 use super::registrar::add_founder;
-use super::view::View;
+use super::view::{View, owner_of};
 use crate::bundle::export::document;
 
 const CONSORTIUM: &str =
@@ -65,6 +65,7 @@ fn add_own(folder: &mut Folder, invitation: &Invitation, args: &JoinArgs, ground
         spec,
     )?;
     let count = nodes_beside(terms.spec["genesis"]["sealers"].as_array().map_or(0, Vec::len));
+    let count = count.min(u8::try_from(nodes_allowed(invitation)).unwrap_or(u8::MAX));
     let nodes = add_agency(folder, (terms.consortium.as_str(), to), &args.nodes, count, ground, 0)?;
     let group = ("Group", terms.group.as_str());
     folder.add(&format!("{}.yaml", terms.group), GROUP, group, terms.spec.clone())?;
@@ -92,6 +93,16 @@ fn add_own(folder: &mut Folder, invitation: &Invitation, args: &JoinArgs, ground
     }
     let seat = json!({"agency": to, "weight": 1, "change": 1});
     folder.merge(group, &["spec", "agreed", "committee"], "agency", &[seat])
+}
+
+/// The nodes of the smallest member. `admit` and `approve` refuse more sealers than their agency has nodes.
+pub(super) fn nodes_allowed(invitation: &Invitation) -> usize {
+    let objects = &invitation.objects;
+    let counts = objects.iter().filter(|it| it["kind"] == "Agency").map(|agency| {
+        let nodes = objects.iter().filter(|it| it["kind"] == "Node");
+        nodes.filter(|it| owner_of(it) == owner_of(agency)).count()
+    });
+    counts.min().unwrap_or_default().max(1)
 }
 
 fn check_repeated(view: &View, terms: &Terms, to: &AgencyName) -> anyhow::Result<()> {

@@ -110,7 +110,7 @@ pub(super) struct InitArgs {
 
 #[derive(Debug, Args)]
 pub(super) struct NodeArgs {
-    /// The number of an agency's nodes, or their names with commas [default: 2; 1 beside three or more other sealers]
+    /// The number of an agency's nodes, or their names with commas [default: 2; 1 beside three or more other sealers, or a member with one node]
     #[arg(long, value_name = "N")]
     pub(super) nodes: Option<Nodes>,
     /// HOST or HOST:PORT at which other agencies reach a node; {node} stands for its name [default: only this cluster or machine does]

@@ -284,6 +284,12 @@ impl<S: Site> Session<'_, S> {
         self.commit(&view, folder, false).await?;
         let (view, application) = self.until(|view| applicant::application(view, &invitation)).await?;
         self.report.notes.extend(view.address_notes());
+        let (asked, allowed) = (view.own_nodes().len(), applicant::nodes_allowed(&invitation));
+        if asked > allowed {
+            self.note(format!(
+                "Warning: you have {asked} nodes, and a member has only {allowed}. It may have to agree with --allow-more."
+            ));
+        }
         let (name, agency) = view.own_agency()?;
         self.keep_phrase(&view, view.folder.clone(), &Phrase::of(name.as_str(), agency, &[])?)?;
         let file = self.send(&Letter::Application(application), out)?;

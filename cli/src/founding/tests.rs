@@ -304,6 +304,12 @@ async fn join_names_the_field_that_a_new_invitation_changes() {
 }
 
 #[tokio::test]
+async fn registrar_with_one_node_admits_a_default_application() {
+    let it = Founding::new("--nodes 1").await;
+    it.a.runs(&admit(&it.b), &it.application).await;
+}
+
+#[tokio::test]
 async fn commands_can_be_repeated_and_keep_edits() {
     let (a, b) = (Company::new(), Company::new());
     a.runs("init trade --agency agency-a --advertise a.example:4000", "")
