@@ -301,7 +301,7 @@ impl<S: Site> Session<'_, S> {
         }
         self.next(
             &invitation.from,
-            format!("[kubectl] althing admit {file} --phrase \"YOUR PHRASE\""),
+            format!("[kubectl] althing admit {file} --phrase \"PHRASE OF {name}\""),
         );
         Ok(())
     }
@@ -322,7 +322,10 @@ impl<S: Site> Session<'_, S> {
         let file = self.send(&Letter::Welcome(welcome), out)?;
         self.next(
             name,
-            format!("[kubectl] althing accept {file} --phrase \"YOUR PHRASE\""),
+            format!(
+                "[kubectl] althing accept {file} --phrase \"PHRASE OF {}\"",
+                invitation.from
+            ),
         );
         if !invitation.terms.is_founding() {
             self.next("you, after that", self.command(&view, &format!("approve {name}")));
@@ -347,7 +350,7 @@ impl<S: Site> Session<'_, S> {
             self.note(format!("{group} runs."));
         } else {
             self.note(format!("Your nodes run, and wait to be voted into {group}."));
-            let approve = format!("[kubectl] althing approve {} --phrase \"YOUR PHRASE\"", welcome.to);
+            let approve = format!("[kubectl] althing approve {0} --phrase \"PHRASE OF {0}\"", welcome.to);
             self.next("each agency with a seat", approve);
         }
         self.next(
