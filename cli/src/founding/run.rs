@@ -261,6 +261,7 @@ impl<S: Site> Session<'_, S> {
         self.senders = view.known.agencies.into_keys().collect();
         let (view, invitation) = self.until(|view| registrar::invitation(view, args, &group)).await?;
         self.note(terms(&invitation));
+        self.report.notes.extend(view.address_notes());
         let (letter, mut folder) = (Letter::Invitation(Box::new(invitation)), view.folder.clone());
         folder
             .files
@@ -282,6 +283,13 @@ impl<S: Site> Session<'_, S> {
         self.note(terms(&invitation));
         self.commit(&view, folder, false).await?;
         let (view, application) = self.until(|view| applicant::application(view, &invitation)).await?;
+        self.report.notes.extend(view.address_notes());
+        let (asked, allowed) = (view.own_nodes().len(), applicant::nodes_allowed(&invitation));
+        if asked > allowed {
+            self.note(format!(
+                "Warning: you have {asked} nodes, and a member has only {allowed}. It may have to agree with --allow-more."
+            ));
+        }
         let (name, agency) = view.own_agency()?;
         let own = Phrase::of(name.as_str(), agency, &[])?;
         let (answer, mut folder) = (own.answering(application.invitation), view.folder.clone());
@@ -301,7 +309,7 @@ impl<S: Site> Session<'_, S> {
         }
         self.next(
             &invitation.from,
-            format!("[kubectl] althing admit {file} --phrase \"YOUR PHRASE\""),
+            format!("[kubectl] althing admit {file} --phrase \"PHRASE OF {name}\""),
         );
         Ok(())
     }
@@ -322,7 +330,10 @@ impl<S: Site> Session<'_, S> {
         let file = self.send(&Letter::Welcome(welcome), out)?;
         self.next(
             name,
-            format!("[kubectl] althing accept {file} --phrase \"YOUR PHRASE\""),
+            format!(
+                "[kubectl] althing accept {file} --phrase \"PHRASE OF {}\"",
+                invitation.from
+            ),
         );
         if !invitation.terms.is_founding() {
             self.next("you, after that", self.command(&view, &format!("approve {name}")));
@@ -352,7 +363,7 @@ impl<S: Site> Session<'_, S> {
         } else {
             self.note(format!("Your nodes run, and wait to be voted into {group}."));
             self.report.phrase = Some(Phrase::of(welcome.to.as_str(), view.own_agency()?.1, &[])?.to_string());
-            let approve = format!("[kubectl] althing approve {} --phrase \"YOUR PHRASE\"", welcome.to);
+            let approve = format!("[kubectl] althing approve {0} --phrase \"PHRASE OF {0}\"", welcome.to);
             self.next("each agency with a seat", approve);
         }
         self.next(
