@@ -87,6 +87,17 @@ const BRIDGES: DeletionGuard = DeletionGuard {
         + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'",
 };
 
+/// For updates. Without it, removing the field would stop the agents, and lift [`BRIDGES`] and the rules of a deployed Bridge.
+const CONTRACTS: DeletionGuard = DeletionGuard {
+    name: "deployed-contracts",
+    is_live: "has(oldObject.spec.contracts) && !has(object.spec.contracts)",
+    message: "without spec.contracts no agent runs, and nobody may be able to withdraw; keep it, or annotate the bridge althing.dev/allow-delete=true",
+    message_expression: "'bridge ' + oldObject.metadata.name + ' is deployed at ' + oldObject.spec.contracts.foreign + ' (foreign) and ' \
+        + oldObject.spec.contracts.home + ' (home): without spec.contracts no agent runs, and nobody may be able to withdraw. To remove it \
+        anyway: kubectl annotate bridge ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true'",
+    ..BRIDGES
+};
+
 const DEFINITIONS: DeletionGuard = DeletionGuard {
     name: "definitions",
     api_group: "apiextensions.k8s.io",
@@ -164,8 +175,13 @@ const NAMESPACES: DeletionGuard = DeletionGuard {
 pub fn policies() -> Vec<(ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding)> {
     [NODES, GROUPS, DEFINITIONS, KEYS, LEDGERS, GENESIS, NAMESPACES, BRIDGES]
         .iter()
-        .map(|guard| (policy(guard), binding(guard.full_name())))
+        .map(|guard| (policy(guard, "DELETE", "oldObject"), binding(guard.full_name())))
         .collect()
+}
+
+/// The policy that keeps `spec.contracts` in a Bridge, and its binding.
+pub fn contracts_policy() -> (ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding) {
+    (policy(&CONTRACTS, "UPDATE", "object"), binding(CONTRACTS.full_name()))
 }
 
 impl DeletionGuard {
@@ -206,7 +222,8 @@ pub(crate) fn base_spec(rule: NamedRuleWithOperations, objects: LabelSelector) -
     }
 }
 
-fn policy(guard: &DeletionGuard) -> ValidatingAdmissionPolicy {
+/// `annotated` is the CEL variable whose annotation permits the operation.
+fn policy(guard: &DeletionGuard, operation: &str, annotated: &str) -> ValidatingAdmissionPolicy {
     // Anybody who may edit a manifest can give it an owner that is gone, so the garbage collector is not exempt there.
     let exempt = if guard.api_group == GROUP {
         1
@@ -222,7 +239,7 @@ fn policy(guard: &DeletionGuard) -> ValidatingAdmissionPolicy {
     let rule = NamedRuleWithOperations {
         api_groups: one(guard.api_group),
         api_versions: one(guard.api_version),
-        operations: one("DELETE"),
+        operations: one(operation),
         resources: one(guard.plural),
         scope: Some(guard.scope.to_owned()),
         ..NamedRuleWithOperations::default()
@@ -240,8 +257,8 @@ fn policy(guard: &DeletionGuard) -> ValidatingAdmissionPolicy {
             Variable {
                 name: "isAllowed".to_owned(),
                 expression: format!(
-                    "has(oldObject.metadata.annotations) && '{ALLOW_DELETE_ANNOTATION}' in oldObject.metadata.annotations \
-                     && oldObject.metadata.annotations['{ALLOW_DELETE_ANNOTATION}'] != 'false'"
+                    "has({annotated}.metadata.annotations) && '{ALLOW_DELETE_ANNOTATION}' in {annotated}.metadata.annotations \
+                     && {annotated}.metadata.annotations['{ALLOW_DELETE_ANNOTATION}'] != 'false'"
                 ),
             },
             // In a terminating namespace any user may delete: its objects cannot outlive it anyway.

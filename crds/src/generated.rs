@@ -43,6 +43,7 @@ fn manifests() -> Vec<(String, String)> {
     let definitions = crate::definitions();
     let definitions = definitions.iter().map(|crd| (manifest_path(crd), yaml(crd)));
     let mut policies = admission::policies();
+    policies.push(admission::contracts_policy());
     policies.extend(field_rights::policies());
     policies.extend(crate::readable_lists::policies());
     let documents = policies

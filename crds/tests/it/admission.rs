@@ -21,12 +21,23 @@ fn policy(plural: &str) -> ValidatingAdmissionPolicySpec {
 
 /// `None` when the policy does not look at the request, else what its validation said.
 fn delete(plural: &str, object: &Value, user: &str, namespace: &Value) -> Option<VapResult> {
-    let spec = policy(plural);
+    ask(&policy(plural), object, &Value::Null, user, namespace)
+}
+
+/// `new` is null for a deletion.
+fn ask(
+    spec: &ValidatingAdmissionPolicySpec,
+    object: &Value,
+    new: &Value,
+    user: &str,
+    namespace: &Value,
+) -> Option<VapResult> {
     let evaluator = VapEvaluator::builder()
+        .object(new.clone())
         .old_object(object.clone())
         .namespace_object(namespace.clone())
         .request(AdmissionRequest {
-            operation: "DELETE".into(),
+            operation: if new.is_null() { "DELETE" } else { "UPDATE" }.into(),
             name: text(object, "/metadata/name"),
             namespace: text(namespace, "/metadata/name"),
             username: user.into(),
@@ -285,4 +296,17 @@ fn a_refusal_is_one_line() {
             }
         }
     }
+}
+
+#[test]
+fn contracts_are_removed_only_with_the_annotation() {
+    let spec = admission::contracts_policy().0.spec.unwrap();
+    let namespace = json!({"metadata": {"name": "trade"}});
+    let passes = |old: &Value, new: &Value| ask(&spec, old, new, PERSON, &namespace).unwrap().passed;
+    let bare = json!({"metadata": {"name": "rlc"}, "spec": {"threshold": 2}});
+    let (mut deployed, mut allowed) = (bare.clone(), bare.clone());
+    deployed["spec"]["contracts"] = json!({"foreign": "0x1", "home": "0x2"});
+    allowed["metadata"]["annotations"] = json!({ALLOW_DELETE_ANNOTATION: "true"});
+    assert!(passes(&bare, &deployed) && passes(&deployed, &deployed) && passes(&deployed, &allowed));
+    assert!(!passes(&deployed, &bare));
 }

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use althing_crds::v1alpha1::Bridge;
+use althing_crds::ALLOW_DELETE_ANNOTATION;
+use althing_crds::v1alpha1::{Bridge, BridgeSpec};
 
 use super::outcomes::Outcomes;
 use crate::controller::bridge::{self, BridgeDependencies, BridgeFacts, recorded_agents};
@@ -28,6 +29,7 @@ impl Outcomes {
         };
         let mut room = AGENTS_MAX;
         let mut plan = |name: &BridgeName, object: &Bridge| {
+            check_contracts_stay(ctx, name, object)?;
             let mut keys = vec![];
             let facts = bridge::plan(ctx, bridge::validate(name, object)?, &known, &mut keys)?;
             room = room.checked_sub(facts.own.len()).ok_or_else(|| {
@@ -68,4 +70,24 @@ impl Outcomes {
         agents.retain(|agent, _| !inherited::suspends_agency(ctx.manifests, agent.agency()));
         agents
     }
+}
+
+/// A revert in Git removes `spec.contracts` easily. That stops the agents as a deletion does, so it needs the same permission.
+fn check_contracts_stay(ctx: &Context<'_>, name: &BridgeName, object: &Bridge) -> Outcome<()> {
+    let annotations = object.metadata.annotations.as_ref();
+    let permission = annotations.and_then(|all| all.get(ALLOW_DELETE_ANNOTATION));
+    if object.spec.contracts.is_some() || permission.is_some_and(|value| value != "false") {
+        return Ok(());
+    }
+    let before = ctx.observed.accepted.get(&ObjectRef::Bridge(name.clone()));
+    let before = before.and_then(|text| serde_json::from_str::<BridgeSpec>(text).ok());
+    let Some(contracts) = before.and_then(|spec| spec.contracts) else {
+        return Ok(());
+    };
+    let accepted = format!(
+        "those that are deployed (foreign: {}, home: {}), because without agents nobody may be able to withdraw. To give them up, \
+         annotate the Bridge {ALLOW_DELETE_ANNOTATION}=true",
+        contracts.foreign, contracts.home
+    );
+    Err(Hold::field("spec.contracts", "none", &accepted))
 }

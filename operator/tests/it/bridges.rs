@@ -36,6 +36,10 @@ fn signers(letters: &str) -> Value {
 
 /// Converges the sample with a deployed bridge that has these fields instead.
 fn apply(edge: &mut MemoryEdge, fields: Value) -> NamespacePlan {
+    edge.converge(&with_bridge(fields), "trade", now()).1
+}
+
+fn with_bridge(fields: Value) -> Manifests {
     let mut spec = json!({
         "group": "group-1", "foreign": {"chainId": 1, "endpointsSecretName": "ethereum"}, "token": {"address": address("1")},
         "signers": signers("abc"), "threshold": 2, "contracts": {"foreign": address("2"), "home": address("3")},
@@ -44,10 +48,9 @@ fn apply(edge: &mut MemoryEdge, fields: Value) -> NamespacePlan {
         .unwrap()
         .extend(fields.as_object().unwrap().clone());
     let bridge = Bridge::new("rlc", serde_json::from_value(spec).unwrap());
-    let all = changed(&sample(), "trade", |it| {
+    changed(&sample(), "trade", |it| {
         drop(it.bridges.insert(BridgeName::new("rlc").unwrap(), bridge))
-    });
-    edge.converge(&all, "trade", now()).1
+    })
 }
 
 fn status(plan: &NamespacePlan) -> &ObjectStatus {
@@ -100,7 +103,11 @@ fn report(edge: &mut MemoryEdge, letter: char, cause: Cause) {
 #[test]
 fn accounts_are_known_before_the_deployment() {
     let Some(mut edge) = working(3) else { return };
-    let plan = apply(&mut edge, json!({"contracts": null}));
+    let given_up = changed(&with_bridge(json!({"contracts": null})), "trade", |it| {
+        let annotation = (althing_crds::ALLOW_DELETE_ANNOTATION.to_owned(), "true".to_owned());
+        it.bridges.get_mut("rlc").unwrap().metadata.annotations = Some([annotation].into());
+    });
+    let plan = edge.converge(&given_up, "trade", now()).1;
     assert_eq!(
         (ready(&plan).reason, plan.desired.agents.len()),
         (Reason::NotDeployed, 0)
@@ -138,6 +145,7 @@ fn wrong_bridge_keeps_its_agents_and_affects_nothing_else() {
     let given = |account: &str| json!([{"agency": "agency-a", "account": account}, {"agency": "agency-b"}]);
     for (fields, words) in [
         (json!({"threshold": 1}), "no agency may decide alone"),
+        (json!({"contracts": null}), "deployed (foreign: 0x2222"),
         (json!({"signers": signers("aa")}), "each Agency once"),
         (json!({"signers": signers("ax")}), "Agency agency-x is not in"),
         (json!({"signers": given(&address("4"))}), "that of its key"),

@@ -78,8 +78,7 @@ async fn all_is_well(plugin: &Plugin) -> anyhow::Result<()> {
 }
 
 async fn status_shows_question_marks_when_pods_are_forbidden(case: &Case, plugin: &Plugin) -> anyhow::Result<()> {
-    let resources =
-        "--resource=consortiums.althing.dev,agencies.althing.dev,ledgergroups.althing.dev,ledgernodes.althing.dev,bridges.althing.dev,pods";
+    let resources = "--resource=consortiums.althing.dev,agencies.althing.dev,ledgergroups.althing.dev,ledgernodes.althing.dev,bridges.althing.dev,pods";
     let account = format!("--serviceaccount={}:looker", case.namespace());
     case.kubectl(&["create", "serviceaccount", "looker"]).await?;
     case.kubectl(&["create", "role", "looker", "--verb=get,list", resources])

@@ -85,5 +85,11 @@ fn agent_is_kept_while_held_and_deleted_when_unwanted() {
             .iter()
             .all(|it| !it.name.contains("agent"))
     );
-    assert_eq!(writes_after(|it| spec(it).contracts = None).delete.len(), 2 * 5);
+    assert_eq!(writes_after(|it| spec(it).contracts = None).delete, []);
+    let given_up = writes_after(|it| {
+        let annotation = (althing_crds::ALLOW_DELETE_ANNOTATION.to_owned(), "true".to_owned());
+        it.manifests.bridges.get_mut("rlc").unwrap().metadata.annotations = Some([annotation].into());
+        spec(it).contracts = None;
+    });
+    assert_eq!(given_up.delete.len(), 2 * 5);
 }
