@@ -217,3 +217,23 @@ fn gravest_report_of_an_agent_becomes_the_condition() {
         );
     }
 }
+
+#[test]
+fn suspension_below_the_threshold_is_not_ready() {
+    for (letters, is_ready) in [("a", true), ("ab", false), ("abc", true)] {
+        let Some(mut edge) = working(3) else { return };
+        let all = changed(&with_bridge(json!({})), "trade", |it| {
+            for letter in letters.chars() {
+                it.agencies
+                    .get_mut(format!("agency-{letter}").as_str())
+                    .unwrap()
+                    .spec
+                    .suspend = true;
+            }
+        });
+        let plan = edge.plan(&all, "trade", now());
+        let found = ready(&plan);
+        assert_eq!(found.status == ConditionStatus::True, is_ready, "{found:?}");
+        assert_eq!(found.message.contains("agency-a, agency-b leaves 1"), !is_ready);
+    }
+}

@@ -52,7 +52,11 @@ impl StatusContext<'_> {
             .keys()
             .filter_map(|it| Some((it, self.agent_report(facts, it)?)))
             .collect();
-        let mut found = progress_conditions(&overall(facts, &holds)).to_vec();
+        let state = match overall(facts, &holds) {
+            Progress::Ready => self.too_few_signers(facts).map_or(Progress::Ready, Hold::progress),
+            held => held,
+        };
+        let mut found = progress_conditions(&state).to_vec();
         found.extend(facts.lack().is_none().then(|| in_sync(facts, &reports)));
         found.extend(disturbed(&reports));
         let facts = StatusFacts {
@@ -60,6 +64,24 @@ impl StatusContext<'_> {
             ..StatusFacts::default()
         };
         self.status(object, found, facts)
+    }
+
+    /// A suspension that stops the bridge under agents that are meant to work. With all own agents suspended, the Bridge is too.
+    fn too_few_signers(&self, facts: &BridgeFacts) -> Option<Hold> {
+        let is_suspended = |agency: &&AgencyName| inherited::suspends_agency(self.ctx.manifests, agency);
+        let signers = &facts.bridge.signers;
+        let suspended: Vec<_> = signers.keys().filter(is_suspended).map(AgencyName::as_str).collect();
+        let (left, needed) = (
+            signers.len() - suspended.len(),
+            usize::from(facts.bridge.settings.threshold),
+        );
+        (left < needed && !facts.own.keys().all(|it| is_suspended(&it))).then(|| {
+            let text = format!(
+                "no transfer is delivered: it needs {needed} signers, and the suspension of {} leaves {left}; remove spec.suspend there",
+                suspended.join(", ")
+            );
+            Hold::pending(Reason::NotRunning, text)
+        })
     }
 
     fn observed_agent(&self, facts: &BridgeFacts, agency: &AgencyName) -> Option<&ObservedAgent> {
