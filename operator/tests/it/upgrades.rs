@@ -88,6 +88,22 @@ fn end_after_the_trial_stops_the_upgrade_for_an_hour() {
 }
 
 #[test]
+fn suspending_the_first_node_keeps_the_upgrade_stopped() {
+    let (_, next, mut edge) = on_trial();
+    run(&mut edge, "node-5", after(60), Some("Error, exit code 1"));
+    let suspended = changed(&next, "trade", |it| {
+        it.nodes.get_mut("node-5").unwrap().spec.suspend = true;
+    });
+    assert_eq!(edge.converge(&suspended, "trade", after(90)).0, ["stop node-5", "--"]);
+    let plan = edge.plan(&suspended, "trade", after(9000));
+    let waits = status(&plan, "node-1")
+        .condition(ConditionType::RestartPending)
+        .unwrap();
+    assert_eq!(waits.reason, Reason::UpgradeStopped);
+    assert!(waits.message.contains("node-5 was suspended with node:2"), "{waits:?}");
+}
+
+#[test]
 fn revert_needs_no_trial_and_a_second_attempt_does() {
     let (all, next, mut edge) = on_trial();
     let later = after(TRIAL_SECONDS);

@@ -12,7 +12,7 @@ use super::snapshot::DesiredNode;
 use super::{GroupSnapshot, NamespaceSnapshot, NodeSnapshot, NonParticipants, Sealer, images};
 use crate::name::{GroupName, NodeName};
 use crate::plan::{GroupReport, GroupRole, Identity, NodeReport, Observed, ProcessState};
-use crate::status::ObjectRef;
+use crate::status::{ConditionStatus, ConditionType, ObjectRef};
 
 /// A group as the manifests have it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,8 +56,19 @@ pub fn take_snapshot(
         .processes
         .keys()
         .filter(|node| observed.queries_nodes && !observed.reports.contains_key(*node));
+    let last_image = |name: &NodeName| {
+        let object = ObjectRef::Node(name.clone());
+        let status = observed.statuses.iter().find(|status| status.object == object)?;
+        let suspension = status
+            .condition(ConditionType::Suspended)
+            .filter(|it| it.status == ConditionStatus::True);
+        let since = suspension.map(|it| it.last_transition_time);
+        Some((name.clone(), (status.facts.image.clone()?, since)))
+    };
+    let absent = own.iter().filter(|name| !observed.processes.contains_key(*name));
     NamespaceSnapshot {
         nodes,
+        last_images: absent.filter_map(last_image).collect(),
         missing: wanted
             .into_iter()
             .map(|(name, wanted)| (name, wanted.container))

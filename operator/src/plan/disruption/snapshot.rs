@@ -15,6 +15,8 @@ pub struct NamespaceSnapshot {
     pub nodes: BTreeMap<NodeName, NodeSnapshot>,
     /// Own nodes that should run and have no process, each with what it is to run in: they are on their way, or refused.
     pub missing: BTreeMap<NodeName, Option<Container>>,
+    /// Own nodes without a process, each with the image that it ran last and the time since which it is suspended.
+    pub last_images: BTreeMap<NodeName, (String, Option<Timestamp>)>,
     /// The declared groups, by name.
     pub groups: BTreeMap<GroupName, GroupSnapshot>,
     /// Nodes that somebody else may disturb at this moment, because an earlier plan allowed it.

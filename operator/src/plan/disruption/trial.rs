@@ -62,11 +62,22 @@ impl<'a> Upgrade<'a> {
 pub(super) fn stopped(snapshot: &NamespaceSnapshot, node: &NodeName, now: Timestamp) -> Option<(Rule, String)> {
     let upgrade = Upgrade::of(snapshot, node)?;
     let is_recent = |since: Timestamp| now.duration_since(since) < END_FORGOTTEN_AFTER;
-    let (other, ended) = upgrade.upgraded(snapshot).find_map(|(name, found)| {
+    let end = upgrade.upgraded(snapshot).find_map(|(name, found)| {
         let ended = found.run.ended.as_ref()?;
         found.run.since.is_none_or(is_recent).then_some((name, ended))
-    })?;
+    });
     let Upgrade { from, to } = upgrade;
+    let Some((other, ended)) = end else {
+        // The record of an end goes with the process, so a suspension counts as one. It is forgotten only if another node has the image.
+        let is_untried = upgrade.upgraded(snapshot).next().is_none();
+        let (other, _) = snapshot.last_images.iter().find(|(name, (last, since))| {
+            snapshot.suspended.contains(*name) && last == to && (is_untried || since.is_none_or(is_recent))
+        })?;
+        let why = format!(
+            "{other} was suspended with {to}, which may have ended there; remove its spec.suspend to try again, or go back to {from}"
+        );
+        return Some((Rule::UpgradeStopped, why));
+    };
     let remedy = if snapshot.has_pods {
         format!(
             "read kubectl logs --previous {other}-0, then set spec.image back to {from}, or try again with kubectl rollout restart statefulset/{other}"
