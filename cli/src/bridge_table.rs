@@ -15,6 +15,7 @@ pub fn text<'a>(bridges: impl Iterator<Item = (String, &'a BridgeState)>, width:
         let style = match bridge.verdict {
             BridgeVerdict::Well => Style::Good,
             BridgeVerdict::Stopped | BridgeVerdict::Deficit => Style::Bad,
+            BridgeVerdict::Suspended => Style::Dim,
             _ => Style::Waiting,
         };
         let (working, own) = (bridge.count(AgentHealth::Works), bridge.own_signers().count());
@@ -31,9 +32,12 @@ pub fn text<'a>(bridges: impl Iterator<Item = (String, &'a BridgeState)>, width:
     table.fitted(width, paint)
 }
 
-/// Whether all own agents work. None runs before the deployment.
+/// Whether all own agents work or are suspended. None runs before the deployment.
 pub(crate) fn is_ready(bridge: &BridgeState) -> bool {
-    bridge.verdict == BridgeVerdict::NotDeployed || bridge.own_signers().all(|it| it.state == AgentHealth::Works)
+    bridge.verdict == BridgeVerdict::NotDeployed
+        || bridge
+            .own_signers()
+            .all(|it| matches!(it.state, AgentHealth::Works | AgentHealth::Suspended))
 }
 
 #[cfg(test)]

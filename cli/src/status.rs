@@ -77,8 +77,14 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
             .iter()
             .all(|it| view.processes(it).is_ok_and(|it| it.is_empty()))
     {
+        let found = scenes(&lookouts(&view)?).await?;
+        let advice = if own_nodes(&found).any(|node| node.state == NodeHealth::Suspended) {
+            "to resume, remove spec.suspend and run"
+        } else {
+            "start some with"
+        };
         output::line_to_stderr(&format!(
-            "no node runs from {}; start some with althing up -f DIR",
+            "no node runs from {}; {advice} althing up -f DIR",
             directory.display()
         ));
     }

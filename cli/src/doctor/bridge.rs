@@ -20,6 +20,7 @@ pub(crate) fn examine(scene: &Scene) -> Vec<Finding> {
         }
         let down = bridge.signers.iter().filter(|it| it.state == AgentHealth::Down);
         findings.extend(down.map(|signer| stopped(&place, bridge, signer)));
+        findings.extend(suspension(&place, bridge));
         findings.extend(differences(&place, bridge));
     }
     findings
@@ -63,6 +64,23 @@ fn stopped(place: &str, bridge: &BridgeState, signer: &SignerState) -> Finding {
     Finding::problem(format!("{place} at {}", signer.agency), Symptom::AgentDown, why, advice).mended_by(UP)
 }
 
+/// A suspension is no fault, unless it leaves too few signers to agents that are meant to work.
+fn suspension(place: &str, bridge: &BridgeState) -> Option<Finding> {
+    let suspended = bridge.signers.iter().filter(|it| it.state == AgentHealth::Suspended);
+    let suspended: Vec<_> = suspended.map(|it| it.agency.as_str()).collect();
+    let (left, needed) = (bridge.signers.len() - suspended.len(), bridge.threshold);
+    (left < needed && (1..bridge.own_signers().count()).contains(&suspended.len())).then(|| {
+        let why = format!("it is suspended, which leaves {left} of the {needed} signers that a transfer needs");
+        let advice = "remove spec.suspend from the Agency, then althing up";
+        Finding::problem(
+            format!("{place} at {}", suspended.join(", ")),
+            Symptom::AgentDown,
+            why,
+            advice,
+        )
+    })
+}
+
 fn differences<'a>(place: &'a str, bridge: &'a BridgeState) -> impl Iterator<Item = Finding> + 'a {
     bridge.changes.iter().map(move |it| {
         let (signed, needed) = (it.signers.len(), it.needed);
@@ -77,6 +95,15 @@ mod tests {
     use super::super::Severity::{Problem, Warning};
     use super::*;
     use crate::scene::bridge::tests::scene;
+
+    #[test]
+    fn suspension_is_a_finding_only_below_the_threshold() {
+        let mut scene = scene([Some(&[]); 3]);
+        for (index, findings) in [0, 1, 0].into_iter().enumerate() {
+            scene.bridges[0].signers[index].state = AgentHealth::Suspended;
+            assert_eq!(examine(&scene).len(), findings);
+        }
+    }
 
     #[test]
     fn equal_problems_are_one_finding_and_none_repeats_a_condition() {

@@ -49,7 +49,7 @@ pub struct BridgeState {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum BridgeVerdict {
-    /// All own agents work.
+    /// All own agents work, apart from suspended ones.
     Well,
     /// An own agent does not, and the others may suffice.
     Impaired,
@@ -61,6 +61,8 @@ pub enum BridgeVerdict {
     /// An agent finds less locked than there are twins.
     Deficit,
     NotDeployed,
+    /// All own agents are suspended.
+    Suspended,
     Unknown,
 }
 
@@ -96,6 +98,8 @@ pub enum AgentHealth {
     Halted,
     /// It has no process, or does not answer.
     Down,
+    /// `spec.suspend` of its Agency or Consortium has stopped it.
+    Suspended,
     /// Another operator runs it.
     External,
     Unknown,
@@ -111,6 +115,7 @@ impl BridgeVerdict {
             Self::Stopped => "stopped",
             Self::Deficit => "deficit",
             Self::NotDeployed => "not deployed",
+            Self::Suspended => "suspended",
             Self::Unknown => "unknown",
         }
     }
@@ -130,11 +135,14 @@ impl BridgeState {
         let mut problems = self.signers.iter().flat_map(|it| &it.problems);
         // These causes lie in the chains, so that the partners' agents have them too.
         let is_common = |it: &Problem| matches!(it.cause, Cause::Unreconciled | Cause::WrongContracts);
-        let able = self.signers.len() - self.count(AgentHealth::Halted) - self.count(AgentHealth::Down);
-        let (own, working) = (self.own_signers().count(), self.count(AgentHealth::Works));
+        let suspended = self.count(AgentHealth::Suspended);
+        let able = self.signers.len() - self.count(AgentHealth::Halted) - self.count(AgentHealth::Down) - suspended;
+        let (own, working) = (self.own_signers().count() - suspended, self.count(AgentHealth::Works));
         let starting = self.count(AgentHealth::Starting);
         if problems.any(|it| it.cause == Cause::Deficit) {
             BridgeVerdict::Deficit
+        } else if own == 0 && suspended > 0 {
+            BridgeVerdict::Suspended
         } else if able < needed || best.is_some_and(|it| it.problems.iter().any(is_common)) {
             BridgeVerdict::Stopped
         } else if self.chains.iter().any(|it| it.foreign.paused || it.home.paused) {
@@ -214,6 +222,7 @@ fn signer(observation: &Observation, bridge: &BridgeName, agency: AgencyName) ->
     let agent = observation.agents.get(&AgentName::new(bridge.clone(), agency.clone()));
     let report = agent.map(|it| it.report.as_ref());
     let is_hidden = report.is_some_and(|it| it.is_err_and(|silence| !silence.is_conclusive()));
+    let reason = recorded.and_then(|it| it.reason.as_deref());
     let state = match report {
         None if is_external => AgentHealth::External,
         Some(Ok(report)) => match report.obstacle().map(|it| it.cause) {
@@ -222,8 +231,9 @@ fn signer(observation: &Observation, bridge: &BridgeName, agency: AgencyName) ->
             Some(cause) if cause.stops() => AgentHealth::Halted,
             Some(_) => AgentHealth::Impaired,
         },
+        _ if reason == Some(Reason::Suspended.as_str()) => AgentHealth::Suspended,
         _ if !is_hidden => AgentHealth::Down,
-        _ => match recorded.and_then(|it| it.reason.as_deref()) {
+        _ => match reason {
             Some(reason) if reason == Reason::Done.as_str() => AgentHealth::Works,
             Some(_) => AgentHealth::Impaired,
             None => AgentHealth::Unknown,
@@ -303,6 +313,16 @@ pub(crate) mod tests {
             ([fine, fine, Some(&[Deficit])], BridgeVerdict::Deficit),
         ] {
             assert_eq!(scene(causes).bridges[0].verdict, verdict, "{causes:?}");
+        }
+    }
+
+    #[test]
+    fn suspended_agents_sign_nothing_and_are_no_fault() {
+        let mut bridge = scene([Some(&[]); 3]).bridges.remove(0);
+        let verdicts = [BridgeVerdict::Well, BridgeVerdict::Stopped, BridgeVerdict::Suspended];
+        for (index, verdict) in verdicts.into_iter().enumerate() {
+            bridge.signers[index].state = AgentHealth::Suspended;
+            assert_eq!(bridge.judge(None, 2, true), verdict);
         }
     }
 

@@ -39,6 +39,7 @@ pub(crate) fn verdict(cx: &Context, verdict: BridgeVerdict) -> State {
         BridgeVerdict::Stopped => (Tone::Bad, t!(cx, "Stopped", "已停止")),
         BridgeVerdict::Deficit => (Tone::Bad, t!(cx, "Deficit", "储备不足")),
         BridgeVerdict::NotDeployed => (Tone::Neutral, t!(cx, "Not deployed", "尚未部署")),
+        BridgeVerdict::Suspended => (Tone::Neutral, t!(cx, "Suspended", "已暂停")),
         BridgeVerdict::Unknown => (Tone::Unknown, t!(cx, "Unknown", "状态未知")),
     };
     State { tone, text }

@@ -92,7 +92,7 @@ fn recipient(view: View<'_>, text: &str) -> Result<Address, String> {
 pub(super) fn closure(view: View<'_>) -> Option<String> {
     match view.bridge.verdict {
         BridgeVerdict::Paused => Some(paused(view.language())),
-        BridgeVerdict::Deficit | BridgeVerdict::Stopped => Some(t!(
+        BridgeVerdict::Deficit | BridgeVerdict::Stopped | BridgeVerdict::Suspended => Some(t!(
             view,
             "The bridge has stopped, so a transfer would not arrive. This page sends none until it runs again.",
             "跨链桥已停止，转账将无法到账。在其恢复运行之前，本页面不会发送转账。"

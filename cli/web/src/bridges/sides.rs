@@ -93,6 +93,7 @@ pub(super) fn agents(cx: &Context, bridge: &BridgeState) -> Markup {
             AgentHealth::Impaired => (Tone::Warning, t!(cx, "Not ready", "未就绪")),
             AgentHealth::Halted => (Tone::Bad, t!(cx, "Signs nothing", "已停止签名")),
             AgentHealth::Down => (Tone::Bad, t!(cx, "Does not run", "未运行")),
+            AgentHealth::Suspended => (Tone::Neutral, t!(cx, "Suspended", "已暂停")),
             AgentHealth::Unknown => (Tone::Unknown, t!(cx, "No report", "无报告")),
         };
         let account = html! { @if let Some(it) = it.account { (ui::hash(cx, &it.to_string(), None, None)) } };
