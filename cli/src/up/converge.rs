@@ -118,6 +118,9 @@ pub(super) async fn converge(
             }
             has_new_records |= view.bundles(&namespace.namespace)? != stored;
             founded.extend(travel::founded(&plan));
+            if let Some(warning) = untried_starts(&plan) {
+                progress.done(&warning);
+            }
             plans.push(plan);
         }
         *remaining = Remaining::of(&plans);
@@ -204,6 +207,20 @@ pub(super) async fn converge(
         progress.waiting_since(last_step, &waits.join("; "));
         tokio::time::sleep(POLL_INTERVAL).await;
     }
+}
+
+/// A warning about nodes that start with a new program. They had no process, so there is no turn and no trial.
+fn untried_starts(plan: &NamespacePlan) -> Option<String> {
+    let nodes = plan.steps.iter().filter_map(|step| {
+        let Step::StartProcess(process) = step else { return None };
+        let object = ObjectRef::Node(process.node.clone());
+        let facts = &plan.statuses.iter().find(|it| it.object == object)?.facts;
+        let (last, next) = (facts.image.as_ref()?, process.image()?);
+        (next != last && Some(next) != facts.previous_image.as_ref()).then_some(process.node.as_str())
+    });
+    let nodes = nodes.collect::<Vec<_>>().join(", ");
+    (!nodes.is_empty())
+        .then(|| format!("warning: the node's program has changed, and was started without a trial on {nodes}"))
 }
 
 /// Sends the votes of the plans, and describes those that are not committed yet.

@@ -104,6 +104,22 @@ fn suspending_the_first_node_keeps_the_upgrade_stopped() {
 }
 
 #[test]
+fn suspended_node_warns_of_an_image_without_a_trial() {
+    let (all, mut edge) = running_in_cluster();
+    let suspended = changed(&all, "trade", |it| {
+        it.consortiums.get_mut("trade").unwrap().spec.suspend = true;
+    });
+    edge.converge(&suspended, "trade", now());
+    edge.observed.queries_nodes = true;
+    let plan = edge.plan(&with_image(&suspended, "node:2"), "trade", now());
+    let found = status(&plan, "node-1").condition(ConditionType::Suspended).unwrap();
+    assert!(
+        found.message.ends_with("node:2 instead of node:1, without a trial"),
+        "{found:?}"
+    );
+}
+
+#[test]
 fn revert_needs_no_trial_and_a_second_attempt_does() {
     let (all, next, mut edge) = on_trial();
     let later = after(TRIAL_SECONDS);

@@ -1,7 +1,7 @@
 //! The statuses of suspended objects. A suspension is no fault, so they are ready.
 
 use super::StatusContext;
-use crate::controller::inherited::{suspended_by, suspends_agency};
+use crate::controller::inherited::{image, suspended_by, suspends_agency};
 use crate::name::{GroupName, NodeName};
 use crate::status::{ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, Reason, abridge_list};
 
@@ -57,8 +57,19 @@ impl StatusContext<'_> {
                 .consortium_of(&ObjectRef::Node((*node).clone()))
                 .is_some_and(|it| it.as_str() == object.name()),
         };
-        let text = format!("suspended, with keys and data kept; to resume, remove spec.suspend from {by}");
+        let warning = self.untried_image(object).unwrap_or_default();
+        let text = format!("suspended, with keys and data kept; to resume, remove spec.suspend from {by}{warning}");
         Some((text, self.snapshot.nodes.keys().filter(is_its).collect()))
+    }
+
+    /// The end of the message of a node whose manifests name another image than it ran last.
+    fn untried_image(&self, object: &ObjectRef) -> Option<String> {
+        let ObjectRef::Node(name) = object else { return None };
+        let (last, _) = self.snapshot.last_images.get(name)?;
+        let next = image(self.ctx.manifests, name).filter(|next| self.snapshot.has_pods && *next != last)?;
+        Some(format!(
+            "; it then starts with {next} instead of {last}, without a trial"
+        ))
     }
 
     /// Whether all own members have stopped or are stopping.
