@@ -406,6 +406,54 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  name: deployed-contracts.althing.dev
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: "!(request.userInfo.username in ['system:serviceaccount:kube-system:namespace-controller'])"
+    name: not-kubernetes-itself
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - althing.dev
+      apiVersions:
+      - v1alpha1
+      operations:
+      - UPDATE
+      resources:
+      - bridges
+      scope: Namespaced
+  validations:
+  - expression: "!variables.isLive || variables.isAllowed || variables.namespaceGoes"
+    message: "without spec.contracts no agent runs, and nobody may be able to withdraw; keep it, or annotate the bridge althing.dev/allow-delete=true"
+    messageExpression: "'bridge ' + oldObject.metadata.name + ' is deployed at ' + oldObject.spec.contracts.foreign + ' (foreign) and ' + oldObject.spec.contracts.home + ' (home): without spec.contracts no agent runs, and nobody may be able to withdraw. To remove it anyway: kubectl annotate bridge ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true'"
+    reason: Forbidden
+  variables:
+  - expression: has(oldObject.spec.contracts) && !has(object.spec.contracts)
+    name: isLive
+  - expression: >-
+      has(object.metadata.annotations) && 'althing.dev/allow-delete' in
+      object.metadata.annotations &&
+      object.metadata.annotations['althing.dev/allow-delete'] != 'false'
+    name: isAllowed
+  - expression: namespaceObject != null && has(namespaceObject.metadata.deletionTimestamp)
+    name: namespaceGoes
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: deployed-contracts.althing.dev
+spec:
+  policyName: deployed-contracts.althing.dev
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
   name: governed-consortiums.althing.dev
 spec:
   failurePolicy: Fail
