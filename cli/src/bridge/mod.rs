@@ -1,6 +1,7 @@
-//! `bridge`: deploys a token bridge, and carries tokens over it. The commands ask the two chains, and no agent.
+//! `bridge`: deploys a token bridge, and carries tokens over it. The commands ask the two chains, and need no agent's answer.
 
 pub mod amount;
+mod closure;
 mod site;
 mod status;
 mod transfer;

@@ -6,6 +6,7 @@ use althing_bridge_types::{Side, Sides};
 use serde_json::json;
 
 use super::amount;
+use super::closure::Closure;
 use super::site::Site;
 use crate::output::{self, Format};
 use crate::table::{Table, or_dash};
@@ -18,6 +19,8 @@ pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
         foreign: bridge.amounts(Side::Foreign).await?,
         home: bridge.amounts(Side::Home).await?,
     };
+    let closure = Closure::find(site, &bridge).await?;
+    let refusal = closure.map(|it| it.reason(site.program));
     let mut coins = Vec::new();
     for (agency, account) in &site.accounts {
         let balance = site
@@ -42,9 +45,9 @@ pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
             .iter()
             .map(|(agency, account, gas)| json!({"agency": agency, "account": account, "gasBalance": gas}));
         let (name, signers) = (&site.declared.name, signers.collect::<Vec<_>>());
-        return output::json(
-            &json!({"name": name.as_str(), "stop": site.stop, "token": settings.home.token, "chains": chains, "signers": signers}),
-        );
+        return output::json(&json!({
+            "name": name.as_str(), "token": settings.home.token, "chains": chains, "signers": signers, "refusal": refusal,
+        }));
     }
 
     let tokens = |units: Option<U256>| or_dash(units.map(|it| amount::of(&settings.home.token, it)));
@@ -52,11 +55,9 @@ pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
     let mut row = |name: &str, cell: &dyn Fn(Side) -> String| {
         table.row(vec![name.to_owned(), cell(Side::Foreign), cell(Side::Home)])
     };
-    row("state", &|it| match (site.stop, settings[it].paused) {
-        (Some(stop), true) => format!("paused, {}", stop.as_str()),
-        (Some(stop), false) => stop.as_str().to_owned(),
-        (None, true) => "paused".to_owned(),
-        (None, false) => "open".to_owned(),
+    let state = closure.map_or("open", Closure::state);
+    row("state", &|it| {
+        if settings[it].paused { "paused" } else { state }.to_owned()
     });
     row("chain id", &|it| deployment.sides[it].chain_id.to_string());
     row("token", &|it| deployment.token_on(it).to_string());
@@ -102,7 +103,8 @@ pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
     {
         add("(unknown)", stranger, None);
     }
-    output::text(&format!("{table}\n{signers}"))
+    let refusal = refusal.map(|it| format!("\nTransfers are refused: {it}\n"));
+    output::text(&format!("{table}\n{signers}{}", refusal.unwrap_or_default()))
 }
 
 fn sides(holds: impl Fn(Side) -> bool) -> String {

@@ -11,6 +11,7 @@ use althing_bridge::{Call, Key};
 use althing_bridge_types::{Side, Stage, Transfer};
 use anyhow::{Context, bail, ensure};
 
+use super::closure::Closure;
 use super::site::Site;
 use super::{TransferArgs, amount, read_key};
 use crate::describe_error;
@@ -25,12 +26,6 @@ struct Seen {
 }
 
 pub(super) async fn begin(site: &Site, origin: Side, args: &TransferArgs, format: Format) -> anyhow::Result<()> {
-    ensure!(
-        site.stop.is_none(),
-        "the bridge has stopped, so the {} would not arrive; `{} doctor` says why",
-        origin.transfer(),
-        site.program
-    );
     let (key, bridge) = (read_key(&args.key)?, site.verified().await?);
     let (token, account) = (&bridge.settings.home.token, key.address());
     let (units, recipient) = (amount::parse(&args.amount, token.decimals)?, args.to.unwrap_or(account));
@@ -41,6 +36,9 @@ pub(super) async fn begin(site: &Site, origin: Side, args: &TransferArgs, format
         amount::of(token, held)
     );
     let refused = || format!("the {} is refused", origin.transfer());
+    if let Some(closure) = Closure::find(site, &bridge).await? {
+        bail!("{}: {}", refused(), closure.reason(site.program));
+    }
     bridge.check(origin, recipient, units).await.with_context(refused)?;
     if origin == Side::Foreign {
         approve(&bridge, &key, units)
