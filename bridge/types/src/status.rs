@@ -196,6 +196,13 @@ pub struct Change {
     pub needed: u8,
 }
 
+impl Change {
+    /// Whether it lacks only its execution.
+    pub fn is_signed(&self) -> bool {
+        self.signers.len() >= usize::from(self.needed)
+    }
+}
+
 /// A deposit or a withdrawal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]

@@ -67,7 +67,11 @@ fn differences<'a>(place: &'a str, bridge: &'a BridgeState) -> impl Iterator<Ite
     bridge.changes.iter().map(move |it| {
         let (signed, needed) = (it.signers.len(), it.needed);
         let why = format!("on {}, {signed} of {needed} have signed: {}", it.side, it.summary);
-        let advice = "have the other agencies declare the same in their Bridges, or take your change back";
+        let advice = if it.is_signed() {
+            "it waits for an agent with coins to execute it; althing bridge status lists the agents' accounts and coins"
+        } else {
+            "have the other agencies declare the same in their Bridges, or take your change back"
+        };
         Finding::warning(place, Symptom::BridgeDiffers, why, advice)
     })
 }
@@ -77,6 +81,20 @@ mod tests {
     use super::super::Severity::{Problem, Warning};
     use super::*;
     use crate::scene::bridge::tests::scene;
+
+    #[test]
+    fn signed_change_waits_for_coins_and_not_for_partners() {
+        for (signed, words) in [(1, "declare the same"), (2, "with coins")] {
+            let mut scene = scene([Some(&[]); 3]);
+            scene.bridges[0].changes.push(althing_bridge_types::Change {
+                signers: vec![alloy_primitives::Address::ZERO; signed],
+                needed: 2,
+                ..Default::default()
+            });
+            let found = format!("{:?}", examine(&scene));
+            assert!(found.contains(words), "{found}");
+        }
+    }
 
     #[test]
     fn equal_problems_are_one_finding_and_none_repeats_a_condition() {

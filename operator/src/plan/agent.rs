@@ -57,7 +57,7 @@ pub struct AgentReport {
     pub obstacle: Option<Problem>,
     /// The gravest of the others.
     pub warning: Option<Problem>,
-    /// The changes of the contracts that wait for signatures, in words.
+    /// The changes of the contracts that wait for signatures or for their execution, in words.
     pub changes: Vec<String>,
     /// None until it has read both chains.
     pub in_force: Option<Sides<InForce>>,
@@ -81,7 +81,15 @@ impl From<&Status> for AgentReport {
         };
         let change = |it: &Change| {
             let (summary, signed) = (plain(&it.summary), it.signers.len());
-            format!("on {}, {summary}: {signed} of {} signatures", it.side, it.needed)
+            let next = if it.is_signed() {
+                "waits for an agent with coins to execute it"
+            } else {
+                "takes effect when enough signers declare the same"
+            };
+            format!(
+                "on {}, {summary}: {signed} of {} signatures, so it {next}",
+                it.side, it.needed
+            )
         };
         let in_force = |it: &ChainStatus| InForce {
             validators: it.validators.iter().take(VALIDATORS_MAX).copied().collect(),

@@ -248,11 +248,7 @@ fn in_sync(facts: &BridgeFacts, reports: &[(&AgencyName, &AgentReport)]) -> Cond
         era: bridge.reconciled,
     };
     if !changes.is_empty() {
-        let text = format!(
-            "{}; it takes effect when enough signers declare the same",
-            changes.join("; ")
-        );
-        update(ConditionStatus::False, Reason::ChainDiffers, &text)
+        update(ConditionStatus::False, Reason::ChainDiffers, &changes.join("; "))
     } else if Side::BOTH.iter().any(|side| in_force[*side] != declared) {
         // A kubelet takes up to two minutes to bring a changed file into a pod.
         let text = "the contracts differ from the manifest, and the agents have not proposed a change yet";
