@@ -18,6 +18,9 @@ use crate::describe_error;
 use crate::output::{self, Format};
 use crate::progress::Progress;
 
+/// A final transfer that waits for longer may need a person.
+const PATIENCE: Duration = Duration::from_secs(60);
+
 /// The transfers of one transaction.
 struct Seen {
     transfers: Vec<Transfer>,
@@ -26,7 +29,7 @@ struct Seen {
 }
 
 pub(super) async fn begin(site: &Site, origin: Side, args: &TransferArgs, format: Format) -> anyhow::Result<()> {
-    let (key, bridge) = (read_key(&args.key)?, site.verified().await?);
+    let (key, mut bridge) = (read_key(&args.key)?, site.verified().await?);
     let (token, account) = (&bridge.settings.home.token, key.address());
     let (units, recipient) = (amount::parse(&args.amount, token.decimals)?, args.to.unwrap_or(account));
     let held = bridge.balance(origin, account).await?;
@@ -60,20 +63,31 @@ pub(super) async fn begin(site: &Site, origin: Side, args: &TransferArgs, format
     ));
     client.confirm(hash).await?;
     let begun = Instant::now();
+    let (mut since, mut advice) = (begun, Some(advice(program, hash)));
     loop {
+        if since.elapsed() > PATIENCE {
+            since = Instant::now();
+            if let Some(advice) = advice.take() {
+                progress.done(&advice);
+            }
+            // The bridge may have been paused meanwhile.
+            if let Ok(newer) = site.verified().await {
+                bridge = newer;
+            }
+        }
         // The receipt is read each time: a reorganisation can give the transfer another nonce.
         match look(site, &bridge, origin, hash).await {
             Ok(Some(seen)) if args.no_wait || seen.transfers.iter().all(|it| it.stage == Stage::Delivered) => {
                 progress.finish();
                 return print(&bridge, &seen, format);
             }
-            Ok(Some(seen)) => progress.waiting(
-                &seen
-                    .transfers
-                    .iter()
-                    .map(|it| stage(&bridge, &seen, it))
-                    .collect::<String>(),
-            ),
+            Ok(Some(seen)) => {
+                if seen.blocks_due > 0 {
+                    since = Instant::now();
+                }
+                let stages = seen.transfers.iter().map(|it| stage(&bridge, &seen, it));
+                progress.waiting(&stages.collect::<String>());
+            }
             Ok(None) => progress.waiting("waiting for a block"),
             Err(error) => progress.waiting(&describe_error(&error)),
         }
@@ -100,7 +114,20 @@ async fn approve(bridge: &Bridge<'_>, key: &Key, units: U256) -> anyhow::Result<
 
 pub(super) async fn show(site: &Site, hash: B256, format: Format) -> anyhow::Result<()> {
     let bridge = site.verified().await?;
-    print(&bridge, &find(site, &bridge, hash).await?, format)
+    let seen = find(site, &bridge, hash).await?;
+    print(&bridge, &seen, format)?;
+    let waits = |it: &Transfer| matches!(it.stage, Stage::Signing | Stage::Deliverable);
+    if format == Format::Table && seen.transfers.iter().any(waits) {
+        output::line_to_stderr(&advice(site.program, hash));
+    }
+    Ok(())
+}
+
+fn advice(program: &str, hash: B256) -> String {
+    format!(
+        "If it stays so, `{program} doctor` says why. Once it is signed, you can deliver it yourself: \
+         {program} bridge deliver {hash} --key FILE"
+    )
 }
 
 pub(super) async fn deliver(site: &Site, hash: B256, key: &Path, format: Format) -> anyhow::Result<()> {
@@ -147,10 +174,16 @@ async fn look(site: &Site, bridge: &Bridge<'_>, origin: Side, hash: B256) -> any
 
 fn stage(bridge: &Bridge<'_>, seen: &Seen, transfer: &Transfer) -> String {
     let needed = bridge.settings[transfer.origin.other()].threshold;
+    let is_paused = Side::BOTH.iter().any(|side| bridge.settings[*side].paused);
+    stage_text(transfer, seen.blocks_due, needed, is_paused)
+}
+
+fn stage_text(transfer: &Transfer, blocks_due: u64, needed: u8, is_paused: bool) -> String {
+    let pause = if is_paused { "; the bridge is paused" } else { "" };
     match transfer.stage {
-        Stage::Confirming => format!("not yet final; blocks to go: {}", seen.blocks_due),
-        Stage::Signing => format!("{} of {needed} signatures", transfer.signers.len()),
-        Stage::Deliverable => "signed, and waiting for its delivery".to_owned(),
+        Stage::Confirming => format!("not yet final; blocks to go: {blocks_due}{pause}"),
+        Stage::Signing => format!("{} of {needed} signatures{pause}", transfer.signers.len()),
+        Stage::Deliverable => format!("signed, and waiting for its delivery{pause}"),
         Stage::Delivered => "delivered".to_owned(),
     }
 }
@@ -175,5 +208,24 @@ fn print(bridge: &Bridge<'_>, seen: &Seen, format: Format) -> anyhow::Result<()>
     match format {
         Format::Json => output::json(&seen.transfers),
         Format::Table => output::text(&seen.transfers.iter().map(line).collect::<String>()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_waiting_transfer_names_the_pause() {
+        let text = |stage, is_paused| {
+            let transfer = Transfer {
+                stage,
+                ..Transfer::default()
+            };
+            stage_text(&transfer, 0, 2, is_paused)
+        };
+        assert_eq!(text(Stage::Signing, false), "0 of 2 signatures");
+        assert_eq!(text(Stage::Signing, true), "0 of 2 signatures; the bridge is paused");
+        assert_eq!(text(Stage::Delivered, true), "delivered");
     }
 }
