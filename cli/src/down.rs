@@ -1,10 +1,12 @@
 //! `althing down`: stops every node of the state directory.
 
+use std::collections::BTreeSet;
 use std::io::{BufRead, IsTerminal, Write, stderr, stdin};
 use std::num::NonZeroUsize;
 use std::path::Path;
 
 use althing_operator::edge::local::{LocalEdge, LocalSettings, LocalView};
+use althing_operator::name::AgentName;
 use anyhow::{Context, bail};
 use clap::Args;
 use serde::Serialize;
@@ -112,7 +114,26 @@ fn summary(report: &Report, directory: &Path) -> String {
     format!("{} nodes{agents} stopped; {rest}\n{stores}", report.stopped.len())
 }
 
+/// Lines about the deployed bridges. An agent gets its folder at the deployment, and keeps it when its Bridge is left out.
+fn bridge_warnings(view: &LocalView) -> String {
+    let mut lines = BTreeSet::new();
+    for namespace in view.namespaces().unwrap_or_default() {
+        let folders = std::fs::read_dir(view.layout().agents(&namespace));
+        for folder in folders.into_iter().flatten().flatten() {
+            if let Ok(agent) = AgentName::try_from(folder.file_name().to_string_lossy().into_owned()) {
+                lines.insert(format!(
+                    "Bridge {namespace}/{} is deployed, and its agents' keys are deleted too. Without enough of them, \
+                     the tokens that it has locked on the other chain are lost for ever.\n",
+                    agent.bridge()
+                ));
+            }
+        }
+    }
+    lines.into_iter().collect()
+}
+
 fn confirm(directory: &Path) -> anyhow::Result<bool> {
+    write!(stderr(), "{}", bridge_warnings(&LocalView::new(directory)))?;
     if !stdin().is_terminal() {
         bail!("--delete removes keys and data permanently, and there is no terminal to confirm it; add --yes");
     }
@@ -124,4 +145,26 @@ fn confirm(directory: &Path) -> anyhow::Result<bool> {
     let mut answer = String::new();
     stdin().lock().read_line(&mut answer)?;
     Ok(matches!(answer.trim(), "y" | "Y" | "yes"))
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_operator::name::{AgencyName, BridgeName, Namespace};
+
+    use super::*;
+
+    #[test]
+    fn question_names_each_deployed_bridge_once() {
+        let directory = tempfile::tempdir().unwrap();
+        let (view, namespace) = (LocalView::new(directory.path()), Namespace::new("default").unwrap());
+        assert_eq!(bridge_warnings(&view), "");
+        for agency in ["a", "b"] {
+            let agent = AgentName::new(BridgeName::new("rlc").unwrap(), AgencyName::new(agency).unwrap());
+            std::fs::create_dir_all(view.layout().agent(&namespace, &agent)).unwrap();
+        }
+        assert_eq!(
+            bridge_warnings(&view).matches("Bridge default/rlc is deployed").count(),
+            1
+        );
+    }
 }

@@ -1,8 +1,10 @@
-//! Waiting until the agents of bridges have read their chains.
+//! Waiting until the agents of bridges have read their chains, and noticing those that were stopped.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use althing_operator::edge::local::LocalView;
+use althing_operator::manifest::Manifests;
 
 use crate::progress::Progress;
 use crate::scene::{AgentHealth, BridgeState, Silence};
@@ -23,6 +25,21 @@ pub(super) async fn wait(view: &LocalView, timeout: Duration, progress: &mut Pro
         progress.waiting_since(started, &format!("waiting: {}", waits.join(", ")));
         tokio::time::sleep(POLL_INTERVAL).await;
     }
+}
+
+/// The bridges, as `NAMESPACE/NAME`, that have agents here and are not among the manifests.
+pub(super) fn undeclared(view: &LocalView, manifests: &Manifests) -> BTreeSet<String> {
+    let mut bridges = BTreeSet::new();
+    for namespace in view.namespaces().unwrap_or_default() {
+        let declared = manifests.namespaces.get(&namespace);
+        for agent in view.agents(&namespace).unwrap_or_default() {
+            let name = agent.name.bridge();
+            if declared.is_none_or(|it| !it.bridges.contains_key(name)) {
+                bridges.insert(format!("{namespace}/{name}"));
+            }
+        }
+    }
+    bridges
 }
 
 fn awaited(bridge: &BridgeState) -> Option<String> {

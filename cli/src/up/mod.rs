@@ -64,6 +64,7 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
     let manifests = manifests::read_whole(&path)?;
     let timeout = Duration::from_secs(options.timeout);
 
+    let left_out = agents::undeclared(&view, &manifests);
     let mut progress = Progress::new();
     let mut remaining = converge::Remaining::default();
     let applied = async {
@@ -100,6 +101,12 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
     // Also after a timeout, of which these are often the cause.
     for note in &remaining.notes {
         progress.done(&format!("note: {note}"));
+    }
+    for bridge in left_out.difference(&agents::undeclared(&view, &manifests)) {
+        progress.done(&format!(
+            "note: Bridge {bridge} is deployed and no longer among the manifests, so its agents here were stopped. \
+             Its contracts still accept tokens; to carry them, declare it again"
+        ));
     }
     for warning in &remaining.warnings {
         progress.done(&format!("warning: {warning}"));
