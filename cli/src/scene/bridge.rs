@@ -108,7 +108,7 @@ pub enum AgentHealth {
 impl BridgeVerdict {
     /// Whether the contracts would take a transfer that no agent carries on.
     pub const fn is_stop(self) -> bool {
-        matches!(self, Self::Stopped | Self::Deficit)
+        matches!(self, Self::Stopped | Self::Deficit | Self::Suspended)
     }
 
     pub const fn as_str(self) -> &'static str {
