@@ -79,6 +79,32 @@ spec:
                     minLength: 42
                     pattern: ^0x[0-9a-fA-F]{40}$
                     type: string
+                  founding:
+                    description: |-
+                      The first owners whom this agency trusts. Agents refuse contracts that began with a lower threshold or another account.
+                      Defaults to `signers` and `threshold`, so it is needed before a first signer is replaced or the threshold is raised.
+                    nullable: true
+                    properties:
+                      accounts:
+                        description: The signers' accounts at the deployment.
+                        items:
+                          maxLength: 42
+                          minLength: 42
+                          pattern: ^0x[0-9a-fA-F]{40}$
+                          type: string
+                        maxItems: 32
+                        minItems: 2
+                        type: array
+                      threshold:
+                        description: The threshold at the deployment.
+                        format: int32
+                        maximum: 32.0
+                        minimum: 2.0
+                        type: integer
+                    required:
+                    - accounts
+                    - threshold
+                    type: object
                   home:
                     description: On the group, likewise.
                     maxLength: 42

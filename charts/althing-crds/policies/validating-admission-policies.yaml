@@ -428,7 +428,9 @@ spec:
       scope: Namespaced
   validations:
   - expression: "!variables.isLive || variables.isAllowed || variables.namespaceGoes"
-    message: "without spec.contracts no agent runs, and nobody may be able to withdraw; keep it, or annotate the bridge althing.dev/allow-delete=true"
+    message: >-
+      without spec.contracts no agent runs, and nobody may be able to withdraw; keep
+      it, or annotate the bridge althing.dev/allow-delete=true
     messageExpression: "'bridge ' + oldObject.metadata.name + ' is deployed at ' + oldObject.spec.contracts.foreign + ' (foreign) and ' + oldObject.spec.contracts.home + ' (home): without spec.contracts no agent runs, and nobody may be able to withdraw. To remove it anyway: kubectl annotate bridge ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true'"
     reason: Forbidden
   variables:
@@ -436,8 +438,8 @@ spec:
     name: isLive
   - expression: >-
       has(object.metadata.annotations) && 'althing.dev/allow-delete' in
-      object.metadata.annotations &&
-      object.metadata.annotations['althing.dev/allow-delete'] != 'false'
+      object.metadata.annotations && object.metadata.annotations['althing.dev/allow-delete'] !=
+      'false'
     name: isAllowed
   - expression: namespaceObject != null && has(namespaceObject.metadata.deletionTimestamp)
     name: namespaceGoes
