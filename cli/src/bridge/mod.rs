@@ -1,6 +1,7 @@
-//! `bridge`: deploys a token bridge, and carries tokens over it. The commands ask the two chains, and no agent.
+//! `bridge`: deploys a token bridge, and carries tokens over it. The commands ask the two chains, and need no agent's answer.
 
 pub mod amount;
+mod closure;
 mod site;
 mod status;
 mod transfer;
@@ -10,8 +11,9 @@ use std::sync::Arc;
 
 use alloy_primitives::{Address, B256};
 use althing_bridge::{Artifacts, Key, Party};
-use althing_bridge_types::{Side, Sides};
+use althing_bridge_types::{Side, Sides, is_mistyped};
 use althing_operator::name::AgencyName;
+use althing_operator::plan::KeyPurpose;
 use althing_operator::plan::agent::URLS_FILE;
 use anyhow::{Context, ensure};
 use clap::{Args, Subcommand};
@@ -19,10 +21,9 @@ use serde_json::json;
 
 use self::site::Site;
 use crate::args::GlobalArgs;
+use crate::key_file;
 use crate::output::{self, Format};
 use crate::scene::{Backend, LocalBackend};
-
-const KEY_FILE_BYTES_MAX: u64 = 64 * 1024;
 
 #[derive(Debug, Args)]
 pub struct Options {
@@ -46,7 +47,7 @@ pub struct Options {
 enum Command {
     /// Create the contracts on both chains, and print the Bridge's field `contracts`; after a failure, run it again
     Deploy {
-        /// The key of an account that pays on the foreign chain and holds some of the token: PEM or hex digits
+        /// The key of an account that pays on the foreign chain and holds some of the token: PEM, a keystore or hex digits
         #[arg(long, value_name = "FILE")]
         key: PathBuf,
         /// The agency whose governance account deploys on the group [default: the account of --key]
@@ -66,7 +67,7 @@ enum Command {
     Deliver {
         /// The hash of the deposit or the withdrawal
         transaction: B256,
-        /// The key of any account that can send on the destination: PEM or hex digits
+        /// The key of any account that can send on the destination: PEM, a keystore or hex digits
         #[arg(long, value_name = "FILE")]
         key: PathBuf,
     },
@@ -76,7 +77,7 @@ enum Command {
 struct TransferArgs {
     /// In whole tokens, such as 1.5
     amount: String,
-    /// The key of the account that has the tokens: PEM or hex digits
+    /// The key of the account that has the tokens: PEM, a keystore or hex digits
     #[arg(long, value_name = "FILE")]
     key: PathBuf,
     /// The recipient on the other chain [default: the same account]
@@ -184,8 +185,12 @@ async fn deploy(
 
 fn read_key(file: &Path) -> anyhow::Result<Key> {
     let read = || {
-        let text = std::io::read_to_string(std::io::Read::take(std::fs::File::open(file)?, KEY_FILE_BYTES_MAX))?;
-        anyhow::Ok(Key::parse(&text)?)
+        let bytes = key_file::beginning(file)?;
+        if let Ok(key) = Key::parse(str::from_utf8(&bytes).unwrap_or_default()) {
+            return anyhow::Ok(key);
+        }
+        let key = key_file::open(KeyPurpose::Account, file, &bytes)?;
+        Ok(Key::parse(&key.to_pem())?)
     };
     read().with_context(|| format!("read the key in {}", file.display()))
 }
@@ -193,8 +198,7 @@ fn read_key(file: &Path) -> anyhow::Result<Key> {
 /// Tokens for a mistyped address are lost, so capitals must be those of its checksum (EIP-55).
 fn recipient(text: &str) -> Result<Address, &'static str> {
     let address = text.parse().map_err(|_| "expected 0x and 40 hex digits")?;
-    let is_right = text == text.to_lowercase() || Address::parse_checksummed(text, None).is_ok();
-    is_right
+    (!is_mistyped(address, text))
         .then_some(address)
         .ok_or("its checksum is wrong; look for a typing error")
 }

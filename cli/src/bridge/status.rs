@@ -6,6 +6,7 @@ use althing_bridge_types::{Side, Sides};
 use serde_json::json;
 
 use super::amount;
+use super::closure::Closure;
 use super::site::Site;
 use crate::output::{self, Format};
 use crate::table::{Table, or_dash};
@@ -18,6 +19,8 @@ pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
         foreign: bridge.amounts(Side::Foreign).await?,
         home: bridge.amounts(Side::Home).await?,
     };
+    let closure = Closure::find(site, &bridge).await?;
+    let refusal = closure.map(|it| it.reason(site.program));
     let mut coins = Vec::new();
     for (agency, account) in &site.accounts {
         let balance = site
@@ -35,16 +38,16 @@ pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
                 "mailbox": own.mailbox, "hook": own.hook, "safe": own.safe, "held": sums.held, "sent": sums.sent,
                 "limits": set.limits, "leftToday": set.limits.per_day.map(|_| sums.left),
                 "allowList": set.restricted.then_some(&set.listed), "paused": set.paused, "era": set.era,
-                "validators": set.validators, "threshold": set.threshold, "founders": set.founders, "changes": set.safe_nonce,
+                "validators": set.validators, "threshold": set.threshold, "founding": set.founding, "changes": set.safe_nonce,
             })
         });
         let signers = coins
             .iter()
             .map(|(agency, account, gas)| json!({"agency": agency, "account": account, "gasBalance": gas}));
         let (name, signers) = (&site.declared.name, signers.collect::<Vec<_>>());
-        return output::json(
-            &json!({"name": name.as_str(), "token": settings.home.token, "chains": chains, "signers": signers}),
-        );
+        return output::json(&json!({
+            "name": name.as_str(), "token": settings.home.token, "chains": chains, "signers": signers, "refusal": refusal,
+        }));
     }
 
     let tokens = |units: Option<U256>| or_dash(units.map(|it| amount::of(&settings.home.token, it)));
@@ -52,8 +55,9 @@ pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
     let mut row = |name: &str, cell: &dyn Fn(Side) -> String| {
         table.row(vec![name.to_owned(), cell(Side::Foreign), cell(Side::Home)])
     };
+    let state = closure.map_or("open", Closure::state);
     row("state", &|it| {
-        if settings[it].paused { "paused" } else { "open" }.to_owned()
+        if settings[it].paused { "paused" } else { state }.to_owned()
     });
     row("chain id", &|it| deployment.sides[it].chain_id.to_string());
     row("token", &|it| deployment.token_on(it).to_string());
@@ -73,12 +77,16 @@ pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
     row("signatures", &|it| {
         format!("{} of {}", settings[it].threshold, settings[it].validators.len())
     });
+    row("signatures at first", &|it| {
+        let first = &settings[it].founding;
+        format!("{} of {}", first.threshold, first.accounts.len())
+    });
     row("changes so far", &|it| settings[it].safe_nonce.to_string());
 
     let mut signers = Table::new(&["AGENCY", "ACCOUNT", "SIGNS", "FOUNDER", "FOREIGN COINS"]);
     let mut add = |agency: &str, account: &Address, coins: Option<U256>| {
         let signs = sides(|it| settings[it].validators.contains(account));
-        let founder = sides(|it| settings[it].founders.contains(account));
+        let founder = sides(|it| settings[it].founding.accounts.contains(account));
         let coins = or_dash(coins.map(|it| amount::number(it, COIN_DECIMALS)));
         signers.row(vec![agency.to_owned(), account.to_string(), signs, founder, coins]);
     };
@@ -87,7 +95,7 @@ pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
     }
     let on_chain = [&settings.foreign, &settings.home].into_iter();
     let on_chain: std::collections::BTreeSet<_> = on_chain
-        .flat_map(|it| it.validators.iter().chain(&it.owners).chain(&it.founders))
+        .flat_map(|it| it.validators.iter().chain(&it.owners).chain(&it.founding.accounts))
         .collect();
     for stranger in on_chain
         .into_iter()
@@ -95,7 +103,8 @@ pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
     {
         add("(unknown)", stranger, None);
     }
-    output::text(&format!("{table}\n{signers}"))
+    let refusal = refusal.map(|it| format!("\nTransfers are refused: {it}\n"));
+    output::text(&format!("{table}\n{signers}{}", refusal.unwrap_or_default()))
 }
 
 fn sides(holds: impl Fn(Side) -> bool) -> String {

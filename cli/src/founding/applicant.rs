@@ -5,15 +5,15 @@ use althing_operator::controller::attestation::{Baseline, FIELD, Statement, chec
 use althing_operator::name::{AgencyName, NodeName};
 use althing_operator::pki::{inspect, request};
 use anyhow::{Context, ensure};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::args::JoinArgs;
 use super::folder::Folder;
-use super::init::{GROUP, Ground, add_agency, nodes_beside};
+use super::init::{GROUP, Ground, add_agency, check_node_options, nodes_beside};
 use super::letter::{Application, Invitation, Terms, Welcome};
 use super::phrase::Phrase;
 use super::registrar::add_founder;
-use super::view::View;
+use super::view::{View, owner_of};
 use crate::bundle::export::document;
 
 const CONSORTIUM: &str =
@@ -42,6 +42,7 @@ pub(super) fn join(view: &View, invitation: &Invitation, args: &JoinArgs, ground
         add_own(&mut folder, invitation, args, ground)?;
     } else {
         check_repeated(view, terms, to)?;
+        check_node_options(&folder, std::slice::from_ref(to), &args.nodes, ground)?;
     }
     let facts = view.with(folder.clone())?.checked_facts(&invitation.objects)?;
     folder.take(&facts)?;
@@ -64,6 +65,7 @@ fn add_own(folder: &mut Folder, invitation: &Invitation, args: &JoinArgs, ground
         spec,
     )?;
     let count = nodes_beside(terms.spec["genesis"]["sealers"].as_array().map_or(0, Vec::len));
+    let count = count.min(u8::try_from(nodes_allowed(invitation)).unwrap_or(u8::MAX));
     let nodes = add_agency(folder, (terms.consortium.as_str(), to), &args.nodes, count, ground, 0)?;
     let group = ("Group", terms.group.as_str());
     folder.add(&format!("{}.yaml", terms.group), GROUP, group, terms.spec.clone())?;
@@ -93,6 +95,16 @@ fn add_own(folder: &mut Folder, invitation: &Invitation, args: &JoinArgs, ground
     folder.merge(group, &["spec", "agreed", "committee"], "agency", &[seat])
 }
 
+/// The nodes of the smallest member. `admit` and `approve` refuse more sealers than their agency has nodes.
+pub(super) fn nodes_allowed(invitation: &Invitation) -> usize {
+    let objects = &invitation.objects;
+    let counts = objects.iter().filter(|it| it["kind"] == "Agency").map(|agency| {
+        let nodes = objects.iter().filter(|it| it["kind"] == "Node");
+        nodes.filter(|it| owner_of(it) == owner_of(agency)).count()
+    });
+    counts.min().unwrap_or_default().max(1)
+}
+
 fn check_repeated(view: &View, terms: &Terms, to: &AgencyName) -> anyhow::Result<()> {
     let (name, consortium) = view.consortium()?;
     let trusted = consortium.spec.trust.as_ref().map(|it| &it.certificates);
@@ -108,7 +120,49 @@ fn check_repeated(view: &View, terms: &Terms, to: &AgencyName) -> anyhow::Result
             && group["spec"]["genesis"]["hash"] == terms.spec["genesis"]["hash"],
         "the folder answers an invitation with another chain certificate or genesis; join this one with a new folder and namespace"
     );
+    // The folder stays as it is, and may come from an altered invitation. The phrase would then vouch for terms that are not in force.
+    let shared = |spec: &Value| {
+        let mut fields = spec.as_object().cloned().unwrap_or_default();
+        fields.retain(|field, value| !value.is_null() && !["agreed", "local", "genesis"].contains(&field.as_str()));
+        fields
+    };
+    let issuing = consortium.spec.trust.as_ref().and_then(|it| it.issuing.as_ref());
+    ensure!(
+        consortium.spec.revocations == terms.revocations
+            && issuing == terms.trust.issuing.as_ref()
+            && shared(&group["spec"]) == shared(&terms.spec),
+        "the folder has other terms than this invitation; make revocations and trust.issuing of Consortium/{name}, and the fields of \
+         Group/{} beside genesis, agreed and local, equal to the invitation's, or join with a new folder and namespace",
+        terms.group
+    );
+    let own = view.own_nodes();
+    let [kept, offered] = [&group["spec"], &terms.spec].map(|spec| {
+        let mut genesis = spec["genesis"].clone();
+        if let Some(Value::Array(sealers)) = genesis.pointer_mut("/sealers") {
+            sealers.retain(|it| own.iter().all(|node| *it != node.as_str()));
+        }
+        if let Some(Value::Array(seats)) = genesis.pointer_mut("/committee/seats") {
+            seats.retain(|it| it["agency"] != to.as_str());
+        }
+        json!({"groupId": spec["groupId"], "genesis": genesis})
+    });
+    if let Some((field, kept, offered)) = difference("spec", &kept, &offered) {
+        anyhow::bail!(
+            "{field} is {offered} in the invitation and, apart from your own entries, {kept} in {}. If you agree, correct it there, delete \
+             the recorded genesis as docs/operations/start.md says, and repeat this command",
+            view.folder.file_of("Group", terms.group.as_str())?
+        );
+    }
     Ok(())
+}
+
+/// The first field below `path` in which two values differ, and what each has there.
+fn difference<'a>(path: &str, one: &'a Value, other: &'a Value) -> Option<(String, &'a Value, &'a Value)> {
+    let (Some(left), Some(right)) = (one.as_object(), other.as_object()) else {
+        return (one != other).then(|| (path.to_owned(), one, other));
+    };
+    let mut keys = left.keys().chain(right.keys());
+    keys.find_map(|key| difference(&format!("{path}.{key}"), &one[key.as_str()], &other[key.as_str()]))
 }
 
 /// The phrases that the members must read out.

@@ -16,7 +16,7 @@ use super::args::{AcceptArgs, AdmitArgs, ApproveArgs, Command, InitArgs, InviteA
 use super::folder::{DRAFT, Folder, INVITED};
 use super::init::FIRST_GROUP;
 use super::letter::{Invitation, Letter};
-use super::phrase::Phrase;
+use super::phrase::{APPLICATION_PHRASE_FILE, Phrase};
 use super::view::View;
 use super::{Site, applicant, approve, init, registrar};
 use crate::output::{self, Format};
@@ -261,6 +261,7 @@ impl<S: Site> Session<'_, S> {
         self.senders = view.known.agencies.into_keys().collect();
         let (view, invitation) = self.until(|view| registrar::invitation(view, args, &group)).await?;
         self.note(terms(&invitation));
+        self.report.notes.extend(view.address_notes());
         let (letter, mut folder) = (Letter::Invitation(Box::new(invitation)), view.folder.clone());
         folder
             .files
@@ -282,18 +283,33 @@ impl<S: Site> Session<'_, S> {
         self.note(terms(&invitation));
         self.commit(&view, folder, false).await?;
         let (view, application) = self.until(|view| applicant::application(view, &invitation)).await?;
+        self.report.notes.extend(view.address_notes());
+        let (asked, allowed) = (view.own_nodes().len(), applicant::nodes_allowed(&invitation));
+        if asked > allowed {
+            self.note(format!(
+                "Warning: you have {asked} nodes, and a member has only {allowed}. It may have to agree with --allow-more."
+            ));
+        }
         let (name, agency) = view.own_agency()?;
-        self.keep_phrase(&view, view.folder.clone(), &Phrase::of(name.as_str(), agency, &[])?)?;
+        let own = Phrase::of(name.as_str(), agency, &[])?;
+        let (answer, mut folder) = (own.answering(application.invitation), view.folder.clone());
+        folder
+            .files
+            .insert(APPLICATION_PHRASE_FILE.to_owned(), format!("{answer}\n"));
+        self.keep_phrase(&view, folder, &own)?;
+        // The one that `admit` takes.
+        self.report.phrase = Some(answer.to_string());
         let file = self.send(&Letter::Application(application), out)?;
         for (member, phrase) in applicant::phrases_of_members(&view, &invitation.from)? {
+            let yours = if member == invitation.from { &answer } else { &own };
             self.next(
                 format!("you and {member}"),
-                format!("read out your phrases by telephone; theirs must be {phrase}"),
+                format!("read out your phrases by telephone; yours for them is {yours}, and theirs must be {phrase}"),
             );
         }
         self.next(
             &invitation.from,
-            format!("[kubectl] althing admit {file} --phrase \"YOUR PHRASE\""),
+            format!("[kubectl] althing admit {file} --phrase \"PHRASE OF {name}\""),
         );
         Ok(())
     }
@@ -314,7 +330,10 @@ impl<S: Site> Session<'_, S> {
         let file = self.send(&Letter::Welcome(welcome), out)?;
         self.next(
             name,
-            format!("[kubectl] althing accept {file} --phrase \"YOUR PHRASE\""),
+            format!(
+                "[kubectl] althing accept {file} --phrase \"PHRASE OF {}\"",
+                invitation.from
+            ),
         );
         if !invitation.terms.is_founding() {
             self.next("you, after that", self.command(&view, &format!("approve {name}")));
@@ -329,9 +348,13 @@ impl<S: Site> Session<'_, S> {
         };
         let (view, group) = (self.view().await?, &welcome.group);
         let folder = applicant::accept(&view, &welcome, &args.phrases)?;
-        for (member, phrase) in applicant::check_phrases(&view, &welcome.from, &args.phrases)? {
-            self.note(format!("Not checked here: {member} must have read out {phrase}."));
+        let unchecked = applicant::check_phrases(&view, &welcome.from, &args.phrases)?;
+        // At once: the report comes only when the nodes run.
+        let mut progress = Progress::new();
+        for (member, phrase) in unchecked {
+            progress.done(&format!("Not checked here: {member} must have read out {phrase}."));
         }
+        progress.finish();
         let is_founder = is_founder(&view, group);
         self.commit(&view, folder, is_founder).await?;
         let view = self.until_running(is_founder.then_some(group.as_str())).await?;
@@ -339,7 +362,8 @@ impl<S: Site> Session<'_, S> {
             self.note(format!("{group} runs."));
         } else {
             self.note(format!("Your nodes run, and wait to be voted into {group}."));
-            let approve = format!("[kubectl] althing approve {} --phrase \"YOUR PHRASE\"", welcome.to);
+            self.report.phrase = Some(Phrase::of(welcome.to.as_str(), view.own_agency()?.1, &[])?.to_string());
+            let approve = format!("[kubectl] althing approve {0} --phrase \"PHRASE OF {0}\"", welcome.to);
             self.next("each agency with a seat", approve);
         }
         self.next(
@@ -400,7 +424,8 @@ impl<S: Site> Session<'_, S> {
                 None => return Ok(open().flat_map(|it| it.missing.clone()).collect()),
                 // The operator may cast the same vote at this moment, so a failure is looked at again.
                 Some((approval, voter)) => match vote::cast(&lookout, &scene, approval, voter, false).await {
-                    Ok(_) => continue,
+                    Ok(_) if started.elapsed() < self.timeout => continue,
+                    Ok(_) => format!("the vote on {} is the last that was cast", approval.subject),
                     Err(error) => describe_error(&error),
                 },
             };

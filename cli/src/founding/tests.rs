@@ -6,7 +6,9 @@ use serde_json::{Value, json};
 
 use super::Site;
 use super::letter::Letter;
+use super::phrase::Phrase;
 use super::testing::{Company, forged};
+use crate::yaml_text::to_yaml;
 
 /// Two companies, up to the call.
 struct Founding {
@@ -31,7 +33,19 @@ async fn applicant(invitation: &str, options: &str) -> (Company, String) {
 }
 
 fn admit(applicant: &Company) -> String {
-    format!("admit FILE {}", applicant.phrase())
+    format!(
+        "admit FILE --phrase '{}'",
+        applicant.read("git/application-phrase.txt").trim()
+    )
+}
+
+/// With the phrase that the applicant would have for this invitation.
+fn admit_for(applicant: &Company, invitation: &str) -> String {
+    let Letter::Invitation(invitation) = Letter::read(invitation).unwrap() else {
+        panic!()
+    };
+    let own: Phrase = applicant.read("git/phrase.txt").parse().unwrap();
+    format!("admit FILE --phrase '{}'", own.answering(invitation.id()))
 }
 
 fn objects(text: &str) -> Value {
@@ -134,6 +148,55 @@ async fn registrar_authenticates_the_request() {
 }
 
 #[tokio::test]
+async fn registrar_admits_no_account_of_another_agency() {
+    let it = Founding::new("").await;
+    let mut other = objects(&it.application)[0].clone();
+    other["metadata"]["name"] = json!("agency-x");
+    fs::write(it.a.path("git/x.yaml"), to_yaml(&other).unwrap()).unwrap();
+    it.a.refuses(&admit(&it.b), &it.application, "which Agency/agency-x has")
+        .await;
+}
+
+#[tokio::test]
+async fn invitation_passes_on_only_declared_nodes() {
+    let it = Founding::new("").await;
+    it.finish().await;
+    let node = "apiVersion: althing.dev/v1alpha1\nkind: Node\nmetadata: {name: agency-c-0}\nspec: {agency: agency-b}\n";
+    fs::write(it.b.path("git/more.yaml"), node).unwrap();
+    it.b.apply(&it.b.path("git"), &[], false).await.unwrap();
+    assert!(it.b.bundle().contains("agency-c-0"));
+    it.a.received.replace(Some(it.b.bundle()));
+    let invitation = it.a.runs("invite agency-c", "").await;
+    assert!(invitation.contains("agency-b-0") && !invitation.contains("agency-c-0"));
+    applicant(&invitation, "").await;
+}
+
+#[tokio::test]
+async fn altered_invitation_fails_on_the_applicants_phrase() {
+    let it = Founding::new("").await;
+    let id = json!(Letter::read(&it.application).unwrap())["invitation"].clone();
+    let altered = forged(&it.invitation, |it| it["expires"] = json!("2999-01-01T00:00:00Z"));
+    let (deceived, application) = applicant(&altered, "").await;
+    let covered = forged(&application, |it| it["invitation"] = id);
+    it.a.refuses(&admit(&deceived), &covered, "the phrase is not").await;
+    let with_own = format!("admit FILE {}", deceived.phrase());
+    it.a.refuses(&with_own, &covered, "the phrase is not").await;
+
+    // A second `join` must not vouch for terms that the folder lacks.
+    let issuing = forged(&it.invitation, |it| {
+        it["terms"]["trust"]["issuing"] = json!("ab".repeat(32))
+    });
+    let recovery = forged(&it.invitation, |it| {
+        it["terms"]["spec"]["recovery"] = json!({"height": 1})
+    });
+    for other in [issuing, recovery] {
+        deceived.refuses("join FILE", &other, "other terms").await;
+    }
+    let application = deceived.runs("join FILE", &it.invitation).await;
+    it.a.runs(&admit(&deceived), &application).await;
+}
+
+#[tokio::test]
 async fn members_authenticate_each_other_despite_the_registrar() {
     let it = Founding::new("").await;
     it.finish().await;
@@ -169,8 +232,12 @@ async fn group_starts_only_on_equal_signed_genesis_hashes() {
         .await;
     let id = json!(Letter::read(&it.application).unwrap())["invitation"].clone();
     let covered = forged(&application, |it| it["invitation"] = id);
-    it.a.refuses(&admit(&deceived), &covered, "has not signed the genesis")
-        .await;
+    it.a.refuses(
+        &admit_for(&deceived, &it.invitation),
+        &covered,
+        "has not signed the genesis",
+    )
+    .await;
     let fewer = forged(&it.application, |it| it["sealers"] = json!(["agency-b-0"]));
     it.a.refuses(&admit(&it.b), &fewer, "has not signed the genesis").await;
 
@@ -264,11 +331,49 @@ async fn bad_files_are_refused_and_change_nothing() {
         panic!()
     };
     let late = forged(&it.application, |it| it["invitation"] = json!(old.id()));
-    a.refuses(&admit(b), &late, "expired").await;
+    a.refuses(&admit_for(b, &expired), &late, "expired").await;
     let application = b.runs("join FILE", &a.runs("invite agency-b", "").await).await;
     let welcome = a.runs(&admit(b), &application).await;
     new.refuses("accept FILE", &welcome, "begin with").await;
     a.refuses("accept FILE", &welcome, "is for agency-b").await;
+}
+
+#[tokio::test]
+async fn repeated_command_refuses_options_that_it_would_drop() {
+    let same = "--nodes 2 --advertise {node}.example --storage 5Gi";
+    let (a, invitation) = registrar(same).await;
+    let (b, _) = applicant(&invitation, same).await;
+    let init = "init trade --agency agency-a";
+    for (company, command) in [(&a, init), (&b, "join FILE")] {
+        company.runs(&format!("{command} {same}"), &invitation).await;
+        for (option, words) in [
+            ("--advertise other.example", "set spec.p2p of Node/"),
+            ("--storage 9Gi", "in nodes.yaml to 9Gi"),
+            ("--nodes 3", "--nodes differs"),
+            ("--nodes one,two", "--nodes differs"),
+        ] {
+            company
+                .refuses(&format!("{command} {option}"), &invitation, words)
+                .await;
+        }
+    }
+    a.refuses(&format!("{init} --sm"), "", "spec.cryptography").await;
+    a.refuses(&format!("{init} --alone"), "", "group-1.draft").await;
+}
+
+#[tokio::test]
+async fn join_names_the_field_that_a_new_invitation_changes() {
+    let it = Founding::new("").await;
+    it.a.edit("git/group-1.draft", "threshold: 50", "threshold: 66");
+    let corrected = it.a.runs("invite agency-b", "").await;
+    let words = "spec.genesis.committee.threshold is 66 in the invitation";
+    it.b.refuses("join FILE", &corrected, words).await;
+}
+
+#[tokio::test]
+async fn registrar_with_one_node_admits_a_default_application() {
+    let it = Founding::new("--nodes 1").await;
+    it.a.runs(&admit(&it.b), &it.application).await;
 }
 
 #[tokio::test]

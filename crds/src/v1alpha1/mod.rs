@@ -22,8 +22,8 @@ pub use agency::{
 };
 pub use backup::NodeBackup;
 pub use bridge::{
-    Bridge, BridgeContracts, BridgeFinality, BridgeLimits, BridgeSigner, BridgeSignerStatus, BridgeSpec, BridgeStatus,
-    BridgeToken, FinalityTag, ForeignChain,
+    Bridge, BridgeContracts, BridgeFinality, BridgeFounding, BridgeLimits, BridgeSigner, BridgeSignerStatus,
+    BridgeSpec, BridgeStatus, BridgeToken, FinalityTag, ForeignChain,
 };
 pub use common::{Attestation, DeletionPolicy, FactSource};
 pub use consortium::{

@@ -1,10 +1,17 @@
 //! A bridge between anvil and a group, through `althing up` and `althing bridge`.
 
+use std::io::Write;
+
 use alloy_primitives::{Address, U256};
+use althing_bridge::Call;
+use althing_bridge::abi::Erc20;
 use althing_bridge::state::Bridge;
-use althing_bridge_types::{Side, Stage, Transfer};
+use althing_bridge::testing::fund;
+use althing_bridge_types::{PROGRAM, Side, Stage, Transfer};
 use althing_e2e::bridge::{Bridged, SUPPLY};
-use althing_e2e::{PATIENCE, repository, run, until};
+use althing_e2e::{PATIENCE, binary, repository, run, until};
+use althing_operator::edge::local::LocalView;
+use althing_operator::name::Namespace;
 use serde_json::{Value, json};
 use tokio::process::Command;
 
@@ -41,6 +48,23 @@ async fn tokens_are_deposited_and_withdrawn() {
     for (side, account, units) in balances {
         assert_eq!(bridge.balance(side, account).await.unwrap(), U256::from(units));
     }
+
+    // The token takes one unit out of the lock.
+    let (foreign, lock) = (&bridged.clients.foreign, bridged.deployment.sides.foreign.router);
+    fund(foreign, lock).await.unwrap();
+    let (to, amount) = (ALICE, U256::ONE);
+    let theft = Call::new(bridged.deployment.token, &Erc20::transferCall { to, amount });
+    let theft = json!([{"from": lock, "to": theft.to, "data": theft.data}]);
+    for (method, params) in [
+        ("anvil_impersonateAccount", json!([lock])),
+        ("eth_sendTransaction", theft),
+    ] {
+        foreign.request::<Value>(method, params).await.unwrap();
+    }
+    let is_shown = || async { bridged.command("status").await.unwrap().contains("deficit") };
+    until("the deficit", PATIENCE, is_shown).await.unwrap();
+    let refusal = bridged.command("deposit 1 --key KEY").await.unwrap_err().to_string();
+    assert!(refusal.contains("the bridge has stopped"), "{refusal}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -63,6 +87,34 @@ async fn a_user_delivers_a_withdrawal_while_the_agents_lack_gas() {
     assert_eq!(delivered.stage, Stage::Delivered);
     let held = bridge.balance(Side::Foreign, bridged.user.address()).await;
     assert_eq!(held.unwrap(), U256::from(SUPPLY));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn agents_restart_for_another_program_and_for_no_other_cause() {
+    let _room = room::enter().await;
+    let bridged = Bridged::start("").await.unwrap();
+    let (consortium, namespace) = (&bridged.consortium, Namespace::new("default").unwrap());
+    let [node, agent] = ["althing-node", PROGRAM].map(|name| {
+        let copy = consortium.scratch().join(name);
+        std::fs::copy(binary(name).unwrap(), &copy).unwrap();
+        copy
+    });
+    let pids = || {
+        let agents = LocalView::new(&consortium.state()).agents(&namespace).unwrap();
+        [0, 1].map(|it| agents[it].pid.unwrap())
+    };
+    let (before, options) = (pids(), ["--node-binary", node.to_str().unwrap()]);
+    consortium.up_with(&options).await.unwrap();
+    assert_eq!(pids(), before);
+
+    let release = std::fs::File::options().append(true).open(&agent);
+    release.unwrap().write_all(b"next").unwrap();
+    consortium.up_with(&options).await.unwrap();
+    for pid in pids() {
+        let program = std::fs::read_link(format!("/proc/{pid}/exe")).unwrap();
+        assert_eq!(program, agent.canonicalize().unwrap());
+    }
+    assert_eq!(transfer(&bridged, "deposit 1 --key KEY").await.stage, Stage::Delivered);
 }
 
 /// Runs Hyperlane's command line with a registry that has only the two chains.

@@ -24,7 +24,13 @@ const VALIDATORS_MAX: usize = 64;
 /// The agents that may run; any other is stopped. One without a value cannot be planned now, and stays as it is.
 pub type Agents = BTreeMap<AgentName, Option<Agent>>;
 
-/// An agent that should run. Beside its configuration, its folder needs its key, the URLs, and for TLS the agency's [`crate::sdk`] files.
+/// The admin token of a node with a plain port, in an agent's folder.
+pub fn token_file(node: &NodeName) -> String {
+    format!("{node}.token")
+}
+
+/// An agent that should run. Beside its configuration, its folder needs its key, the URLs, and either the agency's [`crate::sdk`] files for
+/// TLS or the [`token_file`] of each of its nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Agent {
     pub config: Config,
@@ -51,7 +57,7 @@ pub struct AgentReport {
     pub obstacle: Option<Problem>,
     /// The gravest of the others.
     pub warning: Option<Problem>,
-    /// The changes of the contracts that wait for signatures, in words.
+    /// The changes of the contracts that wait for signatures or for their execution, in words.
     pub changes: Vec<String>,
     /// None until it has read both chains.
     pub in_force: Option<Sides<InForce>>,
@@ -75,7 +81,15 @@ impl From<&Status> for AgentReport {
         };
         let change = |it: &Change| {
             let (summary, signed) = (plain(&it.summary), it.signers.len());
-            format!("on {}, {summary}: {signed} of {} signatures", it.side, it.needed)
+            let next = if it.is_signed() {
+                "waits for an agent with coins to execute it"
+            } else {
+                "takes effect when enough signers declare the same"
+            };
+            format!(
+                "on {}, {summary}: {signed} of {} signatures, so it {next}",
+                it.side, it.needed
+            )
         };
         let in_force = |it: &ChainStatus| InForce {
             validators: it.validators.iter().take(VALIDATORS_MAX).copied().collect(),

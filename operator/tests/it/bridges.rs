@@ -2,6 +2,7 @@
 
 use althing_bridge_types::{Cause, Endpoints, Finality, Problem, Sides};
 use althing_crds::v1alpha1::Bridge;
+use althing_operator::manifest::Manifests;
 use althing_operator::name::{AgentName, BridgeName};
 use althing_operator::plan::agent::{AgentReport, InForce, ObservedAgent};
 use althing_operator::plan::{Identity, NamespacePlan};
@@ -9,7 +10,14 @@ use althing_operator::status::{Condition, ConditionStatus, ConditionType, Object
 use althing_types::genesis::Cryptography;
 use serde_json::{Value, json};
 
-use crate::support::{EDITION, MemoryEdge, changed, now, running, sample};
+use crate::support::{EDITION, MemoryEdge, changed, now};
+
+/// The sample, in which each of three agencies has a node in `group-1`.
+fn sample() -> Manifests {
+    changed(&crate::support::sample(), "trade", |it| {
+        it.nodes.get_mut("node-2").unwrap().spec.agency = "agency-c".to_owned();
+    })
+}
 
 fn address(digit: &str) -> String {
     format!("0x{}", digit.repeat(40))
@@ -28,6 +36,10 @@ fn signers(letters: &str) -> Value {
 
 /// Converges the sample with a deployed bridge that has these fields instead.
 fn apply(edge: &mut MemoryEdge, fields: Value) -> NamespacePlan {
+    edge.converge(&with_bridge(fields), "trade", now()).1
+}
+
+fn with_bridge(fields: Value) -> Manifests {
     let mut spec = json!({
         "group": "group-1", "foreign": {"chainId": 1, "endpointsSecretName": "ethereum"}, "token": {"address": address("1")},
         "signers": signers("abc"), "threshold": 2, "contracts": {"foreign": address("2"), "home": address("3")},
@@ -36,10 +48,9 @@ fn apply(edge: &mut MemoryEdge, fields: Value) -> NamespacePlan {
         .unwrap()
         .extend(fields.as_object().unwrap().clone());
     let bridge = Bridge::new("rlc", serde_json::from_value(spec).unwrap());
-    let all = changed(&sample(), "trade", |it| {
+    changed(&sample(), "trade", |it| {
         drop(it.bridges.insert(BridgeName::new("rlc").unwrap(), bridge))
-    });
-    edge.converge(&all, "trade", now()).1
+    })
 }
 
 fn status(plan: &NamespacePlan) -> &ObjectStatus {
@@ -52,7 +63,8 @@ fn ready(plan: &NamespacePlan) -> &Condition {
 
 /// All three agents work, and the contracts list these of them. None in the SM edition, which has no bridges.
 fn working(listed: usize) -> Option<MemoryEdge> {
-    let (_, mut edge) = running();
+    let mut edge = MemoryEdge::default();
+    edge.converge(&sample(), "trade", now());
     let plan = apply(&mut edge, json!({}));
     if EDITION == Cryptography::Sm {
         assert!(ready(&plan).message.contains("SM edition"), "{:?}", ready(&plan));
@@ -91,7 +103,11 @@ fn report(edge: &mut MemoryEdge, letter: char, cause: Cause) {
 #[test]
 fn accounts_are_known_before_the_deployment() {
     let Some(mut edge) = working(3) else { return };
-    let plan = apply(&mut edge, json!({"contracts": null}));
+    let given_up = changed(&with_bridge(json!({"contracts": null})), "trade", |it| {
+        let annotation = (althing_crds::ALLOW_DELETE_ANNOTATION.to_owned(), "true".to_owned());
+        it.bridges.get_mut("rlc").unwrap().metadata.annotations = Some([annotation].into());
+    });
+    let plan = edge.converge(&given_up, "trade", now()).1;
     assert_eq!(
         (ready(&plan).reason, plan.desired.agents.len()),
         (Reason::NotDeployed, 0)
@@ -112,7 +128,10 @@ fn agent_asks_only_the_nodes_of_its_agency() {
     let nodes = &crate::support::namespace_of(&sample(), "trade").nodes;
     assert!(planned.nodes.iter().all(|it| nodes[it].spec.agency == "agency-b"));
     let foreign = &planned.config.chains.foreign;
-    assert!(matches!(&foreign.endpoints, Endpoints::Nodes { urls, tls: None } if urls[0].ends_with("/group/2")));
+    let Endpoints::Nodes { urls, tls, tokens } = &foreign.endpoints else {
+        panic!("{foreign:?}");
+    };
+    assert!(urls[0].ends_with("/group/2") && tls.is_none() && tokens.len() == urls.len());
     assert_eq!(
         (foreign.finality, planned.config.settings.signers.len()),
         (Finality::Depth(0), 3)
@@ -126,6 +145,7 @@ fn wrong_bridge_keeps_its_agents_and_affects_nothing_else() {
     let given = |account: &str| json!([{"agency": "agency-a", "account": account}, {"agency": "agency-b"}]);
     for (fields, words) in [
         (json!({"threshold": 1}), "no agency may decide alone"),
+        (json!({"contracts": null}), "deployed (foreign: 0x2222"),
         (json!({"signers": signers("aa")}), "each Agency once"),
         (json!({"signers": signers("ax")}), "Agency agency-x is not in"),
         (json!({"signers": given(&address("4"))}), "that of its key"),
@@ -195,5 +215,25 @@ fn gravest_report_of_an_agent_becomes_the_condition() {
             ready(&plan).message,
             format!("the agent of agency-{letter}: it is so; mend it")
         );
+    }
+}
+
+#[test]
+fn suspension_below_the_threshold_is_not_ready() {
+    for (letters, is_ready) in [("a", true), ("ab", false), ("abc", true)] {
+        let Some(mut edge) = working(3) else { return };
+        let all = changed(&with_bridge(json!({})), "trade", |it| {
+            for letter in letters.chars() {
+                it.agencies
+                    .get_mut(format!("agency-{letter}").as_str())
+                    .unwrap()
+                    .spec
+                    .suspend = true;
+            }
+        });
+        let plan = edge.plan(&all, "trade", now());
+        let found = ready(&plan);
+        assert_eq!(found.status == ConditionStatus::True, is_ready, "{found:?}");
+        assert_eq!(found.message.contains("agency-a, agency-b leaves 1"), !is_ready);
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use althing_bridge_types::{Cause, Endpoints as Source, Finality, Problem, Side, Sides, Status};
+use althing_bridge_types::{Cause, Endpoints as Source, Finality, Founding, Problem, Side, Sides, Status};
 use futures::future::join_all;
 use tokio::sync::watch::Sender;
 use tokio::time::Instant;
@@ -27,6 +27,8 @@ const PATIENCES_PER_CHECK: u32 = 4;
 enum Halt {
     Failed(Failure),
     Wrong(String),
+    /// The first owners, whom the manifest does not admit.
+    Founded(Founding),
     EventsMissing,
     /// The chain's height is below that of its anchor.
     Behind(u64, u64),
@@ -57,6 +59,8 @@ pub(super) struct Agent {
     halted: Option<Instant>,
     /// Since when the events have not added up, and whether all were read again since.
     doubted: Option<(Instant, bool)>,
+    /// Whether the last step found a deficit.
+    was_short: bool,
 }
 
 impl Agent {
@@ -75,6 +79,7 @@ impl Agent {
                 progress: Sides::default(),
                 halted: None,
                 doubted: None,
+                was_short: false,
             },
         }
     }
@@ -121,14 +126,21 @@ impl Agent {
             again,
         } = step;
         self.add_faults(&mut status);
-        if status.problem(Cause::Deficit).is_some() {
+        let is_short = status.problem(Cause::Deficit).is_some();
+        if is_short {
             self.doubt();
         } else {
             self.doubted = None;
         }
-        publish(publisher, |it| {
-            (it.status, it.longest_wait_ms) = (status, longest_wait_ms)
-        });
+        // An endpoint that is just changing its newest block can give the state of another. Signing stops at once, and the alarm waits
+        // for a second reading.
+        if !std::mem::replace(&mut self.was_short, is_short) && is_short {
+            (self.progress.foreign.read, self.progress.home.read) = (None, None);
+        } else {
+            publish(publisher, |it| {
+                (it.status, it.longest_wait_ms) = (status, longest_wait_ms)
+            });
+        }
         for side in [Side::Home, Side::Foreign] {
             let new = self.price(side, std::mem::take(&mut jobs[side])).await;
             for transaction in again[side].iter().chain(&new) {
@@ -204,9 +216,13 @@ impl Agent {
             Some(block) => block,
             None => {
                 let checked = endpoints.agreed(async |it| Ok(reader::check(it, &deployment, side, head).await?));
-                *progress
-                    .first_block
-                    .insert(checked.await?.map_err(Halt::Wrong)?.first_block)
+                let (found, config) = (checked.await?.map_err(Halt::Wrong)?, &self.files.config);
+                // The founding never changes, and a new configuration passes here again.
+                let present = Founding::of(&config.settings);
+                if !config.founding.as_ref().unwrap_or(&present).admits(&found.founding) {
+                    return Err(Halt::Founded(found.founding));
+                }
+                *progress.first_block.insert(found.first_block)
             }
         };
         while progress.read.is_none() {
@@ -324,6 +340,19 @@ fn problem(side: Side, halt: &Halt) -> Problem {
             fault.clone(),
             "check spec.contracts; if the contracts were changed by hand, the Safe's owners must undo that",
         ),
+        Halt::Founded(Founding { threshold, accounts }) => {
+            let accounts: Vec<String> = accounts.iter().map(|it| format!("\"{it}\"")).collect();
+            (
+                Cause::WrongContracts,
+                format!(
+                    "on {side}, the first owners had a lower threshold or other accounts than the manifest names: \
+                     {{threshold: {threshold}, accounts: [{}]}}",
+                    accounts.join(", ")
+                ),
+                "so many of them could have kept a hidden way to all tokens; if your agency trusts that they have not, \
+                 write this value into spec.contracts.founding, and otherwise deploy a new bridge",
+            )
+        }
         Halt::Failed(Failure::Rpc(error @ Error::WrongChain { .. })) => (
             Cause::WrongChain,
             format!("on {side}, {error}"),

@@ -134,6 +134,8 @@ pub struct LocalEdge {
     trial: SignedDuration,
     /// Read once, when the first node is placed.
     program: Option<String>,
+    /// Likewise, for the first agent.
+    agent_program: Option<String>,
     children: Children,
     reap_timeout: Duration,
     reports: BTreeMap<Namespace, LocalReports>,
@@ -165,6 +167,7 @@ impl LocalEdge {
             first,
             trial: settings.trial,
             program: None,
+            agent_program: None,
             children: Children::new(),
             reap_timeout: settings.reap_timeout,
             reports: BTreeMap::new(),
@@ -265,6 +268,12 @@ impl Observe for LocalEdge {
             trial: self.trial,
             chains,
             heard,
+            live_sealers: nodes
+                .values()
+                .flat_map(|report| &report.groups)
+                .filter(|(_, group)| group.takes_part())
+                .flat_map(|(id, group)| group.live.iter().map(|sealer| (*id, *sealer)))
+                .collect(),
             protocol_versions: nodes
                 .iter()
                 .map(|(node, report)| (node.clone(), report.protocol_version))
@@ -317,7 +326,11 @@ impl Apply for LocalEdge {
     }
 
     fn run_agents(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {
-        self.supervisor.run_agents(all, plan, &mut self.children)
+        if self.agent_program.is_none() && !plan.desired.agents.is_empty() {
+            self.agent_program = program::sha256(&self.supervisor.agent_binary()).ok();
+        }
+        let program = self.agent_program.as_deref();
+        self.supervisor.run_agents(all, plan, program, &mut self.children)
     }
 
     fn keep_accepted(&mut self, namespace: &Namespace, specs: &BTreeMap<ObjectRef, String>) -> Result<(), LocalError> {

@@ -52,7 +52,11 @@ impl StatusContext<'_> {
             .keys()
             .filter_map(|it| Some((it, self.agent_report(facts, it)?)))
             .collect();
-        let mut found = progress_conditions(&overall(facts, &holds)).to_vec();
+        let state = match overall(facts, &holds) {
+            Progress::Ready => self.too_few_signers(facts).map_or(Progress::Ready, Hold::progress),
+            held => held,
+        };
+        let mut found = progress_conditions(&state).to_vec();
         found.extend(facts.lack().is_none().then(|| in_sync(facts, &reports)));
         found.extend(disturbed(&reports));
         let facts = StatusFacts {
@@ -60,6 +64,24 @@ impl StatusContext<'_> {
             ..StatusFacts::default()
         };
         self.status(object, found, facts)
+    }
+
+    /// A suspension that stops the bridge under agents that are meant to work. With all own agents suspended, the Bridge is too.
+    fn too_few_signers(&self, facts: &BridgeFacts) -> Option<Hold> {
+        let is_suspended = |agency: &&AgencyName| inherited::suspends_agency(self.ctx.manifests, agency);
+        let signers = &facts.bridge.signers;
+        let suspended: Vec<_> = signers.keys().filter(is_suspended).map(AgencyName::as_str).collect();
+        let (left, needed) = (
+            signers.len() - suspended.len(),
+            usize::from(facts.bridge.settings.threshold),
+        );
+        (left < needed && !facts.own.keys().all(|it| is_suspended(&it))).then(|| {
+            let text = format!(
+                "no transfer is delivered: it needs {needed} signers, and the suspension of {} leaves {left}; remove spec.suspend there",
+                suspended.join(", ")
+            );
+            Hold::pending(Reason::NotRunning, text)
+        })
     }
 
     fn observed_agent(&self, facts: &BridgeFacts, agency: &AgencyName) -> Option<&ObservedAgent> {
@@ -129,6 +151,7 @@ impl StatusContext<'_> {
 struct Client<'a> {
     agency: &'a str,
     account: Address,
+    /// Otherwise it shows its nodes' admin tokens, and may always read.
     has_certificate: bool,
     /// Whether its transactions fail.
     is_refused: bool,
@@ -138,10 +161,7 @@ impl Client<'_> {
     fn lack(&self, permissions: &Permissions) -> Option<String> {
         let (agency, account) = (self.agency, self.account);
         let (read, send) = (permissions.get(Permission::Read), permissions.get(Permission::Send));
-        if !read.is_open() && !self.has_certificate {
-            return Some("permission read lacks everybody, and an agent of althing up shows no certificate; open it by a vote, or run the bridge on Kubernetes".to_owned());
-        }
-        if !read.is_open() && !read.name_client(agency, &format!("{agency}-sdk")) {
+        if self.has_certificate && !read.is_open() && !read.name_client(agency, &format!("{agency}-sdk")) {
             return Some(format!(
                 "it may not read; have the committee add certificate/{agency}/{agency}-sdk to permission read"
             ));
@@ -250,11 +270,7 @@ fn in_sync(facts: &BridgeFacts, reports: &[(&AgencyName, &AgentReport)]) -> Cond
         era: bridge.reconciled,
     };
     if !changes.is_empty() {
-        let text = format!(
-            "{}; it takes effect when enough signers declare the same",
-            changes.join("; ")
-        );
-        update(ConditionStatus::False, Reason::ChainDiffers, &text)
+        update(ConditionStatus::False, Reason::ChainDiffers, &changes.join("; "))
     } else if Side::BOTH.iter().any(|side| in_force[*side] != declared) {
         // A kubelet takes up to two minutes to bring a changed file into a pod.
         let text = "the contracts differ from the manifest, and the agents have not proposed a change yet";
@@ -308,7 +324,7 @@ mod tests {
             format!("administrator/{:#x}", Address::repeat_byte(2)),
         );
         assert_eq!(lack(Permission::Read, "agency/bank", true, false), "");
-        assert!(lack(Permission::Read, "agency/bank", false, false).contains("no certificate"));
+        assert_eq!(lack(Permission::Read, "agency/shop", false, false), "");
         assert!(lack(Permission::Read, "agency/shop", true, false).contains("certificate/bank/bank-sdk"));
         assert_eq!(lack(Permission::Send, &own, true, true), "");
         assert!(lack(Permission::Send, "nobody", true, false).contains(&own));
