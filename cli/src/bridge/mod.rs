@@ -19,7 +19,7 @@ use anyhow::{Context, ensure};
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use self::site::Site;
+use self::site::{Choice, Site};
 use crate::args::GlobalArgs;
 use crate::key_file;
 use crate::output::{self, Format};
@@ -27,18 +27,8 @@ use crate::scene::{Backend, LocalBackend};
 
 #[derive(Debug, Args)]
 pub struct Options {
-    /// The name of the Bridge [default: the only one]
-    #[arg(long, global = true, value_name = "NAME")]
-    bridge: Option<String>,
-    /// An endpoint of the foreign chain [default: those in the Bridge's Secret]
-    #[arg(
-        long,
-        global = true,
-        value_name = "URL",
-        env = "ALTHING_FOREIGN_URL",
-        hide_env_values = true
-    )]
-    foreign_url: Option<String>,
+    #[command(flatten)]
+    choice: Choice,
     #[command(subcommand)]
     command: Command,
 }
@@ -118,7 +108,7 @@ pub async fn run(
     options: &Options,
     format: Format,
 ) -> anyhow::Result<bool> {
-    let site = Box::pin(Site::open(&backend, urls, options)).await?;
+    let site = Box::pin(Site::open(&backend, urls, &options.choice)).await?;
     match &options.command {
         Command::Deploy { key, agency } => Box::pin(deploy(&*backend, &site, key, agency.as_deref(), format)).await,
         Command::Deposit(args) => Box::pin(transfer::begin(&site, Side::Foreign, args, format)).await,

@@ -17,9 +17,24 @@ use anyhow::{Context, anyhow, bail, ensure};
 use futures::future::BoxFuture;
 use serde_json::Value;
 
-use super::Options;
 use crate::describe_error;
 use crate::scene::{Backend, BridgeVerdict, Scene};
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Choice {
+    /// The name of the Bridge [default: the only one]
+    #[arg(long, global = true, value_name = "NAME")]
+    bridge: Option<String>,
+    /// An endpoint of the foreign chain [default: those in the Bridge's Secret]
+    #[arg(
+        long,
+        global = true,
+        value_name = "URL",
+        env = "ALTHING_FOREIGN_URL",
+        hide_env_values = true
+    )]
+    foreign_url: Option<String>,
+}
 
 /// A backend waits only as long as suits `status`. All requests here may be repeated.
 const ATTEMPTS: usize = 3;
@@ -38,14 +53,14 @@ impl Site {
     pub(super) async fn open(
         backend: &Arc<dyn Backend>,
         urls: impl AsyncFn(&str) -> anyhow::Result<String>,
-        options: &Options,
+        choice: &Choice,
     ) -> anyhow::Result<Self> {
         let observation = backend.observe().await?;
         let (namespace, program) = (&observation.index.namespace, observation.place.program());
         let manifests = observation.manifests.as_ref();
         let manifests = manifests
             .with_context(|| format!("the manifests of {namespace} cannot be read; `{program} doctor` says why"))?;
-        let wanted = options.bridge.as_deref();
+        let wanted = choice.bridge.as_deref();
         let mut found = manifests
             .bridges
             .iter()
@@ -77,7 +92,7 @@ impl Site {
         let scene = Scene::of(&observation);
         let state = scene.bridges.iter().find(|it| it.name == *name);
         let stop = state.map(|it| it.verdict).filter(|it| it.is_stop());
-        let foreign = match (&declared.foreign, &options.foreign_url) {
+        let foreign = match (&declared.foreign, &choice.foreign_url) {
             (Foreign::Group(group, _), _) => group_client(backend, &scene, group).await?,
             (Foreign::Chain(id), Some(url)) => Client::of_urls(*id, url)?,
             (Foreign::Chain(id), None) => {
