@@ -7,13 +7,13 @@ use std::sync::{Arc, LazyLock};
 
 use alloy_primitives::keccak256;
 use althing_crypto::{NodeKey, Suite};
-use althing_key_files::{Curve, Error as FileError, Key, PASSPHRASE, certificates_pem, key_pem};
+use althing_key_files::{Error as FileError, Key, PASSPHRASE, certificates_pem, key_pem};
 use althing_network::{Blacklist, Lists, PeerAddress, PemText, Settings};
 use althing_types::config::{
     ConfigError, GroupConfig, IdentityFiles, NodeConfig, NodesJsonError, Ports, parse_group_config, parse_node_config,
     parse_nodes_json, without_allowlist,
 };
-use althing_types::genesis::{Cryptography, GenesisError, parse_genesis};
+use althing_types::genesis::{GenesisError, parse_genesis};
 use althing_types::recovery::parse_recovery;
 use althing_types::{B256, Genesis, GroupId, NodeId};
 
@@ -161,13 +161,9 @@ impl NodeFiles {
     /// The node's private key.
     pub fn key(&self, config: &NodeConfig, suite: &dyn Suite) -> Result<Arc<dyn NodeKey>, FilesError> {
         let file = self.security(config, &config.security.key);
-        let curve = match config.chain.cryptography {
-            Cryptography::Standard => Curve::P256.name(),
-            Cryptography::Sm => Curve::Sm2.name(),
-        };
         let wrong = |why: String| FilesError::Value {
             file: file.clone(),
-            what: format!("{why}; accepted is the node's key on {curve}, as PKCS#8 or SEC1"),
+            what: format!("{why}; accepted is the node's key on P-256 (SM2 in the SM edition), as PKCS#8 or SEC1"),
         };
         let key = read_key(
             &file,
