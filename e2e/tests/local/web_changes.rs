@@ -154,6 +154,9 @@ async fn role_is_written_by_a_form_and_passed_by_clicks() {
     let answer_late = "await stale.fill('#confirm [name=name]', 'node-2'); await stale.click('#confirm form button');
         await stale.locator('#notice', { hasText: 'Your page was out of date' }).waitFor(); await stale.close()";
     desk.browser.run(answer_late, json!([])).await.unwrap();
+    // A form is drawn once, so the console must have seen the vote before it opens.
+    desk.open("/approvals").await;
+    desk.sees(".tally", "1 of 2 votes").await;
     desk.open("/make/role?group=group-1&node=node-2&role=Observer").await;
     desk.sees("#steps", "has 1 of the 2 votes").await;
 
