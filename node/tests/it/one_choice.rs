@@ -20,8 +20,8 @@ const ABOUT_EDITIONS: [(&str, &str); 12] = [
     ("src/app.rs", "chooses"),
     ("src/rpc_tls.rs", "TLS of clients is of the standard kind in both"),
     ("src/channel_tls.rs", "reads a key on secp256k1 in both"),
+    ("src/fuzzing.rs", "gives the fuzzer one suite, and is in no node's path"),
     ("crypto/src/", "is the two suites"),
-    ("key-files/src/", "reads keys on any curve, in either edition"),
     ("network/src/edition.rs", "is what they bring to TLS"),
     (
         "execution/src/evm_hash.rs",
