@@ -189,7 +189,7 @@ spec:
                           minimum: 1.0
                           type: integer
                         key:
-                          description: The key, such as `tx_count_limit`.
+                          description: The key, such as `tx_count_limit`, or `protocol_version` for an upgrade.
                           maxLength: 64
                           minLength: 1
                           pattern: ^[a-z][a-z0-9_]*$
@@ -478,7 +478,7 @@ spec:
                   protocolVersion:
                     description: |-
                       The version of the EVM rules, gas prices and system contracts. Defaults to 1. A later one must be supported by the image of every
-                      member.
+                      member. The key `protocol_version` of `spec.agreed.systemConfig` raises it afterwards.
                     format: int32
                     maximum: 65535.0
                     minimum: 1.0
@@ -495,6 +495,15 @@ spec:
                     minItems: 1
                     type: array
                     x-kubernetes-list-type: set
+                  snapshotInterval:
+                    description: >-
+                      The blocks between two snapshots of the state, from which new nodes join.
+                      Defaults to 10000. Every node reads its whole state for each.
+                    format: int64
+                    maximum: 1000000.0
+                    minimum: 10.0
+                    nullable: true
+                    type: integer
                   state:
                     default: Storage
                     description: "How the state root is computed: as a chained digest of changes (`Storage`) or from the Ethereum trie (`MPT`)."
@@ -949,7 +958,7 @@ spec:
             self.metadata.name.size() <= 40 &&
             self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
         - message: "spec.genesis is immutable as a whole: it is recorded; only its own hash (status.genesisHash) may be added. To correct a group that never started, see docs/spec/manifests.md 3"
-          rule: "!has(oldSelf.status) || !has(oldSelf.status.genesisHash) || (has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'GenesisRecordDiffers')) || self.spec.genesis == oldSelf.spec.genesis || (!has(oldSelf.spec.genesis.hash) && has(self.spec.genesis.hash) && self.spec.genesis.hash == oldSelf.status.genesisHash && self.spec.genesis.timestamp == oldSelf.spec.genesis.timestamp && self.spec.genesis.sealers == oldSelf.spec.genesis.sealers && self.spec.genesis.consensus == oldSelf.spec.genesis.consensus && self.spec.genesis.state == oldSelf.spec.genesis.state && self.spec.genesis.gasLimit == oldSelf.spec.genesis.gasLimit && self.spec.genesis.blockBytes == oldSelf.spec.genesis.blockBytes && self.spec.genesis.evmHash == oldSelf.spec.genesis.evmHash && (has(self.spec.genesis.millisecondTimestamps) && self.spec.genesis.millisecondTimestamps) == (has(oldSelf.spec.genesis.millisecondTimestamps) && oldSelf.spec.genesis.millisecondTimestamps) && (has(self.spec.genesis.privacyContracts) && self.spec.genesis.privacyContracts) == (has(oldSelf.spec.genesis.privacyContracts) && oldSelf.spec.genesis.privacyContracts) && has(self.spec.genesis.protocolVersion) == has(oldSelf.spec.genesis.protocolVersion) && (!has(self.spec.genesis.protocolVersion) || self.spec.genesis.protocolVersion == oldSelf.spec.genesis.protocolVersion) && has(self.spec.genesis.evmChainId) == has(oldSelf.spec.genesis.evmChainId) && (!has(self.spec.genesis.evmChainId) || self.spec.genesis.evmChainId == oldSelf.spec.genesis.evmChainId) && has(self.spec.genesis.accounts) == has(oldSelf.spec.genesis.accounts) && (!has(self.spec.genesis.accounts) || self.spec.genesis.accounts == oldSelf.spec.genesis.accounts) && has(self.spec.genesis.committee) == has(oldSelf.spec.genesis.committee) && (!has(self.spec.genesis.committee) || self.spec.genesis.committee == oldSelf.spec.genesis.committee) && has(self.spec.genesis.permissions) == has(oldSelf.spec.genesis.permissions) && (!has(self.spec.genesis.permissions) || self.spec.genesis.permissions == oldSelf.spec.genesis.permissions) && has(self.spec.genesis.predeploys) == has(oldSelf.spec.genesis.predeploys) && (!has(self.spec.genesis.predeploys) || self.spec.genesis.predeploys == oldSelf.spec.genesis.predeploys))"
+          rule: "!has(oldSelf.status) || !has(oldSelf.status.genesisHash) || (has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'GenesisRecordDiffers')) || self.spec.genesis == oldSelf.spec.genesis || (!has(oldSelf.spec.genesis.hash) && has(self.spec.genesis.hash) && self.spec.genesis.hash == oldSelf.status.genesisHash && self.spec.genesis.timestamp == oldSelf.spec.genesis.timestamp && self.spec.genesis.sealers == oldSelf.spec.genesis.sealers && self.spec.genesis.consensus == oldSelf.spec.genesis.consensus && self.spec.genesis.state == oldSelf.spec.genesis.state && self.spec.genesis.gasLimit == oldSelf.spec.genesis.gasLimit && self.spec.genesis.blockBytes == oldSelf.spec.genesis.blockBytes && self.spec.genesis.evmHash == oldSelf.spec.genesis.evmHash && (has(self.spec.genesis.millisecondTimestamps) && self.spec.genesis.millisecondTimestamps) == (has(oldSelf.spec.genesis.millisecondTimestamps) && oldSelf.spec.genesis.millisecondTimestamps) && (has(self.spec.genesis.privacyContracts) && self.spec.genesis.privacyContracts) == (has(oldSelf.spec.genesis.privacyContracts) && oldSelf.spec.genesis.privacyContracts) && has(self.spec.genesis.protocolVersion) == has(oldSelf.spec.genesis.protocolVersion) && (!has(self.spec.genesis.protocolVersion) || self.spec.genesis.protocolVersion == oldSelf.spec.genesis.protocolVersion) && has(self.spec.genesis.snapshotInterval) == has(oldSelf.spec.genesis.snapshotInterval) && (!has(self.spec.genesis.snapshotInterval) || self.spec.genesis.snapshotInterval == oldSelf.spec.genesis.snapshotInterval) && has(self.spec.genesis.evmChainId) == has(oldSelf.spec.genesis.evmChainId) && (!has(self.spec.genesis.evmChainId) || self.spec.genesis.evmChainId == oldSelf.spec.genesis.evmChainId) && has(self.spec.genesis.accounts) == has(oldSelf.spec.genesis.accounts) && (!has(self.spec.genesis.accounts) || self.spec.genesis.accounts == oldSelf.spec.genesis.accounts) && has(self.spec.genesis.committee) == has(oldSelf.spec.genesis.committee) && (!has(self.spec.genesis.committee) || self.spec.genesis.committee == oldSelf.spec.genesis.committee) && has(self.spec.genesis.permissions) == has(oldSelf.spec.genesis.permissions) && (!has(self.spec.genesis.permissions) || self.spec.genesis.permissions == oldSelf.spec.genesis.permissions) && has(self.spec.genesis.predeploys) == has(oldSelf.spec.genesis.predeploys) && (!has(self.spec.genesis.predeploys) || self.spec.genesis.predeploys == oldSelf.spec.genesis.predeploys))"
     served: true
     storage: true
     subresources:

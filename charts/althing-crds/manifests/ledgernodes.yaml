@@ -51,6 +51,11 @@ spec:
       name: Store
       priority: 1
       type: string
+    - description: Time since the last good backup of all its ledgers
+      jsonPath: .status.lastBackupTime
+      name: Backup
+      priority: 1
+      type: date
     - description: The public key of the node
       jsonPath: .status.nodeId
       name: Node ID
@@ -79,6 +84,67 @@ spec:
                 minLength: 1
                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                 type: string
+              backup:
+                description: >-
+                  Encrypted backups of the node's ledgers. A node that starts without a ledger
+                  restores it from there. Not for a node with a store.
+                nullable: true
+                properties:
+                  endpoint:
+                    description: The URL of the S3 server. Defaults to Amazon's.
+                    maxLength: 300
+                    minLength: 8
+                    nullable: true
+                    pattern: ^https?://(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+)(:[0-9]{1,5})?/?$
+                    type: string
+                  every:
+                    description: The time between two backups, such as `15m`. Defaults to `1h`.
+                    maxLength: 32
+                    minLength: 2
+                    nullable: true
+                    type: string
+                  fullEvery:
+                    description: >-
+                      The time between two full backups. The others hold only the new blocks.
+                      Defaults to `7d`.
+                    maxLength: 32
+                    minLength: 2
+                    nullable: true
+                    type: string
+                  keep:
+                    description: >-
+                      The number of full backups that are kept, each with the backups after it.
+                      Defaults to 2.
+                    format: int32
+                    maximum: 1000.0
+                    minimum: 1.0
+                    nullable: true
+                    type: integer
+                  region:
+                    description: The region of the bucket. Defaults to `us-east-1`.
+                    maxLength: 63
+                    minLength: 1
+                    nullable: true
+                    pattern: ^[-a-z0-9]+$
+                    type: string
+                  secretName:
+                    description: |-
+                      The Secret with the key `encryption-key`, 32 or more random characters. For S3 it also has `access-key-id`, `secret-access-key` and,
+                      for a private authority, `ca.crt`. On Kubernetes it needs the label `althing.dev/secret-of`, with the name of the Node or its Agency.
+                    maxLength: 253
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                    type: string
+                  target:
+                    description: "`s3://BUCKET/PREFIX`, or for `althing up` the absolute path of a folder. Nodes may share a target."
+                    maxLength: 512
+                    minLength: 2
+                    pattern: ^(s3://[a-z0-9][-a-z0-9.]*)?(/[-A-Za-z0-9_.]+)*/?$
+                    type: string
+                required:
+                - secretName
+                - target
+                type: object
               channel:
                 description: >-
                   The port of the channel, which FISCO's SDKs connect to. It always uses TLS and
@@ -104,6 +170,24 @@ spec:
                 - Delete
                 nullable: true
                 type: string
+              encryption:
+                description: |-
+                  Encrypts the ledgers and vote logs on the node's disk. Set it before the first start: a ledger is not converted, and its group halts
+                  on the node until the field is as before or the ledger is removed.
+                nullable: true
+                properties:
+                  secretName:
+                    description: |-
+                      The Secret with the wrapping key: either `key`, 64 hex digits, and during a rotation `previous`; or `vault`, the URL of a transit
+                      key, with `token` and optionally `ca.crt`. On Kubernetes it needs the label `althing.dev/secret-of`, whose value is the name of the
+                      Node or of its Agency. `althing up` reads it from the manifests.
+                    maxLength: 253
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                    type: string
+                required:
+                - secretName
+                type: object
               external:
                 description: Marks the node as managed outside this namespace, and holds its public data.
                 nullable: true
@@ -481,6 +565,36 @@ spec:
                     minimum: 0.0
                     nullable: true
                     type: integer
+                  retention:
+                    description: >-
+                      How much of each ledger's past the node keeps. Defaults to everything.
+                      Overrides `retention.*` in the `spec.local.settings` of its groups.
+                    nullable: true
+                    properties:
+                      blocks:
+                        description: The number of newest blocks.
+                        format: int64
+                        maximum: 1000000000.0
+                        minimum: 1000.0
+                        nullable: true
+                        type: integer
+                      copies:
+                        description: |-
+                          How many members without a retention must have a block before the node drops it. One of the own agency with a store is always enough.
+                          With 0, blocks may be lost to all members. Defaults to 2.
+                        format: int32
+                        maximum: 256.0
+                        minimum: 0.0
+                        nullable: true
+                        type: integer
+                      days:
+                        description: The days before the newest block.
+                        format: int32
+                        maximum: 36500.0
+                        minimum: 1.0
+                        nullable: true
+                        type: integer
+                    type: object
                   size:
                     description: |-
                       The size of the volume, such as `20Gi`; `10Gi` by default. It can be increased but not decreased. With a store, the limit of the local
@@ -502,6 +616,8 @@ spec:
                 x-kubernetes-validations:
                 - message: "spec.storage.engine: PostgreSQL and MongoDB need spec.storage.connection.secretName, a Secret with the key uri"
                   rule: "!has(self.engine) || self.engine == 'RocksDB' || has(self.connection)"
+                - message: "spec.storage.retention: a store keeps all blocks; remove the retention, and limit the local copy with spec.storage.localBlocks"
+                  rule: "!has(self.retention) || !has(self.connection)"
               suspend:
                 description: >-
                   Stops the node and keeps its keys and data. It waits for its turn like a
@@ -667,6 +783,10 @@ spec:
               rule: "!has(self.external) || !has(self.suspend)"
             - message: "spec.external excludes spec.template: another company does not choose this cluster's metadata"
               rule: "!has(self.external) || !has(self.template)"
+            - message: "spec.external excludes spec.encryption: only its own agency has the node's disk"
+              rule: "!has(self.external) || !has(self.encryption)"
+            - message: "spec.external excludes spec.backup: only its own agency has the node's ledgers"
+              rule: "!has(self.external) || !has(self.backup)"
             - message: "spec.resources: at most 16 entries each in limits, requests and claims"
               rule: "!has(self.resources) || ((!has(self.resources.limits) || size(self.resources.limits) <= 16) && (!has(self.resources.requests) || size(self.resources.requests) <= 16) && (!has(self.resources.claims) || size(self.resources.claims) <= 16))"
             - message: >-
@@ -788,6 +908,13 @@ spec:
               image:
                 description: "The image of the node's pod, or of its last one, by the name that the operator asked for. For `althing up`: the digest of its program."
                 maxLength: 512
+                nullable: true
+                type: string
+              lastBackupTime:
+                description: >-
+                  The target of `spec.backup` has every block that the node had at this time, in
+                  all its groups.
+                format: date-time
                 nullable: true
                 type: string
               nodeId:

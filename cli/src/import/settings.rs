@@ -79,7 +79,7 @@ pub(super) fn group(file: &str, text: &str) -> anyhow::Result<Converted<GroupCon
 
 /// The node also accepts keys of FISCO's that it keeps nowhere. Those have no default, and of the others only limits and lists lack one.
 fn has_effect(setting: &Setting) -> bool {
-    setting.default.is_some() || ["flow_control", "sdk_allowlist"].contains(&setting.section)
+    setting.default.is_some() || ["flow_control", "retention", "sdk_allowlist"].contains(&setting.section)
 }
 
 /// The entries of a file that the node's writer made, by `section.key`.

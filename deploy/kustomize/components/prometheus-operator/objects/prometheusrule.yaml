@@ -222,6 +222,14 @@ spec:
           annotations:
             summary: "The volume of node {{ $labels.namespace }}/{{ $labels.node }} has {{ $value | humanizePercentage }} left"
             description: "Raise spec.storage.size of the node: volumes grow without a restart where their class allows it. See docs/operations/alerts.md#althingdiskfilling"
+        - alert: AlthingDiskRunsOut
+          expr: min by (namespace, consortium, agency, node) (althing_data_free_bytes / (althing_data_growth_bytes_per_second > 0)) / 86400 < 14
+          for: 1h
+          labels:
+            severity: warning
+          annotations:
+            summary: "The volume of node {{ $labels.namespace }}/{{ $labels.node }} lasts {{ $value | printf \"%.1f\" }} days at the present rate"
+            description: "Raise spec.storage.size of the node, or set spec.storage.retention. See docs/operations/alerts.md#althingdiskrunsout"
         - alert: AlthingDiskFull
           expr: max by (namespace, consortium, agency, node) (althing_data_free_bytes / althing_data_size_bytes) < 0.05
           for: 5m
@@ -230,6 +238,24 @@ spec:
           annotations:
             summary: "The volume of node {{ $labels.namespace }}/{{ $labels.node }} has {{ $value | humanizePercentage }} left"
             description: "A node that cannot write halts its groups. Raise spec.storage.size of the node. See docs/operations/alerts.md#althingdiskfull"
+        - alert: AlthingBackupOverdue
+          expr: |
+            max by (namespace, consortium, agency, node, group) (althing_backup_age_seconds)
+              > 2 * max by (namespace, consortium, agency, node, group) (althing_backup_interval_seconds)
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: "Node {{ $labels.namespace }}/{{ $labels.node }} has missed two backups of group {{ $labels.group }}"
+            description: "Its target is away or full, its Secret is wrong, or a full backup takes that long. `kubectl althing doctor -n {{ $labels.namespace }}` says which. See docs/operations/alerts.md#althingbackupoverdue"
+        - alert: AlthingDataKeyFailing
+          expr: max by (namespace, consortium, agency, node) (althing_encryption_key_failing) == 1
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: "Node {{ $labels.namespace }}/{{ $labels.node }} cannot use the key that wraps its data key"
+            description: "The node waits for its data key, or would after a restart. `kubectl althing why -n {{ $labels.namespace }} node/{{ $labels.node }}` names the cause. See docs/operations/alerts.md#althingdatakeyfailing"
   
     - name: althing-stores
       rules:
