@@ -2,7 +2,7 @@
 # The two tiers of checks and tests, the fastest first.
 #
 #   scripts/test.sh test       for every change: of the end-to-end cases, those in e2e/fast-tier.txt
-#   scripts/test.sh test-full  all of them, the documentation, 20,000 random blocks in parallel, and programs of others that take long to build
+#   scripts/test.sh test-full  all of them, the modules `long` of integration tests, the documentation, 20,000 random blocks in parallel, and programs of others that take long to build
 #
 # Every selection of packages has the features that `make up` compiled with: features.py checks it.
 set -euo pipefail
@@ -26,7 +26,7 @@ for package in json.load(sys.stdin)["packages"]:
 for name in sorted(names - {"sm_interop", "pki_peers", "mongodb"}):
     print("--test", name)' "$1" "$computing") || return
   # shellcheck disable=SC2086 # a word each
-  cargo test $options
+  cargo test $options -- $skipped
 }
 
 # The simulator's own tests have run the seeds before these.
@@ -36,7 +36,7 @@ computing_tests() {
     "$programs/althing-sim" --protocol aura --seeds 2000..2050
 }
 export -f integration_tests computing_tests
-export programs computing
+export programs computing skipped
 
 scripts_of_python() {
   python3 -m doctest scripts/build.py scripts/cycles.py scripts/prose.py scripts/references.py scripts/settings.py
@@ -59,8 +59,8 @@ slowest_cases() {
 
 tier=${1:-}
 case $tier in
-  test) cases='scripts/e2e.sh fast' ;;
-  test-full) cases=scripts/e2e.sh && export ALTHING_PARALLEL_BLOCKS=20000 ;;
+  test) cases='scripts/e2e.sh fast' skipped='--skip long::' ;;
+  test-full) cases=scripts/e2e.sh skipped='' && export ALTHING_PARALLEL_BLOCKS=20000 ;;
   *) echo "test.sh: expected test or test-full, found '$tier'" >&2 && exit 2 ;;
 esac
 require_full_run "$tier"

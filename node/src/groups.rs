@@ -1,6 +1,6 @@
 //! The node's groups: those that run, and why others do not.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 
 use althing_network::{NetworkEvent, NetworkHandle, ServedGroup};
@@ -32,6 +32,8 @@ struct State {
     running: BTreeMap<GroupId, Arc<Group>>,
     failed: BTreeMap<GroupId, HaltReason>,
     inactive: BTreeMap<GroupId, RequestedState>,
+    /// Closed to be opened on the ledger from a snapshot. That is no failure, for which the operator would restart the node.
+    joined: BTreeSet<GroupId>,
     stopped: bool,
 }
 
@@ -44,6 +46,7 @@ impl Groups {
         }
         state.failed.remove(&group.id());
         state.inactive.remove(&group.id());
+        state.joined.remove(&group.id());
         state.running.insert(group.id(), Arc::clone(group));
         true
     }
@@ -60,6 +63,7 @@ impl Groups {
         let mut state = self.state.write();
         state.running.remove(&id);
         state.failed.remove(&id);
+        state.joined.remove(&id);
         state.inactive.insert(id, requested);
     }
 
@@ -77,9 +81,24 @@ impl Groups {
     pub fn fail(&self, id: GroupId, failure: HaltReason) -> bool {
         let mut state = self.state.write();
         state.running.remove(&id);
+        state.joined.remove(&id);
         let before = state.failed.insert(id, failure.clone());
         drop(state);
         before != Some(failure)
+    }
+
+    /// Takes out a group that has joined from a snapshot. The caller must still stop it, and start it again.
+    pub(crate) fn joined(&self, id: GroupId) {
+        let mut state = self.state.write();
+        state.running.remove(&id);
+        state.joined.insert(id);
+    }
+
+    /// The groups that are opening, each with a sentence on how far it is.
+    pub(crate) fn opening(&self) -> BTreeMap<GroupId, String> {
+        let joined = self.state.read().joined.clone().into_iter();
+        let joined = joined.map(|id| (id, format!("group {id} opens its ledger from a snapshot")));
+        joined.chain(self.stores.opening()).collect()
     }
 
     /// The groups whose ledger another process holds.
@@ -109,7 +128,7 @@ impl Groups {
     /// Why a group does not run.
     pub fn failure(&self, id: GroupId) -> Option<String> {
         let failure = self.state.read().failed.get(&id).map(ToString::to_string);
-        failure.or_else(|| self.stores.opening().remove(&id))
+        failure.or_else(|| self.opening().remove(&id))
     }
 
     /// Every group that does not run, with its reason.
@@ -147,7 +166,7 @@ impl Groups {
         if let Some((_, why)) = self.failures().into_iter().find(|(id, _)| counts(*id)) {
             return Err(why.message);
         }
-        if let Some((_, how_far)) = self.stores.opening().into_iter().find(|(id, _)| counts(*id)) {
+        if let Some((_, how_far)) = self.opening().into_iter().find(|(id, _)| counts(*id)) {
             return Err(how_far);
         }
         let running = self.running();

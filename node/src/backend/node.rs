@@ -161,7 +161,7 @@ impl NodeBackend for NodeRpc {
                 };
                 (id, status)
             });
-        let opening = self.facts.groups.stores.opening().into_iter().map(|(id, how_far)| {
+        let opening = self.facts.groups.opening().into_iter().map(|(id, how_far)| {
             let status = GroupStatus {
                 not_ready: Some(how_far),
                 ..GroupStatus::default()

@@ -1,13 +1,15 @@
-//! Nodes that join from a snapshot. `ALTHING_SLOTS` sets the size of the large state.
+//! Nodes that join from a snapshot.
+
+mod long;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, mpsc};
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use alloy_primitives::{Address, TxKind, U256, address, hex};
+use alloy_primitives::{Address, TxKind, U256, address};
 use alloy_sol_types::{SolCall, sol};
-use althing_governance::fisco_abi::{CRUD, Crud, DAG_TRANSFER, DagTransfer, TABLE_FACTORY, TableFactory};
+use althing_governance::fisco_abi::{DAG_TRANSFER, DagTransfer};
 use althing_network::{Config, Inbound, Lane, Lists, Network, PeerAddress, PemText, ServedGroup, Settings};
 use althing_replication::snapshot::{Ask, Item};
 use althing_types::{FiscoRequest, GroupId, NodeId};
@@ -18,7 +20,7 @@ use crate::standard::account::{Account, account_key, signed};
 use crate::standard::client::Client;
 use crate::standard::edition;
 use crate::standard::folder::{Folder, genesis, identity};
-use crate::standard::running::{Running, names_in};
+use crate::standard::running::Running;
 use crate::standard::voted::{number, receipt};
 
 sol! {
@@ -31,12 +33,11 @@ const FAST: &str = "[consensus]\nmin_block_generation_time=0\n";
 const PRUNING: &str = "[consensus]\nmin_block_generation_time=0\n[retention]\nblocks=1000\ncopies=0\n";
 const STORED: &str = "the snapshot is checked and stored";
 
-/// The first nodes seal, with one transaction in a block. Each node dials those before it.
-fn folders(count: usize, sealers: usize, state: &str, interval: u64) -> Vec<Folder> {
+/// The first node seals, with one transaction in a block. Each node dials those before it.
+fn folders(count: usize, state: &str, interval: u64) -> Vec<Folder> {
     let mut folders = vec![Folder::new()];
     (1..count).for_each(|_| folders.push(folders[0].beside()));
-    let sealers: Vec<&str> = folders[..sealers].iter().map(|it| it.node_id.as_str()).collect();
-    let text = genesis(&sealers, 1)
+    let text = genesis(&[folders[0].node_id.as_str()], 1)
         .replace("max_trans_num=1000", "max_trans_num=1")
         .replace("type=storage", &format!("type={state}\nsnapshot_interval={interval}"));
     for (at, folder) in folders.iter().enumerate() {
@@ -64,8 +65,16 @@ fn height(running: &Running) -> u64 {
     status(running)["height"].as_u64().unwrap_or(0)
 }
 
+fn oldest(running: &Running, part: &str) -> u64 {
+    status(running)["past"]["oldest"][part].as_u64().unwrap_or(0)
+}
+
+fn is_in_sync(running: &Running) -> bool {
+    running.page("/readyz") == "ready\n"
+}
+
 fn is_ready(running: &Running) {
-    running.until("ready", |it| it.page("/readyz") == "ready\n");
+    running.until("ready", is_in_sync);
 }
 
 /// Also for a long way: only a standstill fails.
@@ -86,20 +95,10 @@ fn admit(account: &mut Account<'_>, folder: &Folder) {
     call(account, CONSENSUS, addObserverCall { node }.abi_encode());
 }
 
-/// Makes blocks up to this height. The input of each is a number of its own.
-fn advance(account: &mut Account<'_>, to: Address, last: u64) {
-    while let left @ 1.. = last.saturating_sub(height(account.running)) {
-        let request = |id: u64| {
-            let input = U256::from(account.nonce << 16).to_be_bytes_vec();
-            let raw = account.sign(TxKind::Call(to), input, 12_000_000);
-            account.nonce += 1;
-            json!({"jsonrpc": "2.0", "id": id, "method": "eth_sendRawTransaction", "params": [raw]})
-        };
-        let batch = (0..left.min(100)).rev().map(request).collect();
-        let answers = account.running.ask_together(&batch);
-        let last = answers.as_array().unwrap().iter().find(|answer| answer["id"] == 0);
-        receipt(account.running, &last.unwrap()["result"]);
-    }
+fn promote(account: &mut Account<'_>, folder: &Folder, running: &Running) {
+    let node = folder.node_id.clone();
+    call(account, CONSENSUS, addSealerCall { node }.abi_encode());
+    running.until("it seals", |it| status(it)["role"] == "sealer" && is_in_sync(it));
 }
 
 fn agree(one: &Running, other: &Running, method: &str, params: Value) {
@@ -148,12 +147,12 @@ fn saving(random_id: u64, block_limit: u64) -> String {
     signed(&*account_key(9), request)
 }
 
-/// Keeps the pool of a node filled. The randomids count from 1.
-fn load(folder: &Folder) -> Background {
+/// Keeps the pool of a node full up to a height, and then sends one transaction after another. The randomids count from 1.
+fn load(folder: &Folder, full_until: u64) -> Background {
     let (mut client, mut sent) = (Client::plain(folder.ports.rpc), 0);
     Background::repeat(move || {
         let height = number(&client.ask("eth_blockNumber", json!([])).unwrap()["result"]);
-        while sent < height + 20 {
+        while sent < (height + 100).min(full_until).max(height + 1) {
             sent += 1;
             let raw = saving(sent, height + 900);
             client.ask("eth_sendRawTransaction", json!([raw])).unwrap();
@@ -214,128 +213,54 @@ fn forger(own: &Folder, (honest, running): (&Folder, &Running), victim: &Folder)
 
 #[test]
 fn wiped_node_joins_a_pruned_group_and_names_a_forger() {
-    let folders = folders(5, 4, "storage", 50);
+    // One sealer makes the blocks that nobody may prune much faster than four.
+    let folders = folders(5, "storage", 50);
     let (wiped, liar) = (&folders[3], &folders[4]);
     folders.iter().for_each(|it| it.write("conf/group.1.ini", PRUNING));
-    let mut nodes: Vec<Running> = folders[..4].iter().map(start).collect();
-    nodes.iter().for_each(is_ready);
-    admit(&mut Account::new(&nodes[0], 1), liar);
-    let under_load = load(&folders[0]);
-    reaches(&nodes[3], 5);
-    drop(nodes.pop());
-    std::fs::remove_dir_all(wiped.file("data")).unwrap();
-    reaches(&nodes[0], 1_060);
-    for node in &nodes {
-        node.until("it prunes", |it| {
-            status(it)["past"]["oldest"]["body"].as_u64() > Some(2)
-        });
+    let first = start(&folders[0]);
+    is_ready(&first);
+    let mut account = Account::new(&first, 1);
+    folders[1..].iter().for_each(|it| admit(&mut account, it));
+    let under_load = load(&folders[0], 1_060);
+    reaches(&first, 1_060);
+    first.until("it prunes", |it| oldest(it, "body") > 2);
+    let mut others: Vec<Running> = folders[1..4].iter().map(start).collect();
+    for (folder, node) in folders[1..].iter().zip(&others) {
+        node.until("it has joined", |it| oldest(it, "body") > 2 && is_in_sync(it));
+        promote(&mut account, folder, node);
     }
+    drop(others.pop());
+    std::fs::remove_dir_all(wiped.file("data")).unwrap();
 
     // At first it knows only the forger.
     dial(wiped, &[]);
     let mut joiner = start(wiped);
-    let _forger = forger(liar, (&folders[0], &nodes[0]), wiped);
+    let forger = forger(liar, (&folders[0], &first), wiped);
     let alarm = joiner.until_said("snapshot_refused");
-    assert!(
-        alarm.contains(&liar.node_id[..8]) && alarm.contains("chunk 1 of block"),
-        "{alarm}"
-    );
+    let words = [
+        &liar.node_id[..8],
+        "is refused: chunk ",
+        "does not have the certified hash",
+    ];
+    assert!(words.iter().all(|it| alarm.contains(it)), "{alarm}");
     assert!(joiner.page("/readyz").contains("joins from a snapshot"));
     dial(wiped, &folders[..3]);
     joiner.until_said(STORED);
-    reaches(&joiner, height(&nodes[0]));
+    drop(forger);
+    joiner.until("it has caught up", |it| {
+        let status = status(it);
+        assert!(status["halted"].is_null(), "{status}");
+        status["height"].as_u64() > Some(0) && is_in_sync(it)
+    });
     drop(under_load);
-    is_ready(&joiner);
     assert_eq!(joiner.times_said("snapshot_refused"), 1);
 
-    let base = status(&joiner)["past"]["oldest"]["state"].as_u64().unwrap();
-    let again = joiner.ask(
-        "eth_sendRawTransaction",
-        json!([saving(base - 100, height(&joiner) + 500)]),
-    );
+    let used = saving(oldest(&joiner, "state") - 100, height(&joiner) + 500);
+    let again = joiner.ask("eth_sendRawTransaction", json!([used]));
     assert!(again["error"]["message"].to_string().contains("randomid"), "{again}");
     // The group needs its vote now.
-    drop(nodes.pop());
-    let last = call(&mut Account::new(&nodes[0], 2), Address::ZERO, vec![])["blockNumber"].clone();
+    drop(others.pop());
+    let last = call(&mut account, Address::ZERO, vec![])["blockNumber"].clone();
     reaches(&joiner, number(&last));
-    agree(&joiner, &nodes[0], "getBlockHashByNumber", json!([1, last]));
-}
-
-#[test]
-fn joiner_follows_the_sealers_and_fetches_older_blocks() {
-    let folders = folders(4, 1, "mpt", 525);
-    let (former, successor) = (start(&folders[0]), start(&folders[1]));
-    is_ready(&former);
-    let mut account = Account::new(&former, 1);
-    folders[1..].iter().for_each(|it| admit(&mut account, it));
-    let entry = format!(r#"{{"a":"{}"}}"#, "v".repeat(100 << 10));
-    let create = TableFactory::createTableCall::new(("t".into(), "id".into(), "a".into()));
-    let insert = Crud::insertCall::new(("t".into(), "k".into(), entry, String::new()));
-    call(&mut account, TABLE_FACTORY, create.abi_encode());
-    let inserted = call(&mut account, CRUD, insert.abi_encode())["transactionHash"].clone();
-    let node = folders[1].node_id.clone();
-    call(&mut account, CONSENSUS, addSealerCall { node }.abi_encode());
-    successor.until("it seals", |it| status(it)["role"] == "sealer");
-    admit(&mut account, &folders[0]);
-    successor.until("it seals alone", |it| {
-        status(it)["sealers"] == json!([folders[1].node_id])
-    });
-    drop(former);
-    advance(&mut Account::new(&successor, 2), Address::ZERO, 1_160);
-
-    // With a retention it fetches no older blocks, and must still prove the changes of sealers to the next node.
-    folders[2].write("conf/group.1.ini", PRUNING);
-    let mut first = start(&folders[2]);
-    first.until_said(STORED);
-    reaches(&first, 1_160);
-    dial(&folders[3], &folders[2..3]);
-    let mut second = start(&folders[3]);
-    second.until_said(STORED);
-    // A kill while the new ledger waits for its place.
-    drop(second);
-    let mut second = start(&folders[3]);
-    reaches(&second, 1_160);
-    assert!(!names_in(&folders[3].file("data/group1")).concat().contains("block."));
-    assert_eq!(status(&second)["past"]["oldest"]["body"], 51);
-    let select = Crud::selectCall::new(("t".into(), "k".into(), "{}".into(), String::new()));
-    let select = json!({"to": CRUD, "data": hex::encode_prefixed(select.abi_encode())});
-    agree(&second, &successor, "eth_call", json!([select, "latest"]));
-    agree(&second, &successor, "eth_getProof", json!([CRUD, [], "0x41a"]));
-    agree(&second, &successor, "getTotalTransactionCount", json!([1]));
-
-    dial(&folders[3], &folders[1..3]);
-    second.until_said("the blocks from before the snapshot are fetched");
-    agree(&second, &successor, "eth_getTransactionReceipt", json!([inserted]));
-    agree(&second, &successor, "getBlockByNumber", json!([1, "0x1", true]));
-}
-
-#[test]
-#[allow(clippy::print_stdout, reason = "a large state is a measurement")]
-fn a_large_state_comes_from_several_members() {
-    // For 500 numbers from its input on, it stores the next number under the hash of each.
-    const FILLER: [u8; 37] = hex!("601c8060095f395ff3 5f35806101f40190 5b805f52 60010180 60205f2055 81811060085700");
-    let slots: u64 = std::env::var("ALTHING_SLOTS").map_or(60_000, |it| it.parse().unwrap());
-    let base = 4 + slots / 500;
-    let folders = folders(4, 1, "storage", base);
-    let members: Vec<Running> = folders[..3].iter().map(start).collect();
-    is_ready(&members[0]);
-    let mut account = Account::new(&members[0], 1);
-    folders[1..].iter().for_each(|it| admit(&mut account, it));
-    let created = account.send_to(TxKind::Create, FILLER.into(), 200_000).unwrap();
-    let filler = serde_json::from_value(receipt(&members[0], &created)["contractAddress"].clone());
-    members.iter().for_each(|it| reaches(it, 4));
-    advance(&mut account, filler.unwrap(), base);
-    advance(&mut account, Address::ZERO, base + base / 5);
-    members.iter().for_each(|it| reaches(it, base + base / 5));
-
-    let (began, mut joiner) = (Instant::now(), start(&folders[3]));
-    joiner.until_said("joins from the snapshot");
-    while height(&joiner) == 0 {
-        let before = joiner.page("/readyz");
-        joiner.until("a further step", |it| it.page("/readyz") != before || height(it) > 0);
-    }
-    let stored = joiner.until_said(STORED);
-    assert!(!stored.contains("members=1"), "{stored}");
-    reaches(&joiner, base + base / 5);
-    println!("{slots} slots, at the head after {:.1?}: {stored}", began.elapsed());
+    agree(&joiner, &first, "getBlockHashByNumber", json!([1, last]));
 }
