@@ -18,6 +18,8 @@ pub(crate) const FORMAT: &[u8] = b"format";
 pub(crate) const MIGRATION: &[u8] = b"migration";
 /// The canonical genesis document.
 pub(crate) const GENESIS: &[u8] = b"genesis";
+/// The secret in the fingerprints of topics.
+pub(crate) const TOPIC_SALT: &[u8] = b"topic-salt";
 pub(crate) const HEAD: &[u8] = b"head";
 /// The height and the hash of the state that was hashed last.
 pub(crate) const STATE_HASH: &[u8] = b"state-hash";

@@ -110,6 +110,15 @@ impl VoteLog {
         Self::open_with(path, None)
     }
 
+    /// False also for a file that cannot be read.
+    pub fn is_encrypted(path: &Path) -> bool {
+        let mut magic = [0; SEALED_MAGIC.len()];
+        File::open(path)
+            .and_then(|mut file| file.read_exact(&mut magic))
+            .is_ok()
+            && magic == *SEALED_MAGIC
+    }
+
     /// As [`VoteLog::open`]. With a cipher the log is encrypted, also one that was not so far: a sealer keeps its votes.
     pub fn open_with(path: &Path, cipher: Option<&Cipher>) -> Result<OpenedVoteLog, VoteLogError> {
         let failed = |action| {

@@ -2,12 +2,14 @@
 //!
 //! Invariant: the file is written only with a text that has just been unwrapped, and before anything is encrypted under its key.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use anyhow::{Context, ensure};
+use althing_ledger::VoteLog;
+use anyhow::{Context, bail, ensure};
 
 use super::provider::{Key, Provider, read_text, wrapper_of};
 use crate::durable;
+use crate::group::VOTES_FILE;
 
 pub(super) struct DataKey {
     file: PathBuf,
@@ -17,11 +19,18 @@ pub(super) struct DataKey {
 }
 
 impl DataKey {
-    /// Unwraps the key in `file`. Makes one if there is no such file.
+    /// Unwraps the key in `file`. Makes one if there is no such file, and no group beside it needs the old one.
     pub(super) fn open(file: PathBuf, provider: &Provider) -> anyhow::Result<Self> {
         if let Some(text) = read_text(&file)? {
             let (key, wrapped) = (provider.unwrapped(&text)?, text.as_str().to_owned());
             return Ok(Self { file, key, wrapped });
+        }
+        if let Some(group) = file.parent().and_then(encrypted_group) {
+            bail!(
+                "{} is missing, and {} is encrypted; put back a copy of the file, or treat the disk as lost (docs/operations/encryption.md)",
+                file.display(),
+                group.display()
+            );
         }
         let mut key = Key::default();
         getrandom::fill(key.as_mut_slice()).context("make a data key")?;
@@ -67,6 +76,12 @@ impl DataKey {
         }
         written.with_context(|| format!("write {}", self.file.display()))
     }
+}
+
+/// A new key beside such a group would leave the disk with two, of which the node can use only one.
+fn encrypted_group(data: &Path) -> Option<PathBuf> {
+    let mut folders = data.read_dir().ok()?.flatten().map(|entry| entry.path());
+    folders.find(|folder| VoteLog::is_encrypted(&folder.join(VOTES_FILE)))
 }
 
 #[cfg(test)]

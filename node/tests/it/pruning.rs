@@ -128,4 +128,11 @@ fn old_blocks_leave_the_disk_once_another_member_has_them() {
     eprintln!("blocks {first} to {height} take {bytes} bytes, all blocks {all_bytes}");
     assert_eq!(lowest, [first; 3]);
     assert!(bytes + first * INPUT_BYTES * 9 / 10 < all_bytes);
+
+    pruner.write("conf/group.1.ini", "");
+    let (sealer, observer) = (start(&pruner), start(&keeper));
+    sealer.until("without a retention it has all blocks again", |it| {
+        status(it)["past"]["oldest"]["receipt"] == 1
+    });
+    assert_eq!(block(&sealer, 2), block(&observer, 2));
 }

@@ -210,7 +210,13 @@ impl Opening<'_> {
     /// The store names its node and its head from the first write on.
     fn begin_move(&self, since: u64) -> Result<Batch, StorageError> {
         let mut batch = Batch::default();
-        for key in [keys::FORMAT, keys::IDENTITY, keys::GENESIS, keys::HEAD] {
+        for key in [
+            keys::FORMAT,
+            keys::IDENTITY,
+            keys::GENESIS,
+            keys::TOPIC_SALT,
+            keys::HEAD,
+        ] {
             batch.put(Column::Meta, key, required(&*self.local, Column::Meta, key)?);
         }
         Ok(Standing::moving_in(since).added_to(batch))

@@ -28,7 +28,8 @@ const STATE: [(Column, f64, f64); 4] = [
     (Column::Slots, 0.2, 0.2),
 ];
 
-/// Verifies the signatures of a block's certificate, which only the consensus can.
+/// Verifies the signatures of a block's certificate, which only the consensus can. The heights do not descend, and include each
+/// recovery, which determines the signing domain from there on.
 pub(super) type Certified<'a> = &'a dyn Fn(&Ledger, u64) -> Result<(), LedgerError>;
 
 pub(super) struct Takeover<'a> {
@@ -81,6 +82,7 @@ impl<'a> Takeover<'a> {
             keys::MIGRATION,
             keys::IDENTITY,
             keys::GENESIS,
+            keys::TOPIC_SALT,
             keys::HEAD,
             keys::INDEXED_BLOCKS,
         ] {
@@ -118,15 +120,17 @@ impl<'a> Takeover<'a> {
             1.. if height <= head => certified(self.ledger, height),
             _ => Ok(()),
         };
-        certify(head)?;
         let mut sets = Vec::new();
         for entry in store.entries(Column::Meta, keys::SEALERS, keys::SEALERS) {
             let (key, set) = entry?;
             let first = key.last_chunk().map_or(0, |inverted| !u64::from_be_bytes(*inverted));
-            certify(first.saturating_sub(1))?;
-            certify(first)?;
             sets.push((key, set, first));
         }
+        for (.., first) in sets.iter().rev() {
+            certify(first.saturating_sub(1))?;
+            certify(*first)?;
+        }
+        certify(head)?;
         for (key, set, first) in sets {
             self.batch.put(Column::Meta, key, set);
             if let Some(header) = self.ledger.header(first)? {

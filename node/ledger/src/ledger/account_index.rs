@@ -125,7 +125,7 @@ impl Inner {
     }
 
     /// The newest run of blocks that were all committed with the index on.
-    fn indexed_blocks(&self) -> Result<Option<RangeInclusive<u64>>, LedgerError> {
+    pub(super) fn indexed_blocks(&self) -> Result<Option<RangeInclusive<u64>>, LedgerError> {
         let stored = self.storage.get(Column::Meta, &Term::IndexedBlocks.prefix());
         let read = |value: Vec<u8>| match value.as_chunks() {
             ([first, last], []) => Ok(u64::from_be_bytes(*first)..=u64::from_be_bytes(*last)),

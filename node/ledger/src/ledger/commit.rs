@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 use althing_types::{Address, B256, Block, CommitCertificate, Receipt, SealerSet};
 
 use super::recent::RecentBlock;
+use super::topic_salt::TopicSalt;
 use super::{Head, Inner, Ledger, PreparedState, StoredBlock, log_index};
 use crate::error::StorageResultExt;
 use crate::records::{BodyRecord, HeadRecord, StoredHeader, StoredReceipt, encode_sealers};
@@ -65,6 +66,7 @@ impl Ledger {
         let layer = committed.prepared.layer().clone();
         let recent = write_block(
             &mut batch,
+            &self.inner.salt,
             committed.block,
             &head,
             committed.receipts,
@@ -93,6 +95,7 @@ impl Ledger {
 /// The block with its receipts and indexes.
 pub(super) fn write_block(
     batch: &mut Batch,
+    salt: &TopicSalt,
     block: Arc<Block>,
     head: &Head,
     receipts: Vec<Receipt>,
@@ -109,7 +112,7 @@ pub(super) fn write_block(
     batch.put(Column::Headers, keys::height(head.height), alloy_rlp::encode(header));
     batch.put(Column::Bodies, keys::height(head.height), body);
     batch.put(Column::BlockHashes, head.hash.as_slice(), keys::height(head.height));
-    log_index::write(batch, head.height, &receipts);
+    log_index::write(batch, salt, head.height, &receipts);
     let mut first_log_index = 0;
     let mut stored = Vec::with_capacity(receipts.len());
     for (index, (receipt, transaction)) in receipts.into_iter().zip(&block.transactions).enumerate() {

@@ -4,6 +4,7 @@
 
 use althing_types::{Address, B256, Receipt};
 
+use super::topic_salt::TopicSalt;
 use crate::error::StorageResultExt;
 use crate::storage::{Batch, Column, Storage};
 use crate::{LedgerError, keys};
@@ -17,7 +18,7 @@ pub(super) enum Term {
     AnyLog,
     Emitter(Address),
     /// A position and a fingerprint.
-    Topic(u8, u64),
+    Topic(u8, [u8; 8]),
     /// The transaction's topics did not fit into [`TOPICS_MAX`], so it may have any.
     UnlistedTopics,
     /// Its sender, its recipient, or the contract that it created. `account_index` writes these.
@@ -27,20 +28,12 @@ pub(super) enum Term {
 }
 
 impl Term {
-    /// The fingerprint needs no strength: any contract can emit the topic itself.
-    fn topic(position: u8, topic: &B256) -> Self {
-        let mix = |sum: u64, word: &[u8; 8]| {
-            (sum.rotate_left(29) ^ u64::from_be_bytes(*word)).wrapping_mul(0x9e37_79b9_7f4a_7c15)
-        };
-        Self::Topic(position, topic.0.as_chunks().0.iter().fold(0, mix))
-    }
-
     /// The first byte after the prefix fixes the length, so that no term's keys begin with those of another.
     pub(super) fn prefix(self) -> Vec<u8> {
         match self {
             Self::AnyLog => [keys::LOGS, &[0]].concat(),
             Self::Emitter(address) => [keys::LOGS, &[1], address.as_slice()].concat(),
-            Self::Topic(position, print) => [keys::LOGS, &[2, position], &print.to_be_bytes()].concat(),
+            Self::Topic(position, print) => [keys::LOGS, &[2, position], &print].concat(),
             Self::UnlistedTopics => [keys::LOGS, &[3]].concat(),
             Self::Account(address) => [keys::ACCOUNT_INDEX, address.as_slice()].concat(),
             Self::IndexedBlocks => keys::INDEXED_BLOCKS.to_vec(),
@@ -49,7 +42,7 @@ impl Term {
 }
 
 /// Adds a block's entries to `batch`: one for each term, with the indexes of its transactions. A block without logs has none.
-pub(super) fn write(batch: &mut Batch, height: u64, receipts: &[Receipt]) {
+pub(super) fn write(batch: &mut Batch, salt: &TopicSalt, height: u64, receipts: &[Receipt]) {
     let (mut terms, mut topics_left) = (Vec::new(), TOPICS_MAX);
     for (index, Receipt { logs, .. }) in (0u32..).zip(receipts).filter(|(_, it)| !it.logs.is_empty()) {
         terms.push((Term::AnyLog, index));
@@ -62,7 +55,7 @@ pub(super) fn write(batch: &mut Batch, height: u64, receipts: &[Receipt]) {
             Some(left) => {
                 topics_left = left;
                 let topics = logs.iter().flat_map(|log| (0..).zip(log.topics()));
-                terms.extend(topics.map(|(position, topic)| (Term::topic(position, topic), index)));
+                terms.extend(topics.map(|(position, topic)| (Term::Topic(position, salt.fingerprint(topic)), index)));
             }
             None => terms.push((Term::UnlistedTopics, index)),
         }
@@ -95,13 +88,15 @@ pub(super) struct IndexSearch<'a> {
 }
 
 impl<'a> IndexSearch<'a> {
-    pub(super) fn new(storage: &'a dyn Storage, addresses: &[Address], topics: &[Vec<B256>]) -> Self {
+    pub(super) fn new(storage: &'a dyn Storage, salt: &TopicSalt, addresses: &[Address], topics: &[Vec<B256>]) -> Self {
         let mut conditions: Vec<Vec<Term>> = Vec::new();
         if !addresses.is_empty() {
             conditions.push(addresses.iter().copied().map(Term::Emitter).collect());
         }
         for (position, wanted) in (0..=u8::MAX).zip(topics).filter(|(_, wanted)| !wanted.is_empty()) {
-            let terms = wanted.iter().map(|topic| Term::topic(position, topic));
+            let terms = wanted
+                .iter()
+                .map(|topic| Term::Topic(position, salt.fingerprint(topic)));
             conditions.push(terms.chain([Term::UnlistedTopics]).collect());
         }
         if conditions.is_empty() {

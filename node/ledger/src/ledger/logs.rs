@@ -93,7 +93,7 @@ impl Ledger {
     /// Reads only the receipts that the index names, so the length of the range costs nothing.
     pub fn logs(&self, query: &LogQuery, is_cancelled: impl Fn() -> bool) -> Result<LogPage, LedgerError> {
         let LogFilter { addresses, topics } = &query.filter;
-        let mut index = IndexSearch::new(self.inner.storage.as_ref(), addresses, topics);
+        let mut index = IndexSearch::new(self.inner.storage.as_ref(), &self.inner.salt, addresses, topics);
         let (mut height, last) = (query.from, query.to.min(self.head().height));
         let (mut entries, mut room, mut work) = (Vec::new(), query.limit, 0);
         let end = loop {

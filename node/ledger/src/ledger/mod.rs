@@ -16,6 +16,7 @@ mod read;
 mod recent;
 mod snapshot;
 mod state_at;
+mod topic_salt;
 mod verify;
 
 use std::sync::Arc;
@@ -84,6 +85,7 @@ pub(crate) struct Inner {
     pub(crate) writing_height: AtomicU64,
     suite: Arc<dyn Suite>,
     hash: HashFn,
+    salt: topic_salt::TopicSalt,
     genesis: Genesis,
     genesis_hash: B256,
     hasher: StateHasher,

@@ -15,12 +15,13 @@ use super::commit::{write_block, write_head};
 use super::genesis_block::genesis_block;
 use super::net_changes::net_changes;
 use super::recent::RecentBlocks;
+use super::topic_salt::TopicSalt;
 use super::{Head, Inner, Ledger, StateAt};
 use crate::error::StorageResultExt;
-use crate::format::{self, FORMAT_VERSION, FormatStatus};
+use crate::format::{self, Due, FORMAT_VERSION, FormatStatus};
 use crate::records::{self, HeadRecord, Identity, StoredHeader};
 use crate::state::{StateCache, StateHasher};
-use crate::storage::{Batch, Column, Engine, Storage};
+use crate::storage::{Batch, Column, Engine, Storage, StorageError};
 use crate::{LedgerError, OpenError, keys};
 
 /// Headers whose chain of hashes is checked at open: whatever a crash can touch, at a cost that does not grow.
@@ -40,12 +41,15 @@ pub struct OpenedLedger {
 pub struct OpenOptions {
     /// Bytes of hot state kept in memory.
     pub state_cache_bytes: usize,
+    /// For a new ledger whose rows are compared with another's. By default it is random.
+    pub topic_salt: Option<[u8; 16]>,
 }
 
 impl Default for OpenOptions {
     fn default() -> Self {
         Self {
             state_cache_bytes: 16 << 20,
+            topic_salt: None,
         }
     }
 }
@@ -77,6 +81,21 @@ impl Ledger {
         Ok(storage)
     }
 
+    /// The format to which the ledger is still to be migrated next.
+    pub fn due_format(&self) -> Result<Option<u32>, StorageError> {
+        Ok(self.due()?.map(|due| due.format))
+    }
+
+    /// Takes one step of a due migration. No block may be committed meanwhile.
+    pub fn migrate(&self) -> Result<(), StorageError> {
+        self.due()?.map_or(Ok(()), |due| due.run(self.storage()))
+    }
+
+    fn due(&self) -> Result<Option<Due>, StorageError> {
+        let version = self.head().section.protocol_version;
+        Due::find(self.storage(), format::migrations(), version)
+    }
+
     /// Opens an existing ledger only to read it, as of its present head. Another process may go on writing it.
     pub fn open_reader(
         storage: Arc<dyn Storage>,
@@ -98,10 +117,11 @@ impl Ledger {
         format::check(storage.as_ref(), folder)?;
         let stored = stored_genesis(storage.as_ref(), folder, hash, identity, genesis)?;
         let head = load_head(storage.as_ref(), &stored, hash).map_err(damaged)?;
+        let salt = TopicSalt::read(storage.as_ref(), hash).map_err(damaged)?;
         let inner = Inner {
             // The latest values may be of any later block, so every read consults the history.
             writing_height: AtomicU64::new(u64::MAX),
-            ..Inner::new(storage, stored, suite, OpenOptions::default(), head)
+            ..Inner::new(storage, stored, suite, OpenOptions::default(), head, salt)
         };
         inner.check_chain().map_err(damaged)?;
         Ok(Self { inner: Arc::new(inner) })
@@ -124,7 +144,19 @@ impl Ledger {
             source,
         };
         if found == FormatStatus::Empty {
-            let inner = Inner::new(storage, genesis.clone(), suite, options, placeholder(genesis, hash));
+            let salt = TopicSalt::new(options.topic_salt, hash).map_err(|error| OpenError::Folder {
+                folder: folder.into(),
+                why: error.to_string(),
+                advice: "a new ledger needs the system's random numbers",
+            })?;
+            let inner = Inner::new(
+                storage,
+                genesis.clone(),
+                suite,
+                options,
+                placeholder(genesis, hash),
+                salt,
+            );
             let ledger = inner.create(identity, genesis_changes).map_err(damaged)?;
             return Ok(OpenedLedger {
                 ledger,
@@ -134,15 +166,9 @@ impl Ledger {
         let stored = stored_genesis(storage.as_ref(), folder, hash, identity, genesis)?;
         let genesis_differences = differences(&stored, genesis);
         let head = load_head(storage.as_ref(), &stored, hash).map_err(damaged)?;
-        let inner = Inner::new(storage, stored, suite, options, head);
+        let salt = TopicSalt::read(storage.as_ref(), hash).map_err(damaged)?;
+        let inner = Inner::new(storage, stored, suite, options, head, salt);
         inner.check_chain().map_err(damaged)?;
-        let version = inner.head.read().section.protocol_version;
-        format::migrate(inner.storage.as_ref(), format::migrations(), version).map_err(|source| {
-            OpenError::Storage {
-                folder: folder.into(),
-                source,
-            }
-        })?;
         inner.hasher.start(inner.head.read().height);
         Ok(OpenedLedger {
             ledger: Self { inner: Arc::new(inner) },
@@ -301,6 +327,7 @@ impl Inner {
         suite: Arc<dyn Suite>,
         options: OpenOptions,
         head: Head,
+        salt: TopicSalt,
     ) -> Self {
         let hash = suite.hash_fn();
         Self {
@@ -317,6 +344,7 @@ impl Inner {
             storage,
             suite,
             hash,
+            salt,
             genesis,
         }
     }
@@ -340,8 +368,9 @@ impl Inner {
         batch.put(Column::Meta, keys::FORMAT, FORMAT_VERSION.to_be_bytes());
         batch.put(Column::Meta, keys::IDENTITY, alloy_rlp::encode(identity));
         batch.put(Column::Meta, keys::GENESIS, canonical_document(&inner.genesis));
+        inner.salt.write(&mut batch);
         layer.write(&mut batch);
-        let recent = write_block(&mut batch, Arc::new(block), &head, Vec::new(), Vec::new());
+        let recent = write_block(&mut batch, &inner.salt, Arc::new(block), &head, Vec::new(), Vec::new());
         write_head(&mut batch, &head, true);
         inner.storage.write(batch).during("write block 0")?;
         inner.cache.advance(&layer);

@@ -6,7 +6,13 @@ use std::sync::Arc;
 use althing_crypto::StandardSuite;
 use althing_ledger::storage::{Batch, Column, Engine, Storage, StorageError};
 use althing_ledger::vote_log::VoteLogError;
-use althing_ledger::{Cipher, Engines, RocksDb, VoteLog};
+use althing_ledger::{Cipher, Engines, Ledger, OpenError, RocksDb, VoteLog};
+use althing_types::genesis::StateKind;
+use althing_types::{B256, Log};
+
+use crate::standard::suite::support::{
+    Content, commit, contract, genesis, genesis_changes, node, receipt, suite, transaction,
+};
 
 const SECRET: &[u8] = b"a value that only the node may read";
 
@@ -114,4 +120,40 @@ fn a_vote_log_keeps_its_records_when_it_becomes_encrypted() {
     let records = VoteLog::open_with(&file, Some(&own)).unwrap().records;
     let records: Vec<_> = records.iter().map(|it| (it.height, &it.payload[..])).collect();
     assert_eq!(records, [(2, SECRET), (3, SECRET)]);
+}
+
+fn ledger(folder: &Path) -> Result<Ledger, OpenError> {
+    let (genesis, engines) = (genesis(StateKind::Storage), Engines::encrypted(cipher(1)));
+    Ledger::open_or_create(folder, &genesis, &genesis_changes(), node(1), suite(), &engines).map(|it| it.ledger)
+}
+
+/// Otherwise anybody could compute the key of a guessed amount.
+#[test]
+fn the_key_of_a_topic_differs_from_disk_to_disk() {
+    let key_on_disk = || {
+        let folder = tempfile::tempdir().unwrap();
+        let log = Log::new_unchecked(contract(), vec![B256::with_last_byte(5)], Default::default());
+        let content = Content {
+            transactions: vec![(transaction(1), receipt(vec![log]))],
+            ..Content::default()
+        };
+        commit(&ledger(folder.path()).unwrap(), content);
+        let disk = RocksDb::default().open(folder.path()).unwrap();
+        disk.seek(Column::Meta, b"logs/\x02", b"logs/\x02").unwrap().unwrap().0
+    };
+    assert_ne!(key_on_disk(), key_on_disk());
+}
+
+#[test]
+fn a_ledger_is_refused_when_its_salt_has_changed() {
+    let folder = tempfile::tempdir().unwrap();
+    drop(ledger(folder.path()).unwrap());
+    put(
+        &*open(folder.path(), Some(1)).unwrap(),
+        Column::Meta,
+        b"topic-salt",
+        &[0; 20],
+    );
+    let refusal = ledger(folder.path()).unwrap_err().to_string();
+    assert!(refusal.contains("salt of topics"), "{refusal}");
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use alloy_primitives::keccak256;
 use althing_ledger::storage::{Batch, Column, Engine, InMemory, Storage};
-use althing_ledger::{Ledger, LedgerError, LogFilter, LogQuery, OpenOptions, RocksDb, TransactionQuery};
+use althing_ledger::{Ledger, LedgerError, LogFilter, LogQuery, OldBlock, OpenOptions, RocksDb, TransactionQuery};
 use althing_types::genesis::StateKind;
 use althing_types::{ChangeSet, Log, Oldest, Part, SealerSet, StateReader, U256};
 
@@ -95,7 +95,8 @@ fn old_rows_go_and_roots_stay_when_a_sweep_is_cut_anywhere() {
     }
     let (rows, kept) = (|column| storage.iterate(column, &[]).count() as u64, HEAD - 100);
     let columns = [Column::Bodies, Column::Receipts, Column::Transactions, Column::History];
-    assert_eq!(columns.map(rows), [kept + 2, kept, kept, 4 * kept]);
+    // Also the bodies of block 0, and of the two at which sealer sets begin.
+    assert_eq!(columns.map(rows), [kept + 3, kept, kept, 4 * kept]);
     let keys = storage.iterate(Column::Meta, &[]).map(|row| row.unwrap().0);
     let indexed = keys.filter(|key| key.starts_with(b"logs/")).count() as u64;
     assert_eq!(indexed, 3 * kept + 1, "any event, the emitter and the sender");
@@ -146,6 +147,35 @@ fn readers_get_an_error_and_never_a_part_of_the_past() {
         let page = ledger.transactions(&query, || false).unwrap();
         assert_eq!((page.entries.len(), page.next, page.indexed_from), (3, None, Some(101)));
     }
+}
+
+#[test]
+fn pruned_blocks_return_with_their_indexes() {
+    let (storage, ledger) = chain(HEAD);
+    let rows = || {
+        let columns = [Column::Bodies, Column::Receipts, Column::Transactions, Column::Meta];
+        let rows = columns.into_iter().flat_map(|column| storage.iterate(column, &[]));
+        let rows = rows.map(Result::unwrap).filter(|(key, _)| **key != *b"oldest");
+        rows.collect::<Vec<_>>()
+    };
+    let old = |height| {
+        let (stored, receipts) = (ledger.block(height), ledger.receipts(height));
+        let (stored, receipts) = (stored.unwrap().unwrap(), receipts.unwrap().unwrap());
+        OldBlock {
+            hash: stored.hash,
+            block: stored.block.clone(),
+            certificate: ledger.certificate(height).unwrap().unwrap(),
+            receipts: receipts.iter().map(|it| it.receipt.clone()).collect(),
+            senders: stored.senders.clone(),
+        }
+    };
+    let (before, blocks) = (rows(), (1..=100).rev().map(old).collect::<Vec<_>>());
+    ledger.prune_below(u64::MAX).unwrap();
+    sweep(&ledger);
+    assert_eq!(ledger.missing_block(), Ok(Some((100, blocks[0].hash))));
+    ledger.prepend(blocks).unwrap();
+    assert_eq!((ledger.missing_block(), ledger.oldest().header), (Ok(None), 0));
+    assert!(rows() == before);
 }
 
 #[test]

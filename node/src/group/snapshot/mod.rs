@@ -46,7 +46,7 @@ pub(super) fn start(
     threads.spawn("snapshot", move || server.run(&woken, &inbox))?;
 
     let is_joining = joining.may_join();
-    if !(is_joining || wants_older_blocks && context.ledger.oldest().header > 1) {
+    if !(is_joining || wants_older_blocks && context.ledger.oldest().receipt > 1) {
         return Ok(());
     }
     let (wake, woken) = joining.waker();

@@ -1,10 +1,9 @@
-//! Fetches the blocks from before a snapshot, newest first, while the group runs. Their states are never fetched.
+//! Fetches the blocks from before a snapshot, or those that were pruned, newest first, while the group runs. Their states are never fetched.
 
 use std::sync::Arc;
 use std::time::Instant;
 
-use althing_consensus::{Domains, RecoveredHeight};
-use althing_execution::carried_recovery;
+use althing_consensus::Domains;
 use althing_replication::snapshot::Item;
 use althing_types::{Block, CommitCertificate};
 use tracing::{info, warn};
@@ -12,6 +11,7 @@ use tracing::{info, warn};
 use super::blocks::Descent;
 use super::fetch::{Break, Fetch};
 use crate::group::context::Context;
+use crate::group::recovery::recovery_in_force;
 use crate::group::sync::Status;
 
 /// The pause while this node catches up, or no member has the blocks.
@@ -65,9 +65,7 @@ fn certified(context: &Context, block: &Block, certificate: &CommitCertificate) 
     let (ledger, height) = (&context.ledger, block.height());
     let sealers = ledger.sealers(height).map_err(|error| error.to_string())?;
     let sealers = sealers.ok_or("it has no sealers")?;
-    let carried = carried_recovery(block.transactions.first()).ok().flatten();
-    let digest = carried.map(|carried| carried.digest(context.suite.hash_fn()));
-    let recovered = digest.map(|digest| RecoveredHeight { height, digest });
+    let recovered = recovery_in_force(ledger, height).map_err(|error| error.to_string())?;
     let domains = Domains::new(ledger.genesis_hash(), recovered);
     let verified = context
         .protocol

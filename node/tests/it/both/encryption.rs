@@ -72,7 +72,10 @@ fn a_search_of_the_disk_finds_no_value_call_data_or_event() {
     assert_eq!(receipt(&encrypted, &called), expected);
     // Without the second sealer, this one stays in the pool.
     plain.stop();
-    let waiting = account.send(Address::ZERO, known(KNOWN[4]).to_vec(), 50_000).unwrap();
+    let waiting_input = [KNOWN[0], KNOWN[1], KNOWN[2], KNOWN[4]]
+        .map(|name| known(name).0)
+        .concat();
+    let waiting = account.send(contract, waiting_input, 200_000).unwrap();
     encrypted.stop();
     assert!(folders[0].file("data/group1/pool.rlp").exists());
 
@@ -135,8 +138,14 @@ fn node_waits_for_its_key_and_follows_a_rotation() {
     folder.remove("encryption/previous");
     assert_eq!(receipt(&start(&folder), &hash), expected);
 
-    folder.remove("data/disk.key");
-    assert!(folder.start().line.contains("another data key"));
+    let (file, copy) = (folder.file("data/disk.key"), folder.file("copy"));
+    fs::rename(&file, &copy).unwrap();
+    let mut node = restart(&folder);
+    assert!(node.until_said("key_unavailable").contains("disk.key is missing"));
+    assert!(!file.exists());
+    fs::rename(&copy, &file).unwrap();
+    node.until("ready", |node| node.page("/readyz") == "ready\n");
+    drop(node);
     folder.replace("config.ini", "[storage_security]\nenable=true", "");
     assert!(folder.start().line.contains("it is encrypted, and the node is not"));
 }

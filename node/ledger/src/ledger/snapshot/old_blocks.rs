@@ -1,11 +1,13 @@
 //! Blocks that a ledger stores without having executed them.
 
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use althing_types::{Address, B256, Block, CommitCertificate, Receipt, SealerSet};
 
 use crate::ledger::account_index;
 use crate::ledger::commit::write_block;
+use crate::ledger::topic_salt::TopicSalt;
 use crate::storage::{Batch, Column};
 use crate::{Head, Ledger, LedgerError, keys};
 
@@ -21,13 +23,14 @@ pub struct OldBlock {
     pub senders: Vec<Address>,
 }
 
-/// The rows of these blocks, without their history.
-pub(super) fn rows(blocks: Vec<OldBlock>) -> Batch {
+/// The rows of these blocks, without their history. `indexed` are the heights of which the index claims to list all accounts.
+pub(super) fn rows(blocks: Vec<OldBlock>, salt: &TopicSalt, indexed: Option<&RangeInclusive<u64>>) -> Batch {
     let mut batch = Batch::default();
     for old in blocks {
         let height = old.block.height();
         batch.put(Column::Certificates, keys::height(height), old.certificate.encode());
-        for (key, indexes) in account_index::entries(&old.block, &old.senders, &old.receipts, false) {
+        let is_indexed = indexed.is_some_and(|run| run.contains(&height));
+        for (key, indexes) in account_index::entries(&old.block, &old.senders, &old.receipts, is_indexed) {
             batch.put(Column::Meta, key, indexes);
         }
         // Only its height and hash are read.
@@ -40,20 +43,20 @@ pub(super) fn rows(blocks: Vec<OldBlock>) -> Batch {
             failed_total: 0,
             next_sealers: SealerSet::new(Vec::new()),
         };
-        write_block(&mut batch, old.block, &head, old.receipts, old.senders);
+        write_block(&mut batch, salt, old.block, &head, old.receipts, old.senders);
     }
     batch
 }
 
 impl Ledger {
-    /// The height and hash of the newest block that a ledger from a snapshot still lacks. None once it has pruned: it would drop that again.
+    /// The height and hash of the newest block that the ledger lacks, because it began with a snapshot or has pruned.
     pub fn missing_block(&self) -> Result<Option<(u64, B256)>, LedgerError> {
-        let oldest = self.oldest();
-        if oldest.header <= 1 || oldest.receipt > oldest.header {
+        let oldest = self.oldest().receipt;
+        if oldest <= 1 {
             return Ok(None);
         }
-        let child = self.header(oldest.header)?;
-        Ok(child.map(|child| (oldest.header - 1, child.header.parent_hash)))
+        let child = self.header(oldest)?;
+        Ok(child.map(|child| (oldest - 1, child.header.parent_hash)))
     }
 
     /// Stores blocks that descend without a gap from [`Ledger::missing_block`]. Others may be committed meanwhile.
@@ -61,8 +64,9 @@ impl Ledger {
         let Some(first) = blocks.last().map(|old| old.block.height()) else {
             return Ok(());
         };
-        let written = self.inner.write_oldest(rows(blocks), |oldest, _| {
-            (oldest.header, oldest.body, oldest.receipt) = (first, first, first);
+        let batch = rows(blocks, &self.inner.salt, self.inner.indexed_blocks()?.as_ref());
+        let written = self.inner.write_oldest(batch, |oldest, _| {
+            (oldest.header, oldest.body, oldest.receipt) = (oldest.header.min(first), first, first);
         });
         written.map(drop)
     }

@@ -77,7 +77,8 @@ impl Staging {
 
     /// The ledger needs all from [`Snapshots::first_block`] to the snapshot's.
     pub fn put_blocks(&self, blocks: Vec<OldBlock>) -> Result<(), LedgerError> {
-        self.storage.write(rows(blocks)).during(DURING)
+        let batch = rows(blocks, &self.origin.inner.salt, None);
+        self.storage.write(batch).during(DURING)
     }
 
     /// Whether [`Staging::build_trie`] is needed.
@@ -109,6 +110,7 @@ impl Staging {
             (Column::Meta, keys::FORMAT),
             (Column::Meta, keys::IDENTITY),
             (Column::Meta, keys::GENESIS),
+            (Column::Meta, keys::TOPIC_SALT),
             (Column::Headers, &keys::height(0)[..]),
             (Column::Bodies, &keys::height(0)[..]),
             (Column::BlockHashes, zero.as_slice()),

@@ -14,6 +14,7 @@ use crate::error::StorageResultExt;
 use crate::format::{self, FORMAT_VERSION};
 use crate::ledger::commit::{write_block, write_head};
 use crate::ledger::open::placeholder;
+use crate::ledger::topic_salt::TopicSalt;
 use crate::ledger::{Head, account_index};
 use crate::records::{self, BodyRecord, Identity, StoredHeader, StoredReceipt};
 use crate::state::{Layer, trie_root};
@@ -24,6 +25,7 @@ use crate::{LedgerError, keys};
 /// The chain as far as it is proven.
 struct Chain {
     head: Head,
+    salt: TopicSalt,
     /// The row of sealers that the head wrote. A recovery in the next block replaces it.
     announced: Option<Vec<u8>>,
     /// The newest values of [`OVERWRITTEN`] according to the blocks.
@@ -38,7 +40,9 @@ impl Check<'_> {
     /// `stored` has the values of [`OVERWRITTEN`].
     pub(super) fn blocks(&mut self, stored: &[Option<Vec<u8>>]) -> Result<(), Stop> {
         let (of, head) = (self.of, self.verdict.height);
+        let salt = TopicSalt::of_row(&of.required(Column::Meta, keys::TOPIC_SALT)?, of.hash);
         let mut chain = Chain {
+            salt: salt.ok_or_else(|| wrong(Column::Meta, keys::TOPIC_SALT, CHANGED))?,
             head: placeholder(of.genesis, of.hash),
             announced: None,
             overwritten: BTreeMap::new(),
@@ -103,10 +107,11 @@ impl Check<'_> {
             .collect();
         meta.extend(recovered_row.map(|row| (keys::sealers(height), row)));
         let (mut batch, mut records) = (Batch::default(), Batch::default());
-        write_block(&mut batch, Arc::new(block), &head, receipts, senders);
+        write_block(&mut batch, &chain.salt, Arc::new(block), &head, receipts, senders);
         write_head(&mut records, &head, chain.announced.is_some());
         if height == 0 {
             of.write_identity(&mut batch);
+            chain.salt.write(&mut batch);
         }
         for operation in batch.operations() {
             self.expect(

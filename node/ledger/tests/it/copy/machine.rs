@@ -141,7 +141,10 @@ impl Machine {
     }
 
     pub(super) fn ledger_over(&self, storage: Arc<dyn Storage>) -> Result<Ledger, OpenError> {
-        let options = OpenOptions::default();
+        let options = OpenOptions {
+            topic_salt: Some([7; 16]),
+            ..OpenOptions::default()
+        };
         let (folder, changes) = (self.folder.path(), genesis_changes());
         Ledger::open_storage(storage, folder, &self.genesis, &changes, self.node, suite(), options).map(|it| it.ledger)
     }
