@@ -25,8 +25,9 @@ use crate::halt_reason::HaltReason;
 const LOOK_MS: u64 = 500;
 /// The wait for further peers after the first. One that connects alone may be a former member.
 const SETTLE_MS: u64 = 2_000;
-/// Surveys without a result before sync may fetch block 1. Any peer can claim a height, and must not keep a new group's blocks away.
-const SURVEYS_MAX: u32 = 3;
+/// Attempts before sync may fetch block 1, if some peer's chain is too short for a snapshot: any peer can claim a height, and must not keep
+/// a new group's blocks away. Without such a peer the node waits, because block 1 commits it to executing all others.
+const FAILURES_MAX: u64 = 3;
 /// Hashes of code and byte values that are held in memory.
 const VALUES_AT_ONCE: usize = 32 * VALUES_MAX;
 
@@ -50,35 +51,39 @@ fn attempts(fetch: &mut Fetch, folders: &Folders) -> Result<Stage, Break> {
     let context = Arc::clone(&fetch.context);
     let snapshots = context.ledger.genesis().snapshots();
     let has_one = |status: &Status| snapshots.newest(status.height).is_some();
-    let (mut failures, mut is_proven, mut said) = (0, false, String::new());
+    let is_young = |status: &Status| status.height > 0 && !has_one(status);
+    let (mut failures, mut is_proven, mut failure) = (0, false, None);
     while context.ledger.head().height == 0 {
         if fetch.peers(has_one).is_empty() {
             fetch.pause(LOOK_MS)?;
-            continue;
+        } else {
+            fetch.pause(SETTLE_MS)?;
+            let joined = survey(fetch, has_one).and_then(|choice| {
+                is_proven = true;
+                folders.clean().map_err(on_disk)?;
+                // A change of sealers that the survey has missed makes honest members look false.
+                join(fetch, folders, &choice).inspect_err(|_| fetch.downloads.forgive())
+            });
+            let why = match joined {
+                Ok(()) => return Ok(Stage::Done),
+                Err(Break::Stalled(why)) => why,
+                Err(other) => return Err(other),
+            };
+            if failure.as_ref() != Some(&why) {
+                warn!("no snapshot is taken, which is tried again: {why}");
+            }
+            failure = Some(why);
         }
-        fetch.pause(SETTLE_MS)?;
-        let joined = survey(fetch, has_one).and_then(|choice| {
-            is_proven = true;
-            folders.clean().map_err(on_disk)?;
-            // A change of sealers that the survey has missed makes honest members look false.
-            join(fetch, folders, &choice).inspect_err(|_| fetch.downloads.forgive())
-        });
-        let why = match joined {
-            Ok(()) => return Ok(Stage::Done),
-            Err(Break::Stalled(why)) => why,
-            Err(other) => return Err(other),
-        };
-        if why != said {
-            warn!("no snapshot is taken, which is tried again: {why}");
-        }
+        // Also without a survey: a peer that was refused is not asked again, and may still claim its height.
+        let Some(why) = &failure else { continue };
         failures += 1;
-        if is_proven {
-            let advice = "to execute all blocks instead, set sync.from_snapshot to false";
-            context.joining.set(Stage::Fetching(format!("{why}; {advice}")));
-        } else if failures >= SURVEYS_MAX {
-            context.joining.set(Stage::Yielding(why.clone()));
-        }
-        said = why;
+        let why = format!("{why}; to execute all blocks instead, set sync.from_snapshot to false");
+        context.joining.set(if is_proven {
+            Stage::Fetching(why)
+        } else {
+            let yields = failures >= FAILURES_MAX && !fetch.peers(is_young).is_empty();
+            Stage::Failing { why, yields }
+        });
     }
     Ok(Stage::Off)
 }

@@ -12,8 +12,8 @@ pub(super) enum Stage {
     Off,
     /// It joins from a snapshot as soon as a peer is high enough to have one.
     Looking,
-    /// No peer has proved a snapshot in time, for this reason. The first block that sync gets ends the search.
-    Yielding(String),
+    /// No peer has proved a snapshot, for this reason. If it yields, sync may fetch blocks, and the first ends the search.
+    Failing { why: String, yields: bool },
     /// A snapshot is certified, so there is no way back to executing all blocks. The text is the present step.
     Fetching(String),
     /// The new ledger waits for the group to be opened again.
@@ -41,8 +41,8 @@ impl Joining {
     /// Whether sync must fetch no blocks, if the highest peer is at this height.
     pub(in crate::group) fn holds_sync(&self, highest: u64) -> bool {
         match *self.stage.lock() {
-            Stage::Off | Stage::Yielding(_) => false,
-            Stage::Looking => self.snapshots.newest(highest).is_some(),
+            Stage::Off | Stage::Failing { yields: true, .. } => false,
+            Stage::Looking | Stage::Failing { .. } => self.snapshots.newest(highest).is_some(),
             Stage::Fetching(_) | Stage::Done => true,
         }
     }
@@ -50,7 +50,7 @@ impl Joining {
     /// Why the group serves no clients, as the rest of a sentence that begins with its name.
     pub(in crate::group) fn unreadiness(&self) -> Option<String> {
         match &*self.stage.lock() {
-            Stage::Off | Stage::Looking | Stage::Yielding(_) => None,
+            Stage::Off | Stage::Looking | Stage::Failing { .. } => None,
             Stage::Fetching(step) => Some(format!("joins from a snapshot: {step}")),
             Stage::Done => Some("has joined from a snapshot, and opens its new ledger".to_owned()),
         }
@@ -59,7 +59,7 @@ impl Joining {
     /// Why no snapshot is taken. Any peer can cause this, so it only explains an unreadiness that has another reason.
     pub(in crate::group) fn failure(&self) -> Option<String> {
         match &*self.stage.lock() {
-            Stage::Yielding(why) => Some(why.clone()),
+            Stage::Failing { why, .. } => Some(why.clone()),
             _ => None,
         }
     }

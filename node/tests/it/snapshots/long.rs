@@ -9,6 +9,10 @@ use althing_governance::fisco_abi::{CRUD, Crud, TABLE_FACTORY, TableFactory};
 use super::*;
 use crate::standard::running::names_in;
 
+sol! {
+    function remove(string node) returns (int256);
+}
+
 const BEGUN: &str = "joins from the snapshot";
 
 /// Makes blocks up to this height. The input of each is a number of its own.
@@ -78,6 +82,30 @@ fn former_sealer_with_a_longer_chain_is_refused_and_named() {
     joiner.until_said("joins from the snapshot of block 40");
     reaches(&joiner, 50);
     agree(&joiner, &successor, "getBlockHashByNumber", json!([1, "0x32"]));
+}
+
+#[test]
+fn removed_member_offers_nothing_and_the_joiner_says_so() {
+    let folders = folders(3, "storage", 10);
+    let (sealer, removed) = (start(&folders[0]), start(&folders[1]));
+    is_ready(&sealer);
+    let mut account = Account::new(&sealer, 1);
+    folders[1..].iter().for_each(|it| admit(&mut account, it));
+    advance(&mut account, Address::ZERO, 20);
+    let node = folders[1].node_id.clone();
+    call(&mut account, CONSENSUS, removeCall { node }.abi_encode());
+    removed.until("it is removed", |it| status(it)["role"] == "removed");
+
+    dial(&folders[2], &folders[1..2]);
+    let mut joiner = start(&folders[2]);
+    joiner.until("it says why", |it| {
+        status(it)["notReady"]
+            .to_string()
+            .contains("no connected member offers one")
+    });
+    dial(&folders[2], &folders[..1]);
+    joiner.until_said(STORED);
+    reaches(&joiner, 21);
 }
 
 #[test]
