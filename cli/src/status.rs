@@ -206,7 +206,7 @@ fn program_table(scenes: &[Scene], is_wide: bool) -> Table {
     table
 }
 
-/// For each own node, how long its disk lasts and which blocks it lacks; empty if there is nothing to say.
+/// For each own node, how it joins, how long its disk lasts and which blocks it lacks; empty if there is nothing to say.
 fn space_lines(scenes: &[Scene], width: usize, paint: Painter) -> String {
     let notes = scenes.iter().flat_map(|scene| {
         let named = move |(node, style, text): (&NodeState, Style, String)| {
@@ -215,12 +215,21 @@ fn space_lines(scenes: &[Scene], width: usize, paint: Painter) -> String {
                 format!("{}: {text}", qualified(scenes, &node.namespace, node.name.as_str())),
             )
         };
-        space_notes(scene).into_iter().map(named)
+        first_steps(scene).chain(space_notes(scene)).map(named)
     });
     let lines = notes.flat_map(|(style, text)| wrap(&text, width).into_iter().map(move |line| (style, line)));
     lines
         .map(|(style, line)| format!("{}\n", paint.paint(style, &line)))
         .collect()
+}
+
+/// A node that joins from a snapshot stays at height 0, so only its own sentence shows that it goes on.
+fn first_steps(scene: &Scene) -> impl Iterator<Item = (&NodeState, Style, String)> {
+    scene.own_nodes().flat_map(|node| {
+        let behind = node.groups.iter().filter(|it| it.height == Some(0) && it.lag > Some(1));
+        let steps = behind.filter_map(|it| it.message.as_ref());
+        steps.map(move |step| (node, Style::Waiting, step.replace(char::is_control, " ")))
+    })
 }
 
 /// The sentences of both programs' status about disks, backups and old blocks.
@@ -378,6 +387,7 @@ fn node_state(node: &NodeState, member: Option<&MemberState>) -> (&'static str, 
 pub(crate) fn group_tables(scenes: &[Scene], width: usize, paint: Painter) -> String {
     let mut table = Table::new(&["GROUP", "NAME", "PROTOCOL", "LEADER", "LIVE", "HEIGHT", "VERDICT"]);
     let mut endpoints = Table::new(&["GROUP", "ETHEREUM ENDPOINT"]);
+    let mut versions = String::new();
     for (scene, group) in groups(scenes) {
         let id = qualified(scenes, &group.namespace, &group.id.to_string());
         let cells = vec![
@@ -390,12 +400,19 @@ pub(crate) fn group_tables(scenes: &[Scene], width: usize, paint: Painter) -> St
             group.verdict.as_str().to_owned(),
         ];
         table.painted_row(cells, 6, verdict_style(group.verdict));
+        if let Some(raised) = group.raised {
+            versions += &format!("group {id}: {raised}\n");
+        }
         if let Some(endpoint) = &group.endpoint {
             endpoints.row(vec![id, endpoint.clone()]);
         }
     }
-    let both = [table.fitted(width, paint), endpoints.fitted(usize::MAX, paint)];
-    both.into_iter()
+    let all = [
+        table.fitted(width, paint),
+        versions,
+        endpoints.fitted(usize::MAX, paint),
+    ];
+    all.into_iter()
         .filter(|it| !it.is_empty())
         .collect::<Vec<_>>()
         .join("\n")
@@ -422,7 +439,40 @@ fn qualified(scenes: &[Scene], namespace: &Namespace, name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scene::tests::{node, scene};
+    use crate::metrics::sample;
+    use crate::scene::tests::{node, observation, scene};
+
+    #[test]
+    fn status_tells_the_days_of_a_disk_and_the_pruned_blocks() {
+        let nodes = ["a", "b"].map(|name| node(name, Some(9_000), &["a", "b"]));
+        let [pruned, keeper] = nodes;
+        let pruned = pruned.with(|report| {
+            let past = report.past.insert(Default::default());
+            (past.oldest.receipt, past.kept_by) = (7_001, vec![report.sealers[1]]);
+            past.waits = Some("a\nreason".to_owned());
+        });
+        let mut seen = observation(vec![pruned, keeper]);
+        let metrics = [
+            "althing_data_free_bytes 10737418240",
+            "althing_data_growth_bytes_per_second 50000",
+        ];
+        seen.answers.values_mut().last().unwrap().samples = metrics.into_iter().filter_map(sample).collect();
+        let text = tables(&[Scene::of(&seen)], false, Painter::OFF);
+        let lines = "
+a: group 1 from block 7001; all blocks are on b
+a: group 1 keeps more than its retention: a reason
+b: the disk lasts 2 days (10240 MiB free, 4120 MiB more a day)
+";
+        assert!(text.contains(lines), "{text}");
+    }
+
+    #[test]
+    fn status_tells_the_step_of_a_node_that_joins() {
+        let joiner = node("b", Some(0), &["a"]).with(|it| it.not_ready = Some("group 1 joins".into()));
+        let seen = observation(vec![node("a", Some(9_000), &["a"]), joiner]);
+        let text = tables(&[Scene::of(&seen)], false, Painter::OFF);
+        assert!(text.contains("\nb: group 1 joins\n"), "{text}");
+    }
 
     #[test]
     fn node_outside_its_group_is_not_shown_as_ready() {

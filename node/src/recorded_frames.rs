@@ -3,10 +3,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use althing_consensus::{BlockSummary, Limits, protocol_of};
+use althing_consensus::{BlockSummary, Domains, Limits, RecoveredHeight, open_envelope, protocol_of};
 use althing_crypto::{StandardSuite, Suite};
 use althing_replication::{bundles, compact, gossip, snapshot, takeover};
 use althing_types::genesis::ConsensusKind;
+use althing_types::recovery::parse_recovery;
 use althing_types::{B256, Block, Bytes, Transaction};
 use anyhow::{anyhow, bail, ensure};
 
@@ -19,6 +20,7 @@ fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 
 /// Also verifies the signatures, so that a change of what is signed shows.
 fn consensus(folder: &Path, payload: &[u8]) -> anyhow::Result<()> {
+    let (envelope, payload) = &open_envelope(&Bytes::copy_from_slice(payload));
     if compact::Message::decode(payload)?.is_some() || takeover::Message::decode(payload)?.is_some() {
         return Ok(());
     }
@@ -38,8 +40,14 @@ fn consensus(folder: &Path, payload: &[u8]) -> anyhow::Result<()> {
         ConsensusKind::Pbft
     });
     let genesis = B256::from_slice(&fs::read(folder.join("genesis"))?);
+    let recovery = parse_recovery("recovery", &fs::read_to_string(folder.join("recovery"))?)?;
+    let recovered = RecoveredHeight {
+        height: recovery.recovered_height(),
+        digest: recovery.digest(hash),
+    };
+    let domains = Domains::new(genesis, Some(recovered));
     let message = protocol.read_message(payload, Limits { block_bytes: 1 << 20 });
-    let verified = message.and_then(|it| it.verify(None, &describe, &StandardSuite, genesis.into()));
+    let verified = message.and_then(|it| it.verify(*envelope, &describe, &StandardSuite, domains));
     verified.map(drop).map_err(|refusal| anyhow!("{refusal:?}"))
 }
 
@@ -80,7 +88,7 @@ fn read(folder: &Path, (module, kind): (&str, &str), payload: &[u8]) -> anyhow::
         }
         ("bundles", _) => drop(bundles::Message::decode(payload).map_err(|it| anyhow!("{it:?}"))?),
         // The crate that has its decoder reads it.
-        ("amop", _) => {}
+        ("amop" | "certificates", _) => {}
         _ => bail!("no decoder is named for its module"),
     }
     Ok(())
@@ -99,5 +107,5 @@ fn recorded_frames_of_every_peer_protocol_are_read() {
             }
         }
     }
-    assert!(count >= 30, "{count}");
+    assert!(count >= 55, "{count}");
 }

@@ -11,7 +11,7 @@ use anyhow::Context;
 use parking_lot::{Mutex, MutexGuard};
 use tracing::{error, info};
 
-use crate::backup::{Schedule, Source, is_ledger_missing};
+use crate::backup::{Schedule, Source, is_ledger_missing, restore_missing};
 use crate::clock::Clock;
 use crate::encryption::DiskKey;
 use crate::files::NodeFiles;
@@ -21,6 +21,7 @@ use crate::halt_reason::HaltReason;
 use crate::lifecycle::{RequestedState, StateFile};
 use crate::metrics::NodeMetrics;
 use crate::one_line::one_line;
+use crate::stores::Preparation;
 
 /// Starts groups with the resources that they share.
 pub(crate) struct Starter {
@@ -51,7 +52,7 @@ impl std::fmt::Debug for Starter {
 impl Starter {
     /// Opens and starts these groups. A failure raises an alarm for that group only (spec/ledger.md 6).
     /// All are opened before any starts, so that no group seals while another's ledger is being checked. Blocks on the disk.
-    /// A group with a store opens and starts in the background.
+    /// A group with a store, a restore or a migration opens and starts in the background.
     ///
     /// Groups that are running, or that an administrator stopped or removed, are left alone.
     pub(crate) fn start(self: &Arc<Self>, groups: impl IntoIterator<Item = GroupId>) {
@@ -90,17 +91,11 @@ impl Starter {
     pub(crate) fn reopen(self: &Arc<Self>, id: GroupId) {
         let change_lock = self.change_lock();
         if let Some(group) = self.groups.get(id) {
-            // A ledger that is still being read is locked, which is tried again.
-            let joined = || {
-                HaltReason::new(
-                    HaltCause::Locked,
-                    format!("group {id} opens its ledger from a snapshot"),
-                )
-            };
-            let Some(why) = group.halted().cloned().or_else(|| group.has_joined().then(joined)) else {
-                return;
-            };
-            self.groups.fail(id, why);
+            match group.halted() {
+                Some(why) => _ = self.groups.fail(id, why.clone()),
+                None if group.has_joined() => self.groups.joined(id),
+                None => return,
+            }
             self.announce_groups();
             group.stop();
             wait_closed(group);
@@ -113,7 +108,7 @@ impl Starter {
     /// and raises no alarm, unless it is that of a store, which opens later.
     pub(crate) fn start_one(self: &Arc<Self>, id: GroupId) -> Result<(), String> {
         if self.groups.stores.is_opening(id) {
-            return Err(format!("group {id} is still busy with opening its store; try again"));
+            return Err(format!("group {id} is still busy with opening its ledger; try again"));
         }
         let Some(group) = self.open(id).map_err(|why| one_line(&why))? else {
             return Ok(());
@@ -184,7 +179,7 @@ impl Starter {
         self.groups.served_by_network();
     }
 
-    /// None for a group that opens in the background: with a store, or from its backups.
+    /// None for a group that opens in the background: with a store, from its backups, or with a migration.
     fn open(self: &Arc<Self>, id: GroupId) -> anyhow::Result<Option<OpenGroup>> {
         let spec = self.files.group_spec(&self.config, id, self.own, &*self.suite)?;
         // Here already, so that no store is reported as opening meanwhile.
@@ -194,7 +189,11 @@ impl Starter {
             if is_ledger_missing(&spec) {
                 return self.open_from_backups(spec).map(|()| None);
             }
-            return self.open_spec(spec).map(Some);
+            let group = self.open_spec(spec)?;
+            return match group.due_format()? {
+                Some(format) => self.migrate(group, format).map(|()| None),
+                None => Ok(Some(group)),
+            };
         }
         anyhow::ensure!(
             !self.config.backup.is_set(),
@@ -208,23 +207,38 @@ impl Starter {
         let (id, starter) = (spec.genesis.group_id, Arc::clone(self));
         let engines = self.disk_key.engines()?.clone();
         self.groups.activate(id);
-        let opening = self.groups.stores.restore(id, move |restoring| {
+        let how_far = format!("group {id} looks for its backups");
+        let opening = self.groups.stores.prepare(id, how_far, move |preparation| {
             let _span = tracing::error_span!("ledger", chain = starter.config.chain.id, group = %id).entered();
             let source = Source::of(&spec, starter.files.base(), &starter.suite);
-            if restoring.run(&source, &spec, &engines) {
-                starter.finish_opening(spec, || restoring.stop.is_cancelled());
+            if restore_missing(preparation, &source, &spec, &engines) {
+                starter.finish_opening(id, starter.open_spec(spec), preparation);
             }
         });
         opening.with_context(|| format!("group {id}: its threads cannot be started"))
     }
 
+    /// A migration may take hours, in which the node must answer its probes and run its other groups.
+    fn migrate(self: &Arc<Self>, group: OpenGroup, format: u32) -> anyhow::Result<()> {
+        let (id, starter) = (group.id(), Arc::clone(self));
+        self.groups.activate(id);
+        let finish = move |preparation: &Preparation| starter.finish_opening(id, Ok(group), preparation);
+        let opening = self.groups.stores.prepare(id, migrating(id, format, 0), finish);
+        opening.with_context(|| format!("group {id}: its threads cannot be started"))
+    }
+
     /// The end of an opening in the background.
-    fn finish_opening(&self, spec: GroupSpec, is_stopped: impl Fn() -> bool) {
-        let id = spec.genesis.group_id;
-        let opened = self.open_spec(spec);
+    fn finish_opening(&self, id: GroupId, opened: anyhow::Result<OpenGroup>, preparation: &Preparation) {
+        let opened = opened.and_then(|group| {
+            group.migrate(|format, steps| {
+                preparation.say(migrating(id, format, steps));
+                !preparation.stop.is_cancelled()
+            })?;
+            Ok(group)
+        });
         let _guard = self.change_lock();
         // The group or the node was stopped meanwhile.
-        if is_stopped() {
+        if preparation.stop.is_cancelled() {
             return;
         }
         match opened.and_then(|group| self.run(group)) {
@@ -238,14 +252,14 @@ impl Starter {
         let connection = self.files.base().join(&spec.config.store.connection);
         let engine = althing_store::engine_of(&connection).unwrap_or(spec.config.storage);
         self.groups.activate(id);
-        let opening = self.groups.stores.open(id, engine_name(engine), move |monitor| {
-            let _span = tracing::error_span!("ledger", chain = starter.config.chain.id, group = %id).entered();
-            spec.store = Some(StoreSpec {
-                connection,
-                monitor: Arc::clone(&monitor),
+        let opening = self
+            .groups
+            .stores
+            .open(id, engine_name(engine), move |monitor, preparation| {
+                let _span = tracing::error_span!("ledger", chain = starter.config.chain.id, group = %id).entered();
+                spec.store = Some(StoreSpec { connection, monitor });
+                starter.finish_opening(id, starter.open_spec(spec), preparation);
             });
-            starter.finish_opening(spec, || monitor.is_stopped());
-        });
         opening.with_context(|| format!("group {id}: its threads cannot be started"))
     }
 
@@ -269,4 +283,8 @@ impl Starter {
             error!(alarm = "group_halted", group = %id, cause = failure.cause.name(), "group {id} does not start: {failure}");
         }
     }
+}
+
+fn migrating(id: GroupId, format: u32, steps: u64) -> String {
+    format!("group {id} is being migrated to format {format}: {steps} steps so far")
 }

@@ -1,5 +1,5 @@
 //! The stores of the node's groups. Each opens on a thread of its own, because a server may be away and a takeover may be long. So does a
-//! group that is restored from its backups.
+//! group that is restored from its backups, or migrated.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -10,9 +10,23 @@ use althing_ledger::copy::Monitor;
 use althing_types::GroupId;
 use althing_types::store::{StoreState, StoreStatus};
 use parking_lot::Mutex;
+use tokio_util::sync::CancellationToken;
 
-use crate::backup::Restoring;
 use crate::store_metrics::StoreMetrics;
+
+/// The work of a group's opening thread, as its status sees it.
+#[derive(Debug)]
+pub(crate) struct Preparation {
+    pub(crate) stop: CancellationToken,
+    /// None while a store's monitor tells it.
+    how_far: Mutex<Option<String>>,
+}
+
+impl Preparation {
+    pub(crate) fn say(&self, how_far: String) {
+        *self.how_far.lock() = Some(how_far);
+    }
+}
 
 #[derive(Debug, Default)]
 pub(crate) struct Stores {
@@ -24,7 +38,7 @@ pub(crate) struct Stores {
 struct State {
     /// Of the groups that run, have failed or are opening.
     monitors: BTreeMap<GroupId, Arc<Monitor>>,
-    restores: BTreeMap<GroupId, Arc<Restoring>>,
+    preparations: BTreeMap<GroupId, Arc<Preparation>>,
     openings: BTreeMap<GroupId, JoinHandle<()>>,
     is_stopped: bool,
 }
@@ -32,6 +46,22 @@ struct State {
 impl State {
     fn is_opening(&self, id: GroupId) -> bool {
         self.openings.get(&id).is_some_and(|thread| !thread.is_finished())
+    }
+
+    fn spawn(
+        &mut self,
+        id: GroupId,
+        how_far: Option<String>,
+        work: impl FnOnce(&Preparation) + Send + 'static,
+    ) -> io::Result<()> {
+        let preparation = Arc::new(Preparation {
+            stop: CancellationToken::new(),
+            how_far: Mutex::new(how_far),
+        });
+        self.preparations.insert(id, Arc::clone(&preparation));
+        let thread = std::thread::Builder::new().name(format!("open-{id}"));
+        self.openings.insert(id, thread.spawn(move || work(&preparation))?);
+        Ok(())
     }
 }
 
@@ -41,7 +71,7 @@ impl Stores {
         &self,
         id: GroupId,
         engine: &str,
-        open: impl FnOnce(Arc<Monitor>) + Send + 'static,
+        open: impl FnOnce(Arc<Monitor>, &Preparation) + Send + 'static,
     ) -> io::Result<()> {
         let mut state = self.state.lock();
         if state.is_stopped {
@@ -50,22 +80,21 @@ impl Stores {
         let before = state.monitors.get(&id).map(Arc::as_ref);
         let monitor = Arc::new(Monitor::new(engine, self.metrics.meter(id), before));
         state.monitors.insert(id, Arc::clone(&monitor));
-        let thread = std::thread::Builder::new().name(format!("open-{id}"));
-        state.openings.insert(id, thread.spawn(move || open(monitor))?);
-        Ok(())
+        state.spawn(id, None, move |preparation| open(monitor, preparation))
     }
 
     /// As [`Self::open`], for a group without a store.
-    pub(crate) fn restore(&self, id: GroupId, restore: impl FnOnce(&Restoring) + Send + 'static) -> io::Result<()> {
+    pub(crate) fn prepare(
+        &self,
+        id: GroupId,
+        how_far: String,
+        work: impl FnOnce(&Preparation) + Send + 'static,
+    ) -> io::Result<()> {
         let mut state = self.state.lock();
         if state.is_stopped {
             return Ok(());
         }
-        let restoring = Arc::new(Restoring::new(id));
-        state.restores.insert(id, Arc::clone(&restoring));
-        let thread = std::thread::Builder::new().name(format!("restore-{id}"));
-        state.openings.insert(id, thread.spawn(move || restore(&restoring))?);
-        Ok(())
+        state.spawn(id, Some(how_far), work)
     }
 
     /// Also true while a cancelled opening still holds the group's disk.
@@ -84,8 +113,9 @@ impl Stores {
             };
             (*id, text)
         };
-        let restores = state.restores.iter().map(|(id, it)| (*id, it.how_far()));
-        let all = restores.chain(state.monitors.iter().map(describe));
+        let preparations = state.preparations.iter();
+        let said = preparations.filter_map(|(id, it)| Some((*id, it.how_far.lock().clone()?)));
+        let all = state.monitors.iter().map(describe).chain(said);
         all.filter(|(id, _)| state.is_opening(*id)).collect()
     }
 
@@ -100,8 +130,8 @@ impl Stores {
         if let Some(monitor) = state.monitors.remove(&id) {
             monitor.stop();
         }
-        if let Some(restoring) = state.restores.remove(&id) {
-            restoring.stop.cancel();
+        if let Some(preparation) = state.preparations.remove(&id) {
+            preparation.stop.cancel();
         }
     }
 
@@ -109,8 +139,9 @@ impl Stores {
     pub(crate) fn stop(&self) {
         let mut state = self.state.lock();
         state.is_stopped = true;
+        // First, so that an opening that fails by its monitor's stop raises no alarm.
+        state.preparations.values().for_each(|it| it.stop.cancel());
         state.monitors.values().for_each(|monitor| monitor.stop());
-        state.restores.values().for_each(|restoring| restoring.stop.cancel());
         let openings = std::mem::take(&mut state.openings);
         drop(state);
         for thread in openings.into_values() {

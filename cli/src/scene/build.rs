@@ -11,7 +11,9 @@ use althing_operator::plan::{GroupReport, GroupRole, NodeReport};
 use althing_operator::status::{ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
 use althing_types::{GroupId, NodeId};
 
-use super::model::{AgencyState, ChainRole, GroupState, MemberHealth, MemberState, NodeState, Scene, Verdict};
+use super::model::{
+    AgencyState, ChainRole, GroupState, MemberHealth, MemberState, NodeState, RaisedVersion, Scene, Verdict,
+};
 use super::observation::{Listeners, NodeHealth, Observation, Place};
 use super::{approval, bridge, certificate};
 use crate::metrics::{ABSTAINING, BEHIND, HALTED};
@@ -144,6 +146,7 @@ impl Observation {
             leader: None,
             view: None,
             height: self.by_height(id).first().map(|(_, group)| group.height),
+            raised: chain.and_then(RaisedVersion::of),
             forked: false,
             stands_still: false,
             source: None,

@@ -29,7 +29,8 @@ pub use index::NamespaceIndex;
 pub use local::LocalBackend;
 pub use lookout::Lookout;
 pub use model::{
-    AgencyState, ChainRole, GroupState, MemberHealth, MemberState, NodeState, Scene, Verdict, protocol_name,
+    AgencyState, ChainRole, GroupState, MemberHealth, MemberState, NodeState, RaisedVersion, Scene, Verdict,
+    protocol_name,
 };
 pub use observation::{
     Agents, Answer, Answers, Gap, KnownGroup, Listeners, NodeHealth, Observation, OwnAgent, OwnNode, Place, Silence,

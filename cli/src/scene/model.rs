@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use althing_crds::v1alpha1::PermissionStatus;
-use althing_governance::Role;
+use althing_governance::{PROTOCOL_VERSION, Role};
 use althing_operator::governance::ChainView;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
@@ -214,6 +214,9 @@ pub struct GroupState {
     pub view: Option<u64>,
     /// `None` if no own node answers for the group.
     pub height: Option<u64>,
+    /// `None` while the group has the protocol version of its genesis, or if no node gave the governance state.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub raised: Option<RaisedVersion>,
     /// Whether an own node holds two certified blocks of one height.
     pub forked: bool,
     /// Whether a member at the newest block reports that transactions wait and no block is made.
@@ -231,6 +234,35 @@ pub struct GroupState {
     /// The permissions in force; empty in a group that never had any.
     #[serde(skip)]
     pub permissions: Vec<PermissionStatus>,
+}
+
+/// The protocol version that a group has voted for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RaisedVersion {
+    pub protocol_version: u32,
+    /// The first block under it.
+    pub from_block: u64,
+}
+
+impl RaisedVersion {
+    pub(super) fn of(chain: &ChainView) -> Option<Self> {
+        let setting = chain.governance.setting(PROTOCOL_VERSION)?;
+        (setting.since > 0).then(|| Self {
+            protocol_version: chain.governance.protocol_version(),
+            from_block: setting.since,
+        })
+    }
+}
+
+impl std::fmt::Display for RaisedVersion {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(
+            f,
+            "protocol version {} from block {}",
+            self.protocol_version, self.from_block
+        )
+    }
 }
 
 /// Whether a group makes blocks, and whether it can afford a failure.

@@ -1,7 +1,9 @@
 //! A later release of the node, invented for the tests of upgrades (ADR 0097). It links the same libraries as `althing-node`, with one more
 //! peer protocol, ledger format and protocol version. No archive or image has it.
 
+use std::path::Path;
 use std::process::ExitCode;
+use std::time::Duration;
 
 use althing_execution::{PROTOCOL_VERSION_MAX, Revision, Versions};
 use althing_ledger::StoredHeader;
@@ -12,6 +14,8 @@ use althing_node::release::Release;
 const VERSION: u32 = PROTOCOL_VERSION_MAX + 1;
 /// So few that a short ledger takes several steps.
 const HEADERS_OF_A_STEP: usize = 4;
+/// While the node's folder has this file, a migration gets no further than its first step. That stands for a large ledger.
+const HOLD: &str = "hold-migration";
 
 fn main() -> ExitCode {
     let this = Release::THIS;
@@ -33,6 +37,10 @@ fn main() -> ExitCode {
 
 /// Gives each block a row with its protocol version.
 fn list_versions(storage: &dyn Storage, from: &[u8], batch: &mut Batch) -> Result<Option<Vec<u8>>, StorageError> {
+    if !from.is_empty() && Path::new(HOLD).exists() {
+        std::thread::sleep(Duration::from_millis(50));
+        return Ok(Some(from.into()));
+    }
     let mut headers = storage.iterate(Column::Headers, from);
     for entry in headers.by_ref().take(HEADERS_OF_A_STEP) {
         let (key, row) = entry?;

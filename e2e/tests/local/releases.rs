@@ -10,6 +10,7 @@ use crate::room;
 const VOTE: &str = "  agreed: {systemConfig: [{key: protocol_version, value: \"2\", change: 1}]}\n  genesis:";
 /// Creates 2,000 bytes of code. The next release's protocol version allows 1,000.
 const LARGE_CONTRACT: &str = "0x6107d05ff3";
+const MIGRATING: &str = "is being migrated to format 7";
 const MIGRATED: &str = "the ledger is migrated to format 7";
 
 /// Waits until transactions that were sent from now on are acknowledged.
@@ -20,6 +21,12 @@ async fn goes_on(load: &Load) -> anyhow::Result<()> {
 
 async fn logs(node: &Member, words: &str) -> anyhow::Result<()> {
     until(words, PATIENCE, || async { node.log().contains(words) }).await
+}
+
+/// The text of a command, also if it fails.
+async fn says(consortium: &Consortium, command: &str) -> anyhow::Result<String> {
+    let said = run(consortium.althing()?.arg(command), PATIENCE).await;
+    Ok(said.unwrap_or_else(|error| error.to_string()))
 }
 
 async fn version(rpc: &Rpc) -> Option<String> {
@@ -62,10 +69,7 @@ async fn group_is_upgraded_rolled_back_and_raised_under_load() -> anyhow::Result
     let said = said.unwrap_or_else(|error| error.to_string());
     assert!(said.contains("it waits for sealers"), "{said}");
     until("the old programs to be named", PATIENCE, || async {
-        let Ok(mut althing) = consortium.althing() else {
-            return false;
-        };
-        let said = run(althing.arg("approvals"), PATIENCE).await.unwrap_or_default();
+        let said = says(&consortium, "approvals").await.unwrap_or_default();
         (0..4).all(|node| said.contains(&format!("node-{node} supports only up to 1")))
     })
     .await?;
@@ -78,7 +82,23 @@ async fn group_is_upgraded_rolled_back_and_raised_under_load() -> anyhow::Result
     goes_on(&load).await?;
     assert!(nodes.iter().all(|node| !node.log().contains(MIGRATED)));
     for number in [0, 3] {
-        consortium.member(number)?.stop().await?;
+        // A long migration leaves the node alive, says what it does, and survives a stop and a kill.
+        let hold = nodes[number].folder.join("hold-migration");
+        std::fs::write(&hold, "")?;
+        for _ in 0..2 {
+            consortium.member(number)?.stop().await?;
+            let waited = consortium.up_with(&[&next[..], &["--timeout", "2"]].concat()).await;
+            assert!(waited.is_err(), "{waited:?}");
+            until("the migration to be reported", PATIENCE, || async {
+                says(&consortium, "doctor").await.is_ok_and(|it| it.contains(MIGRATING))
+            })
+            .await?;
+            assert!(nodes[number].page("/livez").await.is_some());
+        }
+        goes_on(&load).await?;
+        consortium.member(number)?.kill().await?;
+        assert!(!nodes[number].log().contains(MIGRATED));
+        std::fs::remove_file(hold)?;
         consortium.up_with(&next).await?;
         logs(&nodes[number], MIGRATED).await?;
         goes_on(&load).await?;
@@ -106,6 +126,9 @@ async fn group_is_upgraded_rolled_back_and_raised_under_load() -> anyhow::Result
     .await?;
     let last = clients[0].height().await?;
     assert!(nodes[0].log().contains(&format!("stops before block {}", last + 1)));
+    let status = says(&consortium, "status").await?;
+    let raised = format!("group 1: protocol version 2 from block {}\n", last + 1);
+    assert!(status.contains(&raised), "{status}");
     assert!(takes_large_contract(rpc, last).await && !takes_large_contract(rpc, last + 1).await);
     goes_on(&load).await?;
     old.kill().await?;

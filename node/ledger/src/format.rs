@@ -4,8 +4,6 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::OnceLock;
 
-use tracing::info;
-
 use crate::storage::{Batch, Column, Storage, StorageError};
 use crate::{OpenError, keys};
 
@@ -78,34 +76,46 @@ pub(crate) fn refuse_other(storage: &dyn Storage, folder: &Path) -> Result<(), O
     })
 }
 
-/// Runs the migrations that are due under a protocol version, and returns the format. Each batch records how far it has come, so after a
-/// crash the next call goes on. The first one raises the format: no older program may read a part of the new form.
-pub fn migrate(storage: &dyn Storage, migrations: &[Migration], protocol_version: u32) -> Result<u32, StorageError> {
-    let marker = storage.get(Column::Meta, keys::FORMAT)?;
-    let unreadable = || StorageError::Corrupt("its format marker is unreadable".into());
-    let mut format = marker.as_deref().and_then(of_marker).ok_or_else(unreadable)?;
-    let mut unfinished = storage.get(Column::Meta, keys::MIGRATION)?;
-    for (to, migration) in (FORMAT_VERSION + 1..).zip(migrations) {
-        let mut cursor = match unfinished.take_if(|_| to == format) {
-            Some(cursor) => Some(cursor),
-            None if to == format + 1 && migration.since <= protocol_version => Some(Vec::new()),
-            None => continue,
+/// The next step of a migration.
+#[derive(Debug)]
+pub struct Due {
+    /// The format that it leads to.
+    pub format: u32,
+    step: Step,
+    cursor: Vec<u8>,
+}
+
+impl Due {
+    /// That of an unfinished migration, else the first of the next one if its protocol version is in force.
+    pub fn find(storage: &dyn Storage, migrations: &[Migration], version: u32) -> Result<Option<Self>, StorageError> {
+        let marker = storage.get(Column::Meta, keys::FORMAT)?;
+        let unreadable = || StorageError::Corrupt("its format marker is unreadable".into());
+        let found = marker.as_deref().and_then(of_marker).ok_or_else(unreadable)?;
+        let unfinished = storage.get(Column::Meta, keys::MIGRATION)?;
+        let mut all = (FORMAT_VERSION + 1..).zip(migrations);
+        let due = match unfinished {
+            Some(_) => all.find(|(format, _)| *format == found),
+            None => all.find(|(format, it)| format - 1 == found && it.since <= version),
         };
-        info!("the ledger is being migrated to format {to}");
-        while let Some(from) = cursor {
-            let mut batch = Batch::default();
-            cursor = (migration.step)(storage, &from, &mut batch)?;
-            batch.put(Column::Meta, keys::FORMAT, to.to_be_bytes());
-            match &cursor {
-                Some(cursor) => batch.put(Column::Meta, keys::MIGRATION, cursor.as_slice()),
-                None => batch.delete(Column::Meta, keys::MIGRATION),
-            }
-            storage.write(batch)?;
-        }
-        info!("the ledger is migrated to format {to}");
-        format = to;
+        Ok(due.map(|(format, migration)| Self {
+            format,
+            step: migration.step,
+            cursor: unfinished.unwrap_or_default(),
+        }))
     }
-    Ok(format)
+
+    /// One batch, which records how far it has come, so that a stop or a crash loses nothing. The first one raises the format: no older
+    /// program may read a part of the new form.
+    pub fn run(self, storage: &dyn Storage) -> Result<(), StorageError> {
+        let mut batch = Batch::default();
+        let cursor = (self.step)(storage, &self.cursor, &mut batch)?;
+        batch.put(Column::Meta, keys::FORMAT, self.format.to_be_bytes());
+        match cursor {
+            Some(cursor) => batch.put(Column::Meta, keys::MIGRATION, cursor),
+            None => batch.delete(Column::Meta, keys::MIGRATION),
+        }
+        storage.write(batch)
+    }
 }
 
 /// The result of inspecting a ledger folder.

@@ -25,7 +25,7 @@ use tokio_util::sync::CancellationToken;
 
 pub(crate) use archive::Source;
 pub(crate) use metrics::BackupMetrics;
-pub(crate) use restore::{Restoring, is_ledger_missing};
+pub(crate) use restore::{is_ledger_missing, restore_missing};
 pub(crate) use schedule::Schedule;
 
 /// How soon a waiting thread notices a stop or a request.

@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use althing_consensus::protocol_of;
 use althing_ledger::storage::{Column, Storage, StorageError};
-use althing_ledger::{Dump, Engines, Head, Ledger, OpenError, OpenOptions};
-use althing_types::{Block, ChangeSet, CommitCertificate, GroupId};
+use althing_ledger::{Dump, Engines, Head, Ledger, OpenError, OpenOptions, VoteLog};
+use althing_replication::Abstention;
+use althing_types::{Block, ChangeSet, CommitCertificate};
 use anyhow::{Context, anyhow, bail, ensure};
-use parking_lot::Mutex;
-use tokio_util::sync::CancellationToken;
 use tracing::{error, warn};
 
 use super::archive::{Archive, Index, Name, SavedBlock, Source, Unusable};
@@ -20,9 +20,10 @@ use super::{date, lock, pause};
 use crate::clock::unix_seconds;
 use crate::group::{GroupSpec, Replay, VOTES_FILE};
 use crate::one_line::one_line;
+use crate::stores::Preparation;
 
 pub(super) const LEDGER: &str = "block";
-const STAGED: &str = "block.restoring";
+pub(super) const STAGED: &str = "block.restoring";
 /// A ledger from a snapshot, which the next opening puts in place.
 const JOINED: &str = "block.joined";
 /// The heights and hashes of transactions that a restore has left out.
@@ -39,58 +40,41 @@ pub(crate) fn is_ledger_missing(spec: &GroupSpec) -> bool {
     spec.node.backup.is_set() && is_missing && !spec.folder.join(JOINED).exists()
 }
 
-/// The restore of a starting group, as its status sees it.
-#[derive(Debug)]
-pub(crate) struct Restoring {
-    pub(crate) stop: CancellationToken,
-    how_far: Mutex<String>,
-}
-
-impl Restoring {
-    pub(crate) fn new(group: GroupId) -> Self {
-        Self {
-            stop: CancellationToken::new(),
-            how_far: Mutex::new(format!("group {group} looks for its backups")),
-        }
-    }
-
-    pub(crate) fn how_far(&self) -> String {
-        self.how_far.lock().clone()
-    }
-
-    /// Tries until the ledger is restored or the target has shown that it has none. False if the group was stopped.
-    pub(crate) fn run(&self, source: &Source, spec: &GroupSpec, engines: &Engines) -> bool {
-        let (group, mut retry) = (source.group, RETRY_FIRST);
-        let say = |text: String| *self.how_far.lock() = format!("group {group} {text}");
-        let attempt = || {
-            let restore = Restore {
-                archive: &Archive::open(source, self.stop.clone())?,
-                engines,
-                source,
-                spec,
-                height: None,
-                progress: &|height, of| say(format!("is restored from its backup: {height} of {of}")),
-            };
-            restore.install()
+/// Tries until the ledger is restored or the target has shown that it has none. False if the group was stopped.
+pub(crate) fn restore_missing(preparation: &Preparation, source: &Source, spec: &GroupSpec, engines: &Engines) -> bool {
+    let (group, mut retry) = (source.group, RETRY_FIRST);
+    let say = |text: String| preparation.say(format!("group {group} {text}"));
+    let attempt = || {
+        let restore = Restore {
+            archive: &Archive::open(source, preparation.stop.clone())?,
+            engines,
+            source,
+            spec,
+            height: None,
+            progress: &|height, of| say(format!("is restored from its backup: {height} of {of}")),
         };
-        loop {
-            match attempt() {
-                Ok(restored) => {
-                    restored.inspect(|it| warn!(alarm = "ledger_restored", "group {group}: {}", it.sentences()));
-                    return true;
-                }
-                Err(_) if self.stop.is_cancelled() => return false,
-                Err(why) => say(format!(
+        restore.install()
+    };
+    loop {
+        match attempt() {
+            Ok(restored) => {
+                restored.inspect(|it| warn!(alarm = "ledger_restored", "group {group}: {}", it.sentences()));
+                return true;
+            }
+            Err(_) if preparation.stop.is_cancelled() => return false,
+            Err(why) => {
+                let text = format!(
                     "has no ledger and cannot read its backups: {}. Without spec.backup, the node fetches the ledger from its peers",
                     one_line(&why)
-                )),
+                );
+                error!(alarm = "restore_failed", "group {group} {text}");
+                say(text);
             }
-            error!(alarm = "restore_failed", "{}", self.how_far());
-            if !pause(&self.stop, retry) {
-                return false;
-            }
-            retry = (retry * 2).min(RETRY_MAX);
         }
+        if !pause(&preparation.stop, retry) {
+            return false;
+        }
+        retry = (retry * 2).min(RETRY_MAX);
     }
 }
 
@@ -123,7 +107,8 @@ pub(super) struct Restored {
     pub(super) head: Arc<Head>,
     pub(super) lost: u64,
     pub(super) lost_file: PathBuf,
-    /// Where the former ledger and vote log are.
+    pub(super) keeps_votes: bool,
+    /// Where the former files are.
     pub(super) replaced: Option<PathBuf>,
 }
 
@@ -148,7 +133,11 @@ impl Restored {
                 folder.display()
             );
         }
-        text + ". The node abstains at first; if the other sealers are no quorum, the group needs a recovery (docs/operations/ledger-backups.md)"
+        text + if self.keeps_votes {
+            ". The node keeps its vote log, and votes once it has the blocks that it had; if no member has them, the group needs a recovery"
+        } else {
+            ". The node abstains at first; if the other sealers are no quorum, the group needs a recovery"
+        } + " (docs/operations/ledger-backups.md)"
     }
 }
 
@@ -167,7 +156,8 @@ impl Restore<'_> {
     /// Replaces the group's ledger. None, and nothing changes, if the target has no backup of it.
     pub(super) fn install(&self) -> anyhow::Result<Option<Restored>> {
         const RUNS: &str = "the group runs; stop the node first, with `althing down` or spec.suspend";
-        let folder = &self.spec.folder;
+        // The sentences name files in it, and their reader is in another folder.
+        let folder = &std::path::absolute(&self.spec.folder)?;
         let (place, staged, lost_file) = (folder.join(LEDGER), folder.join(STAGED), folder.join(LOST_FILE));
         let _lock = lock(folder)?.context(RUNS)?;
         // It stays open, so that a node that starts meanwhile finds it locked.
@@ -203,13 +193,33 @@ impl Restore<'_> {
             fs::remove_file(&listed)?;
         }
         drop((former_ledger, former));
-        let replaced = swap(folder).with_context(|| format!("replace the ledger in {}", folder.display()))?;
+        let keeps_votes = self.votes_reach(head.height);
+        let replaced =
+            swap(folder, keeps_votes).with_context(|| format!("replace the ledger in {}", folder.display()))?;
         Ok(Some(Restored {
             head,
             lost: lost.count,
             lost_file,
+            keeps_votes,
             replaced,
         }))
+    }
+
+    /// Whether the disk has a readable vote log that accounts for this height. One that is older than the backup may lack later votes,
+    /// and the node would fetch no certificate that shows it.
+    fn votes_reach(&self, height: u64) -> bool {
+        let (file, protocol) = (
+            self.spec.folder.join(VOTES_FILE),
+            protocol_of(self.spec.genesis.consensus.kind),
+        );
+        let opened = file.exists().then(|| VoteLog::open_with(&file, self.engines.cipher()));
+        let Some(Ok(opened)) = opened else { return false };
+        let log: Result<Vec<_>, _> = opened
+            .records
+            .iter()
+            .map(|it| protocol.decode_record(&it.payload))
+            .collect();
+        log.is_ok_and(|log| Abstention::reach(&log) >= height)
     }
 
     /// Fills a folder, whatever it held, from the newest series that fits. None if the target has no backup.
@@ -329,14 +339,14 @@ impl Restore<'_> {
 
 /// Moves the former files aside, and the staged ledger into their place. Returns the folder of the former ones.
 ///
-/// The vote log goes first: beside an older ledger, it would let the node vote again at heights that it has forgotten. A kill leaves
-/// the former ledger without it, or no ledger, and then the node restores by itself.
-fn swap(folder: &Path) -> io::Result<Option<PathBuf>> {
+/// An outdated vote log goes first, so that it is never beside the new ledger. A kill leaves the former ledger, or none, and then the node
+/// restores by itself.
+fn swap(folder: &Path, keeps_votes: bool) -> io::Result<Option<PathBuf>> {
     let sync = |folder: &Path| File::open(folder)?.sync_all();
     let mut names = (unix_seconds()..).map(|time| folder.join(format!("replaced-{time}")));
     let replaced = names.find(|it| !it.exists()).unwrap_or_default();
     let _ = fs::remove_file(folder.join(STATUS_FILE));
-    for name in [VOTES_FILE, JOINED, LEDGER] {
+    for name in (!keeps_votes).then_some(VOTES_FILE).into_iter().chain([JOINED, LEDGER]) {
         if folder.join(name).exists() {
             fs::create_dir_all(&replaced)?;
             fs::rename(folder.join(name), replaced.join(name))?;

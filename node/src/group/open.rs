@@ -7,6 +7,7 @@ use althing_consensus::{Protocol, Record, protocol_of};
 use althing_crypto::Suite;
 use althing_execution::{UnknownProtocolVersion, genesis_changes};
 use althing_ledger::copy::{Keeper, Votes};
+use althing_ledger::storage::StorageError;
 use althing_ledger::vote_log::VoteLogError;
 use althing_ledger::{Cipher, Engines, Ledger, OpenError, OpenOptions, VoteLog, vote_log};
 use althing_replication::Abstention;
@@ -191,6 +192,34 @@ impl OpenGroup {
 
     pub(crate) const fn spec(&self) -> &GroupSpec {
         &self.spec
+    }
+
+    /// The format to which its ledger must be migrated before it starts.
+    pub(crate) fn due_format(&self) -> Result<Option<u32>, OpenGroupError> {
+        self.ledger.due_format().map_err(|source| self.failed(source))
+    }
+
+    /// Runs the due migrations until they end, or `goes_on` says no. That gets the format and the steps so far.
+    pub(crate) fn migrate(&self, goes_on: impl Fn(u32, u64) -> bool) -> Result<(), OpenGroupError> {
+        let group = self.id();
+        while let Some(format) = self.due_format()? {
+            info!(%group, "the ledger is being migrated to format {format}");
+            let mut steps = 0;
+            while self.due_format()? == Some(format) {
+                if !goes_on(format, steps) {
+                    return Ok(());
+                }
+                self.ledger.migrate().map_err(|source| self.failed(source))?;
+                steps += 1;
+            }
+            info!(%group, "the ledger is migrated to format {format}");
+        }
+        Ok(())
+    }
+
+    fn failed(&self, source: StorageError) -> OpenGroupError {
+        let folder = self.spec.folder.join("block");
+        OpenError::Storage { folder, source }.into()
     }
 
     pub const fn ledger(&self) -> &Ledger {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use alloy_primitives::{Address, B256};
 use alloy_rlp::Decodable as _;
 use althing_network::{
-    Config, Inbox, Lists, Network, NetworkHandle, PEER_PROTOCOLS, PeerAddress, PemText, ServedGroup, Settings,
+    Config, Inbox, Lane, Lists, Network, NetworkHandle, PEER_PROTOCOLS, PeerAddress, PemText, ServedGroup, Settings,
 };
 use althing_replication::snapshot::Page;
 use althing_types::{GroupId, NodeId};
@@ -18,8 +18,8 @@ use serde_json::json;
 
 use crate::standard::account::Account;
 use crate::standard::edition;
-use crate::standard::folder::{Folder, genesis, identity};
-use crate::standard::recorded::{is_recording, recorded};
+use crate::standard::folder::{Folder, identity};
+use crate::standard::recorded::{RECOVERY, genesis_of, is_recording, recorded, recover};
 use crate::standard::running::Running;
 use crate::standard::voted::receipt;
 
@@ -28,6 +28,8 @@ type Kind = (u16, u8);
 
 const MODULES: std::ops::RangeInclusive<u16> = 8..=13;
 const TRANSACTIONS: Kind = (10, 0xc0);
+/// Under Raft, this is a candidate's request and the next kind its answer.
+const ROUND_CHANGE: Kind = (8, 3);
 
 /// The line between two nodes.
 #[derive(Default)]
@@ -35,13 +37,15 @@ struct Line {
     /// The longest frame of each kind.
     seen: BTreeMap<Kind, Bytes>,
     is_lost: Option<fn(Kind) -> bool>,
+    /// The last round change on its way to each end.
+    round_changes: BTreeMap<NodeId, Bytes>,
     /// The kind of item that each request of a snapshot asked for, by its id.
     asked: BTreeMap<u64, u8>,
 }
 
 impl Line {
     /// Returns whether the frame arrives.
-    fn carry(&mut self, module: u16, payload: &Bytes) -> bool {
+    fn carry(&mut self, to: NodeId, module: u16, payload: &Bytes) -> bool {
         let byte = match module {
             12 => {
                 let fields: Vec<u64> = {
@@ -54,6 +58,9 @@ impl Line {
             13 => self.asked[&Page::decode(payload).unwrap().id],
             _ => payload[0].min(0xc0),
         };
+        if (module, byte) == ROUND_CHANGE {
+            self.round_changes.insert(to, payload.clone());
+        }
         let longest = self.seen.entry((module, byte)).or_default();
         if longest.len() < payload.len() {
             longest.clone_from(payload);
@@ -93,7 +100,7 @@ async fn relay(ends: [(NetworkHandle, NodeId, Vec<Inbox>); 2], group: GroupId, l
         for ((.., inboxes), (network, to, _)) in ends.iter().zip(ends.iter().rev()) {
             for (module, inbox) in MODULES.zip(inboxes) {
                 while inbox.serve(|frame| {
-                    if line.lock().carry(module, &frame.payload) {
+                    if line.lock().carry(*to, module, &frame.payload) {
                         let _ = network.send(to, frame.lane, group, module, frame.payload);
                     }
                 }) {}
@@ -105,8 +112,7 @@ async fn relay(ends: [(NetworkHandle, NodeId, Vec<Inbox>); 2], group: GroupId, l
 fn record(consensus: &str) {
     let first = Folder::new();
     let folders = [first.beside(), first];
-    let text = genesis(&[&folders[0].node_id, &folders[1].node_id], 1).replace("pbft", consensus);
-    let text = text.replace("type=storage", "type=storage\nsnapshot_interval=10");
+    let text = genesis_of(&[&folders[0].node_id, &folders[1].node_id], consensus, "storage");
     let start = |folder: &Folder| {
         folder.write("conf/group.1.genesis", &text);
         Running::start(&folder.file("config.ini"), folder.ports)
@@ -119,11 +125,16 @@ fn record(consensus: &str) {
     };
     let (runtime, line) = (tokio::runtime::Runtime::new().unwrap(), Arc::<Mutex<Line>>::default());
     let ends = [(0, 1), (1, 0)].map(|(node, as_)| runtime.block_on(stand_in(&folders[node], &folders[as_], served)));
+    let networks = ends.each_ref().map(|(network, to, _)| (network.clone(), *to));
     runtime.spawn(relay(ends, served.group, Arc::clone(&line)));
     let sees = |kind: Kind| one.until(&format!("{kind:?}"), |_| line.lock().seen.contains_key(&kind));
     let mut account = Account::new(&one, 1);
-    for _ in 0..14 {
-        receipt(&one, &account.send(Address::ZERO, vec![], 21_000).unwrap());
+    for count in 0..14 {
+        let sent = account.send(Address::ZERO, vec![], 21_000).unwrap();
+        drop([&one, &other].map(|node| receipt(node, &sent)));
+        if count == 2 {
+            recover(&one, &folders.each_ref());
+        }
     }
 
     // Without votes the round ends, and without transactions their hashes are announced and asked for.
@@ -131,6 +142,9 @@ fn record(consensus: &str) {
     let large = |node, number| Account::new(node, number).send(Address::ZERO, vec![1; 3_000], 500_000);
     let waiting = [large(&one, 2), large(&other, 3)];
     sees((10, 1));
+    if consensus == "pbft" {
+        sees(ROUND_CHANGE);
+    }
     // The voter asks for the transactions of a compact proposal.
     line.lock().is_lost = Some(|kind| kind == TRANSACTIONS);
     sees((8, 0x13));
@@ -138,6 +152,16 @@ fn record(consensus: &str) {
     waiting
         .iter()
         .for_each(|hash| drop(receipt(&one, hash.as_ref().unwrap())));
+    // A late round change is answered with the certificate.
+    one.until("a certificate", |_| {
+        let line = line.lock();
+        for (network, to) in networks.iter().filter(|_| !line.seen.contains_key(&(8, 4))) {
+            if let Some(late) = line.round_changes.get(to) {
+                let _ = network.send(to, Lane::Consensus, served.group, 8, late.clone());
+            }
+        }
+        line.seen.contains_key(&(8, 4))
+    });
 
     // A wiped node fetches a snapshot and blocks.
     other.stop();
@@ -157,6 +181,7 @@ fn record(consensus: &str) {
         hash(&status["result"]["groups"]["1"]["genesisHash"]),
     )
     .unwrap();
+    fs::copy(folders[0].file(RECOVERY), folder.join("recovery")).unwrap();
     // All but the consensus is the same under both protocols.
     let is_kept = |module: u16| module == 8 || consensus == "pbft";
     for ((module, byte), payload) in line.lock().seen.iter().filter(|(kind, _)| is_kept(kind.0)) {

@@ -135,11 +135,8 @@ impl<'a> Builder<'a> {
 
     fn node(&self, name: &NodeName, object: &Node) -> NodeBranch {
         let status = object.status.as_ref();
-        let members = self
-            .scene
-            .node(name.as_str())
-            .map(|node| node.groups.as_slice())
-            .unwrap_or_default();
+        let seen = self.scene.node(name.as_str());
+        let members = seen.map(|node| node.groups.as_slice()).unwrap_or_default();
         let declared = status.map(|status| status.groups.as_slice()).unwrap_or_default();
         let is_named =
             |member: &MemberState, group: &String| member.name.as_ref().is_some_and(|it| it.as_str() == group);
@@ -165,6 +162,7 @@ impl<'a> Builder<'a> {
             node_id: status.and_then(|status| status.node_id.clone()),
             image: status.and_then(|status| status.image.clone()),
             certificate_not_after: timestamp(status.and_then(|status| status.certificate_not_after.as_ref())),
+            encryption: seen.and_then(|node| node.encryption.clone()),
             groups,
         }
     }
@@ -184,6 +182,7 @@ impl<'a> Builder<'a> {
             faults_tolerated: status.and_then(|status| status.faults_tolerated),
             at_risk: at_risk(object),
             height: found.and_then(|it| it.height),
+            raised: found.and_then(|it| it.raised),
             genesis_hash: status.and_then(|status| status.genesis_hash.clone()),
         }
     }
@@ -222,6 +221,9 @@ fn membership(group: String, group_id: Option<i32>, member: Option<&MemberState>
         lag: member.and_then(|it| it.lag),
         view: member.and_then(|it| it.view),
         message: member.and_then(|it| it.message.clone()),
+        ticket: member.and_then(|it| it.ticket),
+        backup: member.and_then(|it| it.backup.clone()),
+        past: member.and_then(|it| it.past.clone()),
     }
 }
 

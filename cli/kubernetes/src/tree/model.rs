@@ -1,7 +1,11 @@
 //! The data of the tree, as `-o json` prints it.
 
-use althing_cli::scene::{BridgeState, MemberHealth, Verdict};
+use althing_cli::scene::{BridgeState, MemberHealth, RaisedVersion, Verdict};
+use althing_types::B256;
+use althing_types::backup::BackupStatus;
+use althing_types::encryption::EncryptionStatus;
 use althing_types::genesis::ConsensusKind;
+use althing_types::holdings::PastStatus;
 use jiff::Timestamp;
 use serde::Serialize;
 
@@ -64,6 +68,9 @@ pub(crate) struct NodeBranch {
     pub image: Option<String>,
     /// End of its certificate.
     pub certificate_not_after: Option<Timestamp>,
+    /// `None` unless it answers and encrypts its disk.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub encryption: Option<EncryptionStatus>,
     pub groups: Vec<Membership>,
 }
 
@@ -85,6 +92,14 @@ pub(crate) struct Membership {
     /// The node's own words, if the group is not ready.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
+    /// While it abstains: the ticket by which a recovery lets it vote.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ticket: Option<B256>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub backup: Option<BackupStatus>,
+    /// The oldest blocks that it has, if it lacks some or has a retention.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub past: Option<PastStatus>,
 }
 
 /// A group, over all nodes that were asked.
@@ -107,6 +122,8 @@ pub(crate) struct GroupBranch {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub at_risk: Option<String>,
     pub height: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub raised: Option<RaisedVersion>,
     pub genesis_hash: Option<String>,
 }
 

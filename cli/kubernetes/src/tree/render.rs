@@ -43,6 +43,8 @@ pub(crate) fn text(tree: &Tree, paint: Painter) -> String {
         }
     }
     group_lines(tree, paint, &mut lines);
+    let groups = tree.consortiums.iter().flat_map(|it| &it.groups);
+    lines.extend(groups.filter_map(|it| Some(format!("{}: {}", it.name, it.raised?))));
     bridge_lines(tree, paint, &mut lines);
     image_lines(tree, &mut lines);
     lines.extend((!tree.space.is_empty()).then(String::new));
@@ -364,6 +366,20 @@ Group/group-1 (1)  Ready        PBFT      node-3      4 of 4    7
    well; genesis 0xabababababab
 ";
         assert_eq!(text, expected);
+    }
+
+    #[test]
+    fn the_days_of_a_growing_disk_follow_the_groups() {
+        let (snapshot, mut reports) = healthy();
+        let metrics = [
+            "althing_data_free_bytes 10737418240",
+            "althing_data_growth_bytes_per_second 50000",
+        ];
+        let samples = metrics.into_iter().filter_map(althing_cli::metrics::sample);
+        reports.get_mut(&node_name(2)).unwrap().samples = samples.collect();
+        let text = text(&build::tree(&snapshot, &reports), Painter::OFF);
+        let line = "\n\nnode-2: the disk lasts 2 days (10240 MiB free, 4120 MiB more a day)\n";
+        assert!(text.ends_with(line), "{text}");
     }
 
     #[test]

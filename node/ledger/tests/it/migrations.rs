@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use althing_ledger::format::{FORMAT_VERSION, Migration, check, migrate};
+use althing_ledger::format::{Due, FORMAT_VERSION, Migration, check};
 use althing_ledger::storage::{Batch, Column, InMemory, Storage, StorageError};
 
 const ROWS: u8 = 5;
@@ -28,6 +28,15 @@ fn append(storage: &dyn Storage, from: &[u8], batch: &mut Batch, letter: u8) -> 
     let (key, value) = rows.next().unwrap();
     batch.put(Column::Code, key, [&value[..], &[letter]].concat());
     Ok(rows.next().map(|(key, _)| key.into()))
+}
+
+/// Returns the format.
+fn migrate(storage: &InMemory, migrations: &[Migration], version: u32) -> Result<u32, StorageError> {
+    while let Some(due) = Due::find(storage, migrations, version)? {
+        due.run(storage)?;
+    }
+    let marker = storage.get(Column::Meta, b"format")?.unwrap();
+    Ok(u32::from_be_bytes(marker.try_into().unwrap()))
 }
 
 fn put(storage: &InMemory, column: Column, key: &[u8], value: &[u8]) {

@@ -1,15 +1,18 @@
-//! The ledgers in `tests/recorded`, which every later build must read (docs/operations/upgrade.md). `make record` writes those of this format.
+//! The ledgers and backups in `tests/recorded`, which every later build must read (docs/operations/upgrade.md). `make record` writes those of this format.
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use alloy_primitives::{Address, TxKind, U256, hex};
 use alloy_sol_types::SolCall;
 use althing_governance::fisco_abi::{CONSENSUS, DAG_TRANSFER, DagTransfer};
 use althing_ledger::format::FORMAT_VERSION;
+use althing_types::recovery::render_recovery;
+use althing_types::{GroupId, Recovery, SealerSet};
 use serde_json::{Value, json};
 
-use super::account::Account;
+use super::account::{Account, account_key};
 use super::edition;
 use super::encryption::encrypt;
 use super::folder::{Folder, genesis};
@@ -19,8 +22,10 @@ use super::voted::{addObserverCall, number, receipt, set_value, start};
 
 /// Deploys a contract that stores the first word of its input, and logs it with the topic 7.
 const STORE_AND_LOG: [u8; 23] = hex!("6d5f35805f555f52600760205fa1005f52600e6012f300");
-/// The files that a recording keeps, beside `answers.json`.
-const KEPT: [&str; 2] = ["conf/group.1.genesis", "data"];
+const GENESIS: &str = "conf/group.1.genesis";
+pub(crate) const RECOVERY: &str = "conf/group.1.recovery";
+const DATA: &str = "data";
+const BACKUPS: &str = "backups";
 
 pub(crate) fn recorded(part: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recorded").join(part)
@@ -30,10 +35,72 @@ pub(crate) fn is_recording() -> bool {
     std::env::var_os("ALTHING_RECORD").is_some()
 }
 
+/// A genesis with short intervals, whose committee is account 1.
+pub(crate) fn genesis_of(sealers: &[&str], consensus: &str, state: &str) -> String {
+    let text = genesis(sealers, 1).replace("pbft", consensus);
+    let text = text.replace("type=storage", &format!("type={state}\nsnapshot_interval=10"));
+    format!(
+        "{text}[committee]\nthreshold=50\nseat.0={:#x}:1\n",
+        account_key(1).address()
+    )
+}
+
+/// Recovers an idle group with the sealers that it has, and waits for the block that says so.
+pub(crate) fn recover(running: &Running, sealers: &[&Folder]) {
+    let status = |running: &Running| running.ask("althing_status", json!([]))["result"]["groups"]["1"].clone();
+    let before = status(running);
+    let hash = |name: &str| serde_json::from_value(before[name].clone()).unwrap();
+    let mut recovery = Recovery {
+        genesis: hash("genesisHash"),
+        group: GroupId::try_from(1).unwrap(),
+        height: before["height"].as_u64().unwrap(),
+        block: hash("blockHash"),
+        replaces: None,
+        earlier: vec![],
+        sealers: SealerSet::new(sealers.iter().map(|it| it.node_id.parse().unwrap()).collect()),
+        tickets: vec![[7; 32].into()],
+        signatures: vec![],
+    };
+    let signature = account_key(1).sign(&recovery.digest(edition().suite().hash_fn()));
+    recovery.add_signatures([signature.to_bytes().as_slice().try_into().unwrap()]);
+    for folder in sealers {
+        folder.write("new", render_recovery(&recovery));
+        fs::rename(folder.file("new"), folder.file(RECOVERY)).unwrap();
+    }
+    running.until("the recovery's block", |it| status(it)["height"] != before["height"]);
+}
+
+fn keep_backups(folder: &Folder) {
+    for name in ["backup", BACKUPS] {
+        fs::create_dir_all(folder.file(name)).unwrap();
+    }
+    folder.write("backup/encryption-key", "b".repeat(64));
+    folder.replace(
+        "config.ini",
+        "[log]",
+        &format!("[backup]\ntarget={BACKUPS}\nkeep=1\n[log]"),
+    );
+}
+
+fn backup(folder: &Folder, arguments: &[&str]) {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_althing-node"));
+    let ended = command
+        .current_dir(&folder.path)
+        .arg("backup")
+        .args(arguments)
+        .output()
+        .unwrap();
+    assert!(ended.status.success(), "{ended:?}");
+}
+
 /// Leaves out what RocksDB and the node write anew at each start.
 fn copy(from: &Path, to: &Path) {
     if from.is_dir() {
-        let is_kept = |name: &&String| !["OPTIONS", "LOCK", "admin"].iter().any(|it| name.starts_with(it));
+        let is_kept = |name: &&String| {
+            !["OPTIONS", "LOCK", "admin", "backup."]
+                .iter()
+                .any(|it| name.starts_with(it))
+        };
         for name in names_in(from).iter().filter(is_kept) {
             copy(&from.join(name), &to.join(name));
         }
@@ -60,22 +127,23 @@ fn mined(account: &mut Account<'_>, to: TxKind, input: Vec<u8>) -> Value {
     receipt(account.running, &hash)
 }
 
-fn record(to: &Path, state: &str) {
+fn record(to: &Path, consensus: &str, state: &str) {
     let [sealer, observer] = folders(state);
-    let state = format!("type={state}\nsnapshot_interval=10");
-    let text = genesis(&[&sealer.node_id], 1).replace("type=storage", &state);
-    sealer.write(KEPT[0], text);
+    sealer.write(GENESIS, genesis_of(&[&sealer.node_id], consensus, state));
+    keep_backups(&sealer);
     let running = start(&sealer);
     let mut account = Account::new(&running, 1);
     let created = mined(&mut account, TxKind::Create, STORE_AND_LOG.to_vec());
     let contract: Address = serde_json::from_value(created["contractAddress"].clone()).unwrap();
     let save = DagTransfer::userSaveCall::new(("ada".into(), U256::ONE));
     mined(&mut account, DAG_TRANSFER.into(), save.abi_encode());
+    recover(&running, &[&sealer]);
     set_value(&mut account, "tx_count_limit", "500");
     let node = observer.node_id;
     mined(&mut account, CONSENSUS.into(), addObserverCall { node }.abi_encode());
     // It passes never, but adds open votes and proofs of life to the state.
     set_value(&mut account, "protocol_version", "65535");
+    backup(&sealer, &["now", "--full"]);
     // RocksDB writes its tables at a start, so that some blocks are in those and some in its log.
     running.stop();
     let running = start(&sealer);
@@ -105,9 +173,12 @@ fn record(to: &Path, state: &str) {
         assert!(!answer["result"].is_null(), "{answer}");
         format!("{}", json!([method, params, answer["result"]]))
     });
+    backup(&sealer, &["now"]);
     running.stop();
     let _ = fs::remove_dir_all(to);
-    KEPT.iter().for_each(|name| copy(&sealer.file(name), &to.join(name)));
+    for name in [GENESIS, RECOVERY, DATA, BACKUPS] {
+        copy(&sealer.file(name), &to.join(name));
+    }
     fs::write(to.join("answers.json"), format!("[\n{}\n]\n", answers.join(",\n"))).unwrap();
 }
 
@@ -124,8 +195,16 @@ fn includes(found: &Value, recorded: &Value) -> bool {
 
 fn read(from: &Path, state: &str) {
     let [sealer, observer] = folders(state);
-    KEPT.iter().for_each(|name| copy(&from.join(name), &sealer.file(name)));
-    copy(&from.join(KEPT[0]), &observer.file(KEPT[0]));
+    let [restored, _] = folders(state);
+    for (folder, kept) in [(&sealer, Some(DATA)), (&observer, None), (&restored, Some(BACKUPS))] {
+        for name in [GENESIS, RECOVERY].into_iter().chain(kept) {
+            copy(&from.join(name), &folder.file(name));
+        }
+    }
+    keep_backups(&restored);
+    backup(&restored, &["verify"]);
+    backup(&restored, &["restore"]);
+    let restored = Running::start(&restored.file("config.ini"), restored.ports);
     // It must execute every block, so that a changed result shows.
     observer.write("conf/group.1.ini", "[sync]\nfrom_snapshot=false\n");
     let mut running = start(&sealer);
@@ -136,7 +215,7 @@ fn read(from: &Path, state: &str) {
     let answers: Vec<(String, Value, Value)> =
         serde_json::from_slice(&fs::read(from.join("answers.json")).unwrap()).unwrap();
     for (method, params, recorded) in answers {
-        for node in [&running, &follower] {
+        for node in [&running, &follower, &restored] {
             let found = node.ask(&method, params.clone());
             assert!(
                 includes(&found["result"], &recorded),
@@ -146,11 +225,11 @@ fn read(from: &Path, state: &str) {
     }
 }
 
-fn ledgers_are_read(state: &str) {
+fn ledgers_are_read(consensus: &str, state: &str) {
     let name = format!("{:?}-{state}", edition()).to_lowercase();
     let newest = recorded(&format!("ledgers/{FORMAT_VERSION}/{name}"));
     if is_recording() {
-        record(&newest, state);
+        record(&newest, consensus, state);
     }
     assert!(newest.exists(), "{} is missing; run make record", newest.display());
     for format in names_in(&recorded("ledgers")) {
@@ -160,10 +239,10 @@ fn ledgers_are_read(state: &str) {
 
 #[test]
 fn ledgers_without_a_trie_are_read_continued_and_executed() {
-    ledgers_are_read("storage");
+    ledgers_are_read("pbft", "storage");
 }
 
 #[test]
-fn encrypted_ledgers_with_a_trie_are_read_likewise() {
-    ledgers_are_read("mpt");
+fn encrypted_ledgers_of_raft_with_a_trie_are_read_likewise() {
+    ledgers_are_read("raft", "mpt");
 }
