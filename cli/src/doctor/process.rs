@@ -78,7 +78,7 @@ fn examine_stopped(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
 fn advice_when_unready(reason: &str) -> &'static str {
     if reason.contains("reaches no quorum") {
         "start the sealers that are not connected, or check the addresses and firewalls between them and this node"
-    } else if text.contains("snapshot") {
+    } else if reason.contains("snapshot") {
         "it stays at block 0 until it has the whole snapshot; if the step does not change, see docs/operations/joining.md"
     } else {
         "see the findings about its groups; if there are none, run doctor again: the height of a node that catches up must rise"
