@@ -90,6 +90,11 @@ impl Scene {
         nodes.iter().for_each(|node| node.lose_disk().unwrap());
     }
 
+    async fn lose_ledger(&self, node: usize) {
+        self.node(node).kill().await.unwrap();
+        std::fs::remove_dir_all(self.node(node).folder.join("data/group1/block")).unwrap();
+    }
+
     async fn up(&self) {
         self.manifests.write(self.consortium.manifests()).unwrap();
         self.consortium.up().await.unwrap();
@@ -162,21 +167,54 @@ async fn a_node_and_then_its_whole_group_return_from_backups() {
 async fn group_that_had_blocks_starts_at_0_only_by_a_recovery() {
     let _room = room::enter().await;
     let mut scene = Scene::start(2, 0, |it| it.groups[0].consensus = "type: Raft").await;
-    for node in scene.consortium.members().unwrap() {
+    let nodes = scene.consortium.members().unwrap();
+    for node in &nodes {
         let file = node.folder.join("conf/group.1.begun");
         until("the record of the first block", PATIENCE, || async { file.exists() })
             .await
             .unwrap();
     }
     scene.consortium.down().await.unwrap();
-    for node in 0..2 {
-        std::fs::remove_dir_all(scene.node(node).folder.join("data/group1/block")).unwrap();
+    for node in &nodes {
+        std::fs::remove_dir_all(node.folder.join("data/group1/block")).unwrap();
     }
     scene.starts_and_stands_at(0).await;
     scene.lose_disks(0..2).await;
     scene.starts_and_stands_at(0).await;
     scene.recover().await;
     scene.commit().await;
+}
+
+#[tokio::test]
+async fn kept_vote_logs_need_a_recovery_only_if_blocks_are_lost() {
+    let _room = room::enter().await;
+    let mut scene = Scene::start(2, 2, |_| {}).await;
+    scene.commit().await;
+    scene.althing("backup").await.unwrap();
+    scene.commit().await;
+    scene.lose_ledger(1).await;
+    scene.up().await;
+    scene.commit().await;
+
+    scene.althing("backup").await.unwrap();
+    let height = scene.listed().await.last().unwrap().0;
+    for _ in 0..3 {
+        scene.commit().await;
+    }
+    scene.lose_ledger(0).await;
+    scene.lose_ledger(1).await;
+    scene.starts_and_stands_at(height).await;
+    scene.recover().await;
+    // Past the heights of the lost branch, and across the recovery once more.
+    for _ in 0..4 {
+        scene.commit().await;
+    }
+    scene.lose_ledger(1).await;
+    scene.up().await;
+    scene.commit().await;
+    scene.althing("backup").await.unwrap();
+    scene.althing("backup verify").await.unwrap();
+    assert!((0..2).all(|node| !scene.node(node).log().contains("equivocation")));
 }
 
 /// A second loss must not let the sealers decide the recovered height again.
@@ -201,10 +239,14 @@ async fn recovery_frees_only_the_vote_logs_that_it_names() {
     scene.althing("backup verify").await.unwrap();
     assert!(scene.has(0, kept).await);
 
-    scene.lose_disks(0..1).await;
+    // First with the vote log that the document has freed, then with a new one.
+    scene.lose_ledger(0).await;
     for file in files(scene.target.path()).iter().filter(|it| !before.contains(it)) {
         std::fs::remove_file(file).unwrap();
     }
+    scene.starts_and_stands_at(height).await;
+    assert!(scene.node(0).log().contains("keeps its vote log"));
+    scene.lose_disks(0..1).await;
     scene.starts_and_stands_at(height).await;
     let node = scene.node(0);
     let adopted = || async { node.log().matches("has adopted its committee's recovery").count() == 2 };
@@ -255,7 +297,7 @@ async fn damaged_or_foreign_backup_is_named_and_not_restored() {
 
     scene.refuses("restore node-0", "stop the node first").await;
     let height = scene.listed().await.iter().rfind(|(_, is_full)| *is_full).unwrap().0;
-    let unsaved = scene.commit().await;
+    let (unsaved, data) = (scene.commit().await, scene.node(0).folder.join("data/group1"));
     scene.consortium.down().await.unwrap();
     scene
         .refuses("restore node-0 --group 1 --height 900", "end at block")
@@ -265,13 +307,12 @@ async fn damaged_or_foreign_backup_is_named_and_not_restored() {
         .await
         .unwrap();
     assert!(said.contains(&format!("restored to block {height} ")), "{said}");
-    let data = scene.node(0).folder.join("data/group1");
     let named = std::fs::read_to_string(data.join("lost-transactions.txt")).unwrap();
     assert_eq!(
         [kept, lost, unsaved].map(|it| named.matches(&it.to_string()).count()),
         [0, 1, 1]
     );
-    assert!(!data.join("votes.log").exists());
+    assert!(data.join("votes.log").exists());
 
     // The backups are ahead of the ledger, and stay until it has a later block.
     scene.starts_and_stands_at(height).await;
@@ -290,23 +331,14 @@ async fn damaged_or_foreign_backup_is_named_and_not_restored() {
 }
 
 #[tokio::test]
-async fn kills_during_backups_and_restores_lose_no_backed_up_block() {
+async fn node_returns_when_its_first_starts_are_killed() {
     let _room = room::enter().await;
     let mut scene = Scene::start(1, 1, |_| {}).await;
-    let mut last = B256::ZERO;
-    // The pauses only spread the kills over the work.
-    for pause_ms in [0, 40, 80, 120, 160, 200, 240] {
-        last = scene.commit().await;
-        std::fs::write(scene.node(0).folder.join("data/group1/backup.asked"), "full").unwrap();
-        tokio::time::sleep(Duration::from_millis(pause_ms)).await;
-        scene.node(0).kill().await.unwrap();
-        scene.up().await;
-        scene.althing("backup now").await.unwrap();
-        scene.althing("backup verify").await.unwrap();
-    }
-    assert_eq!(scene.listed().await.iter().filter(|(_, is_full)| *is_full).count(), 2);
+    let last = scene.commit().await;
+    scene.althing("backup").await.unwrap();
     let (node, height) = (scene.node(0), scene.rpc(0).height().await.unwrap());
     scene.lose_disks(0..1).await;
+    // The pauses only spread the kills over the work.
     for pause_ms in (0..10).map(|it| it * 30) {
         let mut process = node.start_as_it_is().unwrap();
         tokio::time::sleep(Duration::from_millis(pause_ms)).await;

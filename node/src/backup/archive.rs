@@ -233,6 +233,11 @@ impl Archive {
         Ok(())
     }
 
+    /// Deletes the parts of a backup that gets no index.
+    pub(super) fn abandon(&self, index: &Index) -> anyhow::Result<()> {
+        self.delete_each((0..index.parts).map(|part| index.name.part(part)))
+    }
+
     /// With this, the backup exists.
     pub(super) fn finish(&self, index: &Index) -> anyhow::Result<()> {
         self.put(&index.name.index(), B256::ZERO, &serde_json::to_vec(index)?)
@@ -257,11 +262,7 @@ impl Archive {
     /// Deletes all series but the newest `keep`, with the parts that an earlier deletion has left.
     pub(super) fn retain(&self, listing: &Listing, keep: usize) -> anyhow::Result<()> {
         for (&series, numbers) in listing.iter().rev().skip(keep) {
-            let indexes = numbers
-                .iter()
-                .map(|&number| Ok(self.path(&Name { series, number }.index())));
-            let indexes: Vec<_> = indexes.collect();
-            self.delete(futures::stream::iter(indexes).boxed())?;
+            self.delete_each(numbers.iter().map(|&number| Name { series, number }.index()))?;
         }
         let oldest_kept = listing.keys().rev().take(keep).min().copied().unwrap_or(0);
         let folders = self.wait(self.store.list_with_delimiter(Some(&self.path("parts"))))?;
@@ -277,6 +278,11 @@ impl Archive {
     pub(super) fn delete_parts(&self, series: u64) -> anyhow::Result<()> {
         let parts = self.store.list(Some(&self.path(&format!("parts/{series:08}"))));
         self.delete(parts.map_ok(|found| found.location).boxed())
+    }
+
+    fn delete_each(&self, objects: impl Iterator<Item = String>) -> anyhow::Result<()> {
+        let paths: Vec<_> = objects.map(|object| Ok(self.path(&object))).collect();
+        self.delete(futures::stream::iter(paths).boxed())
     }
 
     fn delete(&self, paths: futures::stream::BoxStream<'static, object_store::Result<Path>>) -> anyhow::Result<()> {

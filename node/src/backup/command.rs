@@ -15,7 +15,7 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
-use super::archive::{Archive, Name, Source};
+use super::archive::{Archive, Name, Source, Unusable};
 use super::restore::{LEDGER, Lost, Restore};
 use super::{date, lock, schedule, scratch_in};
 use crate::files::NodeFiles;
@@ -170,7 +170,15 @@ fn list(archive: &Archive) -> anyhow::Result<Report> {
     let (mut indexes, mut lines) = (Vec::new(), Vec::new());
     for (series, numbers) in archive.list()? {
         for number in numbers {
-            let index = archive.index(Name { series, number })?;
+            let index = match archive.index(Name { series, number }) {
+                // The others are the choice that a person then has.
+                Err(error) if error.is::<Unusable>() => {
+                    indexes.push(json!({"error": error.to_string()}));
+                    lines.push(error.to_string());
+                    continue;
+                }
+                index => index?,
+            };
             let kind = if number == 0 { "full" } else { "increment" };
             let (time, height, bytes) = (date(index.taken_ms), index.height, index.bytes);
             lines.push(format!("{time}  {kind:9}  to block {height}, {bytes} bytes"));

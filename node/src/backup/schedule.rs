@@ -10,10 +10,12 @@ use althing_ledger::Ledger;
 use althing_types::backup::{BackupStatus, GoodBackup};
 use anyhow::{Context, ensure};
 use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 use tracing::error;
 
 use super::archive::{Archive, Source};
+use super::restore::STAGED;
 use super::take::Backup;
 use super::{GLANCE, lock, pause, scratch_in};
 use crate::clock::{Clock, unix_seconds};
@@ -29,11 +31,28 @@ const FULL: &[u8] = b"full";
 /// The first pause after a failure. It doubles up to the interval, because a full backup may fail at its end each time.
 const RETRY: Duration = Duration::from_secs(15);
 
+/// The content of [`STATUS_FILE`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Record {
+    /// The endpoint and the target that the status is about.
+    place: [String; 2],
+    /// The age counts from here, in seconds since 1970. Neither a restart nor another target lowers it.
+    since: u64,
+    status: BackupStatus,
+}
+
+impl Record {
+    fn resume(found: Option<Self>, place: [String; 2], now: u64) -> Self {
+        let since = found.as_ref().map_or(now, |it| it.since);
+        let status = found.filter(|it| it.place == place).map(|it| it.status);
+        let status = status.unwrap_or_default();
+        Self { place, since, status }
+    }
+}
+
 #[derive(Debug)]
 pub(crate) struct Schedule {
-    status: Arc<Mutex<BackupStatus>>,
-    /// Seconds since 1970.
-    started_at: u64,
+    record: Arc<Mutex<Record>>,
     pub(super) interval_seconds: u64,
     stop: CancellationToken,
     thread: Mutex<Option<JoinHandle<()>>>,
@@ -42,8 +61,9 @@ pub(crate) struct Schedule {
 impl Schedule {
     /// `folder` holds the group's data.
     pub(crate) fn start(source: Source, ledger: Ledger, folder: PathBuf) -> io::Result<Self> {
+        let place = [&source.config.endpoint, &source.config.target].map(String::clone);
         let worker = Worker {
-            status: Arc::new(Mutex::new(read_status(&folder).unwrap_or_default())),
+            record: Arc::new(Mutex::new(Record::resume(read_record(&folder), place, unix_seconds()))),
             stop: CancellationToken::new(),
             source,
             ledger,
@@ -51,8 +71,7 @@ impl Schedule {
         };
         let thread = std::thread::Builder::new().name(format!("backup-{}", worker.source.group));
         Ok(Self {
-            status: Arc::clone(&worker.status),
-            started_at: unix_seconds(),
+            record: Arc::clone(&worker.record),
             interval_seconds: worker.source.config.interval_seconds,
             stop: worker.stop.clone(),
             thread: Mutex::new(Some(thread.spawn(move || worker.run())?)),
@@ -60,13 +79,12 @@ impl Schedule {
     }
 
     pub(crate) fn status(&self) -> BackupStatus {
-        self.status.lock().clone()
+        self.record.lock().status.clone()
     }
 
-    /// Seconds since the last good backup; without one, since the start.
+    /// Seconds since the last good backup; without one, since the first attempt.
     pub(super) fn age_seconds(&self) -> u64 {
-        let last_good = self.status.lock().last_good;
-        unix_seconds().saturating_sub(last_good.map_or(self.started_at, |it| it.taken_at))
+        unix_seconds().saturating_sub(self.record.lock().since)
     }
 
     /// Gives up a backup that is under way.
@@ -82,7 +100,7 @@ struct Worker {
     source: Source,
     ledger: Ledger,
     folder: PathBuf,
-    status: Arc<Mutex<BackupStatus>>,
+    record: Arc<Mutex<Record>>,
     stop: CancellationToken,
 }
 
@@ -93,6 +111,8 @@ impl Worker {
         let interval = Duration::from_secs(self.source.config.interval_seconds);
         let (mut held, mut due, mut retry) = (None, Instant::now(), RETRY);
         let begun = self.folder.join(BEGUN_FILE);
+        // A restore that was killed has left it. None runs, because the group has the ledger open.
+        let _ = fs::remove_dir_all(self.folder.join(STAGED));
         while pause(&self.stop, GLANCE) {
             held = held.or_else(|| lock(&self.folder).ok().flatten());
             let _ = fs::rename(self.folder.join(ASKED_FILE), &begun);
@@ -136,7 +156,8 @@ impl Worker {
     }
 
     fn record(&self, outcome: Result<GoodBackup, String>) {
-        let mut status = self.status.lock().clone();
+        let mut record = self.record.lock().clone();
+        let status = &mut record.status;
         if let (Err(why), None) = (&outcome, &status.error) {
             error!(
                 alarm = "backup_failed",
@@ -145,16 +166,17 @@ impl Worker {
         }
         status.last_good = outcome.as_ref().ok().copied().or(status.last_good);
         status.error = outcome.err();
+        record.since = status.last_good.map_or(record.since, |it| it.taken_at);
         let file = self.folder.join(STATUS_FILE);
         // A full disk is reported by the group. An older status must not pass for this one.
-        if durable::replace(&file, &serde_json::to_vec(&status).unwrap_or_default()).is_err() {
+        if durable::replace(&file, &serde_json::to_vec(&record).unwrap_or_default()).is_err() {
             let _ = fs::remove_file(file);
         }
-        *self.status.lock() = status;
+        *self.record.lock() = record;
     }
 }
 
-fn read_status(folder: &Path) -> Option<BackupStatus> {
+fn read_record(folder: &Path) -> Option<Record> {
     serde_json::from_slice(&fs::read(folder.join(STATUS_FILE)).ok()?).ok()
 }
 
@@ -173,9 +195,24 @@ pub(super) fn request(folder: &Path, is_full: bool) -> anyhow::Result<GoodBackup
         ensure!(is_running()?, "the group was stopped before the backup was whole");
         std::thread::sleep(GLANCE);
     }
-    let status = read_status(folder).context("the node cannot write the result; check its disk")?;
+    let Record { status, .. } = read_record(folder).context("the node cannot write the result; check its disk")?;
     match status.error {
         Some(why) => anyhow::bail!(why),
         None => status.last_good.context("the node has recorded no backup"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn another_target_has_no_good_backup_and_keeps_the_age() {
+        let place = |target: &str| [String::new(), target.to_owned()];
+        let mut found = Record::resume(None, place("old"), 5);
+        found.status.last_good = Some(GoodBackup { taken_at: 5, height: 1 });
+        assert_eq!(Record::resume(Some(found.clone()), place("old"), 9), found);
+        let moved = Record::resume(Some(found), place("new"), 9);
+        assert_eq!((moved.since, moved.status.last_good), (5, None));
     }
 }

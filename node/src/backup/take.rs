@@ -36,7 +36,7 @@ enum Next {
     Behind,
 }
 
-fn next(newest: &Index, present: Present, is_full_due: bool) -> Next {
+fn next(newest: &Index, present: Present) -> Next {
     if present.hash_there != Some(newest.hash) {
         // A chain that was restored or recovered goes on below the backup's height, but at a later time.
         return if present.block_ms > newest.block_ms {
@@ -45,9 +45,7 @@ fn next(newest: &Index, present: Present, is_full_due: bool) -> Next {
             Next::Behind
         };
     }
-    if is_full_due && present.height > newest.full_height {
-        Next::Full
-    } else if present.height == newest.height {
+    if present.height == newest.height {
         Next::Nothing
     } else if present.oldest_body > newest.height + 1 {
         Next::Full
@@ -84,23 +82,29 @@ impl Backup<'_> {
         let head = self.ledger.head();
         let chosen = newest.map(|newest| anyhow::Ok((self.choose(&newest, &head)?, newest)));
         let has_gap = !numbers.iter().copied().eq(0..numbers.len() as u64);
-        let height = match chosen.transpose()? {
+        let is_full_due = match chosen.transpose()? {
             Some((Next::Behind, newest)) => bail!(
                 "the target has block {}, which this ledger lacks; backups go on when the node has caught up, or has a later block",
                 newest.height
             ),
-            Some((Next::Nothing, _)) if !self.is_full && !has_gap => head.height,
-            Some((Next::Increment, newest)) if !self.is_full && !has_gap => self.increment(&newest, &head)?,
-            _ => {
-                let height = self.full(series + 1)?;
-                listing.insert(series + 1, vec![0]);
-                height
+            Some((next, newest)) if next != Next::Full && !self.is_full && !has_gap => {
+                // Also before a full backup, which may take hours or find no room.
+                if next == Next::Increment {
+                    self.increment(&newest, &head)?;
+                }
+                let age_seconds = self.now_ms.saturating_sub(newest.full_ms) / 1_000;
+                age_seconds >= self.config.full_interval_seconds && head.height > newest.full_height
             }
+            _ => true,
         };
-        if listing.len() > keep {
-            let deleted = archive.retain(&listing, keep);
-            deleted.context("the backup is written, but older ones cannot be deleted")?;
+        let mut height = head.height;
+        if is_full_due {
+            height = self.full(series + 1)?;
+            listing.insert(series + 1, vec![0]);
         }
+        // Each time, because a kill may have ended the last deletion.
+        let deleted = archive.retain(&listing, keep);
+        deleted.context("the backup is written, but older ones cannot be deleted")?;
         let taken_at = self.now_ms / 1_000;
         Ok(GoodBackup { taken_at, height })
     }
@@ -116,12 +120,11 @@ impl Backup<'_> {
             hash_there: header.map(|header| header.hash),
             oldest_body: self.ledger.oldest().body,
         };
-        let age_seconds = self.now_ms.saturating_sub(newest.full_ms) / 1_000;
-        Ok(next(newest, present, age_seconds >= self.config.full_interval_seconds))
+        Ok(next(newest, present))
     }
 
     fn full(&self, series: u64) -> anyhow::Result<u64> {
-        // The remains of a failed attempt may be what fills the target.
+        // The remains of a killed attempt may be what fills the target.
         self.archive.delete_parts(series)?;
         let mut dump = self.ledger.dump()?;
         let index = self.index(Name { series, number: 0 }, &dump.head)?;
@@ -181,15 +184,17 @@ impl Backup<'_> {
         mut part: impl FnMut() -> anyhow::Result<Option<Vec<u8>>>,
     ) -> anyhow::Result<u64> {
         let mut seen = self.ledger.head().height;
-        loop {
+        let mut add_parts = || loop {
             let cpu = CpuTimer::start();
-            let Some(part) = part()? else { break };
+            let Some(part) = part()? else { return anyhow::Ok(()) };
             self.archive.add_part(&mut index, &part)?;
             let before = std::mem::replace(&mut seen, self.ledger.head().height);
             if seen > before {
                 pause(&self.archive.stop, Duration::from_secs_f64(cpu.seconds() * REST));
             }
-        }
+        };
+        // Other ledgers may need the room. Once the index is sent the parts must stay: it may arrive without an answer.
+        add_parts().inspect_err(|_| drop(self.archive.abandon(&index)))?;
         self.archive.finish(&index)?;
         let (height, bytes, full) = (index.height, index.bytes, index.name.number == 0);
         info!(height, bytes, full, "the ledger is backed up");
@@ -217,14 +222,13 @@ mod tests {
             full_height: 10,
             full_ms: 0,
         };
-        for (height, block_ms, hash_there, oldest_body, is_full_due, expected) in [
-            (10, 1_000, same, 0, true, Next::Nothing),
-            (12, 1_200, same, 11, false, Next::Increment),
-            (12, 1_200, same, 0, true, Next::Full),
-            (20, 2_000, same, 12, false, Next::Full),
-            (4, 400, None, 0, true, Next::Behind),
-            (5, 1_001, None, 0, false, Next::Full),
-            (10, 1_001, other, 0, false, Next::Full),
+        for (height, block_ms, hash_there, oldest_body, expected) in [
+            (10, 1_000, same, 0, Next::Nothing),
+            (12, 1_200, same, 11, Next::Increment),
+            (20, 2_000, same, 12, Next::Full),
+            (4, 400, None, 0, Next::Behind),
+            (5, 1_001, None, 0, Next::Full),
+            (10, 1_001, other, 0, Next::Full),
         ] {
             let present = Present {
                 height,
@@ -232,7 +236,7 @@ mod tests {
                 hash_there,
                 oldest_body,
             };
-            assert_eq!(next(&newest, present, is_full_due), expected, "{present:?}");
+            assert_eq!(next(&newest, present), expected, "{present:?}");
         }
     }
 }

@@ -10,6 +10,7 @@ mod sm;
 mod standard;
 
 mod aura;
+mod backups;
 mod ethereum;
 mod flow_control;
 mod one_choice;

@@ -30,7 +30,7 @@ mod pool;
 pub(crate) mod recorded;
 mod rights;
 mod status;
-mod surroundings;
+pub(crate) mod surroundings;
 mod tables;
 mod traces;
 

@@ -68,11 +68,11 @@ fn a_file_where_a_folder_should_be_is_named() {
     );
 }
 
-/// A command that becomes the program in a mount namespace of its own, with `data` a small file system mounted so. None where this
+/// A command that becomes the program in a mount namespace of its own, with `place` a small file system mounted so. None where this
 /// machine allows no such namespace.
-fn program_on(folder: &Folder, options: &str) -> Option<Command> {
-    fs::create_dir_all(folder.file("data")).unwrap();
-    let script = format!("mount -t tmpfs -o {options} tmpfs {}", folder.file("data").display());
+pub(crate) fn program_on(folder: &Folder, place: &str, options: &str) -> Option<Command> {
+    fs::create_dir_all(folder.file(place)).unwrap();
+    let script = format!("mount -t tmpfs -o {options} tmpfs {}", folder.file(place).display());
     let command = |script: &str| {
         let mut command = Command::new("unshare");
         command.args(["--user", "--map-root-user", "--mount", "sh", "-c", script]);
@@ -98,7 +98,7 @@ fn a_full_disk_and_a_read_only_one_halt_the_group_and_say_so() {
         ("ro", ["Read-only file system", "right to write there"]),
     ] {
         let folder = Folder::new();
-        let Some(program) = program_on(&folder, options) else {
+        let Some(program) = program_on(&folder, "data", options) else {
             // The same words are tested on a path that is a file, above, and by the ledger's own tests.
             continue;
         };
@@ -114,7 +114,7 @@ fn a_full_disk_and_a_read_only_one_halt_the_group_and_say_so() {
 #[test]
 fn halted_group_goes_on_when_the_disk_has_room_again() {
     let folder = Folder::new();
-    let Some(program) = program_on(&folder, "size=256m") else {
+    let Some(program) = program_on(&folder, "data", "size=256m") else {
         eprintln!("skipped: this machine allows no mount namespace");
         return;
     };

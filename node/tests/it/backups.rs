@@ -1,0 +1,268 @@
+//! Backups of one node's ledger: a full target, damage, kills, and ledgers that lack their older blocks. e2e/tests/local has the returns of groups.
+
+use std::fs;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::Instant;
+
+use alloy_primitives::{Address, TxKind, address, keccak256};
+use alloy_sol_types::{SolCall, sol};
+use serde_json::{Value, json};
+
+use crate::standard::account::Account;
+use crate::standard::folder::{Folder, genesis};
+use crate::standard::running::{PATIENCE, Running, names_in};
+use crate::standard::surroundings::program_on;
+use crate::standard::voted::{number, receipt};
+
+sol! {
+    function addObserver(string node) returns (int256);
+}
+
+const CONSENSUS: Address = address!("0000000000000000000000000000000000001003");
+const FAST: &str = "[consensus]\nmin_block_generation_time=0\n";
+
+/// Gives the node the folder `target`, and its group one transaction in a block.
+fn backed_up(folder: Folder, sealer: Option<&Folder>, settings: &str) -> Folder {
+    for name in ["target", "backup"] {
+        fs::create_dir(folder.file(name)).unwrap();
+    }
+    folder.write("backup/encryption-key", "k".repeat(32));
+    folder.replace(
+        "config.ini",
+        "[p2p]",
+        &format!("[backup]\ntarget=target\n{settings}\n[p2p]"),
+    );
+    let text = genesis(&[&sealer.unwrap_or(&folder).node_id], 1)
+        .replace("max_trans_num=1000", "max_trans_num=1")
+        .replace("type=storage", "type=storage\nsnapshot_interval=50");
+    folder.write("conf/group.1.genesis", text);
+    folder.write("conf/group.1.ini", FAST);
+    folder
+}
+
+fn start(folder: &Folder) -> Running {
+    Running::start(&folder.file("config.ini"), folder.ports)
+}
+
+fn status(running: &Running) -> Value {
+    running.ask("althing_status", json!([]))["result"].clone()
+}
+
+fn is_ready(running: &Running) {
+    running.until("ready", |it| it.page("/readyz") == "ready\n");
+}
+
+fn command(folder: &Folder, words: &str) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_althing-node"));
+    command.current_dir(&folder.path).args(["backup", "--json"]);
+    command.args(words.split(' '));
+    command
+}
+
+/// The report of `althing-node backup`.
+fn backup(folder: &Folder, words: &str) -> Value {
+    let ended = command(folder, words).output().unwrap();
+    let report = serde_json::from_slice::<Value>(&ended.stdout);
+    report.unwrap_or_else(|_| panic!("{ended:?}"))["1"].clone()
+}
+
+#[track_caller]
+fn reaches(folder: &Folder, words: &str, height: u64) {
+    let report = backup(folder, words);
+    assert_eq!(report["height"], height, "{words}: {report}");
+}
+
+/// Makes blocks with inputs that no compression shrinks, and returns the height.
+fn load(account: &mut Account<'_>, blocks: u64, words: u64) -> u64 {
+    let request = |id: u64| {
+        let input = (0..words).flat_map(|word| keccak256((account.nonce << 16 | word).to_be_bytes()).0);
+        let raw = account.sign(TxKind::Call(Address::repeat_byte(7)), input.collect(), 5_000_000);
+        account.nonce += 1;
+        json!({"jsonrpc": "2.0", "id": id, "method": "eth_sendRawTransaction", "params": [raw]})
+    };
+    let batch = (0..blocks).rev().map(request).collect();
+    let answers = account.running.ask_together(&batch);
+    let last = answers.as_array().unwrap().iter().find(|answer| answer["id"] == 0);
+    number(&receipt(account.running, &last.unwrap()["result"])["blockNumber"])
+}
+
+/// A node may delete some meanwhile.
+fn files(folder: &Path) -> Vec<PathBuf> {
+    let paths = fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path());
+    paths
+        .flat_map(|it| if it.is_dir() { files(&it) } else { vec![it] })
+        .collect()
+}
+
+#[test]
+fn full_target_keeps_its_backups_and_takes_the_new_blocks() {
+    const PAGE: u64 = 4_096;
+    let folder = backed_up(Folder::new(), None, "keep=1\nfull_interval=1");
+    let Some(program) = program_on(&folder, "target", "size=4m") else {
+        eprintln!("skipped: this machine allows no mount namespace");
+        return;
+    };
+    let running = Running::start_by(program, &folder.file("config.ini"), folder.ports);
+    is_ready(&running);
+    let (target, mut account) = (running.path_inside(&folder.file("target")), Account::new(&running, 1));
+    // The command sees the folder below the mount.
+    let verified = |height| {
+        fs::remove_dir_all(folder.file("target").join(&folder.node_id[..16])).unwrap_or_default();
+        let mut copy = Command::new("cp");
+        copy.arg("-r").arg(target.join(&folder.node_id[..16]));
+        assert!(copy.arg(folder.file("target")).status().unwrap().success());
+        reaches(&folder, "verify", height);
+    };
+    let saved = load(&mut account, 2, 200);
+    reaches(&folder, "now --full", saved);
+    let mut ballast = fs::File::create(target.join("ballast")).unwrap();
+    while ballast.write_all(&[0; PAGE as usize]).is_ok() {}
+    assert_eq!(ballast.write(&[0]).unwrap_err().kind(), io::ErrorKind::StorageFull);
+
+    // With a page more each time, the backup fails at each of its objects.
+    let (before, mut room) = (files(&target), 0);
+    let height = load(&mut account, 1, 200);
+    running.until("a full backup is due", |it| {
+        let page = it.page("/metrics");
+        let age = page
+            .lines()
+            .find_map(|it| it.strip_prefix("althing_backup_age_seconds{group=\"1\"} "));
+        age.unwrap().parse::<u64>().unwrap() > 1
+    });
+    while let Some(said) = backup(&folder, "now").get("error") {
+        let said = said.to_string();
+        assert!(said.contains("No space left") && said.contains("free space"), "{said}");
+        assert_eq!(status(&running)["backups"]["1"]["lastGood"]["height"], saved);
+        assert!(before.iter().all(|it| it.exists()) && room < 100);
+        if room == 6 {
+            // The increment is there, and nothing of the full backup.
+            assert_eq!(files(&target).len(), before.len() + 2);
+            verified(height);
+        }
+        room += 1;
+        ballast.set_len(ballast.metadata().unwrap().len() - PAGE).unwrap();
+    }
+    assert!(room > 6);
+    verified(height);
+    assert_eq!(backup(&folder, "list").as_array().unwrap().len(), 1);
+}
+
+#[test]
+fn restore_names_a_cut_or_foreign_object_and_changes_nothing() {
+    let [folder, other] = [(); 2].map(|()| backed_up(Folder::new(), None, "keep=1"));
+    for folder in [&folder, &other] {
+        let running = start(folder);
+        is_ready(&running);
+        reaches(folder, "now --full", 0);
+        reaches(folder, "now", load(&mut Account::new(&running, 1), 2, 1));
+    }
+    let data = folder.file("data/group1");
+    let (before, foreign) = (names_in(&data), files(&other.file("target")));
+    for object in files(&folder.file("target")) {
+        let whole = fs::read(&object).unwrap();
+        let is_index = |it: &Path| it.parent().unwrap().ends_with("index");
+        let alike = foreign.iter().find(|it| is_index(it) == is_index(&object)).unwrap();
+        let words = format!("{} does not open", object.strip_prefix(&folder.path).unwrap().display());
+        for wrong in [&whole[..whole.len() / 2], &fs::read(alike).unwrap()] {
+            fs::write(&object, wrong).unwrap();
+            let said = backup(&folder, "restore")["error"].to_string();
+            assert!(said.contains(&words) && said.contains("Put it back"), "{said}");
+            assert_eq!(names_in(&data), before);
+        }
+        let listed = backup(&folder, "list");
+        assert_eq!(listed.as_array().unwrap().len(), 2);
+        assert_eq!(listed.to_string().contains(&words), is_index(&object));
+        fs::write(&object, whole).unwrap();
+    }
+    reaches(&folder, "restore", 2);
+}
+
+/// Without a pause: the steps of a small backup are less than a millisecond apart.
+fn watch(mut has_come: impl FnMut() -> bool) {
+    let began = Instant::now();
+    while !has_come() {
+        assert!(began.elapsed() < PATIENCE);
+        std::thread::yield_now();
+    }
+}
+
+#[test]
+fn kills_during_backups_and_restores_lose_no_saved_block() {
+    let folder = backed_up(Folder::new(), None, "keep=1");
+    let (target, data) = (folder.file("target"), folder.file("data/group1"));
+    let mut running = start(&folder);
+    is_ready(&running);
+    let height = load(&mut Account::new(&running, 1), 5, 100);
+    reaches(&folder, "now --full", height);
+    let objects = files(&target).len();
+    // The last is the index, after which the older series is deleted.
+    for written in [1, objects / 2, objects - 1, objects] {
+        let before = files(&target);
+        folder.write("data/group1/backup.new", "full");
+        fs::rename(data.join("backup.new"), data.join("backup.asked")).unwrap();
+        watch(|| files(&target).iter().filter(|it| !before.contains(it)).count() >= written);
+        drop(running);
+        reaches(&folder, "verify", height);
+        running = start(&folder);
+        reaches(&folder, "now --full", height);
+        assert_eq!(backup(&folder, "list").as_array().unwrap().len(), 1);
+    }
+
+    for sign in ["block.restoring", "replaced-"] {
+        drop(running);
+        let mut restore = command(&folder, "restore").stdout(Stdio::null()).spawn().unwrap();
+        watch(|| names_in(&data).iter().any(|it| it.starts_with(sign)) || restore.try_wait().unwrap().is_some());
+        let _ = (restore.kill(), restore.wait());
+        running = start(&folder);
+        running.until("it has its ledger, and no other", |it| {
+            status(it)["groups"]["1"]["height"] == height && !data.join("block.restoring").exists()
+        });
+    }
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    fn pruned_and_joined_ledgers_return_from_their_backups() {
+        let sealer = backed_up(Folder::new(), None, "");
+        let joiner = backed_up(sealer.beside(), Some(&sealer), "");
+        sealer.write(
+            "conf/group.1.ini",
+            format!("{FAST}[retention]\nblocks=1000\ncopies=0\n"),
+        );
+        let address = format!("127.0.0.1:{}", sealer.ports.p2p);
+        joiner.write("nodes.json", json!({"nodes": [address]}).to_string());
+        let first = start(&sealer);
+        is_ready(&first);
+        let (mut account, node) = (Account::new(&first, 1), joiner.node_id.clone());
+        let admitted = account.send(CONSENSUS, addObserverCall { node }.abi_encode(), 5_000_000);
+        receipt(&first, &admitted.unwrap());
+        while load(&mut account, 100, 1) < 1_100 {}
+        first.until("it prunes", |it| {
+            status(it)["groups"]["1"]["past"]["oldest"]["body"].as_u64() > Some(10)
+        });
+        let mut second = start(&joiner);
+        second.until_said("the snapshot is checked and stored");
+
+        // A full backup before a snapshot's mark, and increments over that mark and the next.
+        let mut height = 0;
+        for (blocks, words) in [(1, "now --full"), (10, "now"), (55, "now")] {
+            height = load(&mut account, blocks, 1);
+            second.until("it follows", |it| status(it)["groups"]["1"]["height"] == height);
+            for folder in [&sealer, &joiner] {
+                reaches(folder, words, height);
+                reaches(folder, "verify", height);
+            }
+        }
+
+        drop(second);
+        fs::remove_dir_all(joiner.file("data")).unwrap();
+        let next = load(&mut account, 1, 1);
+        let mut second = start(&joiner);
+        second.until_said(&format!("restored to block {height} "));
+        second.until("it follows", |it| status(it)["groups"]["1"]["height"] == next);
+    }
+}
