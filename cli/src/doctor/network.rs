@@ -14,7 +14,7 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
     };
     let mut findings = refusals(snapshot.name(), &snapshot.answer.samples, search);
     let is_alone = snapshot.report.peers.as_ref().is_some_and(|peers| peers.is_empty());
-    if is_alone && snapshot.report.groups.iter().any(|it| it.height.is_some()) {
+    if is_alone && has_peers(snapshot) && snapshot.report.groups.iter().any(|it| it.height.is_some()) {
         findings.push(Finding::problem(
             snapshot.name(),
             Symptom::NoPeers,
@@ -23,6 +23,12 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
         ));
     }
     findings
+}
+
+/// False for the only node of its consortium.
+fn has_peers(snapshot: &NodeSnapshot<'_>) -> bool {
+    let text = std::fs::read_to_string(snapshot.node.folder.join("nodes.json")).unwrap_or_default();
+    !althing_types::config::parse_nodes_json("nodes.json", &text).is_ok_and(|peers| peers.is_empty())
 }
 
 /// The refusals by a node and of it. `search` returns the last lines of its log that have all these fields.
