@@ -90,7 +90,7 @@ impl StorePlan {
 pub struct BackupPlan {
     /// `spec.backup`, without the name of its Secret.
     pub spec: serde_json::Value,
-    /// The entries of that Secret; null if the manifests do not hold it.
+    /// The entries of that Secret.
     pub secret: serde_json::Value,
 }
 
@@ -106,12 +106,9 @@ impl BackupPlan {
     fn render(&self, node: usize) -> (String, String) {
         let (mut spec, entries) = (self.spec.clone(), &self.secret);
         spec["secretName"] = format!("backup-{node}").into();
-        let metadata = format!("{{name: backup-{node}, labels: {{althing.dev/secret-of: agency-a}}}}");
-        let secret = format!("---\napiVersion: v1\nkind: Secret\nmetadata: {metadata}\nstringData: {entries}\n");
-        (
-            format!(", backup: {spec}"),
-            if entries.is_null() { String::new() } else { secret },
-        )
+        let secret =
+            format!("---\napiVersion: v1\nkind: Secret\nmetadata: {{name: backup-{node}}}\nstringData: {entries}\n");
+        (format!(", backup: {spec}"), secret)
     }
 }
 

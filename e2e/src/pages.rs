@@ -57,17 +57,18 @@ impl Page {
         Ok(Self { name, lines })
     }
 
-    /// The blocks in this language, in their order; at least one.
+    /// The blocks in this language, in their order, also those in the steps of a list; at least one.
     pub fn blocks(&self, language: &str) -> anyhow::Result<Vec<String>> {
         let mut blocks = Vec::new();
         let mut lines = self.lines.iter();
         while let Some(line) = lines.next() {
-            let Some(found) = line.strip_prefix(FENCE) else {
+            let Some(found) = line.trim_start().strip_prefix(FENCE) else {
                 continue;
             };
+            let indent = &line[..line.len() - line.trim_start().len()];
             let block: Vec<&str> = lines
                 .by_ref()
-                .map(String::as_str)
+                .map(|line| line.strip_prefix(indent).unwrap_or(line))
                 .take_while(|line| *line != FENCE)
                 .collect();
             if found == language {
@@ -186,13 +187,14 @@ impl Drop for Shell {
 mod tests {
     use super::*;
 
-    const TEXT: &str = "# Page\n```sh\n# not a heading\none\n```\n## A\ntext\n```yaml\nkey: 1\n```\n### B\n```sh\ntwo\n\nthree\n```\n## C\n```\nplain\n```\n";
+    const TEXT: &str = "# Page\n```sh\n# not a heading\none\n```\n## A\ntext\n```yaml\nkey: 1\n```\n### B\n```sh\ntwo\n\nthree\n```\n## C\n1. Step\n   ```\n   plain\n   ```\n";
 
     #[test]
     fn blocks_are_those_of_a_language_in_their_order() {
         let page = Page::new("page", TEXT);
         assert_eq!(page.commands().unwrap(), "# not a heading\none\ntwo\n\nthree\n");
         assert_eq!(page.blocks("yaml").unwrap(), ["key: 1\n"]);
+        assert_eq!(page.blocks("").unwrap(), ["plain\n"]);
         assert!(page.blocks("json").unwrap_err().to_string().contains("json"));
     }
 

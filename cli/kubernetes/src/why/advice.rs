@@ -216,7 +216,8 @@ fn of(reason: Reason) -> Advice {
             OtherAgencies,
         ),
         Reason::NoQuorum => (
-            "bring the named sealers back in sync; if they are lost for good: kubectl althing recover",
+            "bring the named sealers back in sync; if they are lost for good: kubectl althing recover. If they abstain because their \
+             disks are new, add --restored (docs/operations/ledger-backups.md)",
             Operator,
         ),
         Reason::Forked => (

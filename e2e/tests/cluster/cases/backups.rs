@@ -1,59 +1,100 @@
-//! A namespace is lost with all its volumes, and returns from Git, S3 and the backup of its keys (docs/operations/ledger-backups.md). The
-//! S3 server runs on the host, which pods reach through their gateway.
+//! A namespace is lost with all its volumes, and returns from Git, S3 and the backup of its keys, by the commands of
+//! docs/operations/ledger-backups.md. The S3 server runs on the host, which pods reach through their gateway.
 
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Object, Operator, Options};
-use althing_e2e::{BackupPlan, Manifests, run};
+use althing_e2e::{Page, Shell};
 use althing_servers::S3;
-use anyhow::ensure;
-use serde_json::json;
-use tokio::process::Command;
+use anyhow::{Context, ensure};
+use serde_json::{Value, json};
 
-use super::companies::succeeds;
-use super::consortium::whole;
+use super::consortium::{manifests, whole};
 use super::deletion::ends;
-use super::kubectl::Plugin;
 use super::scene::{CONVERGED, Scene};
 
+const PAGE: &str = "operations/ledger-backups.md";
+/// The spec of node-0 in `manifests`, up to its first field.
+pub(super) const NODE_0: &str = "{name: node-0}\nspec: {";
+
+/// Somebody who follows pages that call the namespace `trade`.
+pub(super) struct Reader {
+    shell: Shell,
+    namespace: String,
+}
+
+impl Reader {
+    pub(super) fn of(case: &Case) -> anyhow::Result<Self> {
+        let (mut shell, namespace) = (Shell::new()?, case.namespace().to_owned());
+        case.install_kubectl(&mut shell)?;
+        Ok(Self { shell, namespace })
+    }
+
+    pub(super) async fn types(&self, commands: &str) -> anyhow::Result<String> {
+        let commands = ["-n", "namespace"].iter().fold(commands.to_owned(), |text, word| {
+            text.replace(&format!(" {word} trade"), &format!(" {word} {}", self.namespace))
+        });
+        self.shell.run_commands(&commands, CONVERGED).await
+    }
+
+    /// The nodes in `status -o json`, whether or not all is well.
+    pub(super) async fn nodes(&self) -> anyhow::Result<Value> {
+        let status = self.types("kubectl althing status -n trade -o json || true").await?;
+        Ok(serde_json::from_str::<Value>(&status)?[0]["consortiums"][0]["agencies"][0]["nodes"].take())
+    }
+}
+
+/// The first block of a section, with `""` for no language.
+pub(super) fn block(page: &str, section: &str, language: &str) -> anyhow::Result<String> {
+    Ok(Page::read(page)?.section(section)?.blocks(language)?.remove(0))
+}
+
+/// Issue 61, done when 2. Only node-0 has backups, and its disk is encrypted under a data key that is lost with it.
 pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Case) -> anyhow::Result<()> {
     let Some(cluster) = case.target().cluster() else {
         return Ok(());
     };
     let host = cluster.network().gateway().to_string();
     let s3 = S3::start(&host)?;
-    let plan = BackupPlan {
-        spec: json!({"target": format!("s3://{}/trade", S3::BUCKET), "endpoint": format!("http://{host}:{}", s3.port())}),
-        secret: json!({"encryption-key": "k".repeat(32), "access-key-id": S3::ACCESS_KEY, "secret-access-key": S3::SECRET_KEY}),
-    };
-    let mut git = Manifests::uniform(4, 1);
-    git.backups = (0..2).map(|node| (node, plan.clone())).collect();
     let namespace = case.another_namespace("lost").await?;
     let home = case.within(&namespace);
-    let Scene { operator, ledger, .. } = Scene::from_manifests(&home, &git, Options::default()).await?;
-    let plugin = Plugin::new(&home)?;
+    let reader = Reader::of(&home)?;
 
-    let folder = tempfile::tempdir()?;
-    let [identity, file] = ["backup.key", "trade.age"].map(|name| folder.path().join(name).display().to_string());
-    run(Command::new("age-keygen").args(["-o", &identity]), CONVERGED).await?;
-    let recipient = run(Command::new("age-keygen").args(["-y", &identity]), CONVERGED).await?;
-    succeeds(&plugin, &["backup", &file, "--recipient", recipient.trim()]).await?;
-    let acknowledged = ledger
-        .commit(&ledger.account("before the loss").await?, CONVERGED)
-        .await?;
-    ledger.holds(&[acknowledged], CONVERGED).await?;
-    succeeds(&plugin, &["backup", "now"]).await?;
-    succeeds(&plugin, &["backup", "verify", "node-0"]).await?;
-    case.eventually("the status and the files to record the blocks", CONVERGED, || async {
+    let encrypt = block("operations/encryption.md", "## Use a key from a Secret", "sh")?;
+    reader.types(&encrypt).await?;
+    let git = manifests(4).replace(NODE_0, &format!("{NODE_0}encryption: {{secretName: node-0-disk}}, "));
+    let Scene { operator, ledger, .. } = Scene::from_text(&home, &git, 4, Options::default()).await?;
+
+    let secret = block(PAGE, "## Set it up", "")?;
+    let secret = secret.replace("=ID", &format!("={}", S3::ACCESS_KEY));
+    let secret = secret.replace("=SECRET", &format!("={}", S3::SECRET_KEY));
+    reader.types(&secret).await?;
+    let mut node: Value = serde_yaml::from_str(&block(PAGE, "## Set it up", "yaml")?)?;
+    node["spec"]["backup"]["endpoint"] = json!(format!("http://{host}:{}", s3.port()));
+    let git = git.replace(NODE_0, &format!("{NODE_0}backup: {}, ", node["spec"]["backup"]));
+    home.apply(&git).await?;
+    case.eventually("the backup of the start, and the mark", CONVERGED, || async {
         let node = Object::node(&home, "node-0").get().await?;
         ensure!(node["status"]["lastBackupTime"].is_string(), "{}", node["status"]);
         let files = home.get("configmap/node-3-config").await?.unwrap_or_default();
-        ensure!(
-            files["data"]["group.1.begun"].is_string(),
-            "node-3 has no group.1.begun"
-        );
+        ensure!(files["data"]["group.1.begun"].is_string(), "node-3 has no mark");
         Ok(())
     })
     .await?;
+    let keys = block("operations/backup.md", "## Back up", "sh")?;
+    reader.types(&keys).await?;
+    let git = git.replacen(
+        "{name: trade",
+        "{annotations: {althing.dev/has-backup: \"true\"}, name: trade",
+        1,
+    );
+
+    let saved = ledger.commit(&ledger.account("saved").await?, CONVERGED).await?;
+    ledger.holds(&[saved], CONVERGED).await?;
+    let said = reader.types(&block(PAGE, "## Watch and check it", "")?).await?;
+    ensure!(said.contains("increment") && said.contains("is sound"), "{said}");
+    let status = reader.types("kubectl althing status -n trade || true").await?;
+    ensure!(status.contains("node-0: group 1 was backed up at"), "{status}");
+    let lost = ledger.commit(&ledger.account("lost").await?, CONVERGED).await?;
 
     case.kubectl(&["annotate", "namespace", &namespace, "althing.dev/allow-delete=true"])
         .await?;
@@ -61,22 +102,47 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
     // Its rights went with the namespace.
     drop(operator);
 
+    let steps = Page::read(PAGE)?.section("## A whole group returns")?.blocks("")?;
+    let [restore, recover] = steps.as_slice() else {
+        anyhow::bail!("{PAGE} has other steps: {steps:?}")
+    };
+    let (restore, apply) = restore.split_at(restore.find("kubectl apply").context("no manifests are applied")?);
+    let restored = reader.types(restore).await;
+    // So that it goes with the case.
     case.another_namespace("lost").await?;
-    succeeds(&plugin, &["restore", &file, "--identity", &identity]).await?;
+    restored?;
     let operator = Operator::start(&home).await?;
-    git.backups.values_mut().for_each(|plan| plan.secret = json!(null));
-    home.apply(&git.render()).await?;
-    let sealers = "--sealers=node-0,node-1,node-2,node-3";
-    let recover = ["recover", "group-1", "--restored", sealers, "--as=agency-a"];
-    ledger.holds(&[acknowledged], CONVERGED).await?;
-    let document = case
-        .eventually("a signed recovery", CONVERGED, || succeeds(&plugin, &recover))
-        .await?;
-    ensure!(document.matches("ticket.").count() == 4, "{document}");
-    git.recovery = Some(document);
-    home.apply(&git.render()).await?;
+    let in_git = reader.shell.folder().join("YOUR-MANIFESTS");
+    std::fs::write(&in_git, &git)?;
+    reader.types(apply).await?;
+
+    ledger.holds(&[saved], CONVERGED).await?;
+    let tickets = case.eventually("all members to be at one height", CONVERGED, || async {
+        let nodes = reader.nodes().await?;
+        let of = |field: &str| [0, 1, 2, 3].map(|node| nodes[node]["groups"][0][field].clone());
+        ensure!(of("lag") == [0; 4], "{nodes}");
+        Ok(of("ticket"))
+    });
+    let tickets = tickets.await?;
+    case.eventually("why to name the way on", CONVERGED, || async {
+        let why = reader.types("! kubectl althing why -n trade").await?;
+        ensure!(why.contains("--restored"), "{why}");
+        Ok(())
+    })
+    .await?;
+    let said = reader.types(&format!("exec 2>&1\n{recover}")).await?;
+    ensure!(said.contains("lost: every transaction"), "{said}");
+    let document = std::fs::read_to_string(reader.shell.folder().join("group.1.recovery"))?;
+    let is_named = |ticket: &Value| ticket.as_str().is_some_and(|it| document.contains(&it[2..]));
+    ensure!(tickets.iter().all(is_named), "{tickets:?} {document}");
+    std::fs::write(&in_git, format!("{git}  recovery: {}\n", json!(document)))?;
+    reader.types(apply).await?;
+
     whole(&home, CONVERGED).await?;
     ledger.advance(CONVERGED).await?;
-    ledger.holds(&[acknowledged], CONVERGED).await?;
+    ledger.holds(&[saved], CONVERGED).await?;
+    ensure!(ledger.rpc("node-0").await?.receipt(lost).await?.is_none());
+    let said = reader.types(&block(PAGE, "## Watch and check it", "")?).await?;
+    ensure!(said.contains("is sound"), "{said}");
     operator.stop().await
 }

@@ -140,7 +140,8 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     .await?;
     ensure!(std::fs::read(&file)?.starts_with(b"age-encryption.org/v1"));
 
-    let restore = ["restore", &file, "--identity", &identity, "--from-block-0"];
+    let restore = ["restore", &file, "--identity", &identity];
+    let anew = [&restore[..], &["--from-block-0"]].concat();
     let git = manifests(1).replacen(
         "{name: trade",
         "{annotations: {althing.dev/has-backup: \"true\"}, name: trade",
@@ -150,10 +151,20 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     Object::node(&git_first, "node-0")
         .wait_for_condition("Stalled", "KeyMissing", CONVERGENCE)
         .await?;
-    for place in [&git_first, &keys_first, &keys_first] {
-        succeeds(&Plugin::new(place)?, &restore).await?;
+    for (place, arguments) in [(&git_first, &restore[..]), (&keys_first, &anew), (&keys_first, &anew)] {
+        succeeds(&Plugin::new(place)?, arguments).await?;
     }
     keys_first.apply(&git).await?;
+    // Without that flag, the group starts at block 0 again only by its committee's word.
+    let recover = ["recover", "group-1", "--restored", "--sealers=node-0", "--as=agency-a"];
+    let plugin = Plugin::new(&git_first)?;
+    let document = case
+        .eventually("a signed recovery", CONVERGENCE, || succeeds(&plugin, &recover))
+        .await?;
+    ensure!(document.contains("ticket."), "node-0 does not abstain: {document}");
+    git_first
+        .patch("ledgergroup/group-1", &json!({"spec": {"recovery": document}}))
+        .await?;
     for place in [&git_first, &keys_first] {
         ensure!(identities(place).await? == before, "{place:?}");
         is_signed_again(place).await?;
@@ -242,7 +253,7 @@ async fn identities(case: &Case) -> anyhow::Result<Vec<Value>> {
     Ok(all)
 }
 
-pub(super) async fn succeeds(plugin: &Plugin, arguments: &[&str]) -> anyhow::Result<String> {
+async fn succeeds(plugin: &Plugin, arguments: &[&str]) -> anyhow::Result<String> {
     let outcome = plugin.run(arguments).await?;
     ensure!(outcome.code == Some(0), "{outcome:?}");
     Ok(outcome.out)
