@@ -198,8 +198,8 @@ fn abstention(consensus: &ConsensusStatus) -> Option<String> {
         ),
         Some(through) if consensus.sealing && through >= consensus.height => Some(format!(
             "its votes were lost, or it has started after the first block: it abstains through block {through}, to which its proofs of life bring the group if a quorum still \
-             votes. If none does, bind its old volume again if it had one and has no store (docs/operations/lost.md) or recover the group (docs/operations/recovery.md), \
-             after a loss of all ledgers from its backups (docs/operations/ledger-backups.md)"
+             votes. If none does, bind its old volume again if it had one and has no store (docs/operations/lost.md) or recover the group (docs/operations/recovery.md; \
+             if all its ledgers were lost, docs/operations/ledger-backups.md)"
         )),
         _ => None,
     }
