@@ -66,6 +66,8 @@ fn node_report_counts_when_the_record_cannot_change() {
     let before = edge.observed.processes.clone();
     edge.converge(&more, "trade", now());
     edge.report_healthy(&more);
+    // The first blocks of the group are noted in a file.
+    edge.converge(&more, "trade", now());
     edge.observed.processes = before;
     let plan = edge.plan(&more, "trade", now());
     assert!(plan.is_at_rest() && plan.disruptions.is_empty(), "{:#?}", plan.steps);
