@@ -1,22 +1,22 @@
-//! The signing domain of a height: the genesis hash, combined with a recovery's digest at the height that it decides (ADR 0016).
+//! The signing domain of a height: the genesis hash, combined with the digest of the last recovery up to that height (ADR 0016, ADR 0095).
 //!
-//! A sealer that voted at that height in the old sealer set can therefore vote again in the new one without signing twice in one domain,
-//! and a certificate of one domain is invalid in the other. Messages of that height have an envelope with the digest, because an honest
-//! peer may not have adopted the recovery.
+//! A sealer that voted on the branch that a recovery abandons can therefore vote at those heights again without signing twice in one domain,
+//! and a certificate of one domain is invalid in the other. Messages under a recovery have an envelope with the digest, because an honest
+//! peer may not have crossed it.
 
 use alloy_primitives::{B256, Bytes};
 use althing_crypto::HashFn;
 use althing_types::recovery::RecoveredHeight;
 
-/// Keeps the domain of a recovered height apart from any genesis hash.
+/// Keeps the domain of a recovery apart from any genesis hash.
 const DOMAIN: &[u8] = b"althing/recovery-domain/v1";
 /// The first byte of an envelope; no protocol's message may begin with it.
 const ENVELOPE: u8 = 0x10;
 /// Bytes of an envelope: its kind and the digest.
 const ENVELOPE_BYTES: usize = 33;
 
-/// The signing domains of a ledger. One recovered height is enough, because messages concern only the height in flight and the last decided
-/// one.
+/// The signing domains of a ledger. The last recovery is enough, because no vote is cast below it. To verify an older certificate, give
+/// the last recovery up to its height.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Domains {
     genesis: B256,
@@ -43,23 +43,24 @@ impl Domains {
         Self { recovered, ..self }
     }
 
-    /// Adds the recovery, if any, under which a synced block was certified. It replaces an earlier one for that height.
-    pub(crate) fn imported(self, height: u64, recovery: Option<B256>) -> Self {
-        let known = self.recovered.filter(|known| known.height != height);
-        self.with(recovery.map(|digest| RecoveredHeight { height, digest }).or(known))
+    /// Follows sync to a block that was certified under `recovery`. A later recovery stays: the node has adopted it, or has started above
+    /// this block.
+    #[must_use]
+    pub fn imported(self, height: u64, recovery: Option<RecoveredHeight>) -> Self {
+        self.with(self.recovered.filter(|known| known.height > height).or(recovery))
     }
 
     pub const fn recovered(&self) -> Option<RecoveredHeight> {
         self.recovered
     }
 
-    /// The digest of the recovery that a height is decided under; none for every other height.
+    /// The digest of the recovery that a height is decided under.
     pub fn recovery_of(&self, height: u64) -> Option<B256> {
-        let recovered = self.recovered.filter(|recovered| recovered.height == height);
+        let recovered = self.recovered.filter(|recovered| recovered.height <= height);
         recovered.map(|recovered| recovered.digest)
     }
 
-    /// The signing domain of a height: the genesis hash, or a separate domain if a recovery decides the height.
+    /// The signing domain of a height: the genesis hash, or a separate domain from a recovery on.
     pub fn at(&self, height: u64, hash: HashFn) -> B256 {
         match self.recovery_of(height) {
             None => self.genesis,
@@ -67,7 +68,7 @@ impl Domains {
         }
     }
 
-    /// Adds the envelope if a recovery decides `height`.
+    /// Adds the envelope if `height` is decided under a recovery.
     pub fn wrap(&self, height: u64, message: Bytes) -> Bytes {
         match self.recovery_of(height) {
             None => message,
@@ -103,21 +104,26 @@ mod tests {
     }
 
     #[test]
-    fn only_the_recovered_height_has_its_own_domain() {
+    fn domain_of_a_recovery_lasts_from_its_height_on() {
         let (plain, recovered) = (Domains::from(B256::repeat_byte(1)), recovered());
-        for height in [4, 6, u64::MAX] {
-            assert_eq!(recovered.at(height, hash), plain.at(height, hash));
+        assert_eq!(recovered.at(4, hash), plain.at(4, hash));
+        for height in [5, 6, u64::MAX] {
+            assert_ne!(recovered.at(height, hash), plain.at(height, hash));
         }
-        assert_ne!(recovered.at(5, hash), plain.at(5, hash));
+        assert_eq!(
+            recovered.imported(4, None),
+            recovered,
+            "an import that is reported late"
+        );
         assert_ne!(recovered.at(5, hash), DIGEST);
     }
 
     #[test]
-    fn message_names_recovery_only_at_the_recovered_height() {
+    fn message_names_the_recovery_from_its_height_on() {
         let message = Bytes::from_static(&[2, 9]);
-        let wrapped = recovered().wrap(5, message.clone());
+        let wrapped = recovered().wrap(6, message.clone());
         assert_eq!(open_envelope(&wrapped), (Some(DIGEST), message.clone()));
-        assert_eq!(recovered().wrap(6, message.clone()), message);
+        assert_eq!(recovered().wrap(4, message.clone()), message);
         assert_eq!(open_envelope(&message), (None, message));
         let short = wrapped.slice(..32);
         assert_eq!(

@@ -100,14 +100,25 @@ pub struct Start {
     /// Every record of the vote log above `head.height`, in the order written. Lower ones may be given and are ignored.
     /// A second `Start` has only the newest record of the height [`Record::LASTING`].
     pub log: Vec<Record>,
-    /// Set when the vote log is absent or provably outdated: no vote is sent up to this height. [`crate::Witnesses`]
+    /// Set when the vote log is absent, outdated or ahead of the ledger: no vote is sent up to this height. [`crate::Witnesses`]
     /// determines it. It is 0 if the group has not begun, and `u64::MAX` until a second `Start` supplies the height.
     ///
     /// The consensus writes the value to the log, so later starts pass `None`. A log without an abstention record, or whose last one is
     /// `u64::MAX`, counts as absent.
     pub abstain_through: Option<u64>,
-    /// The height that a recovery decides: the starting height, or the one below it, for which peers may still send messages.
+    /// The last recovery up to the starting height, which determines the signing domain.
     pub recovered: Option<RecoveredHeight>,
+}
+
+impl Start {
+    /// The signed records to restore. An abstention stands for those of its heights, which may be of another signing domain.
+    pub(crate) fn votes(&self) -> Vec<Record> {
+        let through = self.abstain_through.or(Record::abstention(&self.log));
+        let through = through.filter(|through| *through != u64::MAX).unwrap_or(0);
+        let mut votes = Record::in_force(self.log.clone());
+        votes.retain(|record| record.height() > through);
+        votes
+    }
 }
 
 /// An event that the shell passes to a consensus.
@@ -140,8 +151,8 @@ pub enum Input {
         sealers: SealerSet,
         /// The sealers of the height after it.
         next_sealers: SealerSet,
-        /// The digest of the recovery that the block carries, and was certified under.
-        recovery: Option<B256>,
+        /// The last recovery up to the block, which was certified under it.
+        recovery: Option<RecoveredHeight>,
     },
     /// A work reason was turned on or off.
     Work {

@@ -8,6 +8,7 @@ use althing_types::{DecodeError, Recovery};
 const KIND_ABSTAIN: u8 = 5;
 const KIND_RECOVERED: u8 = 6;
 const KIND_MARKED: u8 = 7;
+const KIND_FORGOTTEN: u8 = 8;
 
 /// How far a vote log in a store has come. Marks ascend, also across an abstention, after which the count may be lower.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, RlpEncodable, RlpDecodable)]
@@ -28,11 +29,16 @@ pub enum Record {
         /// The last height without a vote; 0 for no abstention; `u64::MAX` while the height is undetermined.
         through: u64,
     },
-    /// Written before the first vote at the height that a recovery decides. Earlier records of that height were signed for the old sealer
-    /// set, under another domain. From here on the node follows only this recovery at that height, or one that replaces it.
+    /// Written before the first vote at the height that a recovery decides. Earlier records from that height on were signed under
+    /// another domain. From here on the node follows only this recovery at that height, or one that replaces it.
     Recovered(Box<Recovery>),
     /// Written with each vote of a node that has a store. Only a newer one replaces it.
     Marked(Mark),
+    /// Written before votes are dropped, because the ledger that stands for them may be lost or restored. Only a newer one replaces it.
+    Forgotten {
+        /// The last height whose votes may be gone.
+        through: u64,
+    },
 }
 
 impl Record {
@@ -40,14 +46,17 @@ impl Record {
     pub const LASTING: u64 = u64::MAX - 1;
     /// The height of a [`Self::Marked`].
     pub const MARKED: u64 = u64::MAX - 2;
+    /// The height of a [`Self::Forgotten`], and the lowest that is none of a block.
+    pub const FORGOTTEN: u64 = u64::MAX - 3;
 
-    /// The record may be dropped once the ledger has reached this height. An abstention is never dropped (`u64::MAX`).
+    /// The record may be dropped once the ledger has reached this height. An abstention is never dropped (`u64::MAX`), nor is a recovery,
+    /// which voids votes above its height.
     pub const fn height(&self) -> u64 {
         match self {
             Self::Signed { height, .. } => *height,
-            Self::Abstain { .. } => u64::MAX,
-            Self::Recovered(recovery) => recovery.recovered_height(),
+            Self::Abstain { .. } | Self::Recovered(_) => u64::MAX,
             Self::Marked(_) => Self::MARKED,
+            Self::Forgotten { .. } => Self::FORGOTTEN,
         }
     }
 
@@ -55,14 +64,16 @@ impl Record {
         matches!(self, Self::Signed { .. })
     }
 
-    /// Returns the signed records that are still binding. At a recovered height, these are the ones since the recovery was adopted.
+    /// Returns the signed records that are still binding. From a recovered height on, these are the ones since the recovery was adopted.
     pub fn in_force(log: Vec<Self>) -> Vec<Self> {
         let mut signed: Vec<Self> = Vec::new();
         for record in log {
             match &record {
                 Self::Signed { .. } => signed.push(record),
-                Self::Recovered(recovery) => signed.retain(|before| before.height() != recovery.recovered_height()),
-                Self::Abstain { .. } | Self::Marked(_) => {}
+                Self::Recovered(recovery) => {
+                    signed.retain(|before| before.height() <= recovery.height || before.height() == Self::LASTING);
+                }
+                Self::Abstain { .. } | Self::Marked(_) | Self::Forgotten { .. } => {}
             }
         }
         signed
@@ -84,6 +95,15 @@ impl Record {
         })
     }
 
+    /// The last height whose votes the log may have dropped.
+    pub fn forgotten(log: &[Self]) -> u64 {
+        let last = log.iter().rev().find_map(|record| match record {
+            Self::Forgotten { through } => Some(*through),
+            _ => None,
+        });
+        last.unwrap_or(0)
+    }
+
     /// The log's last mark; the lowest if it has none.
     pub fn mark(log: &[Self]) -> Mark {
         let last = log.iter().rev().find_map(|record| match record {
@@ -99,6 +119,7 @@ impl Record {
             Self::Abstain { through } => [&[KIND_ABSTAIN], &alloy_rlp::encode(through)[..]].concat().into(),
             Self::Recovered(recovery) => [&[KIND_RECOVERED], &recovery.encode()[..]].concat().into(),
             Self::Marked(mark) => [&[KIND_MARKED], &alloy_rlp::encode(mark)[..]].concat().into(),
+            Self::Forgotten { through } => [&[KIND_FORGOTTEN], &alloy_rlp::encode(through)[..]].concat().into(),
         }
     }
 
@@ -115,6 +136,9 @@ impl Record {
             [KIND_MARKED, body @ ..] => alloy_rlp::decode_exact(body)
                 .map(Self::Marked)
                 .map_err(|error| DecodeError::malformed("a mark", error)),
+            [KIND_FORGOTTEN, body @ ..] => alloy_rlp::decode_exact(body)
+                .map(|through| Self::Forgotten { through })
+                .map_err(|error| DecodeError::malformed("a record of dropped votes", error)),
             _ => Ok(Self::Signed {
                 height: height_of(bytes)?,
                 bytes: Bytes::copy_from_slice(bytes),

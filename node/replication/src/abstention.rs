@@ -20,6 +20,12 @@ pub struct LostVotes {
 pub struct Abstention {
     /// An upper bound on the height of this node's recorded votes.
     voted_through: u64,
+    /// The last height whose votes the log may have dropped.
+    forgotten: u64,
+    /// The abstention in the log as the process found it.
+    found: u64,
+    /// The greatest height that a recovery in that log decides; 0 for none.
+    recovered: u64,
     /// A restart that waits until the decided block is written.
     deferred: Option<u64>,
 }
@@ -27,14 +33,56 @@ pub struct Abstention {
 impl Abstention {
     /// For a node that starts with this vote log and a ledger of this height.
     pub fn new(log: &[Record], height: u64) -> Self {
-        let signed = log.iter().filter(|record| record.is_signed());
+        let recovered = log.iter().filter_map(|record| match record {
+            Record::Recovered(recovery) => Some(recovery.recovered_height()),
+            _ => None,
+        });
         Self {
-            voted_through: signed
-                .map(Record::height)
-                .filter(|of| *of != Record::LASTING)
-                .fold(height, u64::max),
+            voted_through: Self::reach(log).max(height),
+            forgotten: Record::forgotten(log),
+            found: Record::abstention(log).unwrap_or(OPEN),
+            recovered: recovered.max().unwrap_or(0),
             deferred: None,
         }
+    }
+
+    /// The last height that a log accounts for.
+    pub fn reach(log: &[Record]) -> u64 {
+        let signed = Record::in_force(log.to_vec());
+        let heights = signed.iter().map(Record::height).filter(|of| *of != Record::LASTING);
+        heights.fold(Record::forgotten(log), u64::max)
+    }
+
+    /// The height through which a node abstains because its ledger, at `head`, is behind its vote log. None unless that is more than
+    /// `through`, which defaults to the logged abstention. `installed` is the height that the installed recovery decides.
+    ///
+    /// Later votes stay binding, so that a group that needs them goes on. But if a recovery lies ahead, nothing shows in which domain they
+    /// were signed, and the abstention covers them too.
+    pub fn behind(&self, through: Option<u64>, head: u64, installed: Option<u64>) -> Option<u64> {
+        let through = through.unwrap_or(self.found);
+        let needed = match through.max(self.forgotten) {
+            needed if needed <= head => return None,
+            needed if self.recovered.max(installed.unwrap_or(0)) > head => needed.max(self.voted_through),
+            needed => needed,
+        };
+        (needed > through).then_some(needed)
+    }
+
+    /// Called before the log drops the records up to a written block. The result, if any, must supersede its predecessor first.
+    pub fn forgets(&mut self, written: u64) -> Option<Record> {
+        // A node that does not vote writes nothing: only a vote syncs the log.
+        let through = written.min(self.voted_through);
+        (through > self.forgotten).then(|| {
+            self.forgotten = through;
+            Record::Forgotten { through }
+        })
+    }
+
+    /// Notes that a recovery from this height has named the log's ticket: votes above it were of another domain, and signatures below it
+    /// prove no further loss. The result must supersede its predecessor.
+    pub const fn freed(&mut self, through: u64) -> Record {
+        (self.voted_through, self.forgotten) = (through, through);
+        Record::Forgotten { through }
     }
 
     /// Whether the height has yet to be determined. A new log is indistinguishable from a lost one, and the node may have crashed before
@@ -45,7 +93,7 @@ impl Abstention {
 
     /// Notes a new record of this height, and returns whether it is a vote.
     pub fn persisted(&mut self, height: u64) -> bool {
-        if height < Record::MARKED {
+        if height < Record::FORGOTTEN {
             self.voted_through = self.voted_through.max(height);
         }
         height != OPEN
@@ -89,6 +137,26 @@ mod tests {
         assert!(abstention.persisted(4) && !abstention.persisted(OPEN));
         let found = [None, Some(4), Some(6), Some(6)].map(|signed| abstention.cited(signed, false));
         assert_eq!(found, [None, None, Some(LostVotes { height: 6, known: 4 }), None]);
+    }
+
+    #[test]
+    fn ledger_behind_the_log_abstains_where_votes_are_dropped() {
+        let mut log = vec![Record::Abstain { through: 0 }];
+        let mut running = Abstention::new(&log, 0);
+        assert_eq!(running.forgets(6), None, "it has not voted");
+        running.persisted(8);
+        log.extend(running.forgets(7));
+        let (height, bytes) = (8, vec![].into());
+        log.push(Record::Signed { height, bytes });
+        let mut restored = Abstention::new(&log, 3);
+        assert_eq!(restored.cited(Some(8), false), None);
+        assert_eq!(restored.forgets(4), None);
+        assert_eq!([6, 7].map(|head| restored.behind(None, head, None)), [Some(7), None]);
+        let recovered = [3, 4].map(|installed| restored.behind(None, 3, Some(installed)));
+        assert_eq!(recovered, [Some(7), Some(8)]);
+        assert_eq!(restored.behind(Some(OPEN), 3, Some(4)), None);
+        log.push(restored.freed(3));
+        assert_eq!(Abstention::new(&log, 3).behind(None, 3, Some(4)), None);
     }
 
     #[test]

@@ -136,7 +136,7 @@ impl Cluster {
         let node = &mut self.nodes[n];
         node.up = true;
         let log = node.log.read(self.plan.protocol);
-        node.voted = log.iter().any(Record::is_signed);
+        node.voted = Record::forgotten(&log) > 0 || log.iter().any(Record::is_signed);
         let abstain_through = Abstention::is_open(&log).then_some(u64::MAX);
         let signer = Signer {
             key: self.crypto.keys[node.identity].clone(),
@@ -153,6 +153,9 @@ impl Cluster {
             node.ledger.head().height,
             takeover,
         ));
-        self.start_core(n, abstain_through);
+        let head = self.nodes[n].ledger.head().height;
+        let behind = self.with_machines(n, |it, _| it.abstention.behind(abstain_through, head, None));
+        let behind = behind.filter(|_| !self.old_rules.trusts_ledger);
+        self.start_core(n, behind.or(abstain_through));
     }
 }

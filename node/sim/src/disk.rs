@@ -53,8 +53,12 @@ impl VoteLog {
         }
     }
 
-    /// Drops the records up to `height`.
-    pub fn prune(&mut self, height: u64) {
+    /// Drops the records up to `height`. `forgotten` supersedes its predecessor in the same write.
+    pub fn prune(&mut self, height: u64, forgotten: Option<Record>) {
+        if let Some(record) = forgotten {
+            self.durable.retain(|(of, _)| *of != record.height());
+            self.durable.push((record.height(), record.encode()));
+        }
         self.durable.retain(|(of, _)| *of > height);
     }
 

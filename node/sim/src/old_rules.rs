@@ -22,6 +22,8 @@ pub struct OldRules {
     pub restarts_round_timer: bool,
     /// A sealer votes without comparing its store with the marks of its peers.
     pub trusts_store: bool,
+    /// A sealer votes above its ledger, also where its vote log has dropped the votes.
+    pub trusts_ledger: bool,
 }
 
 impl Cluster {

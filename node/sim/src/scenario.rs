@@ -71,6 +71,16 @@ impl Scenario {
         self.0.nodes[node].lose_disk(true);
     }
 
+    pub const fn set_old_rules(&mut self, old_rules: OldRules) {
+        self.0.old_rules = old_rules;
+    }
+
+    /// Stops a node and takes its ledger alone.
+    pub fn lose_ledger(&mut self, node: usize) {
+        self.0.kill(node);
+        self.0.nodes[node].ledger.lose();
+    }
+
     pub fn start(&mut self, node: usize) {
         self.0.restart(node);
     }

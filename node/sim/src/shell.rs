@@ -42,8 +42,9 @@ impl Cluster {
     /// Writes the decided blocks. The real executor runs jobs in order, so later jobs must see them.
     pub(crate) fn flush(&mut self, n: usize) {
         while let Some(stored) = self.nodes[n].decided.pop_front() {
+            let forgotten = self.with_machines(n, |it, _| it.abstention.forgets(stored.block.height));
             let (node, transactions) = (&mut self.nodes[n], stored.block.transactions.len());
-            node.log.prune(stored.block.height);
+            node.log.prune(stored.block.height, forgotten);
             node.pool.included(&stored.block.transactions);
             node.ledger.write(stored);
             let is_writing = !node.decided.is_empty();

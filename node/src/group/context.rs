@@ -7,7 +7,7 @@ use althing_consensus::{ConsensusStatus, Protocol};
 use althing_crypto::Suite;
 use althing_ledger::Ledger;
 use althing_replication::gossip::GossipEvent;
-use althing_types::{B256, NodeId};
+use althing_types::NodeId;
 use crossbeam_channel::Sender;
 
 use super::active_config::ActiveConfig;
@@ -26,6 +26,7 @@ use super::queue::Queue;
 use super::snapshot::Joining;
 use super::subscribers::Subscribers;
 use super::sync::{SyncEvent, SyncView};
+use super::ticket::Ticket;
 use super::txpool::TxPool;
 use crate::clock::Clock;
 use crate::metrics::Metrics;
@@ -35,7 +36,7 @@ pub(super) struct Context {
     pub(super) own: NodeId,
     pub(super) account: OwnAccount,
     /// Names this vote log in a recovery.
-    pub(super) ticket: B256,
+    pub(super) ticket: Ticket,
     pub(super) protocol: &'static dyn Protocol,
     pub(super) suite: Arc<dyn Suite>,
     pub(super) ledger: Ledger,

@@ -23,8 +23,8 @@ pub(crate) enum DriverEvent {
         certificate: CommitCertificate,
         sealers: SealerSet,
         next_sealers: SealerSet,
-        /// The digest of the recovery that the last of them carries.
-        recovery: Option<B256>,
+        /// The last recovery up to the last of them.
+        recovery: Option<RecoveredHeight>,
         /// The highest of their certificates that this node signed.
         signed: Option<u64>,
     },

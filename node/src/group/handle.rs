@@ -143,7 +143,7 @@ impl Group {
     }
 
     pub(super) fn ticket(&self) -> B256 {
-        self.context.ticket
+        self.context.ticket.get()
     }
 
     /// None if the node makes no backups.

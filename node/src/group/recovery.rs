@@ -6,15 +6,15 @@
 //!                                                      └────▶ consensus of H+1: new sealers and domain, after the vote log
 //! ```
 //!
-//! H is the last block that the recovery names. Heights above H+1 are decided as usual. The rules are those of [`RecoveryFacts`].
+//! H is the last block that the recovery names. Heights above H+1 are decided as usual, in the same domain. The rules are those of [`RecoveryFacts`].
 
 use std::sync::Arc;
 
 use althing_consensus::{Adoption, Record, RecoveredHeight, RecoveryFacts};
 use althing_crypto::Suite;
-use althing_execution::{GOVERNANCE, carried_recovery, check_recovery, governance, recover_call};
+use althing_execution::{GOVERNANCE, check_recovery, governance, recover_call};
 use althing_governance::RecoveryRefusal;
-use althing_ledger::{Ledger, LedgerError};
+use althing_ledger::{Head, Ledger};
 use althing_types::{self as types, B256, Recovery, SealerSet, Transaction};
 
 use super::own_account::OwnAccount;
@@ -66,8 +66,9 @@ impl AdoptedRecovery {
     }
 
     /// The recovery that the vote log records as adopted for the height above `head`.
-    pub(super) fn in_log(log: &[Record], head: u64, suite: &dyn Suite) -> Option<Self> {
-        let found = Record::recovery(log, head.saturating_add(1))?;
+    pub(super) fn in_log(log: &[Record], head: &Head, suite: &dyn Suite) -> Option<Self> {
+        // A log outlasts a restore, so it may have a recovery of an abandoned branch.
+        let found = Record::recovery(log, head.height.saturating_add(1)).filter(|it| it.block == head.hash)?;
         Some(Self::new(Arc::new(found.clone()), suite))
     }
 
@@ -164,7 +165,8 @@ pub(super) fn evaluate(
 /// Checks whether the chain continued with this recovery or without it.
 fn evaluate_past(found: &AdoptedRecovery, ledger: &Ledger) -> Result<RecoveryStatus, HaltReason> {
     let height = found.recovery.recovered_height();
-    match recovery_at(ledger, height)? {
+    let carried = recovery_in_force(ledger, height)?.filter(|it| it.height == height);
+    match carried.map(|it| it.digest) {
         Some(carried) if carried == found.digest => Ok(RecoveryStatus::Done),
         Some(carried) => Ok(RecoveryStatus::Refused(format!(
             "block {height} of this node carries another recovery, {carried}"
@@ -176,25 +178,11 @@ fn evaluate_past(found: &AdoptedRecovery, ledger: &Ledger) -> Result<RecoverySta
     }
 }
 
-/// The digest of the recovery that a block of the ledger carries.
-pub(super) fn recovery_at(ledger: &Ledger, height: u64) -> Result<Option<B256>, HaltReason> {
-    // Other old blocks may be only in a store, which the consensus thread must not wait for.
-    if !ledger.sealers_begin_at(height)? {
-        return Ok(None);
-    }
-    // Not the whole block, because a peer can choose the height.
-    let first = match ledger.transaction(height, 0) {
-        // A ledger from a snapshot lacks the block, and its state lists the recovery.
-        Err(LedgerError::Pruned { .. }) => {
-            let state = governance(&ledger.state_latest()).map_err(HaltReason::storage)?;
-            let mut listed = state.iter().flat_map(|state| state.recoveries());
-            return Ok(listed.find(|it| it.height == height).map(|it| it.digest));
-        }
-        read => read?.map(|first| first.transaction),
-    };
-    // Stored blocks were validated before being written, so one that begins with the call contains a recovery.
-    let carried = carried_recovery(first.as_ref()).ok().flatten();
-    Ok(carried.map(|carried| carried.digest(ledger.suite().hash_fn())))
+/// The last recovery that the ledger has up to a height, which determines the signing domain there. The state lists it, also where its block
+/// is missing.
+pub(super) fn recovery_in_force(ledger: &Ledger, height: u64) -> Result<Option<RecoveredHeight>, HaltReason> {
+    let state = governance(&ledger.state_latest()).map_err(HaltReason::storage)?;
+    Ok(state.and_then(|state| state.recoveries().iter().rfind(|it| it.height <= height).copied()))
 }
 
 /// A block's recovery, validated against the parent state.

@@ -70,6 +70,6 @@ impl<'a> Replay<'a> {
         })?;
         self.assembler.used().follow(random_ids);
         self.assembler.active_config().set(sealed.next_config);
-        Ok(check_certificate(ledger, block.height())?)
+        check_certificate(ledger, block.height())
     }
 }

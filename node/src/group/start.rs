@@ -37,7 +37,7 @@ use super::snapshot::{self, Folders, Joining};
 use super::subscribers::Subscribers;
 use super::sync::{SyncEvent, SyncTask};
 use super::threads::Threads;
-use super::ticket::ticket;
+use super::ticket::Ticket;
 use super::txpool::{Admission, OnEntered, PoolLimits, SENDER_BYTES, Senders, TxPool};
 use crate::clock::Clock;
 
@@ -61,7 +61,7 @@ pub(super) fn start(
     let (context, queues) = connect(&open, &*key, network, clock)?;
     let (id, shared) = (open.id(), || Arc::clone(&context));
     let threads = Threads::new(shared(), open.spec.node.chain.id);
-    let adopted = AdoptedRecovery::in_log(&open.records, open.ledger.head().height, &*open.suite);
+    let adopted = AdoptedRecovery::in_log(&open.records, &open.ledger.head(), &*open.suite);
 
     // First, so that it ends last.
     let executor = Executor::new(shared(), open.spec.installed.clone(), adopted.clone());
@@ -80,8 +80,8 @@ pub(super) fn start(
         genesis,
     };
     let takeover = Takeover::new(signer, &open.records, !open.spec.config.store.connection.is_empty());
-    // The ledger is gone and the vote log is not. Block 1 is there for the others to send, and must not be made a second time.
-    let is_emptied = open.spec.had_blocks && open.ledger.head().height == 0;
+    // Ledger and vote log may be from before the first block. Block 1 is there for the others to send, and must not be made a second time.
+    let is_emptied = open.spec.had_blocks && open.ledger.head().height == 0 && adopted.is_none();
     let first_block = (is_emptied && Record::abstention(&open.records) == Some(0)).then_some(1);
     let abstain_through = open.abstention_open.then_some(u64::MAX).or(first_block);
     let driver = Driver::new(
@@ -199,8 +199,10 @@ fn connect(
         subscribers,
         consensus: Latest::new(starting_status(ledger, &spec.own, records)),
         // A node that says so is no witness that the group is new.
-        voted: AtomicBool::new(spec.had_blocks || records.iter().any(Record::is_signed)),
-        ticket: ticket(&spec.folder, records.is_empty())?,
+        voted: AtomicBool::new(
+            spec.had_blocks || Record::forgotten(records) > 0 || records.iter().any(Record::is_signed),
+        ),
+        ticket: Ticket::open(&spec.folder, records.is_empty())?,
         view: Latest::default(),
         stopping: AtomicBool::new(false),
         halt: Halt::new(id, metrics.clone()),
@@ -246,7 +248,7 @@ fn restored_pool(open: &OpenGroup, clock: Clock, on_entered: OnEntered) -> Arc<T
 
 fn starting_status(ledger: &Ledger, own: &NodeId, log: &[Record]) -> ConsensusStatus {
     // Otherwise a node that is about to abstain would be ready until its consensus has started.
-    let abstention = Record::abstention(log).unwrap_or(u64::MAX);
+    let abstention = Record::abstention(log).unwrap_or(u64::MAX).max(Record::forgotten(log));
     let head = ledger.head();
     ConsensusStatus {
         head: Head {

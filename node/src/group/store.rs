@@ -1,5 +1,6 @@
 //! Opens the storage and the vote log of a group, on its disk alone or with a store.
 
+use std::cell::Cell;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -12,6 +13,7 @@ use althing_ledger::{Ledger, LedgerError, OpenError};
 use althing_types::config::{GroupConfig, StorageEngine};
 use althing_types::{Genesis, NodeId};
 
+use super::recovery::recovery_in_force;
 use crate::clock::Clock;
 
 /// The name of the vote log in a group's data folder.
@@ -64,6 +66,9 @@ pub(super) fn open_copy(
             engine_name(found)
         ))),
     };
+    // The store's state is not proven yet, so the recoveries come from its blocks.
+    let crossed = Cell::new(None);
+    let certified = |ledger: &Ledger, height| check_under(ledger, height, crossed.get()).map(|last| crossed.set(last));
     let opening = Opening {
         local: Arc::clone(local),
         folder,
@@ -75,7 +80,7 @@ pub(super) fn open_copy(
         genesis,
         node,
         suite: Arc::clone(suite),
-        certified: &check_certificate,
+        certified: &certified,
         monitor: Arc::clone(&store.monitor),
         patience: PATIENCE,
         unix_ms: Clock::start().unix_ms(),
@@ -85,7 +90,17 @@ pub(super) fn open_copy(
 
 /// Requires that a quorum of the sealers that a block's parent names has certified it. A block with a recovery names its own sealers; the
 /// committee's signatures in it are not checked.
-pub(crate) fn check_certificate(ledger: &Ledger, height: u64) -> Result<(), LedgerError> {
+pub(crate) fn check_certificate(ledger: &Ledger, height: u64) -> anyhow::Result<()> {
+    check_under(ledger, height, recovery_in_force(ledger, height)?)?;
+    Ok(())
+}
+
+/// The same after the recovery `before`. Returns the last recovery up to the block.
+fn check_under(
+    ledger: &Ledger,
+    height: u64,
+    before: Option<RecoveredHeight>,
+) -> Result<Option<RecoveredHeight>, LedgerError> {
     let wrong = |why: String| LedgerError::Corrupt {
         what: format!("certificate of block {height}"),
         why,
@@ -109,11 +124,10 @@ pub(crate) fn check_certificate(ledger: &Ledger, height: u64) -> Result<(), Ledg
         return Err(wrong("the stored sealers are not those that the chain names".into()));
     }
     let digest = recovery.map(|recovery| recovery.digest(suite.hash_fn()));
-    let domains = Domains::new(
-        ledger.genesis_hash(),
-        digest.map(|digest| RecoveredHeight { height, digest }),
-    );
+    let recovered = digest.map(|digest| RecoveredHeight { height, digest }).or(before);
+    let domains = Domains::new(ledger.genesis_hash(), recovered);
     protocol_of(ledger.genesis().consensus.kind)
         .verify_certificate(&certificate, &**suite, domains, &sealers)
-        .map_err(|error| wrong(error.to_string()))
+        .map_err(|error| wrong(error.to_string()))?;
+    Ok(recovered)
 }

@@ -92,6 +92,7 @@ impl Node<'_> {
             suite: &*self.suite,
             genesis: &found.genesis,
             installed: self.files.recovery(&self.config, group),
+            crossed: None.into(),
         };
         let verdict = with_progress(group, |progress| {
             let verification = Verification {

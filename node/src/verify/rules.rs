@@ -1,5 +1,6 @@
 //! The checks of a stored block that the ledger cannot make by itself.
 
+use std::cell::Cell;
 use std::sync::Arc;
 
 use alloy_eips::Typed2718;
@@ -17,6 +18,8 @@ pub(super) struct Rules<'a> {
     pub(super) suite: &'a dyn Suite,
     pub(super) genesis: &'a Genesis,
     pub(super) installed: RecoveryFile,
+    /// The last recovery in the blocks so far, which come in order.
+    pub(super) crossed: Cell<Option<RecoveredHeight>>,
 }
 
 impl Rules<'_> {
@@ -62,7 +65,11 @@ impl BlockRules for Rules<'_> {
     }
 
     fn certificate(&self, block: &Block, certificate: &CommitCertificate, sealers: &SealerSet) -> Result<(), String> {
-        let recovered = self.recovery(block)?.map(|(_, recovered)| recovered);
+        let recovered = self
+            .recovery(block)?
+            .map(|(_, recovered)| recovered)
+            .or(self.crossed.get());
+        self.crossed.set(recovered);
         let domains = Domains::new(genesis_hash(self.genesis, self.suite.hash_fn()), recovered);
         let verified =
             protocol_of(self.genesis.consensus.kind).verify_certificate(certificate, self.suite, domains, sealers);

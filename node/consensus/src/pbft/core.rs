@@ -117,7 +117,11 @@ impl Pbft {
                 next_sealers,
                 recovery,
             } => {
-                self.domains = self.domains.imported(head.height, recovery);
+                let domains = self.domains.imported(head.height, recovery);
+                if std::mem::replace(&mut self.domains, domains) != domains {
+                    // They were verified in the domain of the abandoned branch.
+                    self.future = FutureMessages::default();
+                }
                 self.on_imported(head, &certificate, &sealers, next_sealers);
             }
             Input::Work { reason, on } => self.on_work(reason, on),

@@ -31,7 +31,7 @@ impl Pbft {
         self.domains = domains;
         self.started = true;
         self.restore_abstention(&start);
-        for record in Record::in_force(start.log) {
+        for record in start.votes() {
             // Skipping a record could make this node sign twice, and `Protocol::decode_record` has validated it.
             #[allow(clippy::expect_used, reason = "the panic halts the group")]
             self.log

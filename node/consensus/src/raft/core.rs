@@ -165,7 +165,11 @@ impl Raft {
                 recovery,
                 ..
             } => {
-                self.domains = self.domains.imported(head.height, recovery);
+                let domains = self.domains.imported(head.height, recovery);
+                if std::mem::replace(&mut self.domains, domains) != domains {
+                    // They were verified in the domain of the abandoned branch.
+                    self.early.clear();
+                }
                 self.on_imported(head, certificate.view, next_sealers);
             }
             Input::Work { reason, on } => self.on_work(reason, on),
@@ -265,7 +269,10 @@ impl Raft {
     /// The highest term that a message may have. A node that is behind believes the sealers of its old height, but they cannot use up the
     /// terms of a later one, or those of a recovery. A bound by the head's term would not do: it need not have grown since.
     fn term_max(&self) -> u64 {
-        let is_recovered = self.domains.recovery_of(self.next_height()).is_some();
+        let is_recovered = self
+            .domains
+            .recovered()
+            .is_some_and(|it| it.height == self.next_height());
         let of_heights = self.next_height().saturating_mul(TERMS_PER_HEIGHT);
         of_heights.saturating_add(if is_recovered { TERMS_PER_HEIGHT / 2 } else { 0 })
     }

@@ -27,7 +27,7 @@ impl Raft {
             let record = Record::Abstain { through };
             self.persist(record.height(), record.encode());
         }
-        for record in Record::in_force(start.log) {
+        for record in start.votes() {
             match Stored::of(&record) {
                 Stored::Term(term) => (self.term, self.saved_term) = (term, Some(term)),
                 Stored::Acknowledged(acknowledged) => self.log.push(acknowledged),

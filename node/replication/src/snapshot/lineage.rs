@@ -164,8 +164,7 @@ impl Lineage {
             return Err(Unproven::Without(*missed));
         }
         let set = self.set_at(height);
-        let digest = set.filter(|set| set.first == height).and_then(|set| set.recovery);
-        let recovered = digest.map(|digest| RecoveredHeight { height, digest });
+        let recovered = self.vouched.iter().rfind(|it| it.height <= height).copied();
         self.verify(certificate, set.map_or(&self.initial, |set| &set.sealers), recovered)
     }
 

@@ -166,7 +166,9 @@ fn only_the_installed_recovery_is_crossed_and_none_is_skipped() {
         ..handover(11, 2, 2)
     };
     installed.follow(&again).unwrap();
-    assert_eq!(installed.check(&block(120, 2, 2, None)), Ok(()));
+    assert_eq!(installed.check(&block(120, 2, 2, Some(&document))), Ok(()));
+    let of_lost_branch = block(120, 2, 2, None);
+    assert!(matches!(installed.check(&of_lost_branch), Err(Unproven::False(_))));
     assert_eq!([10, 11].map(|height| installed.changes(height).count()), [0, 2]);
 }
 

@@ -1,5 +1,7 @@
 //! Scripted runs. Those of a fork or a stall also run under the rule that caused it.
 
+use althing_consensus::pbft::PbftProtocol;
+use althing_consensus::raft::RaftProtocol;
 use althing_sim::byzantine::{LiarKind, Withholder};
 use althing_sim::plan::NodeFault::{Forgetful, Honest, Liar};
 use althing_sim::{Line, OldRules, Scenario};
@@ -15,6 +17,7 @@ const NOW: OldRules = OldRules {
     overfills_answers: false,
     restarts_round_timer: false,
     trusts_store: false,
+    trusts_ledger: false,
 };
 
 fn four_honest(old_rules: OldRules) -> Scenario {
@@ -67,6 +70,59 @@ fn wiped_sealer_signs_no_second_block_when_a_liar_leads_it() {
     });
     assert_eq!(forked.violation().unwrap().invariant, "no double vote");
     assert_ne!(forked.hash(WIPED, 6).unwrap(), forked.hash(TRUTHFUL, 6).unwrap());
+}
+
+/// A group of two under each consensus, with some blocks.
+fn pairs() -> [Scenario; 3] {
+    let pair = |protocol| Scenario::with_protocol(protocol, 2, 2);
+    let mut pairs = [
+        pair(&PbftProtocol),
+        pair(&RaftProtocol),
+        Scenario::aura(1_000, &[Honest; 2], &[0; 2]),
+    ];
+    for pair in &mut pairs {
+        (1..=3).for_each(|_| slow_commit(pair));
+        assert!(pair.heights().iter().all(|height| *height >= 3));
+    }
+    pairs
+}
+
+/// Leaves time for an election or a step.
+fn slow_commit(scenario: &mut Scenario) {
+    scenario.submit(1, &[SMALL]);
+    scenario.run(10_000);
+}
+
+#[test]
+fn sealers_sign_no_height_that_their_vote_logs_have_dropped() {
+    for trusts_ledger in [false, true] {
+        for mut pair in pairs() {
+            pair.set_old_rules(OldRules { trusts_ledger, ..NOW });
+            (0..2).for_each(|node| pair.lose_ledger(node));
+            (0..2).for_each(|node| pair.start(node));
+            slow_commit(&mut pair);
+            assert_eq!(pair.violation().is_some(), trusts_ledger, "{:?}", pair.violation());
+            assert_eq!(pair.heights() == [0, 0], !trusts_ledger);
+        }
+    }
+}
+
+#[test]
+fn pair_goes_on_when_a_ledger_is_lost_and_its_vote_log_kept() {
+    // The pauses spread the loss over the votes of a height.
+    for pause_ms in [0, 10, 20, 30, 45, 60, 100, 5_000] {
+        for mut pair in pairs() {
+            pair.submit(1, &[SMALL]);
+            pair.run(pause_ms);
+            pair.lose_ledger(0);
+            pair.start(0);
+            pair.run(30_000);
+            let before = pair.heights()[1];
+            slow_commit(&mut pair);
+            assert_eq!(pair.violation(), None);
+            assert!(pair.heights().iter().all(|height| *height > before), "{pause_ms}");
+        }
+    }
 }
 
 #[test]

@@ -4,13 +4,13 @@
 //! The executor answers jobs in order, so all results for the old sealers arrive before its confirmation and none reaches the new
 //! consensus.
 
-use althing_consensus::{Domains, Record, RecoveredHeight};
+use althing_consensus::{Record, RecoveredHeight};
 use althing_types::NodeId;
 use tracing::{error, info};
 
 use super::Driver;
 use crate::group::job::Job;
-use crate::group::recovery::{AdoptedRecovery, RecoveryFile, RecoveryStatus, evaluate, recovery_at};
+use crate::group::recovery::{AdoptedRecovery, RecoveryFile, RecoveryStatus, evaluate, recovery_in_force};
 use crate::halt_reason::HaltReason;
 
 /// The recovery state of the consensus thread.
@@ -38,13 +38,28 @@ impl RecoveryState {
 impl Driver {
     /// Handles a change of the recovery file.
     pub(super) fn install(&mut self, installed: RecoveryFile) -> Result<(), HaltReason> {
-        self.job(Job::Install(installed.clone()));
-        self.recovery.installed = installed;
+        self.recovery.installed = installed.clone();
+        // Before the executor can cross the recovery.
+        let abstains = self.consensus.status().abstaining_through;
+        if let Some(through) = abstains.and_then(|through| self.behind(Some(through)))
+            && let Some(through) = self.abstention.determined(through, self.is_writing())
+        {
+            self.begin(Some(through))?;
+        }
+        self.job(Job::Install(installed));
         self.recovery.offered = None;
         if self.recovery.status == RecoveryStatus::Done {
             self.recovery.status = RecoveryStatus::Absent;
         }
         self.check_recovery()
+    }
+
+    /// The longer abstention that a ledger behind the vote log needs, if any.
+    pub(super) fn behind(&self, through: Option<u64>) -> Option<u64> {
+        let ledger = &self.context.ledger;
+        let installed = self.recovery.installed.document(ledger).ok().flatten();
+        let installed = installed.map(|it| it.recovered_height());
+        self.abstention.behind(through, ledger.head().height, installed)
     }
 
     /// Raises the alarm until the node has a block of that height, or another recovery file.
@@ -67,14 +82,12 @@ impl Driver {
         self.recovery.adopted.as_ref().filter(|adopted| adopted.is_next(head))
     }
 
-    /// The recovered height for the signing domains: the height in flight or else the head's, if a recovery decides it.
+    /// The last recovery up to the height in flight.
     pub(super) fn recovered(&self) -> Result<Option<RecoveredHeight>, HaltReason> {
         if let Some(adopted) = self.adopted() {
             return Ok(Some(adopted.recovered()));
         }
-        let height = self.context.ledger.head().height;
-        let carried = recovery_at(&self.context.ledger, height)?;
-        Ok(carried.map(|digest| RecoveredHeight { height, digest }))
+        recovery_in_force(&self.context.ledger, u64::MAX)
     }
 
     /// Called after each change of the recovery file and after each block.
@@ -159,26 +172,21 @@ impl Driver {
         self.recovery.adopted = Some(adopted);
         self.recovery.status = RecoveryStatus::Adopted;
         let abstains = self.consensus.status().abstaining_through;
-        let abstains = self.free_votes().or(abstains);
+        let abstains = self.free_votes()?.or(abstains);
         self.begin(abstains)
     }
 
     /// Ends the abstention if the adopted recovery names this vote log's ticket. Returns the height to restart with.
-    pub(super) fn free_votes(&mut self) -> Option<u64> {
-        let recovery = &self.adopted()?.recovery;
-        let height = recovery
-            .tickets
-            .contains(&self.context.ticket)
-            .then_some(recovery.height)?;
-        // Peers may still show certificates of the surviving blocks with this node's signature. They prove no further loss.
-        self.abstention.persisted(height);
+    pub(super) fn free_votes(&mut self) -> Result<Option<u64>, HaltReason> {
+        let ticket = self.context.ticket.get();
+        let named = self.adopted().filter(|it| it.recovery.tickets.contains(&ticket));
+        let Some(height) = named.map(|it| it.recovery.height) else {
+            return Ok(None);
+        };
+        let record = self.abstention.freed(height);
+        self.vote_log.supersede(record.height(), &record.encode())?;
         self.is_freed = true;
-        Some(0)
-    }
-
-    /// Switches the signing domains so that messages are verified under the same recovery as the consensus uses.
-    pub(super) fn set_domains(&mut self, recovered: Option<RecoveredHeight>) {
-        self.domains = Domains::new(self.context.ledger.genesis_hash(), recovered);
+        Ok(Some(0))
     }
 
     /// The sealers of the height in flight.

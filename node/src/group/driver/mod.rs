@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use althing_consensus::{Consensus, Domains, Head, Input, Now, Record, RecoveredHeight, Start, WorkReason};
+use althing_consensus::{Consensus, Domains, Head, Input, Now, Record, Start, WorkReason};
 use althing_ledger::copy::Votes;
 use althing_network::Inbox;
 use althing_replication::compact::{Offers, Rebuilds};
@@ -66,6 +66,8 @@ pub(super) struct Driver {
     abstention: Abstention,
     /// A recovery has named the ticket, so the height that sync determines does not count.
     is_freed: bool,
+    /// Whether the consensus has voted since its last start.
+    has_voted: bool,
     takeover: Takeover,
     /// Blocks of members that do not seal.
     blocks_of_others: Throttle<NodeId>,
@@ -102,6 +104,7 @@ impl Driver {
             decided: 0,
             abstention,
             is_freed: false,
+            has_voted: false,
             takeover,
             blocks_of_others: Throttle::new(BLOCK_OF_OTHERS_MS),
             block_debts: BlockDebts::default(),
@@ -113,8 +116,11 @@ impl Driver {
 
     /// Runs until the group stops or halts. If votes may have been lost, `abstain_through` is `u64::MAX` until sync reports the height.
     pub(super) fn run(mut self, events: &Receiver<Box<DriverEvent>>, inbox: &Inbox, abstain_through: Option<u64>) {
-        let abstain_through = self.free_votes().or(abstain_through);
-        let begun = self.begin(abstain_through).and_then(|()| self.check_recovery());
+        let abstain_through = self.behind(abstain_through).or(abstain_through);
+        let begun = self
+            .free_votes()
+            .and_then(|freed| self.begin(freed.or(abstain_through)));
+        let begun = begun.and_then(|()| self.check_recovery());
         if let Err(why) = begun {
             return self.halt(why);
         }
@@ -183,10 +189,14 @@ impl Driver {
             Some(u64::MAX) => info!(
                 "votes may have been lost: none is sent until a quorum of the other sealers has reported its height"
             ),
-            Some(height) => warn!(height, "votes were lost: none is sent up to this height"),
+            Some(height) => warn!(
+                height,
+                "votes were lost, or the ledger is behind them: none is sent up to this height"
+            ),
         }
         let recovered = self.recovered()?;
-        self.set_domains(recovered);
+        self.domains = self.domains.with(recovered);
+        self.has_voted = false;
         let certificate = self.context.ledger.certificate(head.height)?;
         let start = Start {
             head: Head {
@@ -278,12 +288,15 @@ impl Driver {
                     next_sealers,
                     recovery,
                 })?;
-                self.set_domains(recovery.map(|digest| RecoveredHeight { height, digest }));
+                self.domains = self.domains.imported(height, recovery);
                 self.check_recovery()?;
                 self.pool_changed()
             }
             DriverEvent::Written { height, transactions } => {
                 self.pool_report.written(transactions);
+                if let Some(record) = self.abstention.forgets(height) {
+                    self.vote_log.supersede(record.height(), &record.encode())?;
+                }
                 self.vote_log.reset_below(height + 1)?;
                 self.update_timeout()?;
                 if let Some(through) = self.abstention.written(self.is_writing()) {

@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use althing_consensus::{Input, Output, PersistId, To};
+use althing_consensus::{Input, Output, PersistId, Record, To};
 use althing_types::{Bytes, HaltCause};
 use tracing::{debug, error};
 
@@ -20,6 +20,10 @@ impl Driver {
         for output in outputs {
             match output {
                 Output::Persist { id, height, record } => {
+                    if height < Record::FORGOTTEN && !std::mem::replace(&mut self.has_voted, true) {
+                        let renewed = self.context.ticket.renew();
+                        renewed.map_err(|error| HaltReason::storage(error).context("renew the vote log's ticket"))?;
+                    }
                     if self.start_log.persisted(height, &record) {
                         self.vote_log.supersede(height, &record)?;
                     } else {

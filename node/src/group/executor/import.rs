@@ -10,6 +10,7 @@ use tracing::{error, warn};
 use super::{Executor, NOT_CANCELLED};
 use crate::group::DriverEvent;
 use crate::group::blocks::read;
+use crate::group::recovery::recovery_in_force;
 use crate::group::sync::{SyncEvent, SyncedBlock};
 use crate::halt_reason::HaltReason;
 
@@ -76,14 +77,17 @@ impl Executor {
             other => ImportError::Peer(other.to_string()),
         })?;
         let carried = self.recovery_of(&block)?;
-        let recovery = carried.as_ref().map(|carried| carried.digest);
+        let digest = carried.as_ref().map(|carried| carried.digest);
         let sealers = carried.map_or_else(
             || self.context.ledger.head().next_sealers.clone(),
             |carried| carried.sealers,
         );
         let height = block.height();
-        let recovered = recovery.map(|digest| RecoveredHeight { height, digest });
-        let domains = Domains::new(self.context.ledger.genesis_hash(), recovered);
+        let recovery = match digest {
+            Some(digest) => Some(RecoveredHeight { height, digest }),
+            None => recovery_in_force(&self.context.ledger, height).map_err(ImportError::Fatal)?,
+        };
+        let domains = Domains::new(self.context.ledger.genesis_hash(), recovery);
         self.context
             .protocol
             .verify_certificate(certificate, suite.as_ref(), domains, &sealers)

@@ -23,7 +23,7 @@ use self::message::Certified;
 pub(crate) use self::message::ForkMessage;
 use self::rules::{Decided, Step};
 use super::context::Context;
-use super::recovery::recovery_at;
+use super::recovery::recovery_in_force;
 use crate::halt_reason::HaltReason;
 
 /// The time of one tick after which messages wait for the next.
@@ -97,7 +97,7 @@ fn judge(context: &Context, peer: &NodeId, other: &Certified) -> Option<Certifie
         block: certified(context, height)?,
         genesis: ledger.genesis_hash(),
         sealers: readable(ledger.sealers(height))??,
-        recovery: readable(recovery_at(ledger, height))?,
+        recovery: readable(recovery_in_force(ledger, height))?.map(|it| it.digest),
     };
     if !own.conflicts_with(other, context.protocol, &*context.suite) {
         context.metrics.message_refused("no_fork");

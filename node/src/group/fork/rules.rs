@@ -49,7 +49,7 @@ pub(super) struct Decided {
     pub(super) block: Certified,
     pub(super) genesis: B256,
     pub(super) sealers: SealerSet,
-    /// The digest of the recovery that it carries.
+    /// The digest of the last recovery up to it.
     pub(super) recovery: Option<B256>,
 }
 

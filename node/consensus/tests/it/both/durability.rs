@@ -307,7 +307,7 @@ fn prepare(harness: &Harness, height: u64, block: B256) -> Record {
 }
 
 #[test]
-fn recovery_voids_only_earlier_votes_of_its_height() {
+fn recovery_voids_earlier_votes_from_its_height_on() {
     let harness = Harness::unstarted(4, 0);
     let (before, since) = (
         prepare(&harness, 1, B256::repeat_byte(1)),
@@ -316,10 +316,10 @@ fn recovery_voids_only_earlier_votes_of_its_height() {
     let above = prepare(&harness, 2, B256::repeat_byte(3));
     let taken = Record::Recovered(Box::new(recovery(&harness)));
     assert_eq!(PbftProtocol.decode_record(&taken.encode()), Ok(taken.clone()));
-    let log = vec![before.clone(), above.clone(), taken.clone(), since.clone()];
+    let log = vec![before.clone(), above, taken.clone(), since.clone()];
     assert_eq!(Record::recovery(&log, 1), Some(&recovery(&harness)));
     assert_eq!(Record::recovery(&log, 2), None);
-    assert_eq!(Record::in_force(log), [above, since]);
+    assert_eq!(Record::in_force(log), [since]);
     assert!(Record::in_force(vec![before, taken]).is_empty());
 }
 

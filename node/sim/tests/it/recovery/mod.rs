@@ -211,6 +211,40 @@ fn import_without_the_adopted_recovery_is_caught() {
     }
 }
 
+/// All sealers return at block 2 of 6, with new vote logs or with all their votes.
+#[test]
+fn whole_group_signs_no_height_of_its_lost_branch_twice() {
+    let protocols: [&'static dyn Protocol; 2] = [&PbftProtocol, &RaftProtocol];
+    for (seed, protocol) in (0..4).flat_map(|seed| protocols.map(|protocol| (seed, protocol))) {
+        let mut world = World::new(seed, protocol);
+        let all: Vec<usize> = (0..world.peers.len()).collect();
+        let reaches =
+            |world: &mut World, height| world.run_until(|it| all.iter().all(|node| it.head(*node).height >= height));
+        assert!(reaches(&mut world, 6));
+        let lost = world.peers[0].chain[4].certificate.clone();
+        all.iter().for_each(|node| world.kill(*node));
+        world.run_for(1_000);
+        for peer in &mut world.peers {
+            peer.chain.truncate(2);
+            if seed % 2 == 0 {
+                peer.log.truncate(1);
+            }
+        }
+        world.sign_recovery(&all);
+        for &node in &all {
+            world.peers[node].holds = true;
+            let recovery = world.recovery.clone().unwrap();
+            world.peers[node].log.push(Record::Recovered(Box::new(recovery)));
+            world.start(node);
+        }
+        // Every message is compared with those of the lost branch as it is sent.
+        assert!(reaches(&mut world, 8), "seed {seed}");
+        let (suite, domains) = (world.crypto.suite.as_ref(), world.peers[0].domains);
+        let verified = protocol.verify_certificate(&lost, suite, domains, &world.old_sealers());
+        assert!(verified.is_err(), "a certificate of the lost branch counts");
+    }
+}
+
 /// A recovery is signed and abandoned. Later a node with a new disk and no recovery file hears first from the holder of that branch.
 fn holder_dials_first(seed: u64, overlooked: Option<Refusal>) {
     let mut world = World::new(seed, &PbftProtocol);

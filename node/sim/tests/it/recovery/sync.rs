@@ -172,6 +172,9 @@ impl World {
         // Only a recovery changes the sealers here, and its own block is already theirs.
         let sealers = self.next_sealers(node, &block);
         let height = block.height;
+        let carried = recovery.map(|digest| RecoveredHeight { height, digest });
+        let crossed = carried.or_else(|| self.recovered_head(node));
+        let recovery = crossed.map(|it| it.digest);
         let under =
             |digest: Option<B256>| Domains::new(GENESIS, digest.map(|digest| RecoveredHeight { height, digest }));
         for digest in [recovery, None, Some(B256::ZERO)] {
@@ -183,7 +186,7 @@ impl World {
                 "a certificate is a proof in its own domain, and in no other"
             );
         }
-        self.peers[node].domains = under(recovery);
+        self.peers[node].domains = self.peers[node].domains.imported(height, crossed);
         self.peers[node].chain.push(StoredBlock {
             block,
             hash: summary.hash,
@@ -194,7 +197,7 @@ impl World {
             certificate,
             next_sealers: sealers.clone(),
             sealers,
-            recovery,
+            recovery: crossed,
         })
     }
 }

@@ -225,11 +225,11 @@ impl World {
         (self.head(node).height == recovery.height).then_some(RecoveredHeight { height, digest })
     }
 
-    /// The recovery under which the newest block was decided, if any.
+    /// The recovery under which the newest block was decided, if the chain has one.
     pub(super) fn recovered_head(&self, node: usize) -> Option<RecoveredHeight> {
-        let newest = self.peers[node].chain.last().filter(|stored| carries(&stored.block))?;
+        let carrier = self.peers[node].chain.iter().find(|stored| carries(&stored.block))?;
         Some(RecoveredHeight {
-            height: newest.block.height,
+            height: carrier.block.height,
             digest: self.digest()?,
         })
     }
