@@ -107,5 +107,5 @@ fn recorded_frames_of_every_peer_protocol_are_read() {
             }
         }
     }
-    assert!(count >= 55, "{count}");
+    assert!(count >= 54, "{count}");
 }

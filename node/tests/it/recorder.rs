@@ -129,12 +129,8 @@ fn record(consensus: &str) {
     runtime.spawn(relay(ends, served.group, Arc::clone(&line)));
     let sees = |kind: Kind| one.until(&format!("{kind:?}"), |_| line.lock().seen.contains_key(&kind));
     let mut account = Account::new(&one, 1);
-    for count in 0..14 {
-        let sent = account.send(Address::ZERO, vec![], 21_000).unwrap();
-        drop([&one, &other].map(|node| receipt(node, &sent)));
-        if count == 2 {
-            recover(&one, &folders.each_ref());
-        }
+    for _ in 0..14 {
+        receipt(&one, &account.send(Address::ZERO, vec![], 21_000).unwrap());
     }
 
     // Without votes the round ends, and without transactions their hashes are announced and asked for.
@@ -162,6 +158,9 @@ fn record(consensus: &str) {
         }
         line.seen.contains_key(&(8, 4))
     });
+
+    // Only now, because its envelope hides the kinds of later messages.
+    recover(&one, &folders.each_ref());
 
     // A wiped node fetches a snapshot and blocks.
     other.stop();

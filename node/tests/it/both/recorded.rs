@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use alloy_primitives::{Address, TxKind, U256, hex};
+use alloy_primitives::{Address, B256, TxKind, U256, hex};
 use alloy_sol_types::SolCall;
 use althing_governance::fisco_abi::{CONSENSUS, DAG_TRANSFER, DagTransfer};
 use althing_ledger::format::FORMAT_VERSION;
@@ -159,6 +159,10 @@ fn record(to: &Path, consensus: &str, state: &str) {
             "eth_getLogs",
             json!([{"fromBlock": "0x0", "toBlock": height, "address": contract}]),
         ),
+        (
+            "eth_getLogs",
+            json!([{"fromBlock": "0x0", "toBlock": height, "topics": [B256::with_last_byte(7)]}]),
+        ),
         ("eth_getCode", json!([contract, height])),
         ("eth_getStorageAt", json!([contract, "0x0", height])),
         (
@@ -170,7 +174,7 @@ fn record(to: &Path, consensus: &str, state: &str) {
     ];
     let answers = questions.map(|(method, params)| {
         let answer = running.ask(method, params.clone());
-        assert!(!answer["result"].is_null(), "{answer}");
+        assert!(![json!(null), json!([])].contains(&answer["result"]), "{answer}");
         format!("{}", json!([method, params, answer["result"]]))
     });
     backup(&sealer, &["now"]);
