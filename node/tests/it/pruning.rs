@@ -63,76 +63,82 @@ fn on_disk(folder: &Folder) -> ([u64; 3], u64) {
     ([Column::Bodies, Column::Receipts, Column::History].map(lowest), bytes)
 }
 
-#[test]
-fn old_blocks_leave_the_disk_once_another_member_has_them() {
-    let pruner = Folder::new();
-    let keeper = pruner.beside();
-    let text = genesis(&[pruner.node_id.as_str()], 1)
-        .replace("max_trans_num=1000", "max_trans_num=1")
-        .replace("type=storage", &format!("type=storage\nsnapshot_interval={INTERVAL}"));
-    let addresses = [&pruner, &keeper].map(|folder| format!("127.0.0.1:{}", folder.ports.p2p));
-    for folder in [&pruner, &keeper] {
-        folder.write("conf/group.1.genesis", &text);
-        folder.write("nodes.json", json!({"nodes": addresses}).to_string());
+mod long {
+    use super::*;
+
+    #[test]
+    fn old_blocks_leave_the_disk_once_another_member_has_them() {
+        let pruner = Folder::new();
+        let keeper = pruner.beside();
+        let text = genesis(&[pruner.node_id.as_str()], 1)
+            .replace("max_trans_num=1000", "max_trans_num=1")
+            .replace("type=storage", &format!("type=storage\nsnapshot_interval={INTERVAL}"));
+        let addresses = [&pruner, &keeper].map(|folder| format!("127.0.0.1:{}", folder.ports.p2p));
+        for folder in [&pruner, &keeper] {
+            folder.write("conf/group.1.genesis", &text);
+            folder.write("nodes.json", json!({"nodes": addresses}).to_string());
+        }
+        let settings = "[consensus]\nmin_block_generation_time=0\n[retention]\nblocks=1000\ncopies=1\n";
+        pruner.write("conf/group.1.ini", settings);
+        let sealer = start(&pruner);
+        sealer.until("ready", |it| it.page("/readyz") == "ready\n");
+        let (mut account, node) = (Account::new(&sealer, 1), keeper.node_id.clone());
+        let admitted = account.send(CONSENSUS, addObserverCall { node }.abi_encode(), 5_000_000);
+        receipt(&sealer, &admitted.unwrap());
+        // With a block of its own it will fetch all others, and no snapshot.
+        start(&keeper).until("it has a block", |it| status(it)["height"].as_u64() > Some(0));
+
+        while load(&mut account) < 1_200 {}
+        sealer.until("it waits for a copy", |it| {
+            let waits = &status(it)["past"]["waits"];
+            waits.as_str().is_some_and(|why| why.contains("0 of 1"))
+        });
+        assert_eq!(status(&sealer)["past"]["oldest"]["body"], 0);
+
+        let observer = start(&keeper);
+        let seconds = std::env::var("ALTHING_LOAD_SECONDS").map_or(0, |it| it.parse().unwrap());
+        let (end, mut height) = (Instant::now() + Duration::from_secs(seconds), 0);
+        while height < 1_400 || Instant::now() < end {
+            height = load(&mut account);
+        }
+        sealer.until("it prunes", |it| {
+            status(it)["past"]["oldest"]["body"].as_u64() > Some(2)
+        });
+        observer.until("it has all blocks", |it| status(it)["height"].as_u64() >= Some(height));
+
+        // A kill, which also ends the rest between two sweeps.
+        drop(sealer);
+        let mut sealer = start(&pruner);
+        let first = Snapshots::first_block(Snapshots::every(INTERVAL).newest(height).unwrap());
+        sealer.until_said(&format!("the blocks before {first} are pruned"));
+        assert_eq!(status(&sealer)["past"]["keptBy"], json!([keeper.node_id]));
+        let block =
+            |running: &Running, height: u64| running.ask("eth_getBlockByNumber", json!([format!("{height:#x}"), true]));
+        assert!(block(&sealer, first)["result"].is_object() && block(&observer, first - 1)["result"].is_object());
+        for (error, code) in [
+            (block(&sealer, first - 1), 4444),
+            (sealer.ask("eth_getLogs", json!([{"fromBlock": "0x0"}])), 4444),
+            (sealer.ask("eth_getBalance", json!([CONSENSUS, "0x2"])), -32000),
+        ] {
+            let names_keeper = error["error"]["message"].to_string().contains(&keeper.node_id[..8]);
+            assert!(error["error"]["code"] == code && names_keeper, "{error}");
+        }
+        let header = |running: &Running| running.ask("eth_getHeaderByNumber", json!(["0x2"]));
+        assert_eq!(header(&sealer), header(&observer));
+        let hash = Account::new(&sealer, 2).send(Address::ZERO, vec![], 21_000);
+        receipt(&sealer, &hash.unwrap());
+
+        drop((sealer, observer));
+        let ((lowest, bytes), (_, all_bytes)) = (on_disk(&pruner), on_disk(&keeper));
+        eprintln!("blocks {first} to {height} take {bytes} bytes, all blocks {all_bytes}");
+        assert_eq!(lowest, [first; 3]);
+        assert!(bytes + first * INPUT_BYTES * 9 / 10 < all_bytes);
+
+        pruner.write("conf/group.1.ini", "");
+        let (sealer, observer) = (start(&pruner), start(&keeper));
+        sealer.until("without a retention it has all blocks again", |it| {
+            status(it)["past"]["oldest"]["receipt"] == 1
+        });
+        assert_eq!(block(&sealer, 2), block(&observer, 2));
     }
-    let settings = "[consensus]\nmin_block_generation_time=0\n[retention]\nblocks=1000\ncopies=1\n";
-    pruner.write("conf/group.1.ini", settings);
-    let sealer = start(&pruner);
-    sealer.until("ready", |it| it.page("/readyz") == "ready\n");
-    let (mut account, node) = (Account::new(&sealer, 1), keeper.node_id.clone());
-    let admitted = account.send(CONSENSUS, addObserverCall { node }.abi_encode(), 5_000_000);
-    receipt(&sealer, &admitted.unwrap());
-    // With a block of its own it will fetch all others, and no snapshot.
-    start(&keeper).until("it has a block", |it| status(it)["height"].as_u64() > Some(0));
-
-    while load(&mut account) < 1_200 {}
-    sealer.until("it waits for a copy", |it| {
-        let waits = &status(it)["past"]["waits"];
-        waits.as_str().is_some_and(|why| why.contains("0 of 1"))
-    });
-    assert_eq!(status(&sealer)["past"]["oldest"]["body"], 0);
-
-    let observer = start(&keeper);
-    let seconds = std::env::var("ALTHING_LOAD_SECONDS").map_or(0, |it| it.parse().unwrap());
-    let (end, mut height) = (Instant::now() + Duration::from_secs(seconds), 0);
-    while height < 1_400 || Instant::now() < end {
-        height = load(&mut account);
-    }
-    sealer.until("it prunes", |it| {
-        status(it)["past"]["oldest"]["body"].as_u64() > Some(2)
-    });
-    observer.until("it has all blocks", |it| status(it)["height"].as_u64() >= Some(height));
-
-    // A kill, which also ends the rest between two sweeps.
-    drop(sealer);
-    let mut sealer = start(&pruner);
-    let first = Snapshots::first_block(Snapshots::every(INTERVAL).newest(height).unwrap());
-    sealer.until_said(&format!("the blocks before {first} are pruned"));
-    assert_eq!(status(&sealer)["past"]["keptBy"], json!([keeper.node_id]));
-    let block =
-        |running: &Running, height: u64| running.ask("eth_getBlockByNumber", json!([format!("{height:#x}"), true]));
-    assert!(block(&sealer, first)["result"].is_object() && block(&observer, first - 1)["result"].is_object());
-    for (error, code) in [
-        (block(&sealer, first - 1), 4444),
-        (sealer.ask("eth_getLogs", json!([{"fromBlock": "0x0"}])), 4444),
-        (sealer.ask("eth_getBalance", json!([CONSENSUS, "0x2"])), -32000),
-    ] {
-        let names_keeper = error["error"]["message"].to_string().contains(&keeper.node_id[..8]);
-        assert!(error["error"]["code"] == code && names_keeper, "{error}");
-    }
-    let hash = Account::new(&sealer, 2).send(Address::ZERO, vec![], 21_000);
-    receipt(&sealer, &hash.unwrap());
-
-    drop((sealer, observer));
-    let ((lowest, bytes), (_, all_bytes)) = (on_disk(&pruner), on_disk(&keeper));
-    eprintln!("blocks {first} to {height} take {bytes} bytes, all blocks {all_bytes}");
-    assert_eq!(lowest, [first; 3]);
-    assert!(bytes + first * INPUT_BYTES * 9 / 10 < all_bytes);
-
-    pruner.write("conf/group.1.ini", "");
-    let (sealer, observer) = (start(&pruner), start(&keeper));
-    sealer.until("without a retention it has all blocks again", |it| {
-        status(it)["past"]["oldest"]["receipt"] == 1
-    });
-    assert_eq!(block(&sealer, 2), block(&observer, 2));
 }

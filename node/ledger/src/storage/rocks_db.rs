@@ -25,6 +25,8 @@ const BLOOM_BITS: f64 = 10.0;
 const OPEN_FILES: i32 = 256;
 /// Bytes of write-ahead log after which the oldest family is flushed; bounds the replay at open.
 const WAL_BYTES: u64 = 48 << 20;
+/// Bytes of that log which may outlast a reclaim. Flushing each time would leave many tiny files in the families that never merge theirs.
+const WAL_SPARED_BYTES: u64 = 8 << 20;
 /// Bytes of blocks, indexes and filters that were read from disk, unless a group asks for more.
 const CACHE_BYTES: usize = 32 << 20;
 /// Bytes of the write buffers of all groups.
@@ -256,8 +258,20 @@ impl Storage for Database {
         let (from, to) = (stored_key(column, from), stored_key(column, to));
         self.db
             .compact_range_cf_opt(self.handle(column)?, Some(from), Some(to), &options);
+        // A file of the log keeps its rows, also the deleted ones, until every family in it is flushed.
+        if wal_bytes(self.db.path()) > WAL_SPARED_BYTES {
+            for family in Family::ALL.iter().filter_map(|it| self.db.cf_handle(it.name())) {
+                self.db.flush_cf(family).map_err(engine_error)?;
+            }
+        }
         Ok(())
     }
+}
+
+fn wal_bytes(folder: &Path) -> u64 {
+    let files = folder.read_dir().into_iter().flatten().flatten();
+    let logs = files.filter(|file| file.path().extension().is_some_and(|it| it == "log"));
+    logs.filter_map(|file| file.metadata().ok()).map(|it| it.len()).sum()
 }
 
 /// The smallest key above every key with this prefix; none when there is no such key.

@@ -199,3 +199,22 @@ fn rocksdb_returns_the_space_of_deleted_rows() {
     });
     assert!(sizes[0] > 320_000 && sizes[1] < 10_000, "{sizes:?}");
 }
+
+#[test]
+fn rocksdb_also_returns_the_space_in_its_log() {
+    let folder = tempfile::tempdir().unwrap();
+    let storage = RocksDb::default().open(folder.path()).unwrap();
+    let (mut written, mut deleted) = (Batch::default(), Batch::default());
+    // Its family has far too little to be flushed.
+    written.put(Column::Headers, [1], [1]);
+    written.put(Column::Bodies, [1], vec![0; 9 << 20]);
+    deleted.delete(Column::Bodies, [1]);
+    storage.write(written).unwrap();
+    storage.write(deleted).unwrap();
+    storage.reclaim(Column::Bodies, &[], &[0xff]).unwrap();
+    // Files are deleted in the background, until the database is closed.
+    drop(storage);
+    let files = folder.path().read_dir().unwrap().map(Result::unwrap);
+    let bytes: u64 = files.map(|file| file.metadata().unwrap().len()).sum();
+    assert!(bytes < 1 << 20, "{bytes}");
+}

@@ -30,11 +30,11 @@ pub(super) fn by_selector(call: &Call<'_>) -> Answer {
 
 /// `eth_getHeaderByNumber`, `eth_getHeaderByHash`, as in go-ethereum.
 pub(super) fn header(call: &Call<'_>) -> Answer {
-    let group = call.group()?;
-    let view = requested_block(call, &*group)?;
-    call.answer(&view.as_ref().map(|view| {
-        HeaderObject::new(view.hash, &view.block.header).with_step(group.info().steps, view.block.section.unix_ms)
-    }))
+    let (group, selector): (_, BlockSelector) = (call.group()?, call.arguments.required(0, "block")?);
+    let view = selector.find(&*group)?.map(|height| group.header(height)).transpose()?;
+    let (view, steps) = (view.flatten(), group.info().steps);
+    let view = view.as_ref();
+    call.answer(&view.map(|it| HeaderObject::new(it.hash, &it.header).with_step(steps, it.section.unix_ms)))
 }
 
 /// `eth_getBlockTransactionCountByNumber`, `eth_getBlockTransactionCountByHash`.
