@@ -106,7 +106,7 @@ impl Inventory {
     }
 
     /// Keeps only the data that the manifests determine. Drops uids, versions, times, addresses, keys, certificates, hashes, namespaces and
-    /// attestation sequences, which depend on the order in which nodes reported.
+    /// the counters of attestations and bundles, which depend on the order in which nodes reported.
     pub fn essence(&self) -> Self {
         Self(
             self.0
@@ -213,7 +213,9 @@ fn general(value: &Value, namespace: &str, is_secret: bool) -> Value {
             let is_kept = |key: &str| match key {
                 "lastTransitionTime" | "observedGeneration" | "nodePort" => false,
                 "sequence" => !is_signed,
-                _ => true,
+                "bundle" => !map[key].is_number(),
+                // It comes with a group's first block, which no condition waits for.
+                _ => !key.ends_with(".begun"),
             };
             map.iter()
                 .filter(|(key, _)| is_kept(key))

@@ -113,6 +113,12 @@ fn normal(object: &Value) -> Value {
             let record: Value = serde_json::from_str(record).unwrap_or_default();
             normal["data"] = json!({"attestations.json": keys(&record)});
         }
+        // The mark of a group's first block comes with the operator's next look, which no condition waits for.
+        "ConfigMap" => {
+            if let Some(files) = normal["data"].as_object_mut() {
+                files.retain(|file, _| !file.ends_with(".begun"));
+            }
+        }
         "PersistentVolumeClaim" => remove(&mut normal["spec"], &["volumeName"]),
         "Service" if object["spec"]["clusterIP"] != "None" => remove(&mut normal["spec"], &["clusterIP", "clusterIPs"]),
         _ => {}
