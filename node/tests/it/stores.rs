@@ -1,6 +1,7 @@
 //! Nodes whose ledger is in a real PostgreSQL server.
 
 use std::fs;
+use std::process::Command;
 
 use alloy_primitives::{Address, TxKind, address, hex};
 use alloy_sol_types::SolCall;
@@ -10,6 +11,7 @@ use serde_json::{Value, json};
 
 use crate::standard::account::Account;
 use crate::standard::folder::{Folder, genesis};
+use crate::standard::recorded::{RECOVERY, genesis_of, recover};
 use crate::standard::running::Running;
 use crate::standard::voted::{number, receipt};
 
@@ -137,6 +139,53 @@ fn sealer_moves_to_a_store_serves_old_blocks_and_moves_back() {
     let node = start(&moving, ON_DISK);
     emit(&mut account);
     assert_eq!(first_block(&node, &first), expected);
+}
+
+/// Takeover, verification and joining each find the signing domain in a way of their own.
+#[test]
+fn certificates_above_a_recovery_are_verified_in_its_domain() {
+    let (server, sealer) = (Server::start(Engine::PostgreSql).unwrap(), Folder::new());
+    let newcomer = sealer.beside();
+    for folder in [&sealer, &newcomer] {
+        folder.write(
+            "conf/group.1.genesis",
+            genesis_of(&[&sealer.node_id], "pbft", "storage"),
+        );
+    }
+    newcomer.write(
+        "nodes.json",
+        json!({"nodes": [format!("127.0.0.1:{}", sealer.ports.p2p)]}).to_string(),
+    );
+    server.connection("node", &sealer.file("store")).unwrap();
+    let node = start(&sealer, STORED);
+    is_ready(&node);
+    let mut account = Account::new(&node, 1);
+    emit(&mut account);
+    recover(&node, &[&sealer]);
+    let joining = addObserverCall {
+        node: newcomer.node_id.clone(),
+    };
+    receipt(
+        &node,
+        &account.send(CONSENSUS, joining.abi_encode(), 5_000_000).unwrap(),
+    );
+    (0..32).for_each(|_| drop(emit(&mut account)));
+
+    drop(node);
+    fs::remove_dir_all(sealer.file("data")).unwrap();
+    let node = start(&sealer, STORED);
+    is_ready(&node);
+    let last = emit(&mut Account::new(&node, 2));
+    let mut verify = Command::new(env!("CARGO_BIN_EXE_althing-node"));
+    let verified = verify.current_dir(&sealer.path).arg("verify-store").output().unwrap();
+    assert!(verified.status.success(), "{verified:?}");
+
+    fs::copy(sealer.file(RECOVERY), newcomer.file(RECOVERY)).unwrap();
+    let mut observer = start(&newcomer, ON_DISK);
+    observer.until_said("the snapshot is checked and stored");
+    observer.until("it has the last block", |it| {
+        status(it)["groups"]["1"]["height"].as_u64() >= Some(number(&last["blockNumber"]))
+    });
 }
 
 #[test]

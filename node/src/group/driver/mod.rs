@@ -191,7 +191,7 @@ impl Driver {
             ),
             Some(height) => warn!(
                 height,
-                "votes were lost, or the ledger is behind them: none is sent up to this height"
+                "the ledger is behind the vote log, or votes were lost: none is sent up to this height"
             ),
         }
         let recovered = self.recovered()?;
