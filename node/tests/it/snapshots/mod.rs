@@ -62,7 +62,8 @@ fn status(running: &Running) -> Value {
 }
 
 fn height(running: &Running) -> u64 {
-    status(running)["height"].as_u64().unwrap_or(0)
+    let answer = running.ask("eth_blockNumber", json!([]));
+    answer.get("result").map_or(0, number)
 }
 
 fn oldest(running: &Running, part: &str) -> u64 {
@@ -152,12 +153,12 @@ fn load(folder: &Folder, full_until: u64) -> Background {
     let (mut client, mut sent) = (Client::plain(folder.ports.rpc), 0);
     Background::repeat(move || {
         let height = number(&client.ask("eth_blockNumber", json!([])).unwrap()["result"]);
-        while sent < (height + 100).min(full_until).max(height + 1) {
+        while sent < (height + 200).min(full_until).max(height + 1) {
             sent += 1;
             let raw = saving(sent, height + 900);
             client.ask("eth_sendRawTransaction", json!([raw])).unwrap();
         }
-        std::thread::sleep(Duration::from_millis(20));
+        std::thread::sleep(Duration::from_millis(200));
     })
 }
 
@@ -247,10 +248,12 @@ fn wiped_node_joins_a_pruned_group_and_names_a_forger() {
     dial(wiped, &folders[..3]);
     joiner.until_said(STORED);
     drop(forger);
-    joiner.until("it has caught up", |it| {
+    // At the height of its snapshot it may be an observer yet, and ready as one.
+    let head = height(&first);
+    joiner.until("it has caught up and votes", |it| {
         let status = status(it);
         assert!(status["halted"].is_null(), "{status}");
-        status["height"].as_u64() > Some(0) && is_in_sync(it)
+        status["height"].as_u64() > Some(head) && is_in_sync(it)
     });
     drop(under_load);
     assert_eq!(joiner.times_said("snapshot_refused"), 1);
