@@ -8,7 +8,8 @@ use std::path::Path;
 pub(crate) fn replace(file: &Path, contents: &[u8]) -> io::Result<()> {
     let folder = file.parent().unwrap_or_else(|| Path::new("."));
     fs::create_dir_all(folder)?;
-    let new = file.with_extension("new");
+    // Files of one stem, such as backup.json and backup.asked, are written at the same time.
+    let new = file.with_added_extension("new");
     let mut written = File::create(&new)?;
     written.write_all(contents)?;
     written.sync_all()?;

@@ -78,6 +78,8 @@ fn examine_stopped(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
 fn advice_when_unready(reason: &str) -> &'static str {
     if reason.contains("reaches no quorum") {
         "start the sealers that are not connected, or check the addresses and firewalls between them and this node"
+    } else if reason.contains("cannot read its backups") {
+        "remove that cause, and the node tries again by itself (docs/operations/ledger-backups.md)"
     } else if reason.contains("snapshot") {
         "it stays at block 0 until it has the whole snapshot; if the step does not change, see docs/operations/joining.md"
     } else {

@@ -370,7 +370,8 @@ async fn schedule_goes_on_after_an_outage_of_s3() {
     let during = scene.commit().await;
     has_failed(1.0).await;
     let status = scene.althing("status").await.unwrap();
-    assert!(status.contains("the last attempt failed"), "{status}");
+    let unwrapped = status.replace('\n', " ");
+    assert!(unwrapped.contains("the last attempt failed"), "{status}");
     s3.restart().unwrap();
     has_failed(0.0).await;
 

@@ -182,13 +182,17 @@ fn read_record(folder: &Path) -> Option<Record> {
 
 /// From another process: asks for a backup that begins now, and waits for its end.
 pub(super) fn request(folder: &Path, is_full: bool) -> anyhow::Result<GoodBackup> {
+    const DOES_NOT_RUN: &str = "the group does not run on this node; `status` says why";
     let (asked, begun) = (folder.join(ASKED_FILE), folder.join(BEGUN_FILE));
+    // One request at a time: a second would replace the first, and take its glance at the lock for the node's.
+    let turn = fs::File::open(folder).and_then(|it| it.lock().map(|()| it));
+    let _turn = turn.with_context(|| format!("{DOES_NOT_RUN} ({})", folder.display()))?;
     let is_running = || lock(folder).map(|free| free.is_none());
     // The thread of a group that has just started takes its lock after one pause.
     if !is_running()? {
         std::thread::sleep(5 * GLANCE);
     }
-    ensure!(is_running()?, "the group does not run on this node; `status` says why");
+    ensure!(is_running()?, DOES_NOT_RUN);
     durable::replace(&asked, if is_full { FULL } else { b"" })?;
     // In the order in which the request moves.
     while asked.exists() || begun.exists() {

@@ -179,6 +179,19 @@ fn restore_names_a_cut_or_foreign_object_and_changes_nothing() {
     reaches(&folder, "restore", 2);
 }
 
+#[test]
+fn requests_at_the_same_time_are_all_carried_out() {
+    let folder = backed_up(Folder::new(), None, "keep=9");
+    let running = start(&folder);
+    is_ready(&running);
+    reaches(&folder, "now", 0);
+    let ask = |words| command(&folder, words).stdout(Stdio::null()).spawn().unwrap();
+    for mut request in ["now --full", "now", "now --full", "now"].map(ask) {
+        assert!(request.wait().unwrap().success());
+    }
+    assert_eq!(backup(&folder, "list").as_array().unwrap().len(), 3);
+}
+
 /// Without a pause: the steps of a small backup are less than a millisecond apart.
 fn watch(mut has_come: impl FnMut() -> bool) {
     let began = Instant::now();
