@@ -468,8 +468,8 @@ b: the disk lasts 2 days (10240 MiB free, 4120 MiB more a day)
 
     #[test]
     fn status_tells_the_step_of_a_node_that_joins() {
-        let joiner = node("b", Some(0), &["a"]).with(|it| it.not_ready = Some("group 1 joins".into()));
-        let seen = observation(vec![node("a", Some(9_000), &["a"]), joiner]);
+        let joiner = node("b", Some(0), &["a", "b"]).with(|it| it.not_ready = Some("group 1 joins".into()));
+        let seen = observation(vec![node("a", Some(9_000), &["a", "b"]), joiner]);
         let text = tables(&[Scene::of(&seen)], false, Painter::OFF);
         assert!(text.contains("\nb: group 1 joins\n"), "{text}");
     }
