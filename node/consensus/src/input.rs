@@ -113,7 +113,7 @@ pub struct Start {
 impl Start {
     /// The signed records to restore. An abstention stands for those of its heights, which may be of another signing domain.
     pub(crate) fn votes(&self) -> Vec<Record> {
-        let through = self.abstain_through.or(Record::abstention(&self.log));
+        let through = self.abstain_through.or_else(|| Record::abstention(&self.log));
         let through = through.filter(|through| *through != u64::MAX).unwrap_or(0);
         let mut votes = Record::in_force(self.log.clone());
         votes.retain(|record| record.height() > through);

@@ -68,7 +68,7 @@ impl BlockRules for Rules<'_> {
         let recovered = self
             .recovery(block)?
             .map(|(_, recovered)| recovered)
-            .or(self.crossed.get());
+            .or_else(|| self.crossed.get());
         self.crossed.set(recovered);
         let domains = Domains::new(genesis_hash(self.genesis, self.suite.hash_fn()), recovered);
         let verified =
