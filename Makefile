@@ -89,7 +89,7 @@ torture: ## Kill random nodes with SIGKILL under load; ROUNDS=50
 	@ALTHING_TORTURE_ROUNDS=$(or $(ROUNDS),50) cargo test --workspace --test local -- --nocapture \
 		kills_lose_no_acknowledged_transaction
 
-record: ## Record the ledgers, backups and frames of this format and peer protocol, in node/tests/recorded
+record: ## Record the ledgers, backups and frames of a new format or peer protocol, in node/tests/recorded
 	@scripts/setup.sh build
 	@ALTHING_RECORD=1 cargo test --package althing-node --test it -- recorded:: recorder::
 

@@ -251,16 +251,16 @@ pub fn space_notes(scene: &Scene) -> Vec<(&NodeState, Style, String)> {
         for (group, past) in node.groups.iter().filter_map(|it| Some((it.group, it.past.as_ref()?))) {
             if past.oldest.receipt > 1 {
                 let names: Vec<String> = past.kept_by.iter().map(|id| scene.node_label(id)).collect();
-                let others = if names.is_empty() {
-                    "no connected member".to_owned()
-                } else {
-                    names.join(", ")
-                };
                 let first = past.oldest.receipt;
+                let others = if names.is_empty() {
+                    format!("no connected member has blocks 1 to {}", first - 1)
+                } else {
+                    format!("all blocks are on {}", names.join(", "))
+                };
                 notes.push((
                     node,
                     Style::Plain,
-                    format!("group {group} from block {first}; all blocks are on {others}"),
+                    format!("group {group} from block {first}; {others}"),
                 ));
             }
             if let Some(why) = &past.waits {
@@ -451,6 +451,7 @@ mod tests {
             (past.oldest.receipt, past.kept_by) = (7_001, vec![report.sealers[1]]);
             past.waits = Some("a\nreason".to_owned());
         });
+        let keeper = keeper.with(|report| report.past.insert(Default::default()).oldest.receipt = 801);
         let mut seen = observation(vec![pruned, keeper]);
         let metrics = [
             "althing_data_free_bytes 10737418240",
@@ -462,6 +463,7 @@ mod tests {
 a: group 1 from block 7001; all blocks are on b
 a: group 1 keeps more than its retention: a reason
 b: the disk lasts 2 days (10240 MiB free, 4120 MiB more a day)
+b: group 1 from block 801; no connected member has blocks 1 to 800
 ";
         assert!(text.contains(lines), "{text}");
     }

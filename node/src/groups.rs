@@ -15,6 +15,7 @@ use crate::backup::BackupMetrics;
 use crate::group::{Group, wait_closed};
 use crate::halt_reason::HaltReason;
 use crate::lifecycle::RequestedState;
+use crate::openings::Openings;
 use crate::stores::Stores;
 
 /// A group that fails to open is kept with its reason while the others run. Groups can be added and stopped at run time.
@@ -23,6 +24,7 @@ pub struct Groups {
     state: RwLock<State>,
     /// Notified when a group is added or removed.
     changed: Notify,
+    pub(crate) openings: Openings,
     pub(crate) stores: Stores,
     pub(crate) backup_metrics: BackupMetrics,
 }
@@ -59,7 +61,7 @@ impl Groups {
 
     /// Marks a group as stopped or removed by an administrator. The caller must still stop it.
     pub(crate) fn deactivate(&self, id: GroupId, requested: RequestedState) {
-        self.stores.close(id);
+        self.close(id);
         let mut state = self.state.write();
         state.running.remove(&id);
         state.failed.remove(&id);
@@ -98,7 +100,15 @@ impl Groups {
     pub(crate) fn opening(&self) -> BTreeMap<GroupId, String> {
         let joined = self.state.read().joined.clone().into_iter();
         let joined = joined.map(|id| (id, format!("group {id} opens its ledger from a snapshot")));
-        joined.chain(self.stores.opening()).collect()
+        let said = self.openings.said().into_iter();
+        let said = said.filter_map(|(id, said)| Some((id, said.or_else(|| self.stores.how_far(id))?)));
+        joined.chain(said).collect()
+    }
+
+    /// Cancels a group's opening and forgets its store.
+    pub(crate) fn close(&self, id: GroupId) {
+        self.openings.cancel(id);
+        self.stores.close(id);
     }
 
     /// The groups whose ledger another process holds.
@@ -115,7 +125,7 @@ impl Groups {
     pub(crate) fn forget(&self, id: GroupId) -> bool {
         let has_failed = self.state.write().failed.remove(&id).is_some();
         if has_failed {
-            self.stores.close(id);
+            self.close(id);
         }
         has_failed
     }
@@ -231,7 +241,7 @@ impl Groups {
     /// while the exit of the process destroys its globals, which aborts.
     pub fn stop(&self) {
         self.state.write().stopped = true;
-        self.stores.stop();
+        self.openings.stop(|| self.stores.stop());
         for group in self.running() {
             group.stop();
         }

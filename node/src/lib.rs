@@ -28,10 +28,13 @@ pub mod fuzzing;
 pub mod group;
 pub mod groups;
 mod halt_reason;
+mod https;
 mod lifecycle;
 mod log_limit;
 pub mod metrics;
 mod one_line;
+mod openings;
+mod pause;
 pub mod program;
 #[cfg(test)]
 mod recorded_frames;

@@ -21,7 +21,7 @@ use crate::halt_reason::HaltReason;
 use crate::lifecycle::{RequestedState, StateFile};
 use crate::metrics::NodeMetrics;
 use crate::one_line::one_line;
-use crate::stores::Preparation;
+use crate::openings::Preparation;
 
 /// Starts groups with the resources that they share.
 pub(crate) struct Starter {
@@ -58,7 +58,7 @@ impl Starter {
     pub(crate) fn start(self: &Arc<Self>, groups: impl IntoIterator<Item = GroupId>) {
         let _guard = self.change_lock();
         let mut opened = Vec::new();
-        let is_idle = |id: &GroupId| self.groups.get(*id).is_none() && !self.groups.stores.is_opening(*id);
+        let is_idle = |id: &GroupId| self.groups.get(*id).is_none() && !self.groups.openings.is_opening(*id);
         for id in groups.into_iter().filter(is_idle) {
             match self.record(id).read() {
                 Ok(None | Some(RequestedState::Running)) => {}
@@ -107,7 +107,7 @@ impl Starter {
     /// Opens and starts one group, regardless of its requested state. The caller holds `change_lock`. A failure is returned to the caller
     /// and raises no alarm, unless it is that of a store, which opens later.
     pub(crate) fn start_one(self: &Arc<Self>, id: GroupId) -> Result<(), String> {
-        if self.groups.stores.is_opening(id) {
+        if self.groups.openings.is_opening(id) {
             return Err(format!("group {id} is still busy with opening its ledger; try again"));
         }
         let Some(group) = self.open(id).map_err(|why| one_line(&why))? else {
@@ -185,7 +185,7 @@ impl Starter {
         // Here already, so that no store is reported as opening meanwhile.
         self.disk_key.engines()?;
         if spec.config.store.connection.is_empty() {
-            self.groups.stores.close(id);
+            self.groups.close(id);
             if is_ledger_missing(&spec) {
                 return self.open_from_backups(spec).map(|()| None);
             }
@@ -208,7 +208,7 @@ impl Starter {
         let engines = self.disk_key.engines()?.clone();
         self.groups.activate(id);
         let how_far = format!("group {id} looks for its backups");
-        let opening = self.groups.stores.prepare(id, how_far, move |preparation| {
+        let opening = self.groups.openings.begin(id, Some(how_far), move |preparation| {
             let _span = tracing::error_span!("ledger", chain = starter.config.chain.id, group = %id).entered();
             let source = Source::of(&spec, starter.files.base(), &starter.suite);
             if restore_missing(preparation, &source, &spec, &engines) {
@@ -223,7 +223,7 @@ impl Starter {
         let (id, starter) = (group.id(), Arc::clone(self));
         self.groups.activate(id);
         let finish = move |preparation: &Preparation| starter.finish_opening(id, Ok(group), preparation);
-        let opening = self.groups.stores.prepare(id, migrating(id, format, 0), finish);
+        let opening = self.groups.openings.begin(id, Some(migrating(id, format, 0)), finish);
         opening.with_context(|| format!("group {id}: its threads cannot be started"))
     }
 
@@ -252,14 +252,12 @@ impl Starter {
         let connection = self.files.base().join(&spec.config.store.connection);
         let engine = althing_store::engine_of(&connection).unwrap_or(spec.config.storage);
         self.groups.activate(id);
-        let opening = self
-            .groups
-            .stores
-            .open(id, engine_name(engine), move |monitor, preparation| {
-                let _span = tracing::error_span!("ledger", chain = starter.config.chain.id, group = %id).entered();
-                spec.store = Some(StoreSpec { connection, monitor });
-                starter.finish_opening(id, starter.open_spec(spec), preparation);
-            });
+        let monitor = self.groups.stores.watch(id, engine_name(engine));
+        let opening = self.groups.openings.begin(id, None, move |preparation| {
+            let _span = tracing::error_span!("ledger", chain = starter.config.chain.id, group = %id).entered();
+            spec.store = Some(StoreSpec { connection, monitor });
+            starter.finish_opening(id, starter.open_spec(spec), preparation);
+        });
         opening.with_context(|| format!("group {id}: its threads cannot be started"))
     }
 

@@ -7,10 +7,11 @@ use std::sync::OnceLock;
 use crate::storage::{Batch, Column, Storage, StorageError};
 use crate::{OpenError, keys};
 
-/// The format of a new ledger, and the oldest that is read. It covers the vote log and a store's rows too.
-pub const FORMAT_VERSION: u32 = 6;
+/// Every ledger begins with this format, so a migration does not raise it; [`readable`] ends with the newest. A format covers the vote log,
+/// a store's rows and backups too.
+pub const OLDEST_FORMAT: u32 = 6;
 
-/// The migrations of this release: the first leads to `FORMAT_VERSION + 1`, and so on.
+/// The migrations of this release: the first leads to `OLDEST_FORMAT + 1`, and so on.
 pub const MIGRATIONS: &[Migration] = &[];
 
 static OF_PROGRAM: OnceLock<&[Migration]> = OnceLock::new();
@@ -38,12 +39,19 @@ pub fn migrations() -> &'static [Migration] {
 
 /// The formats that this process reads.
 pub fn readable() -> RangeInclusive<u32> {
-    FORMAT_VERSION..=FORMAT_VERSION + migrations().len() as u32
+    OLDEST_FORMAT..=OLDEST_FORMAT + migrations().len() as u32
 }
 
 /// The format in a marker; none for other bytes.
 pub(crate) fn of_marker(marker: &[u8]) -> Option<u32> {
     marker.try_into().ok().map(u32::from_be_bytes)
+}
+
+/// The format of an existing ledger.
+pub(crate) fn of(storage: &dyn Storage) -> Result<u32, StorageError> {
+    let marker = storage.get(Column::Meta, keys::FORMAT)?;
+    let unreadable = || StorageError::Corrupt("its format marker is unreadable".into());
+    marker.as_deref().and_then(of_marker).ok_or_else(unreadable)
 }
 
 /// Why a ledger of this format is not read, and what to do; none if it is.
@@ -88,11 +96,9 @@ pub struct Due {
 impl Due {
     /// That of an unfinished migration, else the first of the next one if its protocol version is in force.
     pub fn find(storage: &dyn Storage, migrations: &[Migration], version: u32) -> Result<Option<Self>, StorageError> {
-        let marker = storage.get(Column::Meta, keys::FORMAT)?;
-        let unreadable = || StorageError::Corrupt("its format marker is unreadable".into());
-        let found = marker.as_deref().and_then(of_marker).ok_or_else(unreadable)?;
+        let found = of(storage)?;
         let unfinished = storage.get(Column::Meta, keys::MIGRATION)?;
-        let mut all = (FORMAT_VERSION + 1..).zip(migrations);
+        let mut all = (OLDEST_FORMAT + 1..).zip(migrations);
         let due = match unfinished {
             Some(_) => all.find(|(format, _)| *format == found),
             None => all.find(|(format, it)| format - 1 == found && it.since <= version),

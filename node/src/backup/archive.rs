@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 use althing_crypto::Suite;
-use althing_ledger::Cipher;
+use althing_ledger::{Cipher, format};
 use althing_types::backup::{BackupConfig, KEY_FILE};
 use althing_types::genesis::genesis_hash;
 use althing_types::{B256, Bytes, GroupId, NodeId};
@@ -29,7 +29,6 @@ use zeroize::Zeroizing;
 use super::target::{self, OBJECT_BYTES_MAX};
 use crate::group::GroupSpec;
 
-pub(super) const FORMAT: u32 = 1;
 /// The key is only hashed, so a word that a person remembers could be guessed.
 const KEY_BYTES_MIN: usize = 32;
 /// A server chooses the text of its errors.
@@ -83,6 +82,7 @@ impl Name {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Index {
+    /// That of the ledger at the time: backups have no number of their own.
     pub(super) format: u32,
     pub(super) name: Name,
     /// Random, and sealed with each part: a failed attempt leaves parts of the same names.
@@ -246,9 +246,10 @@ impl Archive {
 
     pub(super) fn index(&self, name: Name) -> anyhow::Result<Index> {
         let index: serde_json::Value = serde_json::from_slice(&self.get(&name.index(), B256::ZERO)?)?;
+        let (oldest, newest) = format::readable().into_inner();
         ensure!(
-            index["format"] == FORMAT,
-            "{} has format {}, and this program reads {FORMAT}; install the program that wrote it",
+            (oldest..=newest).any(|it| index["format"] == it),
+            "{} has format {}, and this program reads format {oldest} to {newest}; install the program that wrote it",
             self.shown_index(name),
             index["format"]
         );

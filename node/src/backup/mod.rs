@@ -18,27 +18,13 @@ mod target;
 
 use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use tokio_util::sync::CancellationToken;
 
 pub(crate) use archive::Source;
 pub(crate) use metrics::BackupMetrics;
 pub(crate) use restore::{is_ledger_missing, restore_missing};
 pub(crate) use schedule::Schedule;
-
-/// How soon a waiting thread notices a stop or a request.
-const GLANCE: Duration = Duration::from_millis(200);
-
-/// Returns false once `stop` is cancelled.
-fn pause(stop: &CancellationToken, time: Duration) -> bool {
-    let began = Instant::now();
-    while let Some(left) = time.checked_sub(began.elapsed()).filter(|_| !stop.is_cancelled()) {
-        std::thread::sleep(left.min(GLANCE));
-    }
-    !stop.is_cancelled()
-}
 
 /// The lock of whoever backs up or restores in a group's data folder. None if it is taken.
 fn lock(folder: &Path) -> anyhow::Result<Option<File>> {

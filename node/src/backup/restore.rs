@@ -16,11 +16,12 @@ use tracing::{error, warn};
 
 use super::archive::{Archive, Index, Name, SavedBlock, Source, Unusable};
 use super::schedule::STATUS_FILE;
-use super::{date, lock, pause};
+use super::{date, lock};
 use crate::clock::unix_seconds;
 use crate::group::{GroupSpec, Replay, VOTES_FILE};
 use crate::one_line::one_line;
-use crate::stores::Preparation;
+use crate::openings::Preparation;
+use crate::pause::pause;
 
 pub(super) const LEDGER: &str = "block";
 pub(super) const STAGED: &str = "block.restoring";
@@ -71,7 +72,7 @@ pub(crate) fn restore_missing(preparation: &Preparation, source: &Source, spec: 
                 say(text);
             }
         }
-        if !pause(&preparation.stop, retry) {
+        if !pause(retry, || preparation.stop.is_cancelled()) {
             return false;
         }
         retry = (retry * 2).min(RETRY_MAX);

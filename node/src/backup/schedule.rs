@@ -17,10 +17,11 @@ use tracing::error;
 use super::archive::{Archive, Source};
 use super::restore::STAGED;
 use super::take::Backup;
-use super::{GLANCE, lock, pause, scratch_in};
+use super::{lock, scratch_in};
 use crate::clock::{Clock, unix_seconds};
 use crate::durable;
 use crate::one_line::one_line;
+use crate::pause::{GLANCE, pause};
 
 /// In the group's data folder: the last status, for the next start and for [`request`].
 pub(super) const STATUS_FILE: &str = "backup.json";
@@ -113,7 +114,7 @@ impl Worker {
         let begun = self.folder.join(BEGUN_FILE);
         // A restore that was killed has left it. None runs, because the group has the ledger open.
         let _ = fs::remove_dir_all(self.folder.join(STAGED));
-        while pause(&self.stop, GLANCE) {
+        while pause(GLANCE, || self.stop.is_cancelled()) {
             held = held.or_else(|| lock(&self.folder).ok().flatten());
             let _ = fs::rename(self.folder.join(ASKED_FILE), &begun);
             // Also a request that a killed process has left.

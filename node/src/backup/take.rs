@@ -8,9 +8,9 @@ use althing_types::backup::{BackupConfig, GoodBackup};
 use anyhow::{Context, anyhow, bail};
 use tracing::info;
 
-use super::archive::{Archive, FORMAT, Index, Name, SavedBlock, Unusable};
-use super::pause;
+use super::archive::{Archive, Index, Name, SavedBlock, Unusable};
 use crate::cpu::CpuTimer;
+use crate::pause::pause;
 
 const PART_BYTES: usize = 4 << 20;
 /// While blocks come, a backup rests so many times as long as it works: it takes a fifth of one core.
@@ -164,7 +164,7 @@ impl Backup<'_> {
         let mut attempt = B256::ZERO;
         getrandom::fill(attempt.as_mut_slice())?;
         Ok(Index {
-            format: FORMAT,
+            format: self.ledger.format()?,
             name,
             attempt,
             parts: 0,
@@ -190,7 +190,8 @@ impl Backup<'_> {
             self.archive.add_part(&mut index, &part)?;
             let before = std::mem::replace(&mut seen, self.ledger.head().height);
             if seen > before {
-                pause(&self.archive.stop, Duration::from_secs_f64(cpu.seconds() * REST));
+                let rest = Duration::from_secs_f64(cpu.seconds() * REST);
+                pause(rest, || self.archive.stop.is_cancelled());
             }
         };
         // Other ledgers may need the room. Once the index is sent the parts must stay: it may arrive without an answer.
@@ -210,7 +211,7 @@ mod tests {
     fn ledger_never_replaces_a_backup_that_is_ahead_of_it() {
         let (same, other) = (Some(B256::repeat_byte(1)), Some(B256::repeat_byte(2)));
         let newest = Index {
-            format: FORMAT,
+            format: 6,
             name: Name { series: 1, number: 0 },
             attempt: B256::ZERO,
             parts: 1,

@@ -1,15 +1,11 @@
 //! Connects to the place of the backups.
 
 use std::path::Path;
-use std::sync::Arc;
 use std::time::Duration;
 
 use althing_types::backup::{ACCESS_KEY_FILE, BackupConfig, CA_FILE, SECRET_KEY_FILE};
 use anyhow::{Context, ensure};
-use http_body_util::{BodyExt, Full, Limited};
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::{Client, connect};
-use hyper_util::rt::TokioExecutor;
+use http_body_util::{BodyExt, Full};
 use object_store::aws::AmazonS3Builder;
 use object_store::client::{
     HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody, HttpResponse, HttpResponseBody,
@@ -18,14 +14,12 @@ use object_store::client::{
 use object_store::local::LocalFileSystem;
 use object_store::prefix::PrefixStore;
 use object_store::{ClientOptions, ObjectStore, RetryConfig};
-use rustls::pki_types::CertificateDer;
-use rustls::pki_types::pem::PemObject;
-use rustls::{ClientConfig, RootCertStore};
 use zeroize::Zeroizing;
+
+use crate::https::{Https, trusting};
 
 /// A part ends with the row or block that fills it, and those have at most 64 MiB.
 pub(super) const OBJECT_BYTES_MAX: usize = 128 << 20;
-const CONNECT_TIME: Duration = Duration::from_secs(10);
 /// A usual part at 256 kbit/s.
 const REQUEST_TIME: Duration = Duration::from_secs(150);
 
@@ -61,7 +55,7 @@ pub(super) fn connect(config: &BackupConfig, base: &Path) -> anyhow::Result<Box<
         .with_access_key_id(secret(&secrets, ACCESS_KEY_FILE)?.as_str())
         .with_secret_access_key(secret(&secrets, SECRET_KEY_FILE)?.as_str())
         .with_retry(retry)
-        .with_http_connector(Http::new(&secrets.join(CA_FILE))?);
+        .with_http_connector(Http::new(&secrets)?);
     if !config.endpoint.is_empty() {
         // The library panics on an address that it cannot parse.
         let uri = format!("{}/{bucket}", config.endpoint.trim_end_matches('/')).parse::<hyper::Uri>();
@@ -74,35 +68,13 @@ pub(super) fn connect(config: &BackupConfig, base: &Path) -> anyhow::Result<Box<
 
 /// In place of the library's own client, which would choose the provider of TLS for the whole workspace, and bounds no answer.
 #[derive(Clone, Debug)]
-struct Http(Client<HttpsConnector<connect::HttpConnector>, HttpRequestBody>);
+struct Http(Https<HttpRequestBody>);
 
 impl Http {
-    #[expect(deprecated, reason = "ring stays the provider of our connections")]
-    fn new(authorities: &Path) -> anyhow::Result<Self> {
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(if authorities.exists() {
-            let read: Result<Vec<_>, _> = CertificateDer::pem_file_iter(authorities).and_then(Iterator::collect);
-            read.with_context(|| format!("read the certificates in {}", authorities.display()))?
-        } else {
-            rustls_native_certs::load_native_certs().certs
-        });
-        let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
-        let tls = tls.with_safe_default_protocol_versions()?.with_root_certificates(roots);
-        let mut tcp = connect::HttpConnector::new();
-        tcp.enforce_http(false);
-        tcp.set_nodelay(true);
-        tcp.set_connect_timeout(Some(CONNECT_TIME));
-        let https = HttpsConnectorBuilder::new().with_tls_config(tls.with_no_client_auth());
-        let https = https.https_or_http().enable_http1().wrap_connector(tcp);
-        Ok(Self(Client::builder(TokioExecutor::new()).build(https)))
-    }
-
-    async fn exchange(&self, request: HttpRequest) -> anyhow::Result<HttpResponse> {
-        let (head, body) = self.0.request(request).await?.into_parts();
-        let body = Limited::new(body, OBJECT_BYTES_MAX).collect().await;
-        let body = Full::new(body.map_err(anyhow::Error::from_boxed)?.to_bytes());
-        let body = HttpResponseBody::new(body.map_err(|never| match never {}));
-        Ok(HttpResponse::from_parts(head, body))
+    fn new(secrets: &Path) -> anyhow::Result<Self> {
+        let pem = secrets.join(CA_FILE).exists().then(|| secret(secrets, CA_FILE));
+        let tls = trusting(CA_FILE, &pem.transpose()?.unwrap_or_default())?;
+        Ok(Self(Https::new(tls, REQUEST_TIME, OBJECT_BYTES_MAX)))
     }
 }
 
@@ -116,11 +88,11 @@ impl HttpConnector for Http {
 impl HttpService for Http {
     /// Every request of a backup may be repeated.
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
-        let why = match tokio::time::timeout(REQUEST_TIME, self.exchange(request)).await {
-            Ok(Ok(response)) => return Ok(response),
-            Ok(Err(error)) => error.root_cause().to_string(),
-            Err(_) => format!("no answer in {} s", REQUEST_TIME.as_secs()),
-        };
-        Err(HttpError::new_boxed(HttpErrorKind::Request, why.into()))
+        let answer = self
+            .0
+            .exchange(request)
+            .await
+            .map_err(|error| HttpError::new_boxed(HttpErrorKind::Request, error.root_cause().to_string().into()))?;
+        Ok(answer.map(|body| HttpResponseBody::new(Full::new(body).map_err(|never| match never {}))))
     }
 }

@@ -1,24 +1,20 @@
 //! A client for one key of Vault's transit engine.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use althing_types::encryption::{CA_FILE, TOKEN_FILE, VAULT_FILE};
-use anyhow::{Context, anyhow, bail, ensure};
+use anyhow::{Context, anyhow, bail};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use http_body_util::{BodyExt, Full, Limited};
+use http_body_util::Full;
 use hyper::header::HeaderValue;
 use hyper::{Request, StatusCode, Uri};
-use hyper_rustls::HttpsConnectorBuilder;
-use hyper_util::client::legacy::Client;
-use hyper_util::rt::TokioExecutor;
-use rustls::pki_types::CertificateDer;
-use rustls::pki_types::pem::PemObject;
-use rustls::{ClientConfig, RootCertStore};
+use rustls::ClientConfig;
 use serde_json::{Value, json};
 use zeroize::Zeroizing;
+
+use crate::https::{Https, trusting};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 const ANSWER_BYTES_MAX: usize = 64 << 10;
@@ -60,23 +56,12 @@ impl TransitKey {
 }
 
 impl Vault {
-    #[expect(deprecated, reason = "ring stays the provider of our connections")]
     pub(super) fn new(url: &str, token: Option<&str>, authorities: Option<&str>) -> anyhow::Result<Self> {
         let key = TransitKey::parse(url)?;
         let token = token.and_then(|token| HeaderValue::from_str(token).ok());
         let mut token = token.with_context(|| format!("Vault needs a token in the entry {TOKEN_FILE}, on one line"))?;
         token.set_sensitive(true);
-        let mut roots = RootCertStore::empty();
-        if let Some(pem) = authorities {
-            roots.add_parsable_certificates(CertificateDer::pem_slice_iter(pem.as_bytes()).flatten());
-            ensure!(!roots.is_empty(), "the entry {CA_FILE} has no certificate in PEM");
-        } else if key.server.starts_with("https") {
-            roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-        }
-        let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-            .with_safe_default_protocol_versions()?
-            .with_root_certificates(roots)
-            .with_no_client_auth();
+        let tls = trusting(CA_FILE, authorities.unwrap_or_default())?;
         Ok(Self { key, token, tls })
     }
 
@@ -131,20 +116,13 @@ impl Vault {
         let request = Request::post(format!("{}/v1/{path}", self.key.server))
             .header("x-vault-token", &self.token)
             .body(Full::new(Bytes::from(body.to_string())))?;
-        let exchange = async {
-            let connector = HttpsConnectorBuilder::new().with_tls_config(self.tls.clone());
-            let client = Client::builder(TokioExecutor::new()).build(connector.https_or_http().enable_http1().build());
-            let (head, body) = client.request(request).await?.into_parts();
-            let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
-            let body = body.map_err(|error| anyhow!("{error}"))?.to_bytes();
-            anyhow::Ok((head.status, serde_json::from_slice(&body).unwrap_or_default()))
-        };
+        let https = Https::new(self.tls.clone(), TIMEOUT, ANSWER_BYTES_MAX);
         let run = || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            let answer = runtime.block_on(async { tokio::time::timeout(TIMEOUT, exchange).await });
+            let answer = runtime.block_on(https.exchange(request));
             // Dropping it would wait for a name server.
             runtime.shutdown_background();
-            answer.map_err(|_| anyhow!("no answer in {} s", TIMEOUT.as_secs()))?
+            answer.map(|it| (it.status(), serde_json::from_slice(it.body()).unwrap_or_default()))
         };
         std::thread::scope(|scope| {
             let thread = std::thread::Builder::new().spawn_scoped(scope, run)?;

@@ -14,12 +14,11 @@ use tracing::{info, warn};
 use super::context::Context;
 use super::latest::Latest;
 use super::sync::{STATUS_AGE_MS_MAX, Status};
+use crate::pause::pause;
 
 const DAY_MS: u64 = 86_400_000;
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL: Duration = Duration::from_secs(60);
-/// The longest time for which a waiting thread delays the stop of its group.
-const NAP: Duration = Duration::from_millis(200);
 /// A sweep reads all that is kept. So the next begins when a tenth of that is due, or after a hundred times its duration.
 const DUE_SHARE: u64 = 10;
 const REST_FACTOR: u32 = 100;
@@ -66,16 +65,19 @@ impl Context {
         let oldest = self.ledger.oldest();
         (self.pruning.is_on() || !oldest.is_whole()).then(|| PastStatus {
             oldest,
-            kept_by: self.holders(Part::Receipt, 1),
+            kept_by: self.members_that(|status| has_all_before(status, oldest.receipt)),
             waits: Option::clone(&self.pruning.waits.load()),
         })
     }
 
     /// The members that say that they have this part of a block.
     pub(super) fn holders(&self, part: Part, height: u64) -> Vec<NodeId> {
-        let has = |status: &Status| (status.holdings.oldest.of(part)..=status.height).contains(&height);
+        self.members_that(|status| has(status, part, height))
+    }
+
+    fn members_that(&self, is_meant: impl Fn(&Status) -> bool) -> Vec<NodeId> {
         let members = self.member_statuses().into_iter();
-        members.filter(|(_, it)| has(it)).map(|(id, _)| id).collect()
+        members.filter(|(_, it)| is_meant(it)).map(|(id, _)| id).collect()
     }
 
     /// Only those that the chain lists: an agency certifies any number of other nodes.
@@ -85,6 +87,15 @@ impl Context {
         let members = self.outlet.audience().members();
         members.iter().filter_map(recent).collect()
     }
+}
+
+fn has(status: &Status, part: Part, height: u64) -> bool {
+    (status.holdings.oldest.of(part)..=status.height).contains(&height)
+}
+
+/// A member that has block 1 may have stopped long before `first`, and then the blocks between are nowhere.
+fn has_all_before(status: &Status, first: u64) -> bool {
+    has(status, Part::Receipt, 1) && status.height >= first.saturating_sub(1)
 }
 
 pub(super) struct PruneTask {
@@ -103,27 +114,20 @@ impl PruneTask {
 
     /// Runs until the group stops. A failure halts nothing: a failing disk shows at the next block.
     pub(super) fn run(mut self) {
-        let mut pause = LOOK_INTERVAL;
-        while self.pause(pause) {
-            pause = LOOK_INTERVAL;
+        let mut rest = LOOK_INTERVAL;
+        while self.pause(rest) {
+            rest = LOOK_INTERVAL;
             if let Err(error) = self.look() {
                 warn!("old blocks cannot be pruned, which is tried again in a minute: {error}");
                 self.context.pruning.waits.store(Arc::new(Some(error.to_string())));
-                (pause, self.rests_until) = (RETRY_INTERVAL, None);
+                (rest, self.rests_until) = (RETRY_INTERVAL, None);
             }
         }
     }
 
     /// Returns whether the group still runs.
     fn pause(&self, duration: Duration) -> bool {
-        let end = Instant::now() + duration;
-        while !self.context.stopping.load(Ordering::Relaxed) {
-            match end.saturating_duration_since(Instant::now()) {
-                Duration::ZERO => return true,
-                left => std::thread::sleep(left.min(NAP)),
-            }
-        }
-        false
+        pause(duration, || self.context.stopping.load(Ordering::Relaxed))
     }
 
     fn look(&mut self) -> Result<(), LedgerError> {
@@ -203,5 +207,27 @@ impl PruneTask {
             wanted.min(needed).min(others.below)
         };
         Ok((first, waits))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn member_keeps_the_past_only_if_it_leaves_no_gap() {
+        for (oldest, height, is_keeper) in [(0, 150, true), (1, 900, true), (0, 149, false), (2, 900, false)] {
+            let mut status = Status {
+                height,
+                hash: Default::default(),
+                begun: true,
+                unix_ms: 0,
+                abstains_through: 0,
+                holdings: Holdings::default(),
+                distance: None,
+            };
+            status.holdings.oldest.receipt = oldest;
+            assert_eq!(has_all_before(&status, 151), is_keeper, "{oldest} to {height}");
+        }
     }
 }

@@ -190,7 +190,6 @@ impl GroupLifecycles {
         Ok(self
             .starter
             .groups
-            .stores
             .opening()
             .remove(&id)
             .unwrap_or_else(|| format!("group {id} runs")))

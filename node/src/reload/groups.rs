@@ -56,7 +56,7 @@ impl GroupWatcher {
         self.handle_gone(&found, starter);
         let mut start = Vec::new();
         // A group that is opening has read its files already, so a change waits until it runs or has failed.
-        for id in found.into_iter().filter(|id| !starter.groups.stores.is_opening(*id)) {
+        for id in found.into_iter().filter(|id| !starter.groups.openings.is_opening(*id)) {
             let now = of_group(files, config, id);
             if self.seen.insert(id, now.clone()).as_ref() == Some(&now) {
                 continue;

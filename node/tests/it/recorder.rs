@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::path::Path;
 use std::sync::Arc;
 
 use alloy_primitives::{Address, B256};
@@ -19,7 +20,7 @@ use serde_json::json;
 use crate::standard::account::Account;
 use crate::standard::edition;
 use crate::standard::folder::{Folder, identity};
-use crate::standard::recorded::{RECOVERY, genesis_of, is_recording, recorded, recover};
+use crate::standard::recorded::{RECOVERY, genesis_of, recover, require_recording};
 use crate::standard::running::Running;
 use crate::standard::voted::receipt;
 
@@ -109,7 +110,7 @@ async fn relay(ends: [(NetworkHandle, NodeId, Vec<Inbox>); 2], group: GroupId, l
     }
 }
 
-fn record(consensus: &str) {
+fn record(folder: &Path, consensus: &str) {
     let first = Folder::new();
     let folders = [first.beside(), first];
     let text = genesis_of(&[&folders[0].node_id, &folders[1].node_id], consensus, "storage");
@@ -171,9 +172,7 @@ fn record(consensus: &str) {
         .iter()
         .for_each(|hash| drop(receipt(&other, hash.as_ref().unwrap())));
 
-    let folder = recorded(&format!("frames/{}/{consensus}", PEER_PROTOCOLS.end()));
-    let _ = fs::remove_dir_all(&folder);
-    fs::create_dir_all(&folder).unwrap();
+    fs::create_dir_all(folder).unwrap();
     let status = one.ask("althing_status", json!([]));
     fs::write(
         folder.join("genesis"),
@@ -191,10 +190,7 @@ fn record(consensus: &str) {
 #[test]
 fn frames_of_the_newest_peer_protocol_are_recorded() {
     for consensus in ["pbft", "raft"] {
-        if is_recording() {
-            record(consensus);
-        }
-        let folder = recorded(&format!("frames/{}/{consensus}", PEER_PROTOCOLS.end()));
-        assert!(folder.exists(), "{} is missing; run make record", folder.display());
+        let newest = format!("frames/{}/{consensus}", PEER_PROTOCOLS.end());
+        require_recording(&newest, |to| record(to, consensus));
     }
 }

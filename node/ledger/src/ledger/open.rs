@@ -18,7 +18,7 @@ use super::recent::RecentBlocks;
 use super::topic_salt::TopicSalt;
 use super::{Head, Inner, Ledger, StateAt};
 use crate::error::StorageResultExt;
-use crate::format::{self, Due, FORMAT_VERSION, FormatStatus};
+use crate::format::{self, Due, FormatStatus, OLDEST_FORMAT};
 use crate::records::{self, HeadRecord, Identity, StoredHeader};
 use crate::state::{StateCache, StateHasher};
 use crate::storage::{Batch, Column, Engine, Storage, StorageError};
@@ -79,6 +79,11 @@ impl Ledger {
         })?;
         format::refuse_other(storage.as_ref(), folder)?;
         Ok(storage)
+    }
+
+    /// The format that its writers must use, also for the vote log and backups. It changes only in [`Self::migrate`].
+    pub fn format(&self) -> Result<u32, StorageError> {
+        format::of(self.storage())
     }
 
     /// The format to which the ledger is still to be migrated next.
@@ -365,7 +370,7 @@ impl Inner {
             genesis_hash: inner.genesis_hash,
         };
         let mut batch = Batch::default();
-        batch.put(Column::Meta, keys::FORMAT, FORMAT_VERSION.to_be_bytes());
+        batch.put(Column::Meta, keys::FORMAT, OLDEST_FORMAT.to_be_bytes());
         batch.put(Column::Meta, keys::IDENTITY, alloy_rlp::encode(identity));
         batch.put(Column::Meta, keys::GENESIS, canonical_document(&inner.genesis));
         inner.salt.write(&mut batch);

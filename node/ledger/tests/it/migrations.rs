@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use althing_ledger::format::{Due, FORMAT_VERSION, Migration, check};
+use althing_ledger::format::{Due, Migration, OLDEST_FORMAT, check};
 use althing_ledger::storage::{Batch, Column, InMemory, Storage, StorageError};
 
 const ROWS: u8 = 5;
@@ -47,7 +47,7 @@ fn put(storage: &InMemory, column: Column, key: &[u8], value: &[u8]) {
 
 fn ledger() -> InMemory {
     let storage = InMemory::new();
-    put(&storage, Column::Meta, b"format", &FORMAT_VERSION.to_be_bytes());
+    put(&storage, Column::Meta, b"format", &OLDEST_FORMAT.to_be_bytes());
     (0..ROWS).for_each(|row| put(&storage, Column::Code, &[row], b"-"));
     storage
 }
@@ -60,7 +60,7 @@ fn rows_are(storage: &InMemory, value: &[u8]) -> bool {
 fn each_migration_waits_for_its_protocol_version() {
     let storage = ledger();
     for (version, steps, value) in [(1, 0, "-"), (2, 1, "-a"), (3, 1, "-a"), (4, 2, "-ab"), (4, 2, "-ab")] {
-        assert_eq!(migrate(&storage, &BOTH, version), Ok(FORMAT_VERSION + steps));
+        assert_eq!(migrate(&storage, &BOTH, version), Ok(OLDEST_FORMAT + steps));
         assert!(rows_are(&storage, value.as_bytes()), "{version}");
     }
 }
@@ -77,7 +77,7 @@ fn migration_goes_on_after_a_crash_at_any_step() {
             Err(error) => assert!(error.to_string().contains("install that release again"), "{error}"),
         }
         put(&storage, Column::Meta, b"fuse", b"");
-        assert_eq!(migrate(&storage, &BOTH, 4), Ok(FORMAT_VERSION + 2));
+        assert_eq!(migrate(&storage, &BOTH, 4), Ok(OLDEST_FORMAT + 2));
         assert!(rows_are(&storage, b"-ab"), "{steps}");
         assert_eq!(storage.get(Column::Meta, b"migration"), Ok(None));
     }

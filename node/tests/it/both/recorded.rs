@@ -1,4 +1,4 @@
-//! The ledgers and backups in `tests/recorded`, which every later build must read (docs/operations/upgrade.md). `make record` writes those of this format.
+//! The ledgers and backups in `tests/recorded`, which every later build must read (docs/operations/upgrade.md). `make record` writes those of the newest format.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -6,8 +6,9 @@ use std::process::Command;
 
 use alloy_primitives::{Address, B256, TxKind, U256, hex};
 use alloy_sol_types::SolCall;
+use althing_execution::PROTOCOL_VERSION_MAX;
 use althing_governance::fisco_abi::{CONSENSUS, DAG_TRANSFER, DagTransfer};
-use althing_ledger::format::FORMAT_VERSION;
+use althing_ledger::format;
 use althing_types::recovery::render_recovery;
 use althing_types::{GroupId, Recovery, SealerSet};
 use serde_json::{Value, json};
@@ -31,8 +32,18 @@ pub(crate) fn recorded(part: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recorded").join(part)
 }
 
-pub(crate) fn is_recording() -> bool {
-    std::env::var_os("ALTHING_RECORD").is_some()
+/// Fails without this recording. Under `make record` it is written first, but never over one that exists.
+pub(crate) fn require_recording(part: &str, record: impl FnOnce(&Path)) {
+    let folder = recorded(part);
+    let shown = folder.display();
+    if std::env::var_os("ALTHING_RECORD").is_some() {
+        assert!(
+            !folder.exists(),
+            "{shown} exists and stays; delete it by hand only if its number was never released"
+        );
+        record(&folder);
+    }
+    assert!(folder.exists(), "{shown} is missing; run make record");
 }
 
 /// A genesis with short intervals, whose committee is account 1.
@@ -129,7 +140,12 @@ fn mined(account: &mut Account<'_>, to: TxKind, input: Vec<u8>) -> Value {
 
 fn record(to: &Path, consensus: &str, state: &str) {
     let [sealer, observer] = folders(state);
-    sealer.write(GENESIS, genesis_of(&[&sealer.node_id], consensus, state));
+    // With an older version, the ledger would not be migrated to the newest format.
+    let chain = format!("[chain]\nprotocol_version={PROTOCOL_VERSION_MAX}");
+    sealer.write(
+        GENESIS,
+        genesis_of(&[&sealer.node_id], consensus, state).replace("[chain]", &chain),
+    );
     keep_backups(&sealer);
     let running = start(&sealer);
     let mut account = Account::new(&running, 1);
@@ -179,7 +195,6 @@ fn record(to: &Path, consensus: &str, state: &str) {
     });
     backup(&sealer, &["now"]);
     running.stop();
-    let _ = fs::remove_dir_all(to);
     for name in [GENESIS, RECOVERY, DATA, BACKUPS] {
         copy(&sealer.file(name), &to.join(name));
     }
@@ -231,11 +246,8 @@ fn read(from: &Path, state: &str) {
 
 fn ledgers_are_read(consensus: &str, state: &str) {
     let name = format!("{:?}-{state}", edition()).to_lowercase();
-    let newest = recorded(&format!("ledgers/{FORMAT_VERSION}/{name}"));
-    if is_recording() {
-        record(&newest, consensus, state);
-    }
-    assert!(newest.exists(), "{} is missing; run make record", newest.display());
+    let newest = format!("ledgers/{}/{name}", format::readable().end());
+    require_recording(&newest, |to| record(to, consensus, state));
     for format in names_in(&recorded("ledgers")) {
         read(&recorded(&format!("ledgers/{format}/{name}")), state);
     }

@@ -59,14 +59,40 @@ async fn fault(
     secret: &str,
 ) -> Result<Option<String>, WriteError> {
     let namespace = manifests.namespace.as_str();
-    let agency = manifests.nodes.get(node).map(|it| &it.spec.agency);
-    let is_user = |user: &String| user == node.as_str() || Some(user) == agency;
-    Ok(match writer.secret_labels(namespace, secret).await? {
+    let agency = manifests.nodes.get(node).map(|it| it.spec.agency.as_str());
+    let labels = writer.secret_labels(namespace, secret).await?;
+    Ok(label_fault(namespace, node.as_str(), agency, secret, labels.as_ref()))
+}
+
+/// `labels` are none for a missing Secret.
+fn label_fault(
+    namespace: &str,
+    node: &str,
+    agency: Option<&str>,
+    secret: &str,
+    labels: Option<&BTreeMap<String, String>>,
+) -> Option<String> {
+    let is_user = |user: &String| user == node || Some(user.as_str()) == agency;
+    match labels {
         None => Some(format!("Secret {secret} is not in this namespace")),
         Some(labels) if labels.get(label::SECRET_OF).is_some_and(is_user) => None,
         Some(_) => Some(format!(
             "Secret {secret} is not labelled for this node or its agency; if it is meant for it, run kubectl -n {namespace} label --overwrite secret {secret} {}={node}",
             label::SECRET_OF
         )),
-    })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn secret_is_given_only_to_the_node_or_agency_it_names() {
+        let fault = |labels| label_fault("trade", "node-0", Some("a"), "keys", Option::as_ref(&labels));
+        let of = |user: &str| Some([(label::SECRET_OF.to_owned(), user.to_owned())].into());
+        assert_eq!([of("node-0"), of("a")].map(fault), [None, None]);
+        let refused = [of("node-1"), of("b"), of(""), Some([].into()), None];
+        assert!(refused.map(fault).iter().all(Option::is_some));
+    }
 }

@@ -11,7 +11,7 @@ use althing_types::{B256, Block, CommitCertificate, Receipt, SealerSet};
 use super::{CHANGED, Check, MISSING, OVERWRITTEN, Progress, Stop, Verification, wrong};
 use crate::copy::Changes;
 use crate::error::StorageResultExt;
-use crate::format::{self, FORMAT_VERSION};
+use crate::format::{self, OLDEST_FORMAT};
 use crate::ledger::commit::{write_block, write_head};
 use crate::ledger::open::placeholder;
 use crate::ledger::topic_salt::TopicSalt;
@@ -348,7 +348,7 @@ impl Verification<'_> {
         batch.put(
             Column::Meta,
             keys::FORMAT,
-            expected.unwrap_or(FORMAT_VERSION).to_be_bytes(),
+            expected.unwrap_or(OLDEST_FORMAT).to_be_bytes(),
         );
         batch.put(Column::Meta, keys::IDENTITY, alloy_rlp::encode(identity));
         batch.put(Column::Meta, keys::GENESIS, canonical_document(self.genesis));
