@@ -10,6 +10,8 @@ use super::{genesis, log, store, undeclared};
 use crate::metrics::{FORK, HALTED, RECOVERY_REFUSED, Sample, named};
 use crate::scene::{ChainRole, GroupState, MemberState, NodeHealth, Place, Scene};
 
+/// Ends an advice to give up a ledger: a node with backups would restore the same one.
+const BACKUPS_ASIDE: &str = "with spec.backup, move the group's backups aside too (docs/operations/ledger-backups.md)";
 /// How far the median of all clocks in a group is ahead of the node's, milliseconds.
 const CLOCK_OFFSET: &str = "althing_clock_offset_milliseconds";
 /// A node raises an alarm when its clock is further off (spec/ledger.md 2).
@@ -139,7 +141,20 @@ fn quorum_advice(scene: &Scene, group: &GroupState) -> String {
     if steps.is_empty() {
         steps.push_str("check the addresses and firewalls between this machine and the other sealers, and that p2p.max_nodes_limit leaves each sealer a place for the others\n");
     }
-    steps + "If too many are permanently lost, the committee can recover the group with the others: althing recover"
+    steps.push_str(
+        "If too many are permanently lost, the committee can recover the group with the others: althing recover",
+    );
+    let mut hosts = scene.hosts(group.id);
+    if hosts.any(|(_, member)| member.abstains) {
+        let sealers = scene
+            .hosts(group.id)
+            .filter(|(_, it)| it.role == ChainRole::Sealer && it.height.is_some());
+        let sealers: Vec<_> = sealers.map(|(node, _)| node.name.as_str()).collect();
+        let (name, own) = (group.label(), sealers.join(","));
+        let others = if sealers.len() < group.sealers.len() { "[,OTHERS]" } else { "" };
+        steps = format!("{steps} {name} --restored --sealers {own}{others} --as AGENCY");
+    }
+    steps
 }
 
 /// Checks the state that a node reports for its groups, and their files.
@@ -215,12 +230,13 @@ fn halted(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
             Some(HaltCause::DiskFull | HaltCause::DiskReadOnly) => format!("make room on the disk, and the group goes on by itself; or make it writable, then {restart}; the data are sound, leave them where they are"),
             Some(HaltCause::Format) => "run the version of althing-node that wrote the ledger, or a newer one; the data are sound, leave them where they are".to_owned(),
             Some(HaltCause::ProtocolVersion) => "install the release that the group's sealers run, and run althing up; the data are sound, leave them where they are".to_owned(),
-            Some(HaltCause::TooManyOpenFiles | HaltCause::Locked | HaltCause::Configuration) => format!("remove the cause, and the group goes on by itself; if it does not, {restart}. The data are sound, leave them where they are"),
+            Some(HaltCause::Configuration) => format!("remove the cause, and the group goes on by itself; if it does not, {restart}. The data are sound: move them only as the message or its page says"),
+            Some(HaltCause::TooManyOpenFiles | HaltCause::Locked) => format!("remove the cause, and the group goes on by itself; if it does not, {restart}. The data are sound, leave them where they are"),
             Some(HaltCause::KeyUnavailable) => "correct the Secret of spec.encryption and run althing up, or bring Vault back; the group then starts by itself. The data are sound, leave them where they are".to_owned(),
             Some(HaltCause::StoreUnavailable) => store::UNAVAILABLE.to_owned(),
             Some(HaltCause::StoreRefused) => store::refused(Place::Machine),
             Some(HaltCause::Fenced) => store::fenced_on_machine(snapshot.report.pid, group),
-            Some(HaltCause::Storage | HaltCause::Divergence | HaltCause::Internal) | None => format!("remove the cause, then {restart}; other groups go on. Where the data are damaged keep data/group{group} for examination and move it away first: the node fetches the ledger again and abstains until it is safe"),
+            Some(HaltCause::Storage | HaltCause::Divergence | HaltCause::Internal) | None => format!("remove the cause, then {restart}; other groups go on. Where the data are damaged keep data/group{group} for examination and move it away first: the node restores or fetches the ledger, and abstains until it is safe. If the cause returns: {BACKUPS_ASIDE}"),
         };
         Finding::problem(format!("{}, group {group}", snapshot.name()), Symptom::Halted, why, advice)
     });
@@ -249,7 +265,7 @@ fn recovery_refused(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
             format!(
                 "ask the other agencies which recovery the group went on by, if any: althing recover GROUP --recorded prints it there. Put that \
                  document into spec.recovery of the Group, and remove any other, from conf/group.{group}.recovery too. Where this node has \
-                 gone on without it, stop the node and move data/group{group} away: it fetches the ledger again. Before the group has \
+                 gone on without it, stop the node and move data/group{group} away: it fetches the ledger again; {BACKUPS_ASIDE}. Before the group has \
                  gone on, check the document with althing recover GROUP --document FILE"
             ),
         )
@@ -332,6 +348,9 @@ mod tests {
         assert!(older.advice.contains("leave them where they are"), "{older}");
         let damaged = halted_by(HaltCause::Storage, "the data is corrupt: checksum mismatch");
         assert!(damaged.advice.contains("move it away"), "{damaged}");
+        assert!(halted_by(HaltCause::Divergence, "").advice.contains("backups aside"));
+        let plain = halted_by(HaltCause::Configuration, "it is not encrypted, and the node is");
+        assert!(!plain.advice.contains("leave them"), "{plain}");
     }
 
     #[test]
@@ -397,7 +416,7 @@ mod tests {
         let new = advice(0);
         assert!(new.starts_with("not connected: b."), "{new}");
         assert!(!new.contains("recover") && !new.contains("lost"), "{new}");
-        assert!(advice(7).contains("althing recover"));
+        assert!(advice(7).contains(" --restored --sealers a[,OTHERS] --as AGENCY"));
     }
 
     #[test]

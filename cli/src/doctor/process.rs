@@ -75,16 +75,17 @@ fn examine_stopped(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
     findings
 }
 
-fn advice_when_unready(reason: &str) -> &'static str {
+/// The node knows the remedy, and names its page. Other words of its reason are no sign of the cause.
+fn advice_when_unready(reason: &str) -> String {
     if reason.contains("reaches no quorum") {
-        "start the sealers that are not connected, or check the addresses and firewalls between them and this node"
-    } else if reason.contains("cannot read its backups") {
-        "remove that cause, and the node tries again by itself (docs/operations/ledger-backups.md)"
-    } else if reason.contains("snapshot") {
-        "it stays at block 0 until it has the whole snapshot; if the step does not change, see docs/operations/joining.md"
-    } else {
-        "see the findings about its groups; if there are none, run doctor again: the height of a node that catches up must rise"
+        return "start the sealers that are not connected, or check the addresses and firewalls between them and this node".to_owned();
     }
+    let mut words = reason.split([' ', '(', ')', ';', '\n']);
+    let next = words.find(|word| word.starts_with("docs/")).map_or_else(
+        || "run doctor again: the height of a node that catches up must rise".to_owned(),
+        |page| format!("and the reason stays the same, do as it says; see {page}"),
+    );
+    format!("see the findings about its groups; if there are none, {next}")
 }
 
 fn not_ready(snapshot: &NodeSnapshot<'_>, pid: u32) -> Finding {
@@ -103,4 +104,17 @@ fn not_ready(snapshot: &NodeSnapshot<'_>, pid: u32) -> Finding {
         reason => format!("its /readyz says: {reason}"),
     };
     Finding::problem(snapshot.name(), Symptom::NotReady, why, advice_when_unready(text))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn advice_names_the_page_that_the_node_names() {
+        let behind =
+            "it is at block 8 of 1184; move block away, and it joins from a snapshot (docs/operations/pruning.md). Or";
+        assert!(advice_when_unready(behind).ends_with("see docs/operations/pruning.md"));
+        assert!(advice_when_unready("it is at block 8 of 20").ends_with("must rise"));
+    }
 }

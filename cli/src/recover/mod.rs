@@ -19,6 +19,7 @@ use anyhow::{Context, bail, ensure};
 use clap::Args;
 use serde::Serialize;
 
+use crate::backup::lacked_height;
 use crate::output::{self, Format};
 use crate::scene::{Backend, GroupState, MemberState, Scene};
 use crate::vote::NamespaceIndex;
@@ -57,7 +58,7 @@ pub struct RecoverArgs {
     /// Print the newest document that the group's chain has recorded, which new nodes need
     #[arg(long, conflicts_with_all = ["sealers", "documents", "agencies", "replaces"])]
     recorded: bool,
-    /// Continue even if the group seems healthy, a member does not respond, or the named sealers seem unable to vote
+    /// Continue even if the group seems healthy, a member does not respond, backups have later blocks, or the named sealers seem unable to vote
     #[arg(long)]
     force: bool,
 }
@@ -99,7 +100,13 @@ pub async fn run(
     let mut document = if options.documents.is_empty() {
         let mut document = context.create(options)?;
         if options.restored {
-            let own = own_tickets(&Scene::of(&backend.observe().await?), &document, options.force)?;
+            let scene = Scene::of(&backend.observe().await?);
+            let own = own_tickets(&scene, &document, options.force)?;
+            if let Some(first) = first_block(&scene, &document) {
+                output::line_to_stderr(&format!(
+                    "the nodes here have the group only from block {first} on: older transactions and receipts are lost unless another member has them"
+                ));
+            }
             document.tickets.extend(own);
         }
         document.tickets.sort_unstable();
@@ -130,6 +137,15 @@ pub async fn run(
     Ok(true)
 }
 
+/// The first block that the own nodes have of a group, if all of them lack older ones.
+fn first_block(scene: &Scene, document: &Recovery) -> Option<u64> {
+    let running = scene
+        .hosts(document.group)
+        .filter(|(_, member)| member.height.is_some());
+    let firsts = running.map(|(_, member)| member.past.as_ref().map_or(0, |past| past.oldest.receipt));
+    firsts.min().filter(|first| *first > 1)
+}
+
 /// The tickets of the named own sealers that abstain. A node that is still being restored may have the newest block.
 fn own_tickets(scene: &Scene, document: &Recovery, is_forced: bool) -> anyhow::Result<Vec<B256>> {
     let mut tickets = Vec::new();
@@ -146,7 +162,7 @@ fn own_tickets(scene: &Scene, document: &Recovery, is_forced: bool) -> anyhow::R
     Ok(tickets)
 }
 
-/// Refuses a recovery of a healthy group, and one whose sealers cannot make a block.
+/// Refuses a recovery of a healthy group, one that gives up saved blocks, and one whose sealers cannot make a block.
 async fn check_preconditions(
     backend: &impl RecoveryBackend,
     document: &Recovery,
@@ -159,6 +175,17 @@ async fn check_preconditions(
         "group {id} needs no recovery: a quorum of its sealers lives. Change its sealers by vote (docs/operations/changes.md); \
          if it stands still all the same, add --force"
     );
+    for (node, member) in scene.hosts(id) {
+        let saved = member.backup.as_ref().and_then(lacked_height);
+        if let Some(saved) = saved.filter(|saved| *saved > document.height) {
+            bail!(
+                "the backups of Node {} reach block {saved}, and this recovery would give up all after block {}. Give the node an empty \
+                 disk again, so that it restores them (docs/operations/ledger-backups.md); to give them up, add --force",
+                node.name,
+                document.height
+            );
+        }
+    }
     let named = &document.sealers;
     let quorum = fault_model.quorum(named.len());
     let will_vote =

@@ -28,6 +28,7 @@ use zeroize::Zeroizing;
 
 use super::target::{self, OBJECT_BYTES_MAX};
 use crate::group::GroupSpec;
+use crate::one_line::one_line;
 
 /// The key is only hashed, so a word that a person remembers could be guessed.
 const KEY_BYTES_MIN: usize = 32;
@@ -87,6 +88,8 @@ pub(super) struct Index {
     pub(super) name: Name,
     /// Random, and sealed with each part: a failed attempt leaves parts of the same names.
     pub(super) attempt: B256,
+    /// Of an increment: the `attempt` of its full backup.
+    pub(super) base: Option<B256>,
     pub(super) parts: u64,
     pub(super) bytes: u64,
     pub(super) taken_ms: u64,
@@ -94,9 +97,14 @@ pub(super) struct Index {
     pub(super) height: u64,
     pub(super) hash: B256,
     pub(super) block_ms: u64,
+    /// The digests of the recoveries up to that block.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) recoveries: Vec<B256>,
     /// The height and the time of the series' full backup.
     pub(super) full_height: u64,
     pub(super) full_ms: u64,
+    /// The first block of that backup, if it lacks older ones.
+    pub(super) first: Option<u64>,
 }
 
 /// The parts of an increment are lists of these.
@@ -168,8 +176,7 @@ impl Archive {
         let call = Box::pin(self.stop.run_until_cancelled(call));
         let ended = self.runtime.as_ref().and_then(|runtime| runtime.block_on(call));
         ended.context("the group was stopped")?.map_err(|error| {
-            let text = error.to_string();
-            let text: String = text
+            let text: String = cause(&one_line(&error.into()))
                 .chars()
                 .filter(|it| !it.is_control())
                 .take(ERROR_CHARS_MAX)
@@ -260,16 +267,16 @@ impl Archive {
         self.get(&index.name.part(part), index.attempt)
     }
 
-    /// Deletes all series but the newest `keep`, with the parts that an earlier deletion has left.
-    pub(super) fn retain(&self, listing: &Listing, keep: usize) -> anyhow::Result<()> {
-        for (&series, numbers) in listing.iter().rev().skip(keep) {
+    /// Deletes all series but these, with the parts that an earlier deletion has left.
+    pub(super) fn retain(&self, listing: &Listing, kept: &[u64]) -> anyhow::Result<()> {
+        for (&series, numbers) in listing.iter().filter(|(series, _)| !kept.contains(series)) {
             self.delete_each(numbers.iter().map(|&number| Name { series, number }.index()))?;
         }
-        let oldest_kept = listing.keys().rev().take(keep).min().copied().unwrap_or(0);
+        let newest = kept.iter().max().copied().unwrap_or(0);
         let folders = self.wait(self.store.list_with_delimiter(Some(&self.path("parts"))))?;
         for folder in folders.common_prefixes {
             let series = folder.filename().and_then(|name| name.parse().ok());
-            if let Some(series) = series.filter(|series| *series < oldest_kept) {
+            if let Some(series) = series.filter(|series| *series < newest && !kept.contains(series)) {
                 self.delete_parts(series)?;
             }
         }
@@ -298,4 +305,34 @@ pub(super) struct Unusable(String);
 
 fn context(object: &str, attempt: B256) -> Vec<u8> {
     [attempt.as_slice(), object.as_bytes()].concat()
+}
+
+/// The words of an error that name its cause, without a request's address and the rest of S3's XML.
+fn cause(text: &str) -> String {
+    let element = |name: &str| Some(text.split_once(&format!("<{name}>"))?.1.split_once('<')?.0);
+    if let Some(code) = element("Code") {
+        return element("Message").map_or_else(|| code.to_owned(), |message| format!("{code}: {message}"));
+    }
+    let request = text
+        .split_once("Error performing ")
+        .and_then(|it| it.1.split_once(" - "));
+    request.map_or(text, |it| it.1).to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn error_of_a_target_is_cut_down_to_its_cause() {
+        let of = |rest| {
+            cause(&format!(
+                "Generic S3 error: Error performing GET http://s3/b?list-type=2 in 1ms - {rest}"
+            ))
+        };
+        let xml = "403 Forbidden: <?xml?><Error><Code>AccessDenied</Code><Message>No.</Message><Key>k</Key></Error>";
+        assert_eq!(of(xml), "AccessDenied: No.");
+        assert_eq!(of("Connection refused"), "Connection refused");
+        assert_eq!(cause("a - b: No space left"), "a - b: No space left");
+    }
 }

@@ -16,9 +16,11 @@ use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
 use super::archive::{Archive, Name, Source, Unusable};
-use super::restore::{LEDGER, Lost, Restore};
-use super::{date, lock, schedule, scratch_in};
+use super::lost::Lost;
+use super::restore::Restore;
+use super::{date, first_block, from_block, lock, schedule, scratch_in};
 use crate::files::NodeFiles;
+use crate::group::folder::LEDGER;
 use crate::group::{GroupSpec, check_certificate};
 use crate::one_line::one_line;
 
@@ -123,10 +125,13 @@ impl Node<'_> {
             }
             Action::Restore { height } => self.restore(&source, &spec, *height, |restore| {
                 let restored = restore.install()?.with_context(|| none(restore.archive))?;
-                let (head, lost) = (&restored.head, restored.lost);
+                let (head, lost) = (&restored.head, restored.lost.count);
+                if height.is_some() {
+                    crate::durable::replace(&spec.folder.join(schedule::CHOSEN_FILE), head.hash.as_slice())?;
+                }
                 let value = json!({
                     "height": head.height, "hash": head.hash, "time": date(head.unix_ms()), "lostTransactions": lost,
-                    "lostFile": (lost > 0).then_some(&restored.lost_file), "replaced": restored.replaced,
+                    "lostFile": (lost > 0).then_some(&restored.lost_file), "replaced": restored.replaced, "firstBlock": restored.first,
                 });
                 Ok((value, vec![restored.sentences()]))
             }),
@@ -181,12 +186,18 @@ fn list(archive: &Archive) -> anyhow::Result<Report> {
             };
             let kind = if number == 0 { "full" } else { "increment" };
             let (time, height, bytes) = (date(index.taken_ms), index.height, index.bytes);
-            lines.push(format!("{time}  {kind:9}  to block {height}, {bytes} bytes"));
+            lines.push(format!(
+                "{time}  {kind:9}  to block {height}, {bytes} bytes{}",
+                from_block(index.first)
+            ));
             indexes
-                .push(json!({"time": time, "full": number == 0, "height": height, "hash": index.hash, "bytes": bytes}));
+                .push(json!({"time": time, "full": number == 0, "height": height, "hash": index.hash, "bytes": bytes, "firstBlock": index.first}));
         }
     }
     ensure!(!indexes.is_empty(), none(archive));
+    let opens = indexes.iter().any(|it| it.get("error").is_none());
+    ensure!(opens, "no backup opens: {}", lines.last().map_or("", String::as_str));
+    lines.push(format!("these are in {}", archive.shown("")));
     Ok((indexes.into(), lines))
 }
 
@@ -211,21 +222,22 @@ fn verify(restore: &Restore<'_>, folder: &Path) -> anyhow::Result<Report> {
     let check = || {
         require_room(&restore.spec.folder.join(LEDGER), folder)?;
         let built = restore.build(&folder.join(LEDGER), &mut Lost::default())?;
-        let ledger = built.with_context(|| none(restore.archive))?;
+        let (ledger, _) = built.with_context(|| none(restore.archive))?;
         let head = ledger.head();
         if head.height > 0 {
             check_certificate(&ledger, head.height)?;
         }
         audit(&ledger).context("the backup is not the certified ledger; make a full one on a node that is sound")?;
-        anyhow::Ok(head)
+        anyhow::Ok((head, first_block(&ledger)))
     };
     let checked = check();
     let _ = std::fs::remove_dir_all(folder);
-    let head = checked?;
+    let (head, first) = checked?;
     let (height, hash, time, count) = (head.height, head.hash, date(head.unix_ms()), head.transactions_total);
     let line = format!(
-        "the backup is sound: it restores to certified block {height} {hash} of {time}, with {count} transactions"
+        "the backup is sound: it restores to certified block {height} {hash} of {time}, with {count} transactions{}",
+        from_block(first)
     );
-    let value = json!({"height": height, "hash": hash, "time": time, "transactions": count});
+    let value = json!({"height": height, "hash": hash, "time": time, "transactions": count, "firstBlock": first});
     Ok((value, vec![line]))
 }

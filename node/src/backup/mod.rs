@@ -10,6 +10,7 @@
 
 mod archive;
 pub(crate) mod command;
+mod lost;
 mod metrics;
 mod restore;
 mod schedule;
@@ -19,6 +20,7 @@ mod target;
 use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};
 
+use althing_ledger::Ledger;
 use anyhow::Context;
 
 pub(crate) use archive::Source;
@@ -41,6 +43,16 @@ fn lock(folder: &Path) -> anyhow::Result<Option<File>> {
 /// The folder in which `backup verify` restores a ledger.
 fn scratch_in(folder: &Path, source: &Source) -> PathBuf {
     folder.join(format!("verify-{}-{}", source.node.short(), source.group))
+}
+
+/// The first block of a ledger that is pruned or began with a snapshot.
+fn first_block(ledger: &Ledger) -> Option<u64> {
+    Some(ledger.oldest().receipt).filter(|first| *first > 1)
+}
+
+/// Such a block, as a clause to append.
+fn from_block(first: Option<u64>) -> String {
+    first.map_or_else(String::new, |first| format!(", and only from block {first} on"))
 }
 
 /// A time as RFC 3339, in whole seconds.

@@ -1,44 +1,36 @@
 //! Builds a ledger from its backups in a folder of its own, and puts it in the place of a group's ledger.
 
-use std::fs::{self, File};
-use std::io::{self, Write};
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use althing_consensus::protocol_of;
 use althing_ledger::storage::{Column, Storage, StorageError};
+use althing_ledger::vote_log::VoteLogError;
 use althing_ledger::{Dump, Engines, Head, Ledger, OpenError, OpenOptions, VoteLog};
 use althing_replication::Abstention;
-use althing_types::{Block, ChangeSet, CommitCertificate};
+use althing_types::{Block, Bytes, ChangeSet, CommitCertificate};
 use anyhow::{Context, anyhow, bail, ensure};
 use tracing::{error, warn};
 
 use super::archive::{Archive, Index, Name, SavedBlock, Source, Unusable};
+use super::lost::{LOST_FILE, Lost};
 use super::schedule::STATUS_FILE;
-use super::{date, lock};
-use crate::clock::unix_seconds;
-use crate::group::{GroupSpec, Replay, VOTES_FILE};
+use super::{date, first_block, from_block, lock};
+use crate::group::folder::{LEDGER, RESTORING, SCRATCH, VOTES_FILE, lacks_ledger, place_restored};
+use crate::group::{GroupSpec, Replay};
 use crate::one_line::one_line;
 use crate::openings::Preparation;
 use crate::pause::pause;
 
-pub(super) const LEDGER: &str = "block";
-pub(super) const STAGED: &str = "block.restoring";
-/// A ledger from a snapshot, which the next opening puts in place.
-const JOINED: &str = "block.joined";
-/// The heights and hashes of transactions that a restore has left out.
-const LOST_FILE: &str = "lost-transactions.txt";
 /// The pauses between the attempts of a starting node. Each may fetch the whole backup.
 const RETRY_FIRST: Duration = Duration::from_secs(2);
 const RETRY_MAX: Duration = Duration::from_secs(120);
 
 /// Whether a group must look for its backups before it opens.
 pub(crate) fn is_ledger_missing(spec: &GroupSpec) -> bool {
-    let is_empty = |mut entries: fs::ReadDir| entries.next().is_none();
-    let ledger = spec.folder.join(LEDGER);
-    let is_missing = !ledger.exists() || fs::read_dir(ledger).is_ok_and(is_empty);
-    spec.node.backup.is_set() && is_missing && !spec.folder.join(JOINED).exists()
+    spec.node.backup.is_set() && lacks_ledger(&spec.folder)
 }
 
 /// Tries until the ledger is restored or the target has shown that it has none. False if the group was stopped.
@@ -64,10 +56,15 @@ pub(crate) fn restore_missing(preparation: &Preparation, source: &Source, spec: 
             }
             Err(_) if preparation.stop.is_cancelled() => return false,
             Err(why) => {
-                let text = format!(
-                    "has no ledger and cannot read its backups: {}. Without spec.backup, the node fetches the ledger from its peers",
-                    one_line(&why)
-                );
+                let text = if why.is::<VoteLogError>() {
+                    format!("has no ledger, and restores none yet: {why} (docs/operations/ledger-backups.md)")
+                } else {
+                    format!(
+                        "has no ledger and cannot read its backups: {}. It tries again; without spec.backup, the node fetches the ledger from its \
+                         peers (docs/operations/ledger-backups.md)",
+                        one_line(&why)
+                    )
+                };
                 error!(alarm = "restore_failed", "group {group} {text}");
                 say(text);
             }
@@ -79,34 +76,11 @@ pub(crate) fn restore_missing(preparation: &Preparation, source: &Source, spec: 
     }
 }
 
-/// The transactions of known blocks that the restored ledger lacks.
-#[derive(Default)]
-pub(super) struct Lost {
-    /// None if they are only counted.
-    file: Option<io::BufWriter<File>>,
-    count: u64,
-    /// The last block that was noted.
-    height: u64,
-}
-
-impl Lost {
-    /// The backup and the replaced ledger may both have a block.
-    fn note(&mut self, block: &Block) -> io::Result<()> {
-        if block.height() > self.height {
-            self.height = block.height();
-            self.count += block.transactions.len() as u64;
-            if let Some(file) = &mut self.file {
-                let mut hashes = block.transactions.iter().map(|it| it.hash());
-                hashes.try_for_each(|hash| writeln!(file, "{} {hash}", self.height))?;
-            }
-        }
-        Ok(())
-    }
-}
-
 pub(super) struct Restored {
     pub(super) head: Arc<Head>,
-    pub(super) lost: u64,
+    /// None if it has all blocks.
+    pub(super) first: Option<u64>,
+    pub(super) lost: Lost,
     pub(super) lost_file: PathBuf,
     pub(super) keeps_votes: bool,
     /// Where the former files are.
@@ -116,17 +90,21 @@ pub(super) struct Restored {
 impl Restored {
     pub(super) fn sentences(&self) -> String {
         let mut text = format!(
-            "restored to block {} of {}, with {} transactions. Every later transaction is lost unless another member has it",
+            "restored to block {} of {}, with {} transactions{}. Every later transaction is lost unless another member has it",
             self.head.height,
             date(self.head.unix_ms()),
-            self.head.transactions_total
+            self.head.transactions_total,
+            from_block(self.first)
         );
-        if self.lost > 0 {
+        if self.lost.count > 0 {
             text += &format!(
-                "; {} lists the {} that this node knew",
+                "; {} lists the {} that this node knew, after those of any earlier restore",
                 self.lost_file.display(),
-                self.lost
+                self.lost.count
             );
+        }
+        if self.lost.is_partial {
+            text += ". A later backup could not be read, so its transactions may not be listed";
         }
         if let Some(folder) = &self.replaced {
             text += &format!(
@@ -159,7 +137,7 @@ impl Restore<'_> {
         const RUNS: &str = "the group runs; stop the node first, with `althing down` or spec.suspend";
         // The sentences name files in it, and their reader is in another folder.
         let folder = &std::path::absolute(&self.spec.folder)?;
-        let (place, staged, lost_file) = (folder.join(LEDGER), folder.join(STAGED), folder.join(LOST_FILE));
+        let (place, staged, lost_file) = (folder.join(LEDGER), folder.join(RESTORING), folder.join(LOST_FILE));
         let _lock = lock(folder)?.context(RUNS)?;
         // It stays open, so that a node that starts meanwhile finds it locked.
         let former = match (!is_ledger_missing(self.spec)).then(|| self.storage(&place)) {
@@ -169,62 +147,96 @@ impl Restore<'_> {
             })) => bail!(RUNS),
             former => former.and_then(Result::ok),
         };
-        let listed = lost_file.with_extension("new");
-        let mut lost = Lost {
-            file: Some(io::BufWriter::new(File::create(&listed)?)),
-            ..Lost::default()
-        };
-        let built = self.build(&staged, &mut lost).map(|ledger| ledger.map(|it| it.head()));
+        let reach = self.reach_of_votes()?;
+        let mut lost = Lost::begin(&lost_file)?;
+        let built = self.build(&staged, &mut lost);
+        let built = built.map(|built| built.map(|(ledger, series)| (ledger.head(), first_block(&ledger), series)));
         if !matches!(built, Ok(Some(_))) {
-            let _ = (fs::remove_dir_all(&staged), fs::remove_file(&listed));
+            let _ = fs::remove_dir_all(&staged);
+            lost.discard();
         }
-        let Some(head) = built? else { return Ok(None) };
+        let Some((head, first, series)) = built? else {
+            return Ok(None);
+        };
         // Its damage may be the reason for the restore.
         let former_ledger = former.clone().and_then(|storage| self.open(storage, &place).ok());
+        self.note_later_series(series, head.height, former_ledger.as_ref(), &mut lost)?;
         if let Some(ledger) = &former_ledger {
-            let later = (head.height + 1..=ledger.head().height).filter_map(|height| ledger.block(height).ok()?);
-            for stored in later {
-                lost.note(&stored.block)?;
-            }
+            note_after(head.height, ledger, &mut lost)?;
         }
-        lost.file.take().map(|file| file.into_inner()?.sync_all()).transpose()?;
-        if lost.count > 0 {
-            fs::rename(&listed, &lost_file)?;
-        } else {
-            fs::remove_file(&listed)?;
-        }
+        lost.finish()?;
+        lost.discard();
         drop((former_ledger, former));
-        let keeps_votes = self.votes_reach(head.height);
-        let replaced =
-            swap(folder, keeps_votes).with_context(|| format!("replace the ledger in {}", folder.display()))?;
+        // A log that is older than the backup may lack later votes, and the node would fetch no certificate that shows it.
+        let keeps_votes = reach.is_some_and(|reach| reach >= head.height);
+        let _ = fs::remove_file(folder.join(STATUS_FILE));
+        let replaced = place_restored(folder, keeps_votes)
+            .with_context(|| format!("replace the ledger in {}", folder.display()))?;
         Ok(Some(Restored {
             head,
-            lost: lost.count,
+            first,
+            lost,
             lost_file,
             keeps_votes,
             replaced,
         }))
     }
 
-    /// Whether the disk has a readable vote log that accounts for this height. One that is older than the backup may lack later votes,
-    /// and the node would fetch no certificate that shows it.
-    fn votes_reach(&self, height: u64) -> bool {
-        let (file, protocol) = (
-            self.spec.folder.join(VOTES_FILE),
-            protocol_of(self.spec.genesis.consensus.kind),
-        );
-        let opened = file.exists().then(|| VoteLog::open_with(&file, self.engines.cipher()));
-        let Some(Ok(opened)) = opened else { return false };
-        let log: Result<Vec<_>, _> = opened
-            .records
-            .iter()
-            .map(|it| protocol.decode_record(&it.payload))
-            .collect();
-        log.is_ok_and(|log| Abstention::reach(&log) >= height)
+    /// The height that the disk's vote log accounts for. None if there is none, or a damaged one.
+    fn reach_of_votes(&self) -> Result<Option<u64>, VoteLogError> {
+        let file = self.spec.folder.join(VOTES_FILE);
+        let records = match file.exists().then(|| VoteLog::open_with(&file, self.engines.cipher())) {
+            None | Some(Err(VoteLogError::Corrupt { .. })) => return Ok(None),
+            // After any other error the votes may be intact, and a small group would stop without them.
+            Some(opened) => opened?.records,
+        };
+        let protocol = protocol_of(self.spec.genesis.consensus.kind);
+        let log: Result<Vec<_>, _> = records.iter().map(|it| protocol.decode_record(&it.payload)).collect();
+        Ok(log.ok().map(|log| Abstention::reach(&log)))
     }
 
-    /// Fills a folder, whatever it held, from the newest series that fits. None if the target has no backup.
-    pub(super) fn build(&self, folder: &Path, lost: &mut Lost) -> anyhow::Result<Option<Ledger>> {
+    /// Notes the blocks after `height` in the series that are newer than the restored one.
+    fn note_later_series(
+        &self,
+        restored: u64,
+        height: u64,
+        former: Option<&Ledger>,
+        lost: &mut Lost,
+    ) -> anyhow::Result<()> {
+        let listing = self.archive.list()?;
+        let names = |(&series, numbers): (&u64, &Vec<u64>)| {
+            numbers
+                .iter()
+                .map(|&number| Name { series, number })
+                .collect::<Vec<_>>()
+        };
+        let mut before = listing.get_key_value(&restored).and_then(|it| names(it).pop());
+        let scratch = self.spec.folder.join(SCRATCH);
+        for name in listing.range(restored + 1..).flat_map(names) {
+            let noted = self.archive.index(name).and_then(|index| {
+                if name.number > 0 {
+                    return self.each_block(&index, |block, _| Ok(lost.note(&block)?));
+                }
+                // Blocks just before a full backup may be in its rows alone. Loading those takes long, and room.
+                let follows = before
+                    .and_then(|it| self.archive.index(it).ok())
+                    .is_some_and(|it| it.hash == index.hash);
+                let header = former.and_then(|it| it.header(index.height).ok()?);
+                if follows || header.is_some_and(|it| it.hash == index.hash) {
+                    return Ok(());
+                }
+                note_after(height, &self.load(&index, &scratch)?, lost)
+            });
+            let _ = fs::remove_dir_all(&scratch);
+            ensure!(!self.archive.stop.is_cancelled(), "the group was stopped");
+            lost.is_partial |= noted.is_err();
+            before = Some(name);
+        }
+        Ok(())
+    }
+
+    /// Fills a folder, whatever it held, from the newest series that fits, and names that. None if the target has no backup.
+    pub(super) fn build(&self, folder: &Path, lost: &mut Lost) -> anyhow::Result<Option<(Ledger, u64)>> {
         let listing = self.archive.list()?;
         for (&series, numbers) in listing.iter().rev() {
             let name = |number| Name { series, number };
@@ -240,9 +252,9 @@ impl Restore<'_> {
             let mut is_done = self.height == Some(full.height);
             for number in 1..=numbers.last().copied().unwrap_or(0) {
                 let reached = format!("block {}", ledger.head().height);
-                match self.replay(name(number), &ledger, &replay, &mut is_done, lost) {
+                match self.replay(name(number), &replay, &mut is_done, lost) {
                     // Later blocks are read only to name their transactions.
-                    Err(error) if is_done && error.is::<Unusable>() => break,
+                    Err(error) if is_done && error.is::<Unusable>() => lost.is_partial = true,
                     replayed => replayed.map_err(|error| self.remedy(error, name(number), &reached))?,
                 }
             }
@@ -253,7 +265,7 @@ impl Restore<'_> {
                 full.height
             );
             drop(replay);
-            return Ok(Some(ledger));
+            return Ok(Some((ledger, series)));
         }
         ensure!(
             listing.is_empty(),
@@ -309,53 +321,42 @@ impl Restore<'_> {
     }
 
     /// Executes an increment's blocks until `is_done`, and notes the others as lost.
-    fn replay(
-        &self,
-        name: Name,
-        ledger: &Ledger,
-        replay: &Replay<'_>,
-        is_done: &mut bool,
-        lost: &mut Lost,
-    ) -> anyhow::Result<()> {
+    fn replay(&self, name: Name, replay: &Replay<'_>, is_done: &mut bool, lost: &mut Lost) -> anyhow::Result<()> {
         let index = self.archive.index(name)?;
+        self.each_block(&index, |block, certificate| {
+            *is_done = *is_done || replay.is_abandoned(&block)?;
+            if *is_done {
+                return Ok(lost.note(&block)?);
+            }
+            (self.progress)(format!("block {}", block.height()), index.height);
+            let executed = replay.execute(&block, CommitCertificate::decode(certificate)?);
+            executed.with_context(|| format!("block {} of {}", block.height(), self.archive.shown_index(name)))?;
+            *is_done = self.height == Some(block.height());
+            Ok(())
+        })
+    }
+
+    /// Visits the blocks of an increment, with their encoded certificates.
+    fn each_block(
+        &self,
+        index: &Index,
+        mut visit: impl FnMut(Block, &Bytes) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
         for part in 0..index.parts {
-            let blocks: Vec<SavedBlock> = alloy_rlp::decode_exact(self.archive.part(&index, part)?)?;
+            let blocks: Vec<SavedBlock> = alloy_rlp::decode_exact(self.archive.part(index, part)?)?;
             for saved in blocks {
                 ensure!(!self.archive.stop.is_cancelled(), "the group was stopped");
-                let block = Block::decode(&saved.block, ledger.suite().hash_fn())?;
-                *is_done = *is_done || replay.is_abandoned(&block)?;
-                if *is_done {
-                    lost.note(&block)?;
-                    continue;
-                }
-                (self.progress)(format!("block {}", block.height()), index.height);
-                let executed = replay.execute(&block, CommitCertificate::decode(&saved.certificate)?);
-                executed.with_context(|| format!("block {} of {}", block.height(), self.archive.shown_index(name)))?;
-                *is_done = self.height == Some(block.height());
+                visit(
+                    Block::decode(&saved.block, self.source.suite.hash_fn())?,
+                    &saved.certificate,
+                )?;
             }
         }
         Ok(())
     }
 }
 
-/// Moves the former files aside, and the staged ledger into their place. Returns the folder of the former ones.
-///
-/// An outdated vote log goes first, so that it is never beside the new ledger. A kill leaves the former ledger, or none, and then the node
-/// restores by itself.
-fn swap(folder: &Path, keeps_votes: bool) -> io::Result<Option<PathBuf>> {
-    let sync = |folder: &Path| File::open(folder)?.sync_all();
-    let mut names = (unix_seconds()..).map(|time| folder.join(format!("replaced-{time}")));
-    let replaced = names.find(|it| !it.exists()).unwrap_or_default();
-    let _ = fs::remove_file(folder.join(STATUS_FILE));
-    for name in (!keeps_votes).then_some(VOTES_FILE).into_iter().chain([JOINED, LEDGER]) {
-        if folder.join(name).exists() {
-            fs::create_dir_all(&replaced)?;
-            fs::rename(folder.join(name), replaced.join(name))?;
-            sync(&replaced)?;
-            sync(folder)?;
-        }
-    }
-    fs::rename(folder.join(STAGED), folder.join(LEDGER))?;
-    sync(folder)?;
-    Ok(replaced.exists().then_some(replaced))
+fn note_after(height: u64, ledger: &Ledger, lost: &mut Lost) -> anyhow::Result<()> {
+    let mut later = (height + 1..=ledger.head().height).filter_map(|height| ledger.block(height).ok()?);
+    Ok(later.try_for_each(|stored| lost.note(&stored.block))?)
 }

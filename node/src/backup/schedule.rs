@@ -15,16 +15,18 @@ use tokio_util::sync::CancellationToken;
 use tracing::error;
 
 use super::archive::{Archive, Source};
-use super::restore::STAGED;
 use super::take::Backup;
 use super::{lock, scratch_in};
 use crate::clock::{Clock, unix_seconds};
 use crate::durable;
+use crate::group::folder::RESTORING;
 use crate::one_line::one_line;
 use crate::pause::{GLANCE, pause};
 
 /// In the group's data folder: the last status, for the next start and for [`request`].
 pub(super) const STATUS_FILE: &str = "backup.json";
+/// The hash of the block that a person has chosen for the last restore.
+pub(super) const CHOSEN_FILE: &str = "backup.chosen";
 /// A request, and the name that it has while it is carried out.
 const ASKED_FILE: &str = "backup.asked";
 const BEGUN_FILE: &str = "backup.begun";
@@ -113,7 +115,7 @@ impl Worker {
         let (mut held, mut due, mut retry) = (None, Instant::now(), RETRY);
         let begun = self.folder.join(BEGUN_FILE);
         // A restore that was killed has left it. None runs, because the group has the ledger open.
-        let _ = fs::remove_dir_all(self.folder.join(STAGED));
+        let _ = fs::remove_dir_all(self.folder.join(RESTORING));
         while pause(GLANCE, || self.stop.is_cancelled()) {
             held = held.or_else(|| lock(&self.folder).ok().flatten());
             let _ = fs::rename(self.folder.join(ASKED_FILE), &begun);
@@ -152,6 +154,7 @@ impl Worker {
             config: &self.source.config,
             now_ms: Clock::start().unix_ms(),
             is_full,
+            chosen: fs::read(self.folder.join(CHOSEN_FILE)).ok().and_then(|it| it[..].try_into().ok()),
         };
         backup.take()
     }

@@ -9,7 +9,7 @@ use anyhow::{Context, bail, ensure};
 
 use super::provider::{Key, Provider, read_text, wrapper_of};
 use crate::durable;
-use crate::group::VOTES_FILE;
+use crate::group::folder::VOTES_FILE;
 
 pub(super) struct DataKey {
     file: PathBuf,
@@ -64,11 +64,7 @@ impl DataKey {
 
     fn write(&mut self, wrapped: String, provider: &Provider) -> anyhow::Result<()> {
         // A token may be allowed to encrypt and not to decrypt.
-        let is_same = provider.unwrapped(&wrapped)? == self.key;
-        ensure!(
-            is_same,
-            "the key provider unwraps another key than it has wrapped; check the entry vault"
-        );
+        provider.unwrapped(&wrapped)?;
         let written = durable::replace(&self.file, format!("{wrapped}\n").as_bytes());
         // A write can fail after the file has its new text.
         if written.is_ok() || read_text(&self.file)?.is_some_and(|text| *text == wrapped) {
@@ -87,8 +83,11 @@ fn encrypted_group(data: &Path) -> Option<PathBuf> {
 #[cfg(test)]
 mod tests {
     use std::fs;
+    use std::io::{BufRead, BufReader, Read, Write};
+    use std::net::TcpListener;
 
     use althing_crypto::StandardSuite;
+    use serde_json::{Value, json};
 
     use super::super::provider::Entries;
     use super::*;
@@ -131,6 +130,40 @@ mod tests {
             assert!(refusal(DataKey::open(file.clone(), &provider)).contains("is damaged"));
             assert_eq!(fs::read_to_string(&file).unwrap(), damaged);
         }
+    }
+
+    /// The URL of a Vault that wraps nothing, and gives zeros for the key in this one of its four answers.
+    fn vault_that_errs(wrong: usize) -> String {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}/v1/transit/keys/a", listener.local_addr().unwrap());
+        std::thread::spawn(move || {
+            for (number, stream) in listener.incoming().take(4).enumerate() {
+                let mut stream = BufReader::new(stream.unwrap());
+                let mut body = Vec::new();
+                stream.skip_until(b'{').unwrap();
+                b"{".chain(&mut stream).read_until(b'}', &mut body).unwrap();
+                let asked: Value = serde_json::from_slice(&body).unwrap();
+                let data = match asked["ciphertext"].as_str() {
+                    Some(_) if number == wrong => json!({"plaintext": "A".repeat(43) + "="}),
+                    Some(text) => json!({"plaintext": text.rsplit(':').next()}),
+                    None => json!({"ciphertext": format!("vault:v1:{}", asked["plaintext"].as_str().unwrap())}),
+                };
+                write!(stream.get_mut(), "HTTP/1.0 200 OK\r\n\r\n{}", json!({"data": data})).unwrap();
+            }
+        });
+        url
+    }
+
+    #[test]
+    fn a_wrong_answer_of_vault_is_not_taken_for_the_key() {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join("vault"), vault_that_errs(2)).unwrap();
+        fs::write(folder.path().join("token"), "t").unwrap();
+        let provider = Provider::new(&Entries::read(folder.path()).unwrap(), &StandardSuite).unwrap();
+        let open = || DataKey::open(folder.path().join("disk.key"), &provider);
+        let made = open().unwrap();
+        assert!(refusal(open()).contains("Vault answers with another key"));
+        assert_eq!(open().unwrap().key, made.key);
     }
 
     #[test]

@@ -18,10 +18,10 @@ use tracing::{error, info, warn};
 
 use super::assemble::Assembler;
 use super::conflicts::LocalSettings;
+use super::folder::{LEDGER, VOTES_FILE, open_ledger_folder};
 use super::parallel::Parallelism;
 use super::recovery::RecoveryFile;
-use super::snapshot::open_ledger_folder;
-use super::store::{StoreSpec, VOTES_FILE, engine_name, open_copy};
+use super::store::{StoreSpec, engine_name, open_copy};
 use crate::halt_reason::{HaltReason, cause_of};
 use crate::metrics::Metrics;
 use crate::release::Release;
@@ -123,7 +123,7 @@ impl OpenGroup {
         let changes = genesis_changes(&spec.genesis, genesis_hash(&spec.genesis, suite.hash_fn()));
         let engine = engines.select(&spec.config);
         info!(group = %spec.genesis.group_id, "the ledger is opened with a shared cache of {} MiB", engine.cache_bytes() >> 20);
-        let folder = spec.folder.join("block");
+        let folder = spec.folder.join(LEDGER);
         // Before block 0 is written, so that the genesis can still be corrected.
         if !folder.exists() || spec.store.is_some() {
             refuse_conflicts(&spec, &spec.genesis)?;
@@ -218,7 +218,7 @@ impl OpenGroup {
     }
 
     fn failed(&self, source: StorageError) -> OpenGroupError {
-        let folder = self.spec.folder.join("block");
+        let folder = self.spec.folder.join(LEDGER);
         OpenError::Storage { folder, source }.into()
     }
 

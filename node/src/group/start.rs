@@ -21,6 +21,7 @@ use super::context::Context;
 use super::driver::Driver;
 use super::event::DriverEvent;
 use super::executor::Executor;
+use super::folder::Folders;
 use super::fork::watch::Forks;
 use super::gossip::{GossipTask, carried};
 use super::halt::Halt;
@@ -33,7 +34,7 @@ use super::own_account::OwnAccount;
 use super::pruning::{PruneTask, Pruning};
 use super::queue::Queue;
 use super::recovery::AdoptedRecovery;
-use super::snapshot::{self, Folders, Joining};
+use super::snapshot::{self, Joining};
 use super::subscribers::Subscribers;
 use super::sync::{SyncEvent, SyncTask};
 use super::threads::Threads;
@@ -121,7 +122,7 @@ pub(super) fn start(
     }
 
     let folders = Folders {
-        ledger: open.spec.folder.join("block"),
+        group: open.spec.folder.clone(),
         engines: open.engines,
     };
     snapshot::start(

@@ -138,7 +138,7 @@ pub(super) fn unreadiness(own: &NodeId, height: u64, sync: &SyncView, consensus:
         } else if height == 0 {
             ", and its peers have pruned block 1, so it needs a snapshot (docs/operations/joining.md)"
         } else {
-            ", and its peers have pruned the next; start a member that keeps all blocks, or stop this node and move only the group's folder block away, and it joins from a snapshot (docs/operations/pruning.md)"
+            ", and its peers have pruned the next; start a member that keeps all blocks, or stop this node and move only the group's folder block away, and it joins from a snapshot (docs/operations/pruning.md). With spec.backup, move the group's backups aside too, or it restores them (docs/operations/ledger-backups.md)"
         };
         return Some(format!(
             "catches up: it is at block {height} of {}{pruned}",
@@ -197,7 +197,7 @@ fn abstention(consensus: &ConsensusStatus) -> Option<String> {
                 .to_owned(),
         ),
         Some(through) if consensus.sealing && through >= consensus.height => Some(format!(
-            "its votes were lost, or it has started after the first block: it abstains through block {through}, to which its proofs of life bring the group if a quorum still \
+            "its votes were lost or are ahead of its ledger, or it has started after the first block: it abstains through block {through}, to which its proofs of life bring the group if a quorum still \
              votes. If none does, bind its old volume again if it had one and has no store (docs/operations/lost.md) or recover the group (docs/operations/recovery.md; \
              if all its ledgers were lost, docs/operations/ledger-backups.md)"
         )),

@@ -13,11 +13,9 @@ use althing_ledger::{Ledger, LedgerError, OpenError};
 use althing_types::config::{GroupConfig, StorageEngine};
 use althing_types::{Genesis, NodeId};
 
+use super::folder::VOTES_FILE;
 use super::recovery::recovery_in_force;
 use crate::clock::Clock;
-
-/// The name of the vote log in a group's data folder.
-pub(crate) const VOTES_FILE: &str = "votes.log";
 
 /// A group's store, before it is connected.
 #[derive(Clone, Debug)]

@@ -28,6 +28,7 @@ use serde_json::Value;
 use tracing::info;
 
 pub(crate) use self::record::{RequestedState, StateFile};
+use crate::group::folder::LEDGER;
 use crate::group::{Group, wait_closed};
 use crate::one_line::one_line;
 use crate::starter::Starter;
@@ -61,7 +62,7 @@ impl GroupLifecycles {
             return (Lifecycle::Running, halted);
         }
         let has_genesis = starter.genesis_file(id).exists();
-        let has_ledger = starter.data(id).join("block").exists();
+        let has_ledger = starter.data(id).join(LEDGER).exists();
         if !has_genesis && !has_ledger {
             return (Lifecycle::Inexistent, None);
         }

@@ -180,6 +180,81 @@ fn restore_names_a_cut_or_foreign_object_and_changes_nothing() {
 }
 
 #[test]
+fn restores_name_every_later_transaction_and_forget_none() {
+    let folder = backed_up(Folder::new(), None, "keep=9");
+    let running = start(&folder);
+    is_ready(&running);
+    reaches(&folder, "now", 0);
+    let mut account = Account::new(&running, 1);
+    // Block 2 is only in the rows of a full backup, and block 4 only in the ledger.
+    for words in ["now", "now --full", "now"] {
+        reaches(&folder, words, load(&mut account, 1, 1));
+    }
+    load(&mut account, 1, 1);
+    drop(running);
+    let listed = || {
+        let text = fs::read_to_string(folder.file("data/group1/lost-transactions.txt")).unwrap();
+        text.lines().map(|line| &line[..1]).collect::<String>()
+    };
+    reaches(&folder, "restore", 3);
+    assert_eq!(listed(), "4");
+    fs::remove_dir_all(folder.file("data/group1/block")).unwrap();
+    reaches(&folder, "restore --group 1 --height 0", 0);
+    assert_eq!(listed(), "4123");
+
+    folder.write("backup/encryption-key", "x".repeat(32));
+    assert!(!command(&folder, "list").output().unwrap().status.success());
+}
+
+#[test]
+fn restore_waits_for_the_key_of_an_encrypted_vote_log() {
+    let folder = backed_up(Folder::new(), None, "");
+    crate::standard::encryption::encrypt(&folder);
+    let running = start(&folder);
+    is_ready(&running);
+    reaches(&folder, "now", load(&mut Account::new(&running, 1), 1, 1));
+    drop(running);
+    fs::remove_dir_all(folder.file("data/group1/block")).unwrap();
+    folder.replace("config.ini", "security]\nenable=true", "security]\nenable=false");
+    let mut running = start(&folder);
+    assert!(running.until_said("restore_failed").contains("is encrypted"));
+    drop(running);
+    folder.replace("config.ini", "security]\nenable=false", "security]\nenable=true");
+    let running = start(&folder);
+    is_ready(&running);
+    assert_eq!(load(&mut Account::new(&running, 2), 1, 1), 2);
+}
+
+#[test]
+fn hidden_or_planted_indexes_cost_no_backup() {
+    let folder = backed_up(Folder::new(), None, "keep=2");
+    let running = start(&folder);
+    is_ready(&running);
+    let mut account = Account::new(&running, 1);
+    reaches(&folder, "now", 0);
+    let height = load(&mut account, 1, 1);
+    reaches(&folder, "now", height);
+    let mut all = files(&folder.file("target")).into_iter();
+    let increment = all.find(|it| it.ends_with("index/00000001-00000001")).unwrap();
+    let (indexes, hidden) = (increment.parent().unwrap(), folder.file("hidden"));
+    fs::rename(indexes, &hidden).unwrap();
+    reaches(&folder, "now", height);
+    fs::rename(hidden.join("00000001-00000001"), &increment).unwrap();
+    reaches(&folder, "now", height);
+    reaches(&folder, "verify", height);
+
+    fs::write(indexes.join("00000007-00000000"), "").unwrap();
+    reaches(&folder, "now --full", height);
+    assert!(indexes.join("00000002-00000000").exists());
+    let last = indexes.join(format!("{}-00000000", u32::MAX));
+    fs::write(&last, "").unwrap();
+    let refusal = backup(&folder, "now --full").to_string();
+    assert!(refusal.contains("no backup can follow"), "{refusal}");
+    fs::remove_file(last).unwrap();
+    reaches(&folder, "verify", height);
+}
+
+#[test]
 fn requests_at_the_same_time_are_all_carried_out() {
     let folder = backed_up(Folder::new(), None, "keep=9");
     let running = start(&folder);
@@ -270,6 +345,11 @@ mod long {
                 reaches(folder, "verify", height);
             }
         }
+
+        let first_block = &backup(&sealer, "verify")["firstBlock"];
+        assert!(first_block.as_u64() > Some(10));
+        let listed = backup(&sealer, "list");
+        assert!(listed.as_array().unwrap().last().unwrap()["firstBlock"].as_u64() >= first_block.as_u64());
 
         drop(second);
         fs::remove_dir_all(joiner.file("data")).unwrap();

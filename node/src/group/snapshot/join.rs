@@ -14,11 +14,11 @@ use tracing::{info, warn};
 
 use super::blocks::Descent;
 use super::fetch::{Break, Fetch};
-use super::folders::Folders;
 use super::progress::Stage;
 use super::survey::survey;
 use crate::group::DriverEvent;
 use crate::group::context::Context;
+use crate::group::folder::Folders;
 use crate::group::sync::Status;
 use crate::halt_reason::HaltReason;
 
@@ -58,7 +58,7 @@ fn attempts(fetch: &mut Fetch, folders: &Folders) -> Result<Stage, Break> {
             fetch.pause(LOOK_MS)?;
         } else {
             fetch.pause(SETTLE_MS)?;
-            let joined = survey(fetch, has_one).and_then(|choice| {
+            let joined = survey(fetch).and_then(|choice| {
                 is_proven = true;
                 folders.clean().map_err(on_disk)?;
                 // A change of sealers that the survey has missed makes honest members look false.

@@ -10,7 +10,6 @@
 
 mod blocks;
 mod fetch;
-mod folders;
 mod join;
 mod older;
 mod progress;
@@ -18,7 +17,6 @@ mod serve;
 mod sources;
 mod survey;
 
-pub(super) use folders::{Folders, open_ledger_folder};
 pub(super) use progress::Joining;
 
 use std::io;
@@ -27,6 +25,7 @@ use std::sync::Arc;
 use althing_network::NetworkHandle;
 
 use super::context::Context;
+use super::folder::Folders;
 use super::outlet::module;
 use super::threads::Threads;
 

@@ -51,7 +51,7 @@ impl Joining {
     pub(in crate::group) fn unreadiness(&self) -> Option<String> {
         match &*self.stage.lock() {
             Stage::Off | Stage::Looking | Stage::Failing { .. } => None,
-            Stage::Fetching(step) => Some(format!("joins from a snapshot: {step}")),
+            Stage::Fetching(step) => Some(format!("joins from a snapshot: {step} (docs/operations/joining.md)")),
             Stage::Done => Some("has joined from a snapshot, and opens its new ledger".to_owned()),
         }
     }

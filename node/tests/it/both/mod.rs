@@ -16,7 +16,7 @@ mod bad_identity;
 mod channel_tls;
 mod compact;
 mod costs;
-mod encryption;
+pub(crate) mod encryption;
 mod fisco;
 mod fork;
 mod four_nodes;
