@@ -1,7 +1,7 @@
 //! Wraps and unwraps a data key with what the key folder offers.
 //!
 //! ```text
-//! wrapped: vault:v<version>:<base64>  or  secret:<fingerprint of the wrapping key>:<hex>
+//! wrapped: vault:v<version>:<base64> <fingerprint of the data key>  or  secret:<fingerprint of the wrapping key>:<hex>
 //! ```
 
 use std::collections::BTreeMap;
@@ -11,6 +11,7 @@ use std::path::Path;
 use alloy_primitives::hex;
 use althing_crypto::Suite;
 use althing_ledger::Cipher;
+use althing_types::HashFn;
 use althing_types::encryption::{CA_FILE, DATA_KEY_FILE, FILES, KEY_FILE, PREVIOUS_FILE, TOKEN_FILE, VAULT_FILE};
 use anyhow::{Context, anyhow, bail, ensure};
 use zeroize::Zeroizing;
@@ -22,6 +23,8 @@ pub(super) type Key = Zeroizing<[u8; 32]>;
 /// The size of the largest Secret.
 const FILE_BYTES_MAX: u64 = 1 << 20;
 const CONTEXT: &[u8] = b"althing/data-key/v1";
+/// Of the data key's fingerprint. Nothing else shows that Vault's answer is the key: a wrong one would be wrapped anew, over the only copy.
+const CHECK_BYTES: usize = 16;
 
 /// The text of a file without the space around it; none if there is no such file.
 pub(super) fn read_text(file: &Path) -> anyhow::Result<Option<Zeroizing<String>>> {
@@ -64,6 +67,10 @@ pub(super) fn wrapper_of(wrapped: &str) -> Option<&str> {
     ((1..=16).contains(&id.len()) && id.bytes().all(|it| it.is_ascii_hexdigit())).then_some(name)
 }
 
+fn fingerprint(hash: HashFn, key: &Key, bytes: usize) -> String {
+    hex::encode(&hash(&Zeroizing::new([CONTEXT, key.as_slice()].concat()))[..bytes])
+}
+
 struct SecretKey {
     name: String,
     cipher: Cipher,
@@ -74,9 +81,8 @@ impl SecretKey {
         let mut key = Key::default();
         hex::decode_to_slice(text, key.as_mut_slice())
             .map_err(|_| anyhow!("the entry {entry} is not 64 hex digits; openssl rand -hex 32 makes such a key"))?;
-        let digest = suite.hash_fn()(&Zeroizing::new([CONTEXT, key.as_slice()].concat()));
         Ok(Self {
-            name: format!("secret:{}", hex::encode(&digest[..4])),
+            name: format!("secret:{}", fingerprint(suite.hash_fn(), &key, 4)),
             cipher: Cipher::new(suite, &key)?,
         })
     }
@@ -86,6 +92,7 @@ pub(super) struct Provider {
     key: Option<SecretKey>,
     previous: Option<SecretKey>,
     vault: Option<Vault>,
+    hash: HashFn,
 }
 
 impl Provider {
@@ -96,6 +103,7 @@ impl Provider {
             key: secret(KEY_FILE).transpose()?,
             previous: secret(PREVIOUS_FILE).transpose()?,
             vault: entries.get(VAULT_FILE).map(vault).transpose()?,
+            hash: suite.hash_fn(),
         })
     }
 
@@ -112,7 +120,8 @@ impl Provider {
             ));
         }
         let vault = self.vault.as_ref().context("there is no wrapping key")?;
-        vault.encrypt(data_key.as_slice())
+        let check = fingerprint(self.hash, data_key, CHECK_BYTES);
+        Ok(format!("{} {check}", vault.encrypt(data_key.as_slice())?))
     }
 
     pub(super) fn unwrapped(&self, wrapped: &str) -> anyhow::Result<Key> {
@@ -122,11 +131,17 @@ impl Provider {
             )
         };
         let name = wrapper_of(wrapped).ok_or_else(damaged)?;
-        let plain = if name.starts_with("vault") {
+        let key_of = |plain: &[u8]| <[u8; 32]>::try_from(plain).ok().map(Key::new);
+        if name.starts_with("vault") {
             let vault = self.vault.as_ref().with_context(|| {
                 format!("the data key is wrapped by {name}, and there is no entry {VAULT_FILE}; put back {VAULT_FILE} and {TOKEN_FILE}")
             })?;
-            vault.decrypt(wrapped)?
+            let (ciphertext, check) = wrapped.rsplit_once(' ').ok_or_else(damaged)?;
+            let key =
+                key_of(&vault.decrypt(ciphertext)?).filter(|key| fingerprint(self.hash, key, CHECK_BYTES) == check);
+            key.with_context(|| {
+                format!("Vault answers with another key than that of {DATA_KEY_FILE}; check the entry {VAULT_FILE}, or put back a copy of the file")
+            })
         } else {
             let key = self.key.iter().chain(&self.previous).find(|it| it.name == name);
             let key = key.with_context(|| {
@@ -136,10 +151,9 @@ impl Provider {
             })?;
             let sealed = wrapped.rsplit(':').next().and_then(|text| hex::decode(text).ok());
             let plain = sealed.and_then(|sealed| key.cipher.open(CONTEXT, &sealed));
-            Zeroizing::new(plain.ok_or_else(damaged)?)
-        };
-        <[u8; 32]>::try_from(plain.as_slice())
-            .map(Key::new)
-            .map_err(|_| damaged())
+            plain
+                .and_then(|plain| key_of(&Zeroizing::new(plain)))
+                .ok_or_else(damaged)
+        }
     }
 }

@@ -8,6 +8,8 @@ use super::wire::{Ask, Item, PAGE_BYTES, Page};
 
 /// The time for a page. It doubles with each that a peer misses, three times at most, which is enough for a line of 256 kbit/s.
 const PAGE_MS: u64 = 10_000;
+/// An item of several pages that takes longer is also asked of idle peers: none of it can be checked before its last page.
+const ITEM_MS: u64 = 30_000;
 /// The pause of a peer that does not have an item now.
 const REST_MS: u64 = 250;
 
@@ -19,7 +21,7 @@ pub struct Downloads {
     last_id: u64,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 struct Wanted {
     item: Item,
     /// The only peer that is asked, once.
@@ -40,6 +42,7 @@ struct Source {
 struct Transfer {
     wanted: Wanted,
     bytes: Vec<u8>,
+    began_ms: u64,
     /// The id and the time of the open request; none if the next page has yet to be asked for.
     asked: Option<(u64, u64)>,
 }
@@ -95,6 +98,9 @@ impl Downloads {
             .map(|peer| (self.sources.entry(*peer).or_default().spent_ms, *peer))
             .collect();
         order.sort_unstable();
+        let is_slow =
+            |it: &&Transfer| it.wanted.from.is_none() && !it.bytes.is_empty() && now_ms >= it.began_ms + ITEM_MS;
+        let slow = self.transfers().find(is_slow).map(|it| it.wanted.clone());
         let mut asks = Vec::new();
         for (_, peer) in order {
             let Some(source) = self.sources.get_mut(&peer).filter(|source| !source.is_refused) else {
@@ -105,7 +111,9 @@ impl Downloads {
                     .waiting
                     .iter()
                     .position(|it| it.from.is_none_or(|from| from == peer));
-                source.transfer = next.and_then(|next| self.waiting.remove(next)).map(|wanted| Transfer {
+                let next = next.and_then(|next| self.waiting.remove(next));
+                source.transfer = next.or_else(|| slow.clone()).map(|wanted| Transfer {
+                    began_ms: now_ms,
                     wanted,
                     bytes: Vec::new(),
                     asked: None,
@@ -125,8 +133,20 @@ impl Downloads {
         asks
     }
 
+    fn transfers(&self) -> impl Iterator<Item = &Transfer> {
+        self.sources.values().filter_map(|source| source.transfer.as_ref())
+    }
+
+    /// Lets the item of a failed transfer wait for another peer, unless one has it already.
+    fn put_back(&mut self, Transfer { wanted, .. }: Transfer) {
+        if wanted.from.is_none() && !self.waiting.contains(&wanted) && self.transfers().all(|it| it.wanted != wanted) {
+            self.waiting.push_front(wanted);
+        }
+    }
+
     /// Ends the transfers of peers that are late, gone or refused.
     fn take_back(&mut self, now_ms: u64, peers: &[NodeId]) {
+        let mut lost = Vec::new();
         for (peer, source) in &mut self.sources {
             let patience_ms = PAGE_MS << source.missed.min(3);
             let asked = source.transfer.as_ref().and_then(|transfer| transfer.asked);
@@ -135,12 +155,13 @@ impl Downloads {
                 source.missed += 1;
                 source.spent_ms += patience_ms;
                 source.rests_until = now_ms + patience_ms / 2;
+                self.waiting.retain(|wanted| wanted.from != Some(*peer));
             }
             let is_lost = is_late || source.is_refused || !peers.contains(peer);
-            let wanted = source.transfer.take_if(|_| is_lost).map(|transfer| transfer.wanted);
-            if let Some(wanted) = wanted.filter(|wanted| wanted.from.is_none()) {
-                self.waiting.push_front(wanted);
-            }
+            lost.extend(source.transfer.take_if(|_| is_lost));
+        }
+        for transfer in lost {
+            self.put_back(transfer);
         }
         let is_usable = |peer: &NodeId| peers.contains(peer) && self.sources.get(peer).is_none_or(|it| !it.is_refused);
         self.waiting.retain(|wanted| wanted.from.as_ref().is_none_or(is_usable));
@@ -171,9 +192,8 @@ impl Downloads {
         if total == 0 {
             source.spent_ms += REST_MS;
             source.rests_until = now_ms + REST_MS;
-            let wanted = source.transfer.take().map(|transfer| transfer.wanted);
-            if let Some(wanted) = wanted.filter(|wanted| wanted.from.is_none()) {
-                self.waiting.push_front(wanted);
+            if let Some(transfer) = source.transfer.take() {
+                self.put_back(transfer);
             }
             return Ok(None);
         }
@@ -184,7 +204,12 @@ impl Downloads {
             return Err(DecodeError::malformed("a page of a snapshot", why));
         }
         transfer.bytes.extend_from_slice(&page.bytes);
-        let whole = source.transfer.take_if(|transfer| transfer.bytes.len() == total);
-        Ok(whole.map(|whole| (whole.wanted.item, whole.bytes)))
+        let Some(whole) = source.transfer.take_if(|transfer| transfer.bytes.len() == total) else {
+            return Ok(None);
+        };
+        for other in self.sources.values_mut() {
+            other.transfer.take_if(|transfer| transfer.wanted == whole.wanted);
+        }
+        Ok(Some((whole.wanted.item, whole.bytes)))
     }
 }

@@ -33,6 +33,12 @@ struct Set {
     proof: Vec<u8>,
 }
 
+impl Set {
+    const fn is_recovery_at(&self, height: u64) -> bool {
+        self.first == height && self.recovery.is_some()
+    }
+}
+
 /// Why a peer's word is not taken. Only [`Unproven::False`] shows that it lies.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unproven {
@@ -116,6 +122,11 @@ impl Lineage {
                 "its sealers after block {height} are not those that the block names"
             )));
         }
+        // Every certified block names its next sealers. A ledger lists a set again only after the block of its recovery.
+        let is_recovery = self.set_at(height).is_some_and(|set| set.is_recovery_at(height));
+        if sealers == *self.sealers_at(height) && !is_recovery {
+            return Err(lie(format!("its block {height} does not change the sealers")));
+        }
         Ok(Set {
             first: height.saturating_add(1),
             sealers,
@@ -163,9 +174,12 @@ impl Lineage {
         if let Some(missed) = self.vouched.iter().find(|it| it.height <= height && !is_crossed(it)) {
             return Err(Unproven::Without(*missed));
         }
-        let set = self.set_at(height);
         let recovered = self.vouched.iter().rfind(|it| it.height <= height).copied();
-        self.verify(certificate, set.map_or(&self.initial, |set| &set.sealers), recovered)
+        self.verify(certificate, self.sealers_at(height), recovered)
+    }
+
+    fn sealers_at(&self, height: u64) -> &SealerSet {
+        self.set_at(height).map_or(&self.initial, |set| &set.sealers)
     }
 
     fn set_at(&self, height: u64) -> Option<&Set> {
@@ -198,22 +212,28 @@ impl Lineage {
         verified.map_err(lie)
     }
 
+    /// Whether all that `other` has proved is true according to this. The heights of the changes may differ: where two sets share
+    /// a quorum, any peer can pass a later block off as the change.
     fn includes(&self, other: &Self) -> bool {
         let has = |set: &Set| {
-            let own = self.set_at(set.first);
-            own.is_some_and(|own| (own.first, &own.sealers) == (set.first, &set.sealers))
+            let own = self.set_at(set.first).filter(|own| own.is_recovery_at(set.first));
+            match own {
+                // A recovery replaces the set that the block before it has named.
+                Some(own) => set.recovery.is_none() || set.recovery == own.recovery,
+                None => set.recovery.is_none() && *self.sealers_at(set.first) == set.sealers,
+            }
         };
         other.sets.iter().all(has)
     }
 }
 
-/// All that one peer has said.
+/// All that one peer has proved.
 #[derive(Clone, Debug)]
 pub struct Candidate {
     pub peer: NodeId,
     pub lineage: Lineage,
-    /// The block that marks its snapshot.
-    pub offer: Certified,
+    /// The block that marks its snapshot. Without one, or if its changes break off, the peer only judges the offers of others.
+    pub offer: Option<Certified>,
 }
 
 /// The snapshot to fetch.
@@ -232,16 +252,23 @@ type Failed = Vec<(NodeId, Unproven)>;
 ///
 /// Also returns the peers whose offers fail. The error names two peers that have proved different chains.
 pub fn choose(candidates: &[Candidate]) -> Result<(Option<Choice>, Failed), Box<[NodeId; 2]>> {
-    let Some(longest) = candidates.iter().max_by_key(|it| it.lineage.sets.len()) else {
+    // Of two that include each other, the longer has the set that a ledger lists again after a recovery.
+    let mut ascending = Vec::from_iter(candidates);
+    ascending.sort_by_key(|it| it.lineage.sets.len());
+    let fullest = ascending
+        .into_iter()
+        .reduce(|best, it| if it.lineage.includes(&best.lineage) { it } else { best });
+    let Some(fullest) = fullest else {
         return Ok((None, Vec::new()));
     };
-    if let Some(other) = candidates.iter().find(|it| !longest.lineage.includes(&it.lineage)) {
-        return Err(Box::new([longest.peer, other.peer]));
+    if let Some(other) = candidates.iter().find(|it| !fullest.lineage.includes(&it.lineage)) {
+        return Err(Box::new([fullest.peer, other.peer]));
     }
     let (mut proven, mut failed) = (Vec::new(), Vec::new());
     for Candidate { peer, offer, .. } in candidates {
+        let Some(offer) = offer else { continue };
         let mark = offer.section.snapshot.ok_or_else(|| lie("its offer marks no snapshot"));
-        match longest.lineage.check(offer).and(mark) {
+        match fullest.lineage.check(offer).and(mark) {
             Ok(mark) => proven.push((offer.header.number, mark, *peer)),
             Err(why) => failed.push((*peer, why)),
         }
@@ -253,7 +280,7 @@ pub fn choose(candidates: &[Candidate]) -> Result<(Option<Choice>, Failed), Box<
         return Err(Box::new([peer, *other]));
     }
     let choice = Choice {
-        lineage: longest.lineage.clone(),
+        lineage: fullest.lineage.clone(),
         marked_at,
         mark,
     };

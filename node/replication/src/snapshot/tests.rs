@@ -93,7 +93,7 @@ fn candidate(peer: u8, changes: &[Change], height: u64, signer: u8) -> Candidate
     Candidate {
         peer: node(peer),
         lineage,
-        offer: block(height, signer, signer, None),
+        offer: Some(block(height, signer, signer, None)),
     }
 }
 
@@ -106,12 +106,13 @@ fn a_change_counts_only_if_the_sealers_before_certify_it() {
     let mut other_section = handover(5, 1, 3);
     other_section.block.header = handover(5, 1, 2).block.header;
     other_section.block.certificate = handover(5, 1, 2).block.certificate;
-    for change in [handover(5, 2, 2), other_set, other_section] {
+    for change in [handover(5, 2, 2), handover(5, 1, 1), other_set, other_section] {
         assert!(matches!(lineage(None).follow(&change), Err(Unproven::False(_))));
     }
     let mut followed = lineage(None);
     followed.follow(&handover(5, 1, 2)).unwrap();
     assert!(followed.follow(&handover(4, 1, 3)).is_err());
+    assert!(followed.follow(&handover(7, 2, 2)).is_err());
     let is_certified = |(height, signer)| followed.check(&block(height, signer, 2, None)).is_ok();
     assert_eq!(
         [(5, 1), (5, 2), (6, 1), (6, 2)].map(is_certified),
@@ -126,6 +127,24 @@ fn newer_snapshot_of_a_former_sealer_is_refused_and_named() {
     let (choice, failed) = choose(&[former.clone(), member, former]).unwrap();
     assert_eq!(choice.unwrap().marked_at, 120);
     assert!(matches!(&failed[..], [(peer, Unproven::False(_)), _] if *peer == node(1)));
+}
+
+#[test]
+fn a_peer_without_an_offer_still_refutes_a_former_sealer() {
+    let member = Candidate {
+        offer: None,
+        ..candidate(2, &[handover(5, 1, 2)], 8, 2)
+    };
+    let (choice, failed) = choose(&[member, candidate(1, &[], 220, 1)]).unwrap();
+    assert!(choice.is_none() && matches!(&failed[..], [(peer, Unproven::False(_))] if *peer == node(1)));
+}
+
+#[test]
+fn a_change_that_is_dated_later_neither_wins_nor_stalls() {
+    let [member, other] = [5, 7].map(|height| candidate(height, &[handover(height.into(), 1, 2)], 120, 2));
+    for candidates in [[member.clone(), other.clone()], [other, member]] {
+        assert_eq!(choose(&candidates).unwrap().0.unwrap().lineage.last_change(), 6);
+    }
 }
 
 #[test]
@@ -160,6 +179,8 @@ fn only_the_installed_recovery_is_crossed_and_none_is_skipped() {
     let of_lost_sealers = block(120, 1, 1, None);
     assert!(matches!(installed.check(&of_lost_sealers), Err(Unproven::Without(_))));
     installed.follow(&change).unwrap();
+    let mut others = vec![installed.clone(), lineage(Some(&document))];
+    others[1].follow(&handover(10, 1, 3)).unwrap();
     // A ledger also lists the set for the height after a recovery.
     let again = Change {
         block: change.block,
@@ -170,6 +191,17 @@ fn only_the_installed_recovery_is_crossed_and_none_is_skipped() {
     let of_lost_branch = block(120, 2, 2, None);
     assert!(matches!(installed.check(&of_lost_branch), Err(Unproven::False(_))));
     assert_eq!([10, 11].map(|height| installed.changes(height).count()), [0, 2]);
+
+    // Neither a peer that leaves that out contradicts it, nor one with the set that the recovery has replaced.
+    others.insert(0, installed);
+    let offer = Some(block(120, 2, 2, Some(&document)));
+    let candidate = |lineage| Candidate {
+        peer: node(2),
+        lineage,
+        offer: offer.clone(),
+    };
+    let (choice, _) = choose(&Vec::from_iter(others.into_iter().map(candidate))).unwrap();
+    assert_eq!(choice.unwrap().lineage.last_change(), 12);
 }
 
 const HASHES: Item = Item::Hashes { height: 100 };
@@ -216,6 +248,28 @@ fn an_item_goes_to_another_peer_when_the_first_fails() {
         );
         assert_eq!(downloads.receive(2, &first, b"late or unasked"), Ok(None));
     }
+}
+
+#[test]
+fn an_item_that_one_peer_drips_comes_from_another() {
+    let (mut downloads, peers) = (Downloads::new(0), [node(1), node(2)]);
+    downloads.want(HASHES);
+    let (dripper, mut ask) = downloads.asks(0, &peers).remove(0);
+    let mut others = Vec::new();
+    for now_ms in [8_000, 16_000, 24_000, 32_000] {
+        assert!(others.is_empty());
+        let page = Page {
+            id: ask.id,
+            total: 64 << 20,
+            bytes: vec![0; PAGE_BYTES].into(),
+        };
+        assert_eq!(downloads.receive(now_ms, &dripper, &page.encode()), Ok(None));
+        others = downloads.asks(now_ms, &peers);
+        ask = others.pop().unwrap().1;
+    }
+    let (other, ask) = others.remove(0);
+    let whole = downloads.receive(32_001, &other, &Page::of(&ask, b"true").encode());
+    assert!(whole == Ok(Some((HASHES, b"true".to_vec()))) && downloads.is_idle());
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use althing_ledger::{Hold, SnapshotIndex};
+use althing_ledger::{Hold, Ledger, SnapshotIndex};
 use althing_network::{Inbound, Inbox};
 use althing_replication::snapshot::{Ask, Item, Page};
 use althing_replication::sync::Requests;
@@ -19,8 +19,8 @@ use crate::group::context::Context;
 
 /// A joining node may be away for so long, which covers the opening of its new ledger.
 const ABSENCE_MS: u64 = 60_000;
-/// The longest time for which one request keeps pruning back.
-const VISIT_MS: u64 = 24 * 3_600_000;
+/// The time for which a snapshot is served, and keeps pruning back, after the next is marked. No request prolongs it.
+const OUTDATED_MS: u64 = 24 * 3_600_000;
 const REVIEW_MS: u64 = 1_000;
 
 /// A member that was offered a snapshot, and has not caught up yet.
@@ -28,7 +28,6 @@ struct Visit {
     /// The height of its snapshot.
     base: u64,
     _hold: Hold,
-    began_ms: u64,
     seen_ms: u64,
 }
 
@@ -116,7 +115,9 @@ impl Server {
                 visit.seen_ms = now_ms;
             }
             let has_caught_up = status.is_some_and(|(_, status)| status.height >= recent);
-            !has_caught_up && now_ms < visit.seen_ms + ABSENCE_MS && now_ms < visit.began_ms + VISIT_MS
+            !has_caught_up
+                && now_ms < visit.seen_ms + ABSENCE_MS
+                && is_served(ledger, visit.base, self.context.clock.unix_ms())
         });
         if let Some(walk) = self.walk.take_if(|walk| walk.thread.is_finished()) {
             self.rests_until_ms = now_ms + 4 * (now_ms - walk.began_ms);
@@ -169,7 +170,6 @@ impl Server {
         let visit = Visit {
             base,
             _hold: self.context.ledger.hold(Snapshots::first_block(base)),
-            began_ms: now_ms,
             seen_ms: now_ms,
         };
         self.visits.insert(peer, visit);
@@ -180,6 +180,9 @@ impl Server {
         let (newest, known) = (self.newest()?, self.visits.get(&peer).map(|visit| visit.base));
         let ledger = &self.context.ledger;
         if !(ledger.oldest().state..=newest).contains(&base) || !ledger.genesis().snapshots().is_at(base) {
+            return None;
+        }
+        if !is_served(ledger, base, self.context.clock.unix_ms()) {
             return None;
         }
         if known != Some(base) {
@@ -201,5 +204,29 @@ impl Server {
             });
         }
         self.indexes.get(&base)?.as_ref()
+    }
+}
+
+fn is_served(ledger: &Ledger, base: u64, unix_ms: u64) -> bool {
+    let time_of = |height| Some(ledger.header(height).ok()??.section.unix_ms);
+    is_recent(ledger.genesis().snapshot_interval, base, unix_ms, time_of)
+}
+
+/// `time_of` gives the time of a block, and none above the head.
+fn is_recent(interval: u64, base: u64, unix_ms: u64, time_of: impl Fn(u64) -> Option<u64>) -> bool {
+    let next_mark = base + interval + Snapshots::every(interval).delay();
+    time_of(next_mark).is_none_or(|marked_ms| unix_ms.saturating_sub(marked_ms) < OUTDATED_MS)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_snapshot_is_served_until_a_day_after_the_next_mark() {
+        let served = |unix_ms| [100, 200].map(|base| is_recent(100, base, unix_ms, |at| (at <= 319).then_some(at)));
+        assert_eq!(served(219 + OUTDATED_MS), [true, true]);
+        assert_eq!(served(220 + OUTDATED_MS), [false, true]);
+        assert_eq!(served(u64::MAX), [false, true]);
     }
 }

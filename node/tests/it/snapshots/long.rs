@@ -41,8 +41,8 @@ fn hand_over(account: &mut Account<'_>, folders: &[Folder], successor: &Running)
     });
 }
 
-#[test]
-fn former_sealer_with_a_longer_chain_is_refused_and_named() {
+/// A former sealer with 100 blocks of its own, its successor at this height, and a third node that has refused the former.
+fn fork(height: u64) -> ([Running; 3], Vec<Folder>) {
     let folders = folders(3, "storage", 20);
     let former = start(&folders[0]);
     is_ready(&former);
@@ -65,7 +65,7 @@ fn former_sealer_with_a_longer_chain_is_refused_and_named() {
     account.nonce = nonce;
     hand_over(&mut account, &folders, &successor);
     drop(former);
-    advance(&mut Account::new(&successor, 2), Address::ZERO, 50);
+    advance(&mut Account::new(&successor, 2), Address::ZERO, height);
     successor.stop();
 
     // With its old ledger it knows of no successor, and goes on alone.
@@ -79,6 +79,21 @@ fn former_sealer_with_a_longer_chain_is_refused_and_named() {
     let mut joiner = start(&folders[2]);
     let alarm = joiner.until_said("snapshot_refused");
     assert!(alarm.contains(&folders[0].node_id[..8]), "{alarm}");
+    ([former, successor, joiner], folders)
+}
+
+#[test]
+fn chain_without_a_snapshot_still_refutes_a_former_sealer() {
+    let (nodes, _folders) = fork(15);
+    let [_former, _successor, mut joiner] = nodes;
+    joiner.until_said("no snapshot is taken");
+    assert_eq!(joiner.times_said(BEGUN), 0);
+}
+
+#[test]
+fn former_sealer_with_a_longer_chain_is_refused_and_named() {
+    let (nodes, _folders) = fork(50);
+    let [_former, successor, mut joiner] = nodes;
     joiner.until_said("joins from the snapshot of block 40");
     reaches(&joiner, 50);
     agree(&joiner, &successor, "getBlockHashByNumber", json!([1, "0x32"]));
