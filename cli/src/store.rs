@@ -129,6 +129,11 @@ impl Machine {
     /// By their folders, so that stopped nodes count too.
     fn nodes_with(&self, path: &Path) -> anyhow::Result<Vec<NodeName>> {
         let folder = self.local.layout().nodes(&self.namespace);
+        ensure!(
+            folder.exists(),
+            "no node has been started here; run althing up -f DIR first. A node with spec.backup then restores its ledgers by itself \
+             (docs/operations/ledger-backups.md)"
+        );
         let entries = std::fs::read_dir(&folder).with_context(|| format!("list {}", folder.display()))?;
         let found = entries.flatten().filter(|entry| entry.path().join(path).exists());
         let mut nodes: Vec<NodeName> = found

@@ -151,7 +151,11 @@ fn quorum_advice(scene: &Scene, group: &GroupState) -> String {
             .filter(|(_, it)| it.role == ChainRole::Sealer && it.height.is_some());
         let sealers: Vec<_> = sealers.map(|(node, _)| node.name.as_str()).collect();
         let (name, own) = (group.label(), sealers.join(","));
-        let others = if sealers.len() < group.sealers.len() { "[,OTHERS]" } else { "" };
+        let others = if sealers.len() < group.sealers.len() {
+            "[,OTHERS]"
+        } else {
+            ""
+        };
         steps = format!("{steps} {name} --restored --sealers {own}{others} --as AGENCY");
     }
     steps

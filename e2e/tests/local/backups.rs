@@ -179,10 +179,59 @@ async fn group_that_had_blocks_starts_at_0_only_by_a_recovery() {
         std::fs::remove_dir_all(node.folder.join("data/group1/block")).unwrap();
     }
     scene.starts_and_stands_at(0).await;
-    scene.lose_disks(0..2).await;
+    scene.consortium.down().await.unwrap();
+    std::fs::remove_dir_all(nodes[0].folder.parent().unwrap()).unwrap();
     scene.starts_and_stands_at(0).await;
     scene.recover().await;
     scene.commit().await;
+}
+
+#[tokio::test]
+async fn new_machine_gives_up_no_backup_by_itself() {
+    let _room = room::enter().await;
+    let mut scene = Scene::start(1, 1, |it| it.backups.get_mut(&0).unwrap().spec["keep"] = 1.into()).await;
+    scene.commit().await;
+    scene.althing("backup").await.unwrap();
+    let (saved, namespace) = (scene.listed().await, scene.consortium.state().join("default"));
+    let ledger = std::fs::read_dir(scene.target.path())
+        .unwrap()
+        .next()
+        .unwrap()
+        .unwrap()
+        .path();
+    let unmounted = scene.consortium.scratch().join("unmounted");
+    scene.consortium.down().await.unwrap();
+    std::fs::remove_dir_all(namespace.join("nodes")).unwrap();
+    scene.refuses("backup list", "althing up").await;
+    std::fs::rename(&ledger, &unmounted).unwrap();
+    scene.starts_and_stands_at(0).await;
+    scene.althing("backup").await.unwrap();
+    std::fs::remove_dir_all(&ledger).unwrap();
+    std::fs::rename(&unmounted, &ledger).unwrap();
+    scene.refuses("backup", "which this ledger lacks").await;
+    let line = "recover group-1 --as agency-a --sealers node-0 --restored";
+    scene.refuses(line, "an empty disk again").await;
+    scene.manifests.recovery = Some(scene.althing(&format!("{line} --force")).await.unwrap());
+    scene.up().await;
+    scene.althing("backup").await.unwrap();
+    let both = scene.listed().await;
+    assert!(both.starts_with(&saved) && both.len() > saved.len(), "{both:?}");
+
+    // A start at block 0 on purpose, as the page has it.
+    scene.consortium.down().await.unwrap();
+    std::fs::remove_dir_all(namespace.join("nodes")).unwrap();
+    std::fs::remove_file(namespace.join("genesis/group-1.json")).unwrap();
+    scene.manifests.recovery = None;
+    std::fs::rename(&ledger, &unmounted).unwrap();
+    scene.up().await;
+    for _ in 0..3 {
+        scene.commit().await;
+    }
+    scene.althing("backup").await.unwrap();
+    std::fs::remove_dir_all(&ledger).unwrap();
+    std::fs::rename(&unmounted, &ledger).unwrap();
+    scene.refuses("backup now --full", "without a recovery").await;
+    assert_eq!(scene.listed().await, both);
 }
 
 #[tokio::test]
@@ -314,9 +363,9 @@ async fn damaged_or_foreign_backup_is_named_and_not_restored() {
     );
     assert!(data.join("votes.log").exists());
 
-    // The backups are ahead of the ledger, and stay until it has a later block.
+    // The backups are ahead of the ledger, and stay the newest until the recovery.
     scene.starts_and_stands_at(height).await;
-    scene.refuses("backup now", "which this ledger lacks").await;
+    scene.refuses("backup now", "was returned to block").await;
     scene.recover().await;
     scene.commit().await;
 

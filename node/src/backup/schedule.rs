@@ -154,7 +154,9 @@ impl Worker {
             config: &self.source.config,
             now_ms: Clock::start().unix_ms(),
             is_full,
-            chosen: fs::read(self.folder.join(CHOSEN_FILE)).ok().and_then(|it| it[..].try_into().ok()),
+            chosen: fs::read(self.folder.join(CHOSEN_FILE))
+                .ok()
+                .and_then(|it| it[..].try_into().ok()),
         };
         backup.take()
     }

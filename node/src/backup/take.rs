@@ -140,7 +140,10 @@ impl Backup<'_> {
 
     /// Whether a series has no gap, and its newest backup belongs to its full one: a listing that once hid it lets its number be used again.
     fn is_whole(&self, newest: &Index, numbers: &[u64]) -> anyhow::Result<bool> {
-        let full = self.opened(Name { number: 0, ..newest.name })?;
+        let full = self.opened(Name {
+            number: 0,
+            ..newest.name
+        })?;
         let base = newest.base.unwrap_or(newest.attempt);
         Ok(numbers.iter().copied().eq(0..numbers.len() as u64) && full.is_some_and(|it| it.attempt == base))
     }

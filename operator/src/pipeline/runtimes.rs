@@ -13,6 +13,7 @@ use crate::controller::node::{self, NodeFacts, NodeForm, ValidatedNode};
 use crate::controller::{Context, Hold, Outcome};
 use crate::name::NodeName;
 use crate::node_files::{NodeFiles, node_files};
+use crate::pipeline::begun::is_left_to_node;
 use crate::pipeline::cut_off::{self, CutOffs};
 use crate::pipeline::membership;
 use crate::pipeline::outcomes::Outcomes;
@@ -119,12 +120,16 @@ impl Outcomes {
         for (name, facts, own) in own {
             let mut runtime = check_size(bytes).and_then(|()| self.run(ctx, cut_offs, &sealers, name, facts, own));
             if let Ok(NodeRuntime { files, process, .. }) = &mut runtime {
-                let own_groups = process.groups.iter().filter_map(|group| begun.get(&group.id));
+                let at = |file: &str| FileRef {
+                    node: name.clone(),
+                    path: own.endpoint.folders.configured(file),
+                };
+                let own_groups = process.groups.iter().map(|group| group.id);
+                let own_groups = own_groups.filter(|id| !is_left_to_node(ctx, &at(&format!("group.{id}.genesis"))));
+                let own_groups = own_groups.filter_map(|id| begun.get(&id));
+                // The order below puts it before the genesis, so that an interrupted run leaves no genesis without it.
                 files.files.extend(own_groups.map(|(file, text)| File {
-                    at: FileRef {
-                        node: name.clone(),
-                        path: own.endpoint.folders.configured(file),
-                    },
+                    at: at(file),
                     content: FileContent::Text(text.clone()),
                 }));
                 files.files.sort_by(|one, other| one.at.cmp(&other.at));

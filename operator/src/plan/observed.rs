@@ -33,6 +33,8 @@ pub struct Observed {
     pub genesis_room: Option<usize>,
     /// Ledgers whose genesis file is gone. Only the local edge can see them.
     pub orphaned_ledgers: BTreeSet<(NodeName, GroupId)>,
+    /// The groups that a node may have run, whatever has become of its folder. Only the local edge records them.
+    pub started: BTreeSet<GroupName>,
     /// The files of all node folders.
     pub files: BTreeMap<FileRef, ObservedFile>,
     /// Nodes whose data folder (volume) exists.
@@ -63,6 +65,8 @@ pub struct Observed {
     pub tls: BTreeMap<NodeName, TlsReport>,
     /// From an edge that gives no `reports`: the sealers that participating own nodes see live. Nothing else tells of other agencies' sealers.
     pub live_sealers: BTreeSet<(GroupId, NodeId)>,
+    /// From the same edge: the groups that nodes report as [opening](super::GroupReport::is_opening).
+    pub opening: BTreeSet<(NodeName, GroupId)>,
     /// The newest protocol version that each running node supports.
     pub protocol_versions: BTreeMap<NodeName, u32>,
     /// The state of each chain, as reported by local nodes that are in sync. Omits groups without a report.

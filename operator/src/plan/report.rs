@@ -97,6 +97,11 @@ impl GroupReport {
     pub const fn takes_part(&self) -> bool {
         self.in_sync && self.not_ready.is_none() && self.halted.is_none()
     }
+
+    /// Whether the node does not run the group yet, as while it waits for its backups.
+    pub const fn is_opening(&self) -> bool {
+        self.genesis_hash.is_none() && self.role.is_none() && self.not_ready.is_some() && self.halted.is_none()
+    }
 }
 
 /// The role of a node in a group.

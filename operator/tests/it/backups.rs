@@ -124,8 +124,13 @@ fn status_has_the_oldest_good_backup_and_names_a_failure() {
             .contains("group 2 is not backed up: the target is full")
     );
     assert_eq!(report(2, 3_000, None).notes(), None);
-    edge.observed.reports.clear();
+    let mut reports = std::mem::take(&mut edge.observed.reports);
     assert_eq!(second(status(&edge.converge(&all, "trade", now()).1)), Some(2_000));
+    // As after a change of target.
+    let backups = &mut reports.get_mut(&node(NODE)).unwrap().backups;
+    backups.insert(2.try_into().unwrap(), BackupStatus::default());
+    edge.observed.reports = reports;
+    assert_eq!(second(status(&edge.converge(&all, "trade", now()).1)), None);
 }
 
 #[test]

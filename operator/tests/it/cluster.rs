@@ -345,6 +345,26 @@ fn a_node_whose_new_pod_is_refused_goes_first_and_alone() {
 }
 
 #[test]
+fn nodes_that_cannot_open_their_groups_get_a_correction() {
+    let (all, mut edge) = running_in_cluster();
+    for group in edge.observed.reports.values_mut().flat_map(|it| it.groups.values_mut()) {
+        *group = althing_operator::plan::GroupReport {
+            not_ready: Some("it cannot read its backups".to_owned()),
+            ..Default::default()
+        };
+    }
+    let corrected = changed(&all, "trade", |namespace| {
+        let backup = serde_json::json!({"target": "s3://ledgers/trade", "secretName": "backups"});
+        for object in namespace.nodes.values_mut() {
+            object.spec.backup = Some(serde_json::from_value(backup.clone()).unwrap());
+        }
+    });
+    let plan = edge.plan(&corrected, "trade", now());
+    let allowed = plan.disruptions.iter().filter(|it| it.verdict == Verdict::Allowed);
+    assert_eq!(allowed.count(), 1, "{:#?}", plan.disruptions);
+}
+
+#[test]
 fn halted_group_takes_precedence_as_restart_reason() {
     let (all, mut edge) = running_in_cluster();
     for name in ["node-0", "node-1", "node-2", "node-3"] {

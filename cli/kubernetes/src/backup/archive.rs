@@ -63,7 +63,7 @@ impl Item {
         self.is_irreplaceable() && fixed.any(|file| self.data.get(file) != live.data.get(file))
     }
 
-    pub(super) fn is_irreplaceable(&self) -> bool {
+    fn is_irreplaceable(&self) -> bool {
         self.metadata.labels.contains_key(label::KEEP) || self.data.contains_key(names::PROVIDED_KEY_FILE)
     }
 
@@ -114,10 +114,13 @@ impl Item {
         // Kubernetes fills Secrets of other types, for example with a token.
         let is_plain = matches!(self.r#type.as_deref(), None | Some("Opaque" | "kubernetes.io/tls"));
         let has = |label| self.metadata.labels.contains_key(label);
-        // People's Secrets for nodes, such as the one without which no backup of a ledger opens.
-        let is_given = self.kind == Kind::Secret && has(label::SECRET_OF);
         let is_own = has(label::OWNER) && (self.kind == Kind::Secret || is_record || self.is_node_config());
-        is_plain && (is_given || is_own)
+        is_plain && (self.is_given() || is_own)
+    }
+
+    /// People's Secrets for nodes, such as the one without which no backup of a ledger opens.
+    fn is_given(&self) -> bool {
+        self.kind == Kind::Secret && self.metadata.labels.contains_key(label::SECRET_OF)
     }
 }
 
@@ -179,6 +182,20 @@ impl Archive {
             .filter(|item| item.kind == Kind::Secret && item.is_irreplaceable())
             .peekable();
         keys.peek().is_some() && keys.all(|key| self.items.iter().all(|item| item.title() != key.title()))
+    }
+
+    /// The live objects that this backup could not bring back.
+    pub(super) fn lacks(&self, live: &[Item]) -> Vec<String> {
+        let needed = live
+            .iter()
+            .filter(|it| it.is_irreplaceable() || (it.is_given() && it.is_kept()));
+        let lacking = needed.filter_map(|live| match self.items.iter().find(|it| it.title() == live.title()) {
+            None => Some(live.title()),
+            Some(saved) => {
+                (live.is_given() && saved.data != live.data).then(|| format!("the present content of {}", live.title()))
+            }
+        });
+        lacking.collect()
     }
 
     pub(super) fn parse(bytes: &[u8]) -> anyhow::Result<Self> {
@@ -267,6 +284,21 @@ mod tests {
             .map(Item::title)
             .collect();
         assert_eq!(titles, ["Secret/given"]);
+    }
+
+    #[test]
+    fn backup_lacks_a_given_secret_that_is_new_or_changed() {
+        let given = |key: &str| -> Item {
+            let metadata = json!({"name": "given", "labels": {label::SECRET_OF: "a"}});
+            let data = json!({"encryption-key": key});
+            serde_json::from_value(json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": data}))
+                .unwrap()
+        };
+        let mut archive = archive("a-key", "Opaque").unwrap();
+        assert_eq!(archive.lacks(&[given("old")]), ["Secret/given"]);
+        archive.items.push(given("old"));
+        assert!(archive.lacks(&archive.items).is_empty());
+        assert_eq!(archive.lacks(&[given("new")]), ["the present content of Secret/given"]);
     }
 
     #[test]

@@ -61,13 +61,7 @@ pub(crate) async fn backup(target: &Target, options: &BackupArgs, format: Format
     let manifests = snapshot
         .with_context(|| format!("no consortium, agency, group or node in {scope}"))?
         .manifests;
-    let mut items = store.all().await?;
-    items.extend(
-        store
-            .list(Kind::Secret, &format!("{},!{}", label::SECRET_OF, label::OWNER))
-            .await?,
-    );
-    let (archive, warnings) = Archive::of(&manifests, items)?;
+    let (archive, warnings) = Archive::of(&manifests, store.all_with_given().await?)?;
     for warning in warnings {
         output::line_to_stderr(&format!("althing: {warning}"));
     }
@@ -134,15 +128,7 @@ pub(crate) async fn restore(target: &Target, options: &RestoreArgs, format: Form
             kept.len()
         ))?,
     }
-    let live = store
-        .all()
-        .await?
-        .into_iter()
-        .filter(Item::is_irreplaceable)
-        .map(|item| item.title());
-    let newer: Vec<_> = live
-        .filter(|title| !created.contains(title) && !kept.contains(title))
-        .collect();
+    let newer = archive.lacks(&store.all_with_given().await?);
     if !newer.is_empty() {
         output::line_to_stderr(&format!(
             "althing: the file lacks {}; write a new backup",
@@ -177,6 +163,12 @@ impl Store {
     async fn all(&self) -> anyhow::Result<Vec<Item>> {
         let own = |kind| self.list(kind, label::OWNER);
         Ok([own(Kind::ConfigMap).await?, own(Kind::Secret).await?].concat())
+    }
+
+    /// Also the Secrets that people have made for nodes.
+    async fn all_with_given(&self) -> anyhow::Result<Vec<Item>> {
+        let given = format!("{},!{}", label::SECRET_OF, label::OWNER);
+        Ok([self.all().await?, self.list(Kind::Secret, &given).await?].concat())
     }
 
     async fn list(&self, kind: Kind, labels: &str) -> anyhow::Result<Vec<Item>> {

@@ -84,6 +84,8 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         // The driver knows the budget.
         genesis_room: None,
         orphaned_ledgers: BTreeSet::new(),
+        started: BTreeSet::new(),
+        opening: BTreeSet::new(),
         accepted: accepted(input),
         bundles: bundles(input.objects),
         heard: input.poll.heard.clone(),

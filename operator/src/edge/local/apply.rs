@@ -16,6 +16,11 @@ pub(super) fn apply(
     step: &Step,
 ) -> Result<(), LocalError> {
     let layout = &supervisor.layout;
+    if let Step::StartProcess(process) | Step::RestartProcess(process) | Step::AmendProcess(process) = step {
+        for group in &process.groups {
+            durable::remove(&layout.unstarted(namespace, &group.name))?;
+        }
+    }
     match step {
         Step::CreateKey(order) => make_key(supervisor, namespace, order),
         Step::CreateRequest(order) => {
@@ -88,6 +93,13 @@ pub(super) fn private_key(
 
 fn record_genesis(supervisor: &Supervisor, namespace: &Namespace, record: &GenesisRecord) -> Result<(), LocalError> {
     let path = supervisor.layout.genesis(namespace, &record.group);
+    if !path.exists() {
+        durable::replace(
+            &supervisor.layout.unstarted(namespace, &record.group),
+            b"",
+            Mode::Public,
+        )?;
+    }
     if durable::create_once(&path, record.document.as_bytes(), Mode::Public)? {
         return Ok(());
     }

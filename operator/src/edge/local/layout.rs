@@ -10,6 +10,7 @@
 //!     identities/<kind>/<owner>/  key.pem (0600, made once), certificate.pem, request.pem,
 //!                                 attestations.json
 //!     genesis/<group>.json        canonical documents, written once
+//!     unstarted/<group>           empty; from the recording of a genesis here until a node is started with it
 //!     nodes/<node>/               config.ini nodes.json conf/{ca.crt,node.crt,node.key,node.nodeid,channel.*,group.N.*} data/ log/
 //!                                 store/{uri,ca.crt,client.pem} (0600)
 //!     processes/<node>.json       what was started: plan, pid, start time, boot
@@ -112,6 +113,11 @@ impl Layout {
     /// A recorded genesis document.
     pub fn genesis(&self, namespace: &Namespace, group: &GroupName) -> PathBuf {
         self.all_genesis(namespace).join(format!("{group}.json"))
+    }
+
+    /// Says that no node has run the group yet. It is outside `genesis`, so that no early copy of that folder brings it back.
+    pub fn unstarted(&self, namespace: &Namespace, group: &GroupName) -> PathBuf {
+        self.namespace(namespace).join("unstarted").join(group.as_str())
     }
 
     /// The folder of all nodes.

@@ -274,6 +274,12 @@ impl Observe for LocalEdge {
                 .filter(|(_, group)| group.takes_part())
                 .flat_map(|(id, group)| group.live.iter().map(|sealer| (*id, *sealer)))
                 .collect(),
+            opening: nodes
+                .iter()
+                .flat_map(|(node, report)| report.groups.iter().map(move |group| (node, group)))
+                .filter(|(_, (_, group))| group.is_opening())
+                .map(|(node, (id, _))| (node.clone(), *id))
+                .collect(),
             protocol_versions: nodes
                 .iter()
                 .map(|(node, report)| (node.clone(), report.protocol_version))

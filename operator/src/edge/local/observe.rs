@@ -42,7 +42,9 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
             chain.trusted = Some(status.facts.trusted.join("\n"));
         }
     }
+    let is_started = |group: &&GroupName| !layout.unstarted(namespace, group).exists();
     Ok(Observed {
+        started: genesis.keys().filter(is_started).cloned().collect(),
         identities,
         keeps_group_files: true,
         orphaned_ledgers: orphaned_ledgers(layout, namespace)?,

@@ -6,14 +6,16 @@ use super::StatusContext;
 use crate::name::NodeName;
 
 impl StatusContext<'_> {
-    /// None unless every group of the node has a good backup.
-    pub(super) fn last_backup_time(&self, node: &NodeName) -> Option<Timestamp> {
-        let report = self.current_report(node)?;
-        let times = report
-            .groups
-            .keys()
-            .map(|id| Some(report.backups.get(id)?.last_good?.taken_at));
-        Timestamp::from_second(times.min()??.try_into().ok()?).ok()
+    /// None unless every group of the node has a good backup. While the node does not tell of each, the `known` time stays.
+    pub(super) fn last_backup_time(&self, node: &NodeName, known: Option<Timestamp>) -> Option<Timestamp> {
+        let Some(report) = self.current_report(node) else {
+            return known;
+        };
+        let times = report.backups.values().map(|it| Some(it.last_good?.taken_at));
+        let Some(oldest) = times.min() else { return known };
+        let oldest = Timestamp::from_second(oldest?.try_into().ok()?).ok();
+        let is_whole = report.groups.keys().all(|id| report.backups.contains_key(id));
+        if is_whole { oldest } else { known }
     }
 
     pub(super) fn backup_note(&self, node: &NodeName) -> Option<String> {

@@ -35,7 +35,7 @@ impl StatusContext<'_> {
                 found.push(valid);
                 facts.certificate_not_after = end;
                 facts.store = own.store;
-                let last = self.last_backup_time(name).or(facts.last_backup_time);
+                let last = self.last_backup_time(name, facts.last_backup_time);
                 facts.last_backup_time = last.filter(|_| own.spec.config.backup.is_set());
             }
             _ => found.push(Self::no_certificate()),

@@ -33,6 +33,7 @@ impl<'a> Budget<'a> {
     }
 
     /// The groups that may miss the node. One that has halted on it, or for all, loses nothing by the restart that may end this.
+    /// Nor does one that it cannot open, by a change that may be the remedy.
     fn affected_groups(
         &self,
         request: DisruptionRequest<'a>,
@@ -43,7 +44,7 @@ impl<'a> Budget<'a> {
         groups.filter(move |(_, group)| match reason {
             DisruptionReason::GroupHalted => group.in_sync.contains(node),
             DisruptionReason::Suspended => !snapshot.suspends(group),
-            _ => true,
+            _ => !(reason.is_change() && group.opening.contains(node)),
         })
     }
 

@@ -166,6 +166,14 @@ impl<'a> ReportIndex<'a> {
         }
     }
 
+    fn is_opening(&self, id: GroupId, node: &NodeName) -> bool {
+        let report = self.report(node).filter(|_| !self.observed.unconfirmed.contains(node));
+        report
+            .and_then(|it| it.groups.get(&id))
+            .is_some_and(GroupReport::is_opening)
+            || self.observed.opening.contains(&(node.clone(), id))
+    }
+
     /// Whether an own node that does not answer may still vote: own nodes have `live_peers` it, or none takes part and its process is ready.
     fn may_vote_without_report(&self, sealer: &Sealer, live_peers: Option<&BTreeSet<NodeId>>) -> bool {
         let unresponsive = sealer.node.as_ref().filter(|node| self.report(node).is_none());
@@ -253,6 +261,11 @@ impl<'a> ReportIndex<'a> {
                         || self.may_vote_without_report(&sealer, is_reported.then_some(&live_peers)),
                     ..sealer
                 })
+                .collect(),
+            opening: members
+                .iter()
+                .filter(|node| self.is_opening(group.id, node))
+                .cloned()
                 .collect(),
             members,
             in_sync,

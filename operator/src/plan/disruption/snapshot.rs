@@ -72,6 +72,8 @@ pub struct GroupSnapshot {
     pub members: BTreeSet<NodeName>,
     /// Those of them that are in sync.
     pub in_sync: BTreeSet<NodeName>,
+    /// Those of them that answer, and do not run the group yet.
+    pub opening: BTreeSet<NodeName>,
     /// Own nodes that run another chain under this number, and its genesis.
     pub genesis_mismatches: BTreeMap<NodeName, B256>,
     /// The reports of local nodes that run the group without participating. Set only while no local node participates.
