@@ -37,7 +37,7 @@ mod openings;
 mod pause;
 pub mod program;
 #[cfg(test)]
-mod recorded_frames;
+mod recorded_frames_tests;
 pub mod release;
 pub mod reload;
 mod rpc_tls;

@@ -1,4 +1,4 @@
-//! Records the frames between two sealers for `tests/recorded`, when `make record` runs it. `src/recorded_frames.rs` reads them.
+//! Records the frames between two sealers for `tests/recorded`, when `make record` runs it. `src/recorded_frames_tests.rs` reads them.
 
 use std::collections::BTreeMap;
 use std::fs;
