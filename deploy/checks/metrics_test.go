@@ -112,7 +112,8 @@ func exported(t *testing.T) map[string]bool {
 	for _, folder := range []string{"node", "operator/kubernetes"} {
 		before := len(names)
 		err := filepath.WalkDir(inRoot(folder), func(path string, entry fs.DirEntry, err error) error {
-			if err != nil || !strings.HasSuffix(entry.Name(), "metrics.rs") {
+			isTest := strings.Contains(strings.TrimPrefix(path, inRoot(folder)), "test")
+			if err != nil || isTest || !strings.HasSuffix(entry.Name(), ".rs") {
 				return err
 			}
 			text, err := os.ReadFile(path)
