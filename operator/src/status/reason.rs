@@ -29,7 +29,7 @@ pub enum Reason {
     CertificateInvalid,
     /// An attestation is not by its agency's key over these facts.
     AttestationInvalid,
-    /// Somebody else's facts come without their agency's signature.
+    /// Another agency's facts come without its signature.
     AttestationMissing,
     /// A certificate has ended.
     CertificateExpired,

@@ -16,7 +16,7 @@ const PAGE: &str = "operations/ledger-backups.md";
 /// The spec of node-0 in `manifests`, up to its first field.
 pub(super) const NODE_0: &str = "{name: node-0}\nspec: {";
 
-/// Somebody who follows pages that call the namespace `trade`.
+/// A reader of pages: types their commands, with the namespace `trade` replaced by its own.
 pub(super) struct Reader {
     shell: Shell,
     namespace: String,
