@@ -19,11 +19,10 @@ use std::time::{Duration, Instant};
 use alloy_primitives::keccak256;
 use althing_ledger::storage::Engine;
 use althing_ledger::{Ledger, OpenOptions, RocksDb};
-use althing_types::genesis::{Cryptography, StateKind};
+use althing_types::genesis::StateKind;
 use althing_types::{ChangeSet, StateReader, U256};
 use support::{Content, commit, contract, genesis, genesis_changes, node, suite};
 
-const EDITION: Cryptography = Cryptography::Standard;
 /// The state after block 100 is hashed into the root of block 120.
 const INTERVAL: u64 = 100;
 

@@ -15,12 +15,11 @@ mod support;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use althing_types::genesis::{Cryptography, PROTOCOL_VERSION_DEFAULT, StateKind};
+use althing_types::genesis::{PROTOCOL_VERSION_DEFAULT, StateKind};
 use althing_types::transaction::Transaction;
 use althing_types::{B256, ChangeSet, Log, Receipt, StateReader, U256};
 use support::{Content, account, address, assemble, contract, open, receipt, transaction};
 
-const EDITION: Cryptography = Cryptography::Standard;
 /// Transfers of a block.
 const TRANSFERS: u64 = 1000;
 /// Token holders.

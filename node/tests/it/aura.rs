@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use crate::standard::account::Account;
-use crate::standard::folder::{Folder, genesis};
-use crate::standard::running::Running;
-use crate::standard::voted::{number, set_value};
+use crate::suite::account::Account;
+use crate::suite::folder::{Folder, genesis};
+use crate::suite::running::Running;
+use crate::suite::voted::{number, set_value};
 
 const STEP_MS: u64 = 400;
 

@@ -10,11 +10,11 @@ use alloy_primitives::{Address, TxKind, address, keccak256};
 use alloy_sol_types::{SolCall, sol};
 use serde_json::{Value, json};
 
-use crate::standard::account::Account;
-use crate::standard::folder::{Folder, genesis};
-use crate::standard::running::{PATIENCE, Running, names_in};
-use crate::standard::surroundings::program_on;
-use crate::standard::voted::{number, receipt};
+use crate::suite::account::Account;
+use crate::suite::folder::{Folder, genesis};
+use crate::suite::running::{PATIENCE, Running, names_in};
+use crate::suite::surroundings::program_on;
+use crate::suite::voted::{number, receipt};
 
 sol! {
     function addObserver(string node) returns (int256);
@@ -209,7 +209,7 @@ fn restores_name_every_later_transaction_and_forget_none() {
 #[test]
 fn restore_waits_for_the_key_of_an_encrypted_vote_log() {
     let folder = backed_up(Folder::new(), None, "");
-    crate::standard::encryption::encrypt(&folder);
+    crate::suite::encryption::encrypt(&folder);
     let running = start(&folder);
     is_ready(&running);
     reaches(&folder, "now", load(&mut Account::new(&running, 1), 1, 1));

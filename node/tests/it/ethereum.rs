@@ -3,9 +3,9 @@
 use alloy_primitives::{Address, TxKind};
 use serde_json::json;
 
-use crate::standard::account::Account;
-use crate::standard::folder::Folder;
-use crate::standard::voted::{receipt, set_value, start};
+use crate::suite::account::Account;
+use crate::suite::folder::Folder;
+use crate::suite::voted::{receipt, set_value, start};
 
 #[test]
 fn transaction_is_refused_when_over_voted_gas_limit() {

@@ -3,11 +3,11 @@
 use alloy_primitives::{Address, TxKind};
 use serde_json::{Value, json};
 
-use crate::standard::account::Account;
-use crate::standard::client::Client;
-use crate::standard::folder::{Folder, genesis};
-use crate::standard::running::Running;
-use crate::standard::voted::{number, receipt, start, two_sealers_with};
+use crate::suite::account::Account;
+use crate::suite::client::Client;
+use crate::suite::folder::{Folder, genesis};
+use crate::suite::running::Running;
+use crate::suite::voted::{number, receipt, start, two_sealers_with};
 
 /// Far more than a limit of one a second lets through before a request times out.
 const CALLS: usize = 100;

@@ -1,13 +1,8 @@
-//! The node's program as a person starts it, once in each edition: the room `both` is here twice, and takes its edition from its name.
+//! The node's program, started as a user starts it.
+//!
+//! The tests in `suite` must pass in every edition. `ALTHING_TEST_EDITION` selects one; see `althing-test-edition`.
 
 #![allow(clippy::unwrap_used, reason = "functions that tests share fail the test")]
-#![allow(clippy::duplicate_mod, reason = "the same promises hold in both editions")]
-
-#[path = "both/mod.rs"]
-#[allow(dead_code, reason = "clients' TLS is standard in both editions, and is tested once")]
-mod sm;
-#[path = "both/mod.rs"]
-mod standard;
 
 mod aura;
 mod backups;
@@ -21,3 +16,11 @@ mod rpc_access;
 mod sdk_allowlist;
 mod snapshots;
 mod stores;
+mod suite;
+
+use althing_test_edition::Edition;
+
+#[test]
+fn four_sealers_make_blocks_in_the_sm_edition() {
+    Edition::Sm.run_test("suite::four_nodes::four_sealers_make_blocks_one_restarts_and_a_fifth_node_syncs");
+}

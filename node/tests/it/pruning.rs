@@ -9,10 +9,10 @@ use althing_ledger::storage::{Column, Engine};
 use althing_types::snapshot::Snapshots;
 use serde_json::{Value, json};
 
-use crate::standard::account::Account;
-use crate::standard::folder::{Folder, genesis};
-use crate::standard::running::Running;
-use crate::standard::voted::{number, receipt};
+use crate::suite::account::Account;
+use crate::suite::folder::{Folder, genesis};
+use crate::suite::running::Running;
+use crate::suite::voted::{number, receipt};
 
 sol! {
     function addObserver(string node) returns (int256);

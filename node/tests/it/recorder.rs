@@ -17,12 +17,12 @@ use parking_lot::Mutex;
 use prometheus_client::registry::Registry;
 use serde_json::json;
 
-use crate::standard::account::Account;
-use crate::standard::edition;
-use crate::standard::folder::{Folder, identity};
-use crate::standard::recorded::{RECOVERY, genesis_of, recover, require_recording};
-use crate::standard::running::Running;
-use crate::standard::voted::receipt;
+use crate::suite::account::Account;
+use crate::suite::edition;
+use crate::suite::folder::{Folder, identity};
+use crate::suite::recorded::{RECOVERY, genesis_of, recover, require_recording};
+use crate::suite::running::Running;
+use crate::suite::voted::receipt;
 
 /// A module of a group, and the first byte of a payload. All RLP lists count as 0xc0, and the messages of snapshots by the kind of their item.
 type Kind = (u16, u8);

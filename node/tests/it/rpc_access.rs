@@ -4,11 +4,11 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use crate::standard::client::{Client, config};
-use crate::standard::folder::{Authority, Folder, key, node_id};
-use crate::standard::lifecycle::METHODS;
-use crate::standard::pki::Key;
-use crate::standard::running::Running;
+use crate::suite::client::{Client, config};
+use crate::suite::folder::{Authority, Folder, key, node_id};
+use crate::suite::lifecycle::METHODS;
+use crate::suite::pki::Key;
+use crate::suite::running::Running;
 
 /// A node whose RPC port speaks TLS with the node's own certificate.
 pub(crate) fn with_tls(auth: &str) -> Folder {

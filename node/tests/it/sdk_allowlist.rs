@@ -7,11 +7,11 @@ use alloy_primitives::Address;
 use serde_json::{Value, json};
 
 use crate::rpc_access::{Person, anonymous, with_tls};
-use crate::standard::account::Account;
-use crate::standard::client::Client;
-use crate::standard::folder::{Folder, node_id};
-use crate::standard::running::PATIENCE;
-use crate::standard::voted::start;
+use crate::suite::account::Account;
+use crate::suite::client::Client;
+use crate::suite::folder::{Folder, node_id};
+use crate::suite::running::PATIENCE;
+use crate::suite::voted::start;
 
 fn list(folder: &Folder, key: &str) {
     folder.write("conf/next", format!("[sync]\n\n[sdk_allowlist]\npublic_key.0={key}\n"));

@@ -9,11 +9,11 @@ use althing_governance::fisco_abi::Consensus::addObserverCall;
 use althing_servers::{Engine, PASSWORD, Server};
 use serde_json::{Value, json};
 
-use crate::standard::account::Account;
-use crate::standard::folder::{Folder, genesis};
-use crate::standard::recorded::{RECOVERY, genesis_of, recover};
-use crate::standard::running::Running;
-use crate::standard::voted::{number, receipt};
+use crate::suite::account::Account;
+use crate::suite::folder::{Folder, genesis};
+use crate::suite::recorded::{RECOVERY, genesis_of, recover};
+use crate::suite::running::Running;
+use crate::suite::voted::{number, receipt};
 
 const CONSENSUS: Address = address!("0000000000000000000000000000000000001003");
 const ON_DISK: &str = "type=rocksdb";

@@ -10,7 +10,7 @@ use althing_operator::status::{Condition, ConditionStatus, ConditionType, Object
 use althing_types::genesis::Cryptography;
 use serde_json::{Value, json};
 
-use crate::support::{EDITION, MemoryEdge, changed, now};
+use crate::support::{MemoryEdge, changed, edition, now};
 
 /// The sample, in which each of three agencies has a node in `group-1`.
 fn sample() -> Manifests {
@@ -66,7 +66,7 @@ fn working(listed: usize) -> Option<MemoryEdge> {
     let mut edge = MemoryEdge::default();
     edge.converge(&sample(), "trade", now());
     let plan = apply(&mut edge, json!({}));
-    if EDITION == Cryptography::Sm {
+    if edition() == Cryptography::Sm {
         assert!(ready(&plan).message.contains("SM edition"), "{:?}", ready(&plan));
         assert!(!edge.keys.contains_key(&Identity::Agent(agent('a'))));
         return None;

@@ -10,7 +10,7 @@ use althing_operator::plan::{
 };
 use althing_operator::status::{Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
 
-use crate::support::{MemoryEdge, changed, node, now, running, running_in_cluster};
+use crate::support::{MemoryEdge, assert_snapshot, changed, node, now, running, running_in_cluster};
 
 pub(crate) fn status<'a>(plan: &'a NamespacePlan, name: &str) -> &'a ObjectStatus {
     let object = ObjectRef::Node(node(name));
@@ -46,7 +46,7 @@ fn container_files_are_flat_and_match_configuration() {
     let FileContent::Text(config) = &config.content else {
         panic!("config.ini is text");
     };
-    insta::assert_snapshot!("node_3_in_a_container", format!("{}\n\n{config}", paths.join("\n")));
+    assert_snapshot("node_3_in_a_container", &format!("{}\n\n{config}", paths.join("\n")));
 }
 
 #[test]

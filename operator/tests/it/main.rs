@@ -1,4 +1,6 @@
 //! The declarative half as a whole: manifests in, plans out, carried out by an edge that is nothing but memory.
+//!
+//! These tests must pass in both editions. `ALTHING_TEST_EDITION` selects one; see `althing-test-edition`.
 
 #![allow(clippy::unwrap_used, reason = "functions that tests share fail the test")]
 
@@ -31,3 +33,10 @@ mod travel;
 mod upgrades;
 mod votes;
 mod wishes;
+
+use althing_test_edition::Edition;
+
+#[test]
+fn the_sample_is_planned_in_the_sm_edition() {
+    Edition::Sm.run_test("sample::the_four_agencies_are_planned_from_nothing_to_running_nodes");
+}

@@ -1,13 +1,13 @@
 use althing_operator::plan::FileContent;
 use althing_operator::status::ConditionType;
 
-use crate::support::{MemoryEdge, node, now, sample};
+use crate::support::{MemoryEdge, assert_snapshot, node, now, sample};
 
 #[test]
 fn the_four_agencies_are_planned_from_nothing_to_running_nodes() {
     let mut edge = MemoryEdge::default();
     let (steps, plan) = edge.converge(&sample(), "trade", now());
-    insta::assert_snapshot!("four_agencies_steps", steps.join("\n"));
+    assert_snapshot("four_agencies_steps", &steps.join("\n"));
     let processes: Vec<_> = plan
         .desired
         .processes
@@ -23,7 +23,7 @@ fn the_four_agencies_are_planned_from_nothing_to_running_nodes() {
             )
         })
         .collect();
-    insta::assert_snapshot!("four_agencies_processes", processes.join("\n"));
+    assert_snapshot("four_agencies_processes", &processes.join("\n"));
 }
 
 #[test]
@@ -37,7 +37,7 @@ fn the_files_of_a_node_in_two_groups() {
             FileContent::PrivateKey(identity) => format!("=== {}\n(the private key of {identity})\n", file.at.path),
         })
         .collect();
-    insta::assert_snapshot!("node_3_files", text.join("\n"));
+    assert_snapshot("node_3_files", &text.join("\n"));
 }
 
 #[test]
@@ -70,5 +70,5 @@ fn the_canonical_genesis_documents() {
         .iter()
         .map(|g| format!("{} {} {}\n{}", g.group, g.id, g.hash, g.document))
         .collect();
-    insta::assert_snapshot!("four_agencies_genesis", text.join("\n"));
+    assert_snapshot("four_agencies_genesis", &text.join("\n"));
 }

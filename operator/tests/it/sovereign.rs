@@ -7,7 +7,7 @@ use althing_operator::pki::{IssuerMaterial, Profile, Role, issue, request};
 use althing_operator::plan::{CertificateOrder, Identity, IssueReason, NamespacePlan};
 use althing_operator::status::{ConditionType, ObjectRef, Reason, StatusFacts};
 
-use crate::support::{EDITION, MemoryEdge, changed, manifests, now};
+use crate::support::{MemoryEdge, changed, edition, manifests, now};
 
 fn file(text: String) -> SourceFile {
     SourceFile {
@@ -21,8 +21,9 @@ fn indent(pem: &str, by: usize) -> String {
 }
 
 fn registrar(agency_d: &str, admit: &str) -> Manifests {
+    let edition = edition();
     let text = format!(
-        "apiVersion: althing.dev/v1alpha1\nkind: Consortium\nmetadata: {{name: trade, namespace: hub}}\nspec:\n  chainId: 20260\n  cryptography: {EDITION}\n  registrar:\n    managed: {{}}\n{admit}{agency_d}"
+        "apiVersion: althing.dev/v1alpha1\nkind: Consortium\nmetadata: {{name: trade, namespace: hub}}\nspec:\n  chainId: 20260\n  cryptography: {edition}\n  registrar:\n    managed: {{}}\n{admit}{agency_d}"
     );
     manifests(&[file(text)])
 }
@@ -31,8 +32,9 @@ fn sovereign(chain: &str, certificate: Option<&str>) -> Manifests {
     let certificate = certificate
         .map(|pem| format!("  certificate: |\n{}", indent(pem, 4)))
         .unwrap_or_default();
+    let edition = edition();
     let text = format!(
-        "apiVersion: althing.dev/v1alpha1\nkind: Consortium\nmetadata: {{name: trade, namespace: home}}\nspec:\n  chainId: 20260\n  cryptography: {EDITION}\n  trust:\n    certificates:\n    - |\n{}---\napiVersion: althing.dev/v1alpha1\nkind: Agency\nmetadata: {{name: agency-d, namespace: home}}\nspec:\n  consortium: trade\n{certificate}",
+        "apiVersion: althing.dev/v1alpha1\nkind: Consortium\nmetadata: {{name: trade, namespace: home}}\nspec:\n  chainId: 20260\n  cryptography: {edition}\n  trust:\n    certificates:\n    - |\n{}---\napiVersion: althing.dev/v1alpha1\nkind: Agency\nmetadata: {{name: agency-d, namespace: home}}\nspec:\n  consortium: trade\n{certificate}",
         indent(chain, 6)
     );
     manifests(&[file(text)])

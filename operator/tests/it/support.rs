@@ -18,11 +18,6 @@ use althing_operator::status::{ObjectRef, ObjectStatus};
 use althing_types::genesis::Cryptography;
 use jiff::Timestamp;
 
-/// The edition that these tests are of. They are built once for each: the folder `it_sm` is this one.
-pub(crate) const EDITION: Cryptography = match env!("CARGO_CRATE_NAME").as_bytes() {
-    b"it_sm" => Cryptography::Sm,
-    _ => Cryptography::Standard,
-};
 /// The resources of a pod whose manifest names none.
 pub(crate) const USUAL_RESOURCES: &str = r#"{"requests":{"cpu":"100m"}}"#;
 /// More rounds than any plan needs.
@@ -280,14 +275,28 @@ pub(crate) fn now() -> Timestamp {
     "2026-06-01T12:00:00Z".parse().unwrap()
 }
 
-/// So many cases of a property in both editions together.
+/// Returns the cryptography of the edition under test.
+pub(crate) fn edition() -> Cryptography {
+    althing_test_edition::Edition::current().cryptography()
+}
+
+/// Compares `text` with the file `snapshots/NAME@EDITION.snap`.
+#[track_caller]
+pub(crate) fn assert_snapshot(name: &str, text: &str) {
+    let edition = althing_test_edition::Edition::current().name();
+    insta::with_settings!({prepend_module_to_snapshot => false, snapshot_suffix => edition, omit_expression => true}, {
+        insta::assert_snapshot!(name, text);
+    });
+}
+
+/// Returns how many cases of a property test run in one edition, given the number for both editions together.
 pub(crate) const fn cases(both: u32) -> u32 {
     both / 2
 }
 
 /// Maps the standard edition's name of a node identity file to its name in the sample's edition.
 pub(crate) fn identity_file(standard: &str) -> String {
-    match EDITION {
+    match edition() {
         Cryptography::Standard => standard.to_owned(),
         Cryptography::Sm => format!("gm{standard}"),
     }
@@ -295,7 +304,7 @@ pub(crate) fn identity_file(standard: &str) -> String {
 
 /// The files of `deploy/samples/four-agencies`, or of its twin.
 pub(crate) fn sample_files() -> Vec<SourceFile> {
-    let sample = match EDITION {
+    let sample = match edition() {
         Cryptography::Standard => "four-agencies",
         Cryptography::Sm => "four-agencies-sm",
     };

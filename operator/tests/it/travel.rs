@@ -13,7 +13,7 @@ use althing_operator::travel::{BUNDLE_BYTES_MAX, Record, SignedBundle, manifests
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
-use crate::support::{EDITION, MemoryEdge, manifests, now};
+use crate::support::{MemoryEdge, edition, manifests, now};
 
 /// One company. Its documents are in the namespace `default`.
 struct Home {
@@ -113,7 +113,8 @@ impl Home {
 /// A and B after the first contact, with the nodes a-0 and b-0.
 fn acquainted() -> (Home, Home) {
     let (mut a, mut b) = (Home::new(0), Home::new(1000));
-    let consortium = |field: &str, value| json!({"chainId": 20260, "cryptography": EDITION.to_string(), field: value});
+    let consortium =
+        |field: &str, value| json!({"chainId": 20260, "cryptography": edition().to_string(), field: value});
     a.put("Consortium", "trade", consortium("registrar", json!({"managed": {}})));
     a.put("Agency", "a", json!({"consortium": "trade"}));
     a.put("Node", "a-0", json!({"agency": "a"}));

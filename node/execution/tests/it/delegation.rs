@@ -1,25 +1,28 @@
 //! EIP-7702 and its rights. Only accounts of the standard edition can sign an authorisation.
 
+use std::sync::Arc;
+
 use alloy_consensus::{SignableTransaction, TxEip7702};
 use alloy_eips::eip2718::Encodable2718;
 use alloy_eips::eip7702::{Authorization, SignedAuthorization};
 use alloy_primitives::{Signature, hex};
 use alloy_sol_types::{SolCall, sol};
-use althing_crypto::Signer;
+use althing_crypto::{Signer, SmSuite};
 use althing_execution::{
     BlockBuilder, BlockOverrides, CHAIN_GOVERNANCE, CallContext, CallOutcome, CallRequest, ExecutedBlock,
-    ExecutionError, GOVERNANCE, GasEstimate, InvalidReason, LIFE_CYCLE, Limit, PERMISSION, PushOutcome, StateOverrides,
-    call, check_stateless, create_access_list, decode_revert_reason, estimate_gas, execute_block, is_replay_protected,
-    status,
+    ExecutionError, GOVERNANCE, GasEstimate, InvalidReason, LIFE_CYCLE, Limit, PERMISSION, PushOutcome, Rules,
+    StateOverrides, call, check_stateless, create_access_list, decode_revert_reason, estimate_gas, execute_block,
+    is_replay_protected, status,
 };
 use althing_governance::abi::aliveCall;
+use althing_types::genesis::EvmHash;
 use althing_types::permissions::Permission;
 use althing_types::{Address, Bytes, FiscoRequest, RecoveredTransaction, StateReader, Transaction, U256};
 
-use crate::standard::suite::lifecycle::{freeze, unfreeze};
-use crate::standard::suite::permission::{grant_write, insert};
-use crate::standard::suite::support::*;
-use crate::standard::suite::system::Chain;
+use crate::suite::lifecycle::{freeze, unfreeze};
+use crate::suite::permission::{grant_write, insert};
+use crate::suite::support::*;
+use crate::suite::system::Chain;
 
 sol! {
     function grantCommitteeMember(address user) returns (int256);
@@ -429,7 +432,7 @@ fn calls_and_estimates_apply_authorisations() {
     };
     assert!(create_access_list(&context, &elsewhere).unwrap().access_list.is_empty());
     let sm = CallContext {
-        rules: &crate::sm::KIND.rules(),
+        rules: &Rules::of_version(1, Arc::new(SmSuite), EvmHash::Keccak256).unwrap(),
         ..context
     };
     let to_owner = CallRequest {

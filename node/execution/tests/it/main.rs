@@ -1,15 +1,18 @@
 //! Execution through its public entry points, over a state in memory.
 //!
-//! `suite` is one set of tests that is compiled once for every kind of group: the kind is a constant of the module around it.
+//! The tests in `suite` must pass in every edition. `ALTHING_TEST_EDITION` selects one; see `althing-test-edition`.
 
 #![allow(clippy::unwrap_used)] // In the helpers too, not only in test functions.
-#![allow(clippy::duplicate_mod)] // The suite, on purpose.
 
 mod delegation;
-mod kind;
 mod parallel;
 mod sender;
-mod sm;
 mod sm_compiler;
-mod sm_evm;
-mod standard;
+mod suite;
+
+use althing_test_edition::Edition;
+
+#[test]
+fn a_token_works_in_the_sm_edition() {
+    Edition::Sm.run_test("suite::token::erc20_deploys_and_transfers_with_receipts_and_events");
+}

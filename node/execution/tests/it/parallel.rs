@@ -20,12 +20,12 @@ use proptest::prelude::Rng as _;
 use proptest::test_runner::{RngAlgorithm, TestRng};
 
 use crate::delegation::{owner, to as authorise, unsigned};
-use crate::standard::suite::fisco::{request, with_sender};
-use crate::standard::suite::lifecycle::{freeze, unfreeze};
-use crate::standard::suite::permission::{grant_write, insert as grant};
-use crate::standard::suite::support::*;
-use crate::standard::suite::system::Chain;
-use crate::standard::suite::token;
+use crate::suite::fisco::{request, with_sender};
+use crate::suite::lifecycle::{freeze, unfreeze};
+use crate::suite::permission::{grant_write, insert as grant};
+use crate::suite::support::*;
+use crate::suite::system::Chain;
+use crate::suite::token;
 
 /// `make test-full` asks for 20,000.
 const BLOCKS_VARIABLE: &str = "ALTHING_PARALLEL_BLOCKS";

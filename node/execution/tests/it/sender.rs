@@ -11,7 +11,7 @@ use althing_types::{Address, FiscoRequest, FiscoSignature, Transaction, U256};
 use secp256k1::ecdsa::{RecoverableSignature, RecoveryId};
 use secp256k1::{Message, PublicKey, SecretKey};
 
-use crate::standard::suite::support::{CHAIN_ID, recovered, signed as fisco_signed};
+use crate::suite::support::{CHAIN_ID, recovered, signed as fisco_signed};
 
 fn key(n: u8) -> (SecretKey, Address) {
     let secret = SecretKey::from_secret_bytes([n; 32]).unwrap();

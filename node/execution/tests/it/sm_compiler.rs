@@ -9,11 +9,12 @@ use althing_execution::{
     AccountOverride, BlockOverrides, CallContext, CallOutcome, CallRequest, GasEstimate, StateOverrides, call,
     create_access_list, decode_revert_reason, estimate_gas, status,
 };
+use althing_test_edition::Edition;
 use althing_types::{Address, B256, Bytes, StateReader, U256};
 
-use crate::sm_evm::suite::compilers::encode_call;
-use crate::sm_evm::suite::support::*;
-use crate::sm_evm::suite::system::{Chain, node};
+use crate::suite::compilers::encode_call;
+use crate::suite::support::*;
+use crate::suite::system::{Chain, node};
 
 sol! {
     event Moved(address indexed to, uint256 amount);
@@ -56,6 +57,9 @@ fn ok<C: SolCall>(chain: &mut Chain, from: u8, contract: Address, call: &C) -> B
 
 #[test]
 fn mappings_arrays_and_hashes_are_what_it_compiled_them_to_be() {
+    if Edition::SmEvm.rerun() {
+        return;
+    }
     let (mut chain, contract) = deployed();
     for value in [7, 8].map(U256::from) {
         ok(&mut chain, 7, contract, &pushCall { value });
@@ -75,6 +79,9 @@ fn mappings_arrays_and_hashes_are_what_it_compiled_them_to_be() {
 
 #[test]
 fn its_reasons_are_read() {
+    if Edition::SmEvm.rerun() {
+        return;
+    }
     let (mut chain, contract) = deployed();
     let (status, output, _) = chain.call(sender(7), contract, input(&refuseCall {}));
     assert_eq!(status, status::REVERT);
@@ -84,6 +91,9 @@ fn its_reasons_are_read() {
 
 #[test]
 fn it_calls_system_contracts_without_its_caller_s_seat() {
+    if Edition::SmEvm.rerun() {
+        return;
+    }
     let (mut chain, contract) = deployed();
     let observe = observeCall {
         node: node(7).to_string(),
@@ -97,6 +107,9 @@ fn it_calls_system_contracts_without_its_caller_s_seat() {
 
 #[test]
 fn created_contract_has_sm3_address_and_code_hash() {
+    if Edition::SmEvm.rerun() {
+        return;
+    }
     let (mut chain, contract) = deployed();
     let output = ok(&mut chain, 7, contract, &childCall {});
     let (made, number) = <(Address, U256)>::abi_decode_params(&output).unwrap();
@@ -111,6 +124,9 @@ fn created_contract_has_sm3_address_and_code_hash() {
 
 #[test]
 fn questions_are_answered_by_the_same_rules_as_blocks() {
+    if Edition::SmEvm.rerun() {
+        return;
+    }
     let (mut chain, contract) = deployed();
     ok(&mut chain, 7, contract, &pushCall { value: U256::from(7) });
     // The contract at an address where it is not, with nothing in it.

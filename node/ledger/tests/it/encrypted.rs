@@ -10,9 +10,7 @@ use althing_ledger::{Cipher, Engines, Ledger, OpenError, RocksDb, VoteLog};
 use althing_types::genesis::StateKind;
 use althing_types::{B256, Log};
 
-use crate::standard::suite::support::{
-    Content, commit, contract, genesis, genesis_changes, node, receipt, suite, transaction,
-};
+use crate::suite::support::{Content, commit, contract, genesis, genesis_changes, node, receipt, suite, transaction};
 
 const SECRET: &[u8] = b"a value that only the node may read";
 

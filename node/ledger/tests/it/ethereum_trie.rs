@@ -9,8 +9,8 @@ use althing_types::genesis::StateKind;
 use althing_types::{Account, Address, B256, ChangeSet, U256};
 use proptest::prelude::*;
 
-use crate::standard::suite::roots::in_memory;
-use crate::standard::suite::support::{Content, account, address, commit, contract, genesis_changes};
+use crate::suite::roots::in_memory;
+use crate::suite::support::{Content, account, address, commit, contract, genesis_changes};
 
 fn keccak(bytes: &[u8]) -> B256 {
     alloy_primitives::keccak256(bytes)

@@ -8,7 +8,7 @@ use althing_ledger::{Ledger, LedgerError, LogFilter, LogQuery, OldBlock, OpenOpt
 use althing_types::genesis::StateKind;
 use althing_types::{ChangeSet, Log, Oldest, Part, SealerSet, StateReader, U256};
 
-use crate::standard::suite::support::*;
+use crate::suite::support::*;
 
 /// The sealers change with this block.
 const CHANGE: u64 = 20;

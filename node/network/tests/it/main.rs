@@ -1,11 +1,8 @@
-//! The network over real sockets and real TLS, once in each edition: the room `both` is here twice, and takes its edition from its name.
+//! The network over real sockets and real TLS.
+//!
+//! The tests in `suite` must pass in every edition. `ALTHING_TEST_EDITION` selects one; see `althing-test-edition`.
 
 #![allow(clippy::unwrap_used, reason = "functions that tests share fail the test")]
-#![allow(clippy::duplicate_mod, reason = "the same promises hold in both editions")]
-
-#[path = "both/mod.rs"]
-mod sm;
-#[path = "both/mod.rs"]
-mod standard;
 
 mod sm_forms;
+mod suite;

@@ -1,13 +1,17 @@
 //! Features specific to the SM edition: the identifier in signatures, and alternative key algorithm encodings.
 
 use althing_network::RefusalReason;
+use althing_test_edition::Edition;
 
-use crate::sm::pki::{self, NodeFiles, SM2_CURVE, chain};
-use crate::sm::raw::Dial;
-use crate::sm::running::{start, within};
+use crate::suite::pki::{self, NodeFiles, SM2_CURVE, chain};
+use crate::suite::raw::Dial;
+use crate::suite::running::{start, within};
 
 #[tokio::test]
 async fn handshake_fails_when_signed_with_certificate_identifier() {
+    if Edition::Sm.rerun() {
+        return;
+    }
     let root = chain("trade");
     let agency = root.agency("agency-a");
     let node = start(&agency.node("node-0"), &root, &[]).await;
@@ -37,6 +41,9 @@ fn of_a_commercial_authority(root: &pki::Authority) -> NodeFiles {
 
 #[tokio::test]
 async fn nodes_connect_both_ways_with_either_algorithm_encoding() {
+    if Edition::Sm.rerun() {
+        return;
+    }
     let root = chain("trade");
     let (one, other) = (root.agency("agency-a").node("node-0"), of_a_commercial_authority(&root));
     for (first, second) in [(&one, &other), (&other, &one)] {

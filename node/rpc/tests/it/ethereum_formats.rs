@@ -3,8 +3,8 @@
 use althing_rpc::Limits;
 use serde_json::json;
 
-use crate::standard::suite::chain::legacy;
-use crate::standard::suite::server::start;
+use crate::suite::chain::legacy;
+use crate::suite::server::start;
 
 #[tokio::test]
 async fn nonce_and_funds_errors_use_texts_that_tools_match() {

@@ -1,11 +1,16 @@
 //! The listener over real sockets, against a small chain in memory behind the backend traits.
 //!
-//! `suite` is one set of tests that is compiled once for every edition: the edition is a constant of the module around it.
+//! The tests in `suite` must pass in every edition. `ALTHING_TEST_EDITION` selects one; see `althing-test-edition`.
 
 #![allow(clippy::unwrap_used, reason = "functions that tests share fail the test")]
-#![allow(clippy::duplicate_mod, reason = "the suite, on purpose")]
 
 mod ethereum_formats;
-mod sm;
 mod sm_reads;
-mod standard;
+mod suite;
+
+use althing_test_edition::Edition;
+
+#[test]
+fn a_transaction_is_sent_and_read_in_the_sm_edition() {
+    Edition::Sm.run_test("suite::fisco::fisco_transaction_is_sent_and_read_through_both_apis");
+}

@@ -4,12 +4,16 @@ use alloy_consensus::constants::{EMPTY_OMMER_ROOT_HASH, EMPTY_ROOT_HASH};
 use althing_crypto::{SmSuite, Suite};
 use althing_rpc::Limits;
 use althing_rpc::backend::GroupBackend;
+use althing_test_edition::Edition;
 use serde_json::json;
 
-use crate::sm::suite::server::start;
+use crate::suite::server::start;
 
 #[tokio::test]
 async fn blocks_use_sm3_hashes_and_keccak_empty_constants() {
+    if Edition::Sm.rerun() {
+        return;
+    }
     let server = start(Limits::default()).await;
     server.group.commit(vec![]);
     let block = server.result("eth_getBlockByNumber", json!(["latest", false])).await;
@@ -22,6 +26,9 @@ async fn blocks_use_sm3_hashes_and_keccak_empty_constants() {
 
 #[tokio::test]
 async fn transactions_are_unsigned_type_0_and_found_by_sm3() {
+    if Edition::Sm.rerun() {
+        return;
+    }
     let server = start(Limits::default()).await;
     let block = server.result("eth_getBlockByNumber", json!(["0x1", true])).await;
     let shown = block["transactions"].as_array().unwrap();

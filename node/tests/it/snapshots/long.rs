@@ -7,7 +7,7 @@ use alloy_primitives::hex;
 use althing_governance::fisco_abi::{CRUD, Crud, TABLE_FACTORY, TableFactory};
 
 use super::*;
-use crate::standard::running::names_in;
+use crate::suite::running::names_in;
 
 sol! {
     function remove(string node) returns (int256);

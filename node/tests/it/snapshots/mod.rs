@@ -16,12 +16,12 @@ use althing_types::{FiscoRequest, GroupId, NodeId};
 use prometheus_client::registry::Registry;
 use serde_json::{Value, json};
 
-use crate::standard::account::{Account, account_key, signed};
-use crate::standard::client::Client;
-use crate::standard::edition;
-use crate::standard::folder::{Folder, genesis, identity};
-use crate::standard::running::Running;
-use crate::standard::voted::{number, receipt};
+use crate::suite::account::{Account, account_key, signed};
+use crate::suite::client::Client;
+use crate::suite::edition;
+use crate::suite::folder::{Folder, genesis, identity};
+use crate::suite::running::Running;
+use crate::suite::voted::{number, receipt};
 
 sol! {
     function addObserver(string node) returns (int256);

@@ -4,6 +4,7 @@ use alloy_primitives::hex;
 use alloy_sol_types::{SolCall, sol};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_execution::status;
+use althing_test_edition::Edition;
 use althing_types::genesis::EvmHash;
 use althing_types::{Bytes, HashFn, U256};
 
@@ -49,7 +50,7 @@ fn pushed_and_read(creation: &str, hash: HashFn) -> U256 {
 #[test]
 fn array_reads_zero_unless_evm_and_compiler_hashes_match() {
     let (seven, nothing) = (U256::from(7), U256::ZERO);
-    let (stock, of_sm) = match KIND.evm_hash {
+    let (stock, of_sm) = match Edition::current().evm_hash() {
         EvmHash::Keccak256 => (seven, nothing),
         EvmHash::Sm3 => (nothing, seven),
     };

@@ -7,6 +7,7 @@ use althing_execution::{
     BlockBuilder, ExecutionError, InvalidReason, PushOutcome, RandomId, RandomIds, SenderError, check_stateless,
     execute_block, recover, status,
 };
+use althing_test_edition::Edition;
 use althing_types::genesis::Cryptography;
 use althing_types::{
     Address, BLOCK_LIMIT_BLOCKS, ChangeSet, FiscoRequest, FiscoSignature, RecoveredTransaction, StateReader,
@@ -72,7 +73,7 @@ fn nonce(changes: &ChangeSet) -> Option<u64> {
 /// The first call of FISCO's java-sdk in the oracle's text of this edition, with its account (`node/crypto/tests/oracle`).
 fn of_java_sdk() -> (Vec<u8>, Address) {
     let text = include_str!("../../../../crypto/tests/testdata/java-sdk.txt");
-    let edition = match KIND.cryptography {
+    let edition = match Edition::current().cryptography() {
         Cryptography::Standard => "standard",
         Cryptography::Sm => "sm",
     };

@@ -7,6 +7,7 @@ use althing_execution::{
     SYSTEM_CONFIG, genesis_changes, status, system_addresses,
 };
 use althing_governance::fisco_abi::{CNS, CRUD, DAG_TRANSFER, KV_TABLE_FACTORY, PARALLEL_CONFIG, TABLE_FACTORY};
+use althing_test_edition::Edition;
 use althing_types::genesis::{AccountText, Accounts, EvmOptions, Predeploy, is_precompile};
 use althing_types::{Address, B256, ChangeSet, Genesis, GroupId, NodeId, SealerSet, StateReader, U256};
 
@@ -16,8 +17,8 @@ pub(crate) fn genesis(predeploys: &[Predeploy]) -> Genesis {
     let sealers = SealerSet::new(vec![NodeId::new([1; 64])]);
     Genesis {
         evm_chain_id: CHAIN_ID,
-        cryptography: KIND.cryptography,
-        evm_hash: KIND.evm_hash,
+        cryptography: Edition::current().cryptography(),
+        evm_hash: Edition::current().evm_hash(),
         gas_limit: GAS,
         predeploys: predeploys.iter().copied().collect(),
         ..Genesis::with_defaults(20_260, GroupId::try_from(1).unwrap(), sealers).unwrap()

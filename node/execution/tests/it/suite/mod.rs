@@ -1,4 +1,4 @@
-//! Tests run for every kind of group. [`support`] provides the parts that differ.
+//! Tests run in every edition. [`support`] provides the parts that differ.
 
 mod accounts;
 mod agreement;

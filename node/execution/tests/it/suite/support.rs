@@ -7,17 +7,17 @@ use alloy_consensus::{SignableTransaction, TxEip1559, TxEnvelope, TxLegacy};
 use alloy_eips::eip2718::Encodable2718;
 use alloy_eips::eip2930::AccessList;
 use alloy_primitives::{Signature, TxKind, hex};
-use althing_crypto::{NodeKey, Signer, Suite};
+use althing_crypto::{NodeKey, Signer, SmSuite, StandardSuite, Suite};
 use althing_execution::memory::MemoryState;
 use althing_execution::{
     BlockContext, BlockLimits, ChainIds, ExecutedBlock, ExecutionError, RandomIds, Rules, execute_block,
 };
+use althing_test_edition::Edition;
+use althing_types::genesis::{Cryptography, EvmHash};
 use althing_types::{
-    Account, Address, B256, Bytes, ChangeSet, FiscoRequest, FiscoSignature, GroupId, RecoveredTransaction, Transaction,
-    U256,
+    Account, Address, B256, Bytes, ChangeSet, FiscoRequest, FiscoSignature, GroupId, HashFn, RecoveredTransaction,
+    Transaction, U256,
 };
-
-pub(crate) use super::super::KIND;
 
 pub(crate) const CHAIN_ID: u64 = 20_260 * 32_768 + 1;
 pub(crate) const GAS: u64 = 300_000_000;
@@ -57,16 +57,27 @@ pub(crate) fn init_code(runtime: &[u8]) -> Vec<u8> {
 }
 
 pub(crate) fn rules() -> Rules {
-    KIND.rules()
+    Rules::of_version(1, suite(), Edition::current().evm_hash()).unwrap()
 }
 
 pub(crate) fn suite() -> Arc<dyn Suite> {
-    KIND.suite()
+    match Edition::current().cryptography() {
+        Cryptography::Standard => Arc::new(StandardSuite),
+        Cryptography::Sm => Arc::new(SmSuite),
+    }
+}
+
+/// Returns the hash function that the EVM uses in the edition under test.
+pub(crate) fn evm_hash_fn() -> HashFn {
+    match Edition::current().evm_hash() {
+        EvmHash::Keccak256 => StandardSuite.hash_fn(),
+        EvmHash::Sm3 => SmSuite.hash_fn(),
+    }
 }
 
 /// The hash of the group's EVM.
 pub(crate) fn evm_hash(bytes: &[u8]) -> B256 {
-    KIND.evm_hash()(bytes)
+    evm_hash_fn()(bytes)
 }
 
 /// Where an account creates its contract of this nonce, which is less than 128.
@@ -85,7 +96,7 @@ pub(crate) fn created2(creator: Address, salt: [u8; 32], init_code: &[u8]) -> Ad
 
 /// The key of a node that is this number.
 pub(crate) fn node_key(secret: &[u8; 32]) -> Arc<dyn NodeKey> {
-    suite().node_key(&KIND.node_pem(secret)).unwrap()
+    suite().node_key_of(secret).unwrap()
 }
 
 /// Signs a request with an account key of the edition under test.

@@ -30,7 +30,7 @@ mod support {
 
     use super::faults::MemoryStore;
     use super::machine::Machine;
-    pub(super) use crate::standard::suite::support::*;
+    pub(super) use crate::suite::support::*;
 
     pub(super) const HAS_STORE: bool = true;
 

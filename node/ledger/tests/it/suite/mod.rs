@@ -1,7 +1,5 @@
 //! Ledger tests run in every edition. [`support`] provides the parts that differ.
 
-use super::EDITION;
-
 mod account_search;
 mod blocks;
 mod damage;

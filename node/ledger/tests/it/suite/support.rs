@@ -8,6 +8,7 @@ use alloy_eips::eip2718::Encodable2718;
 use alloy_primitives::{Signature, logs_bloom};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_ledger::{BlockCommit, Head, Ledger, OpenError, OpenedLedger, PreparedState, RocksDb};
+use althing_test_edition::Edition;
 use althing_types::genesis::{
     Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, PROTOCOL_VERSION_DEFAULT, Seat, StateKind,
 };
@@ -18,13 +19,11 @@ use althing_types::{
     GroupId, Header, Log, NodeId, Receipt, SealerSet, Section, U256,
 };
 
-use super::EDITION;
-
 /// Whether old rows that the disk lacks are found in a store.
 pub(crate) const HAS_STORE: bool = false;
 
 pub(crate) fn suite() -> Arc<dyn Suite> {
-    match EDITION {
+    match Edition::current().cryptography() {
         Cryptography::Standard => Arc::new(StandardSuite),
         Cryptography::Sm => Arc::new(SmSuite),
     }
@@ -56,7 +55,7 @@ pub(crate) fn genesis(state: StateKind) -> Genesis {
         protocol_version: PROTOCOL_VERSION_DEFAULT,
         chain_id: 20_260,
         group_id: GroupId::try_from(1).unwrap(),
-        cryptography: EDITION,
+        cryptography: Edition::current().cryptography(),
         timestamp_ms: 1_767_225_600_123,
         consensus: ConsensusConfig {
             kind: ConsensusKind::Pbft,
@@ -138,7 +137,7 @@ pub(crate) fn fisco_transaction(random_id: u64) -> Arc<Transaction> {
         ..FiscoRequest::default()
     };
     let (r, s) = (U256::from(1), U256::from(1));
-    let signature = match EDITION {
+    let signature = match Edition::current().cryptography() {
         Cryptography::Standard => FiscoSignature::recoverable(r, s, false),
         Cryptography::Sm => FiscoSignature::with_key(r, s, &[7; 64]),
     };

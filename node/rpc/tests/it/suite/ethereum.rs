@@ -1,9 +1,9 @@
 //! Ethereum's methods: shapes and words that its tools depend on.
 
 use althing_rpc::Limits;
-use insta::assert_json_snapshot;
 use serde_json::{Value, json};
 
+use super::assert_snapshot;
 use super::chain::{CHAIN_ID, FROZEN, LARGE, REVERTS, RICH, TOKEN, TRANSFER, access_list, dynamic_fee, legacy};
 use super::server::{TestServer, start};
 
@@ -18,17 +18,17 @@ fn raw(recovered: &althing_types::RecoveredTransaction) -> Value {
 #[tokio::test]
 async fn a_block_has_every_field_its_readers_need() {
     let server = server().await;
-    assert_json_snapshot!(
+    assert_snapshot(
         "block_with_hashes",
-        server.result("eth_getBlockByNumber", json!(["0x1", false])).await
+        &server.result("eth_getBlockByNumber", json!(["0x1", false])).await,
     );
-    assert_json_snapshot!(
+    assert_snapshot(
         "block_with_objects",
-        server.result("eth_getBlockByNumber", json!(["0x1", true])).await
+        &server.result("eth_getBlockByNumber", json!(["0x1", true])).await,
     );
-    assert_json_snapshot!(
+    assert_snapshot(
         "block_0",
-        server.result("eth_getBlockByNumber", json!(["earliest", false])).await
+        &server.result("eth_getBlockByNumber", json!(["earliest", false])).await,
     );
 }
 
@@ -102,14 +102,14 @@ async fn header_equals_its_block_without_the_transactions() {
 #[tokio::test]
 async fn receipts_name_contract_events_and_price() {
     let server = server().await;
-    assert_json_snapshot!(
+    assert_snapshot(
         "block_receipts",
-        server.result("eth_getBlockReceipts", json!(["0x1"])).await
+        &server.result("eth_getBlockReceipts", json!(["0x1"])).await,
     );
     let failed = dynamic_fee(3, Some(REVERTS)).transaction.hash();
-    assert_json_snapshot!(
+    assert_snapshot(
         "failed_receipt",
-        server.result("eth_getTransactionReceipt", json!([failed])).await
+        &server.result("eth_getTransactionReceipt", json!([failed])).await,
     );
     let second = access_list(2).transaction.hash();
     let alone = server.result("eth_getTransactionReceipt", json!([second])).await;
@@ -161,9 +161,9 @@ async fn a_sent_transaction_is_visible_at_once_and_counted_as_pending() {
     let sent = dynamic_fee(7, Some(TOKEN));
     let hash = server.result("eth_sendRawTransaction", raw(&sent)).await;
     assert_eq!(hash, json!(sent.transaction.hash()));
-    assert_json_snapshot!(
+    assert_snapshot(
         "pending_transaction",
-        server.result("eth_getTransactionByHash", json!([hash])).await
+        &server.result("eth_getTransactionByHash", json!([hash])).await,
     );
     assert_eq!(
         server.result("eth_getTransactionReceipt", json!([hash])).await,
@@ -181,12 +181,12 @@ async fn a_sent_transaction_is_visible_at_once_and_counted_as_pending() {
         server.result("txpool_status", json!([])).await,
         json!({"pending": "0x1", "queued": "0x0"})
     );
-    assert_json_snapshot!("pool_content", server.result("txpool_content", json!([])).await);
-    assert_json_snapshot!(
+    assert_snapshot("pool_content", &server.result("txpool_content", json!([])).await);
+    assert_snapshot(
         "pool_content_from",
-        server.result("txpool_contentFrom", json!([RICH])).await
+        &server.result("txpool_contentFrom", json!([RICH])).await,
     );
-    assert_json_snapshot!("pool_inspect", server.result("txpool_inspect", json!([])).await);
+    assert_snapshot("pool_inspect", &server.result("txpool_inspect", json!([])).await);
 }
 
 #[tokio::test]
@@ -267,11 +267,11 @@ async fn gas_is_free_and_the_methods_that_say_so_exist() {
     let server = server().await;
     assert_eq!(server.result("eth_gasPrice", json!([])).await, "0x0");
     assert_eq!(server.result("eth_maxPriorityFeePerGas", json!([])).await, "0x0");
-    assert_json_snapshot!(
+    assert_snapshot(
         "fee_history",
-        server
+        &server
             .result("eth_feeHistory", json!(["0xa", "latest", [20, 50.5]]))
-            .await
+            .await,
     );
     for count in [json!(2), json!("2"), json!("0x2")] {
         let history = server.result("eth_feeHistory", json!([count, "0x2"])).await;
@@ -331,13 +331,13 @@ async fn a_call_takes_input_data_overrides_and_unknown_keys() {
         server.result("eth_estimateGas", json!([call, "pending"])).await,
         "0x7530"
     );
-    assert_json_snapshot!(
+    assert_snapshot(
         "access_list",
-        server.result("eth_createAccessList", json!([call])).await
+        &server.result("eth_createAccessList", json!([call])).await,
     );
-    assert_json_snapshot!(
+    assert_snapshot(
         "failed_access_list",
-        server.result("eth_createAccessList", json!([{"to": REVERTS}])).await
+        &server.result("eth_createAccessList", json!([{"to": REVERTS}])).await,
     );
     assert_eq!(
         server
@@ -397,7 +397,7 @@ async fn a_proof_exists_where_the_state_is_a_trie() {
     let server = server().await;
     let params = json!([RICH, ["0x1", format!("{:#066x}", 2)], "latest"]);
     let answer = server.ask_at("/group/2", "eth_getProof", params.clone()).await;
-    assert_json_snapshot!("proof", answer["result"]);
+    assert_snapshot("proof", &answer["result"]);
     let (code, message, _) = server.error("eth_getProof", params).await;
     assert_eq!(code, -32004);
     assert!(message.contains("state: Storage"), "{message}");
@@ -409,7 +409,7 @@ async fn events_are_found_by_range_hash_address_and_topic() {
     let all = server
         .result("eth_getLogs", json!([{"fromBlock": "earliest", "toBlock": "latest"}]))
         .await;
-    assert_json_snapshot!("logs", all);
+    assert_snapshot("logs", &all);
     let filter = json!([{"fromBlock": "0x0", "address": [TOKEN], "topics": [[TRANSFER], null, null]}]);
     assert_eq!(server.result("eth_getLogs", filter).await, all);
     let hash = &all[0]["blockHash"];
@@ -478,7 +478,7 @@ async fn node_and_chain_answer_old_tools_too() {
     ] {
         answers.insert(method.into(), server.result(method, json!([])).await);
     }
-    assert_json_snapshot!("node", answers);
+    assert_snapshot("node", &answers);
     let version = server.result("web3_clientVersion", json!([])).await;
     assert!(version.as_str().unwrap().starts_with("althing/v0.1.0/"), "{version}");
     assert_eq!(

@@ -2,9 +2,9 @@
 
 use althing_rpc::Limits;
 use althing_types::{FiscoRequest, FiscoSignature, U256};
-use insta::assert_json_snapshot;
 use serde_json::{Value, json};
 
+use super::assert_snapshot;
 use super::chain::{FROZEN, REVERTS, RICH, TOKEN, TRANSFER, access_list, dynamic_fee, node_id};
 use super::server::start;
 use super::transactions::{fisco, fisco_request, fisco_signed};
@@ -12,8 +12,8 @@ use super::transactions::{fisco, fisco_request, fisco_signed};
 #[tokio::test]
 async fn node_and_members_have_fiscos_shapes() {
     let server = start(Limits::default()).await;
-    assert_json_snapshot!("fisco_version", server.result("getClientVersion", json!([])).await);
-    assert_json_snapshot!("fisco_peers", server.result("getPeers", json!([1])).await);
+    assert_snapshot("fisco_version", &server.result("getClientVersion", json!([])).await);
+    assert_snapshot("fisco_peers", &server.result("getPeers", json!([1])).await);
     assert_eq!(server.result("getGroupList", json!([])).await, json!([1, 2]));
     assert_eq!(
         server.result("getNodeIDList", json!([1])).await,
@@ -36,12 +36,15 @@ async fn node_and_members_have_fiscos_shapes() {
 async fn consensus_and_sync_have_fiscos_shapes() {
     let server = start(Limits::default()).await;
     assert_eq!(server.result("getPbftView", json!([1])).await, "0x4d");
-    assert_json_snapshot!("fisco_consensus", server.result("getConsensusStatus", json!([1])).await);
-    assert_json_snapshot!(
-        "fisco_consensus_raft",
-        server.result("getConsensusStatus", json!([2])).await
+    assert_snapshot(
+        "fisco_consensus",
+        &server.result("getConsensusStatus", json!([1])).await,
     );
-    assert_json_snapshot!("fisco_sync", server.result("getSyncStatus", json!([1])).await);
+    assert_snapshot(
+        "fisco_consensus_raft",
+        &server.result("getConsensusStatus", json!([2])).await,
+    );
+    assert_snapshot("fisco_sync", &server.result("getSyncStatus", json!([1])).await);
     for (key, value) in [
         ("tx_count_limit", "1000"),
         ("tx_gas_limit", "300000000"),
@@ -56,10 +59,10 @@ async fn blocks_have_fisco_shape_for_every_number_format() {
     let server = start(Limits::default()).await;
     assert_eq!(server.result("getBlockNumber", json!([1])).await, "0x2");
     let block = server.result("getBlockByNumber", json!([1, "0x1", false])).await;
-    assert_json_snapshot!("fisco_block", block);
-    assert_json_snapshot!(
+    assert_snapshot("fisco_block", &block);
+    assert_snapshot(
         "fisco_block_0",
-        server.result("getBlockByNumber", json!([1, "0", false])).await
+        &server.result("getBlockByNumber", json!([1, "0", false])).await,
     );
     for number in [json!("1"), json!(1)] {
         assert_eq!(
@@ -76,7 +79,7 @@ async fn blocks_have_fisco_shape_for_every_number_format() {
         block["hash"]
     );
     let full = server.result("getBlockByNumber", json!([1, "0x1", true])).await;
-    assert_json_snapshot!("fisco_transactions", full["transactions"]);
+    assert_snapshot("fisco_transactions", &full["transactions"]);
     assert_eq!(
         server.result("getTotalTransactionCount", json!([1])).await,
         json!({"txSum": "0x5", "blockNumber": "0x2", "failedTxSum": "0x1"})
@@ -97,14 +100,14 @@ async fn transactions_and_receipts_have_fiscos_shapes() {
         .result("getTransactionByBlockHashAndIndex", json!([1, block_hash, "2"]))
         .await;
     assert_eq!(by_block_hash, by_hash);
-    assert_json_snapshot!(
+    assert_snapshot(
         "fisco_receipt",
-        server.result("getTransactionReceipt", json!([1, hash])).await
+        &server.result("getTransactionReceipt", json!([1, hash])).await,
     );
     let created = dynamic_fee(1, None).transaction.hash();
-    assert_json_snapshot!(
+    assert_snapshot(
         "fisco_creation_receipt",
-        server.result("getTransactionReceipt", json!([1, created])).await
+        &server.result("getTransactionReceipt", json!([1, created])).await,
     );
     let failed = dynamic_fee(3, Some(REVERTS)).transaction.hash();
     let receipt = server.result("getTransactionReceipt", json!([1, failed])).await;
@@ -131,9 +134,9 @@ async fn the_pool_has_fiscos_shape() {
         .result("eth_sendRawTransaction", json!([sent.transaction.raw()]))
         .await;
     assert_eq!(server.result("getPendingTxSize", json!([1])).await, "0x1");
-    assert_json_snapshot!(
+    assert_snapshot(
         "fisco_pending",
-        server.result("getPendingTransactions", json!([1])).await
+        &server.result("getPendingTransactions", json!([1])).await,
     );
 }
 
@@ -223,21 +226,21 @@ async fn fisco_transaction_is_sent_and_read_through_both_apis() {
     assert!(lines.to_string().contains("300000000 gas × 300000000 wei"), "{lines}");
     server.group.commit(vec![one.clone(), other]);
     let hash = one.transaction.hash();
-    assert_json_snapshot!(
+    assert_snapshot(
         "fisco_own_transaction",
-        server.result("getTransactionByHash", json!([1, hash])).await
+        &server.result("getTransactionByHash", json!([1, hash])).await,
     );
-    assert_json_snapshot!(
+    assert_snapshot(
         "fisco_own_receipt",
-        server.result("getTransactionReceipt", json!([1, hash])).await
+        &server.result("getTransactionReceipt", json!([1, hash])).await,
     );
-    assert_json_snapshot!(
+    assert_snapshot(
         "fisco_own_transaction_ethereum",
-        server.result("eth_getTransactionByHash", json!([hash])).await
+        &server.result("eth_getTransactionByHash", json!([hash])).await,
     );
-    assert_json_snapshot!(
+    assert_snapshot(
         "fisco_own_receipt_ethereum",
-        server.result("eth_getTransactionReceipt", json!([hash])).await
+        &server.result("eth_getTransactionReceipt", json!([hash])).await,
     );
     let raw = server.result("eth_getRawTransactionByHash", json!([hash])).await;
     assert_eq!(raw, json!(one.transaction.raw()));

@@ -1,7 +1,5 @@
 //! Listener tests common to all editions. The differences are confined to [`transactions`].
 
-use super::EDITION;
-
 mod administration;
 pub(crate) mod chain;
 mod channel;
@@ -22,3 +20,15 @@ pub(crate) mod transactions;
 mod transport;
 mod verifier;
 mod websocket;
+
+use althing_test_edition::Edition;
+use serde::Serialize;
+
+/// Compares `value`, as JSON, with the file `snapshots/NAME@EDITION.snap`.
+#[track_caller]
+fn assert_snapshot(name: &str, value: &impl Serialize) {
+    let edition = Edition::current().name();
+    insta::with_settings!({prepend_module_to_snapshot => false, snapshot_suffix => edition, omit_expression => true}, {
+        insta::assert_json_snapshot!(name, value);
+    });
+}

@@ -7,14 +7,14 @@ use alloy_eips::eip2718::Encodable2718;
 use alloy_primitives::{Address, B256, Bytes, Log, LogData, Signature, TxKind, U256};
 use alloy_sol_types::{Revert, SolError};
 use althing_crypto::{AccountSignature, Signer, SmSuite, StandardSuite, Suite};
+use althing_test_edition::Edition;
 use althing_types::genesis::Cryptography;
 use althing_types::{FiscoRequest, FiscoSignature, Receipt, RecoveredTransaction, Transaction};
 
-use super::EDITION;
 use super::chain::{CHAIN_ID, REVERTS, RICH, TOKEN, TRANSFER};
 
 pub(crate) fn suite() -> &'static dyn Suite {
-    match EDITION {
+    match Edition::current().cryptography() {
         Cryptography::Standard => &StandardSuite,
         Cryptography::Sm => &SmSuite,
     }
@@ -38,7 +38,7 @@ fn recover(envelope: &TxEnvelope) -> Address {
 
 /// A transaction in Ethereum's format. Accounts of the SM edition sign none: there it is the same request in FISCO's.
 pub(crate) fn recovered(envelope: TxEnvelope) -> RecoveredTransaction {
-    if EDITION == Cryptography::Sm {
+    if Edition::current().cryptography() == Cryptography::Sm {
         return fisco(FiscoRequest {
             random_id: U256::from(envelope.nonce() + 1_000),
             to: envelope.kind(),
@@ -120,7 +120,7 @@ pub(crate) fn fisco_request(random_id: u64) -> FiscoRequest {
 /// Signed in the edition's form.
 pub(crate) fn fisco(request: FiscoRequest) -> RecoveredTransaction {
     let (r, s) = (U256::from(1_000_003), U256::from(7));
-    let signature = match EDITION {
+    let signature = match Edition::current().cryptography() {
         Cryptography::Standard => FiscoSignature::recoverable(r, s, true),
         Cryptography::Sm => FiscoSignature::with_key(r, s, &[9; 64]),
     };

@@ -9,6 +9,7 @@ use tokio::net::TcpStream;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{WebSocketStream, client_async};
 
+use super::assert_snapshot;
 use super::chain::{NEVER_ENDS, TOKEN, access_list, dynamic_fee, legacy};
 use super::server::{PATIENCE, TestServer, start};
 
@@ -60,7 +61,7 @@ async fn new_heads_come_in_order_with_every_header_field() {
     let id = socket.ask("eth_subscribe", json!(["newHeads"])).await["result"].take();
     assert!(id.as_str().unwrap().starts_with("0x"), "{id}");
     server.group.commit(vec![]);
-    insta::assert_json_snapshot!("new_head", socket.notification(&id).await);
+    assert_snapshot("new_head", &socket.notification(&id).await);
     for height in 4..7 {
         server.group.commit(vec![]);
         assert_eq!(socket.notification(&id).await["number"], format!("{height:#x}"));

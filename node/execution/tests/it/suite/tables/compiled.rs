@@ -1,6 +1,7 @@
 //! A contract on `Table.sol` and `KVTable.sol`, as FISCO's compilers make it (`fixtures/tables`).
 
 use alloy_sol_types::sol;
+use althing_test_edition::Edition;
 use althing_types::genesis::EvmHash;
 
 use super::*;
@@ -18,7 +19,7 @@ sol! {
 
 #[test]
 fn shop_of_either_compiler_version_works() {
-    let compiled = match KIND.evm_hash {
+    let compiled = match Edition::current().evm_hash() {
         EvmHash::Keccak256 => [
             include_str!("../../fixtures/tables/ecdsa-0.4.25.1.hex"),
             include_str!("../../fixtures/tables/ecdsa-0.5.2.0.hex"),

@@ -33,7 +33,7 @@ type Step = (Address, Vec<u8>);
 
 /// With the selector that this kind of group's compiler uses.
 fn step(to: Address, call: impl SolCall) -> Step {
-    (to, encode_call(KIND.evm_hash(), &call))
+    (to, encode_call(evm_hash_fn(), &call))
 }
 
 /// The n-th handle of a transaction, from 1.

@@ -9,7 +9,6 @@ use althing_types::permissions::Grantees;
 use serde_json::{Value, json};
 use tokio::io::AsyncReadExt;
 
-use super::super::EDITION;
 use super::super::chain::{MemoryGroup, node_id};
 use super::super::server::{node, soon};
 use super::super::transactions::{fisco, fisco_request};
@@ -122,7 +121,7 @@ async fn each_rule_holds_for_each_kind_of_frame() {
         (Rule::GroupRate, -40011, 0, -40011, 100, true),
         (Rule::NodeRate, -40011, -40011, -40011, 100, true),
     ] {
-        let (channel, topic) = (Channel::start(rule.limits()).await, format!("{EDITION:?}-{rule:?}"));
+        let (channel, topic) = (Channel::start(rule.limits()).await, format!("{rule:?}"));
         let (mut probe, mut sender) = (Probe::of(&channel).await, Probe::of(&elsewhere).await);
         probe.subscribe(json!(["_block_notify_1", topic])).await;
         channel.groups.iter().for_each(|group| rule.impose(group));
@@ -189,7 +188,7 @@ async fn refusing_group_is_hidden_and_charges_the_node_nothing() {
 async fn amop_has_the_topics_of_a_client_while_a_group_admits_it() {
     let (channel, node) = (Channel::start(Limits::default()).await, node().1);
     // It sorts before the topics of other tests, of which only the first are listed.
-    let topic = format!("!{EDITION:?}");
+    let topic = "!topic".to_owned();
     let is_registered = || {
         node.amop().tick();
         node.amop().topics_of(&node_id(1)).contains(&topic)

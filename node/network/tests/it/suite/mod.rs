@@ -1,0 +1,17 @@
+//! Tests run in every edition.
+
+pub(crate) mod pki;
+pub(crate) mod raw;
+pub(crate) mod running;
+
+mod lanes;
+mod limits;
+mod refusals;
+mod reload;
+mod start;
+mod verify;
+
+/// Returns the edition under test.
+pub(crate) fn edition() -> pki::Edition {
+    pki::Edition::current()
+}
