@@ -74,7 +74,7 @@ rendered() {
   for folder in deploy/kustomize/overlays/hosted deploy/kustomize/overlays/per-agency deploy/samples/four-agencies \
     deploy/samples/four-agencies-sm deploy/samples/fisco deploy/samples/fisco-sm deploy/samples/raft \
     deploy/samples/regulator deploy/samples/home-chain deploy/samples/postgresql deploy/samples/mongodb \
-    deploy/samples/cert-manager deploy/gitops/argocd/health; do
+    deploy/samples/cert-manager deploy/samples/quickstart deploy/gitops/argocd/health; do
     echo ---
     "$KUBECTL" kustomize "$folder"
   done

@@ -5,6 +5,7 @@
 #   scripts/e2e.sh NAME           those with NAME in theirs
 #   scripts/e2e.sh KIND [NAME]    those of one kind: local, install, cluster; or with a third-party program: helm3, flux
 #   scripts/e2e.sh fast KIND      those of that kind in e2e/fast-tier.txt
+#   scripts/e2e.sh part PART      those of one part in scripts/test-parts.txt, such as local-web
 #
 # Clusters need root, or a kubeconfig in ALTHING_E2E_KUBECONFIG; without either their cases say that they are skipped.
 set -euo pipefail
@@ -12,8 +13,12 @@ source "$(dirname "$0")/common.sh"
 cd "$root"
 
 kinds=(local install cluster)
-fast=
-[ "${1:-}" != fast ] || { fast=yes && shift; }
+fast= part=
+case ${1:-} in
+  fast) fast=yes && shift ;;
+  # The name of a part begins with the kind of its cases.
+  part) part=$2 && set -- "${part%%-*}" ;;
+esac
 case ${1:-} in
   local | install | cluster | helm3 | flux)
     kinds=("$1")
@@ -42,24 +47,67 @@ has_cases() {
   [[ $listed == *': test'* ]]
 }
 
-# Prints the options that skip a kind's cases outside the fast tier: the harness of the cluster takes only one name to run, but many to skip.
+# Prints the names of all cases of a kind.
+list_cases() {
+  cases "$1" --quiet -- --list | sed -n 's/: test$//p'
+}
+
+# Prints "PART MODULE" for each module that scripts/test-parts.txt assigns to a part of this kind.
+modules_of_parts() {
+  awk -v kind="$1" '
+    /^[a-z]/ { part = $1 }
+    /^ / && index(part, kind "-") == 1 { for (field = 1; field <= NF; field++) print part, $field }' scripts/test-parts.txt
+}
+
+# check_parts KIND CASES fails unless every module of these cases is in exactly one part. Otherwise the parts would not add up to the
+# full tier.
+check_parts() {
+  local existing assigned module code=0
+  existing=$(cut -d : -f 1 <<<"$2" | sort -u)
+  assigned=$(modules_of_parts "$1" | cut -d ' ' -f 2 | sort)
+  for module in $(comm -23 <(echo "$existing") <(echo "$assigned")); do
+    say "the $1 cases of the module $module are in no part of make test-full: add $module to a part $1-* in scripts/test-parts.txt" >&2
+    code=1
+  done
+  for module in $(comm -13 <(echo "$existing") <(echo "$assigned")); do
+    say "scripts/test-parts.txt lists the module $module twice, or that module has no $1 cases: remove it" >&2
+    code=1
+  done
+  return "$code"
+}
+
+# fast_cases KIND CASES prints those of the cases that are in the fast tier.
 # A name that matches no case would drop out of the tier in silence, so it is an error.
-skip_slow_cases() {
-  local listed name unknown
+fast_cases() {
+  local name unknown
   if unknown=$(grep -vE '^(#.*|(local|install|cluster) [a-z0-9_:]+|)$' e2e/fast-tier.txt); then
     say "e2e/fast-tier.txt: expected local, install or cluster and the name of a case, found: $unknown" >&2
-    exit 1
+    return 1
   fi
-  listed=$(cases "$1" --quiet -- --list) || exit
   for name in $(sed -n "s/^$1 //p" e2e/fast-tier.txt); do
-    if ! grep -qxF "$name: test" <<<"$listed"; then
+    if ! grep -xF "$name" <<<"$2"; then
       say "e2e/fast-tier.txt names $name, and no $1 case has that name: correct or remove the line" >&2
-      exit 1
+      return 1
     fi
   done
-  for name in $(sed -n 's/: test$//p' <<<"$listed"); do
-    grep -qxF "$1 $name" e2e/fast-tier.txt || echo --skip "$name"
+}
+
+# part_cases KIND CASES prints those of the cases that are in $part.
+part_cases() {
+  local module
+  for module in $(modules_of_parts "$1" | sed -n "s/^$part //p"); do
+    grep "^$module::" <<<"$2"
   done
+}
+
+# Prints the options that skip the cases of a kind outside the fast tier or $part. The harness of the cluster takes only one name to run,
+# but many to skip.
+skip_other_cases() {
+  local all selected
+  all=$(list_cases "$1") || return
+  [ "$1" = install ] || check_parts "$1" "$all" || return
+  if [ -n "$fast" ]; then selected=$(fast_cases "$1" "$all"); else selected=$(part_cases "$1" "$all"); fi || return
+  comm -23 <(sort <<<"$all") <(sort <<<"$selected") | sed 's/^/--skip /'
 }
 
 found=
@@ -67,8 +115,8 @@ scripts/setup.sh build
 for kind in "${kinds[@]}"; do
   target=$kind
   case $kind in helm3 | flux) target=install && export ALTHING_E2E_PEER=$kind ;; esac
-  if [ -n "$fast" ]; then
-    skipped=$(skip_slow_cases "$kind")
+  if [ -n "$fast$part" ]; then
+    skipped=$(skip_other_cases "$kind")
     # shellcheck disable=SC2086 # a word each
     set -- --exact $skipped
   fi

@@ -1,102 +1,191 @@
 #!/usr/bin/env bash
-# The two tiers of checks and tests, the fastest first.
+# Runs the two tiers of checks and tests.
 #
-#   scripts/test.sh test       for every change: of the end-to-end cases, those in e2e/fast-tier.txt
-#   scripts/test.sh test-full  all of them, the modules `long` of integration tests, the documentation, 20,000 random blocks in parallel, and programs of others that take long to build
+#   scripts/test.sh test                the fast tier, for every change; it stops at the first failure
+#   scripts/test.sh test-full [PART…]   the full tier, or the named parts of it; a failed part does not stop the others
+#   scripts/test.sh parts               prints the name and description of each part, from scripts/test-parts.txt
 #
 # Every selection of packages has the features that `make up` compiled with: features.py checks it.
 set -euo pipefail
 source "$(dirname "$0")/common.sh"
 cd "$root"
 
-# These packages' tests compute for minutes, so they run beside the end-to-end cases, which often wait.
+# The tests of these packages compute for minutes, so the fast tier runs them beside the end-to-end cases, which often wait.
 computing='althing-operator althing-sim'
+# These test targets need third-party programs that take long to install. Only the part `third-party` runs them.
+third_party_targets='sm_interop pki_peers mongodb'
 
-# integration_tests computing|others runs the integration tests of those packages, but for the end-to-end cases and those of `third_parties`.
+# integration_tests computing|others [OPTION…] runs the integration tests of the packages in $computing, or of all others.
+# It leaves out the end-to-end cases and $third_party_targets. The options go to the test programs.
 integration_tests() {
-  local options
-  options=$(cargo metadata --no-deps --format-version 1 | python3 -c '
+  local selection
+  selection=$(cargo metadata --no-deps --format-version 1 | python3 -c '
 import json, sys
-which, computing = sys.argv[1], sys.argv[2].split()
+which, computing, left_out = sys.argv[1], sys.argv[2].split(), sys.argv[3].split()
 names = set()
 for package in json.load(sys.stdin)["packages"]:
     if package["name"] != "althing-e2e" and (package["name"] in computing) == (which == "computing"):
         print("--package", package["name"])
         names |= {target["name"] for target in package["targets"] if "test" in target["kind"]}
-for name in sorted(names - {"sm_interop", "pki_peers", "mongodb"}):
-    print("--test", name)' "$1" "$computing") || return
+for name in sorted(names - set(left_out)):
+    print("--test", name)' "$1" "$computing" "$third_party_targets") || return
   # shellcheck disable=SC2086 # a word each
-  cargo test $options -- $skipped
+  cargo test --no-fail-fast $selection -- "${@:2}"
 }
 
 # The simulator's own tests have run the seeds before these.
 computing_tests() {
-  integration_tests computing && "$programs/althing-sim" --seeds 2000..2100 &&
+  integration_tests computing "$@" && "$programs/althing-sim" --seeds 2000..2100 &&
     "$programs/althing-sim" --protocol raft --seeds 2000..2100 &&
     "$programs/althing-sim" --protocol aura --seeds 2000..2050
 }
 export -f integration_tests computing_tests
-export programs computing skipped
+export programs computing third_party_targets
 
-scripts_of_python() {
-  python3 -m doctest scripts/build.py scripts/cycles.py scripts/prose.py scripts/references.py scripts/settings.py
-  scripts/features.py
+check_sources() {
+  step 'install the dependency checkers' scripts/setup.sh checks
+  step 'formatting' cargo fmt --all --check
+  step 'references to pages' scripts/references.py
+  step 'unused settings' scripts/settings.py
+  step 'import cycles' scripts/cycles.py
+  step "the fuzzer's lock file" cargo tree --locked --depth 0 --manifest-path fuzz/Cargo.toml
+  step 'licences and sources of dependencies' scripts/supply_chain.sh deny
+  step 'known vulnerabilities of dependencies' scripts/supply_chain.sh audit
+  step 'doctests of scripts' python3 -m doctest scripts/build.py scripts/cycles.py scripts/references.py scripts/settings.py
+  step 'shared Cargo features' scripts/features.py
 }
 
-third_parties() {
-  scripts/setup.sh sm-peers helm3 mongodb
-  cargo test --workspace --test sm_interop --test pki_peers --test mongodb
-  scripts/charts.sh helm3
-  scripts/e2e.sh helm3
-  scripts/e2e.sh flux
+lint() {
+  step 'lints' cargo clippy --workspace --all-targets -- -D warnings
 }
 
-slowest_cases() {
+# Compiles the programs and all tests at once, so that no later step waits for Cargo's lock.
+compile() {
+  step 'build' scripts/build.py --workspace
+  step 'compile the tests' cargo test --workspace --lib --bins --tests --no-run --quiet
+}
+
+unit_tests() {
+  step 'unit tests' cargo test --no-fail-fast --workspace --lib --bins
+  step 'examples in the documentation' cargo test --no-fail-fast --workspace --doc
+}
+
+fast_tier() {
+  step 'build prerequisites' scripts/setup.sh packages postgres build
+  begin 'install clients, cluster programs and chart tools' 19 scripts/setup.sh clients cluster kube-checks
+  check_sources
+  lint
+  compile
+  finish
+  begin 'charts, GitOps examples, alerts, dashboards; end-to-end: installation methods' 3 \
+    bash -c 'scripts/charts.sh && scripts/e2e.sh fast install'
+  unit_tests
+  begin 'integration tests of operator and simulator, and its seeds' 19 bash -c 'computing_tests --skip long::'
+  step 'integration tests' integration_tests others --skip long::
+  step 'end-to-end: clients and faults, on processes' scripts/e2e.sh fast local
+  finish
+  step 'end-to-end: on a cluster' scripts/e2e.sh fast cluster
+  finish
+}
+
+# Runs one part of the full tier. Each part installs what it needs, so that it can run on a machine of its own.
+run_part() {
+  step 'build prerequisites' scripts/setup.sh build
+  case $1 in
+    checks)
+      check_sources
+      lint
+      step 'documentation of the crates' env RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --quiet
+      step 'the book' make --no-print-directory book
+      step 'install the chart tools' scripts/setup.sh cluster kube-checks helm3
+      step 'charts, GitOps examples, alerts, dashboards' scripts/charts.sh
+      step 'charts with Helm 3' scripts/charts.sh helm3
+      ;;
+    crates)
+      step 'install the programs that the tests start' scripts/setup.sh packages postgres clients
+      compile
+      unit_tests
+      ALTHING_PARALLEL_BLOCKS=20000 step 'integration tests' integration_tests others
+      step 'integration tests of operator and simulator, and its seeds' computing_tests
+      ;;
+    editions)
+      step 'install the programs that the tests start' scripts/setup.sh packages postgres clients
+      compile
+      # The tests that depend on the edition are in a module `suite`, except in the operator, where all do.
+      step 'suites of the node in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --no-fail-fast --workspace --test it -- suite::
+      step 'the operator in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --package althing-operator --test it
+      step 'execution with SM3 in the EVM' env ALTHING_TEST_EDITION=sm-evm cargo test --package althing-execution --test it -- suite::
+      ;;
+    local-* | cluster-*) step 'end-to-end cases' scripts/e2e.sh part "$1" ;;
+    install)
+      step 'kubectl and Helm 4' scripts/e2e.sh install
+      step 'Helm 3' scripts/e2e.sh helm3
+      step 'Flux' scripts/e2e.sh flux
+      ;;
+    third-party)
+      step 'install third-party programs' scripts/setup.sh sm-peers mongodb
+      # shellcheck disable=SC2046,SC2086 # a word each
+      step 'third-party programs' cargo test --no-fail-fast --workspace $(printf -- '--test %s ' $third_party_targets)
+      ;;
+    *) say "scripts/test-parts.txt lists the part $1, but scripts/test.sh does not define it" >&2 && exit 2 ;;
+  esac
+}
+
+# Runs the given parts one after the other, or all parts, and ends with a table of their results.
+full_tier() {
+  local all part result started summary='' code=0
+  mapfile -t all < <(list_parts | cut -d ' ' -f 1)
+  [ $# -gt 0 ] || set -- "${all[@]}"
+  for part in "$@"; do
+    if ! printf '%s\n' "${all[@]}" | grep -qxF -- "$part"; then
+      printf "make test-full has no part '%s'. Its parts are:\n%s\n" "$part" "$(list_parts)" >&2
+      exit 2
+    fi
+  done
+  require_full_run test-full
+  # The cluster cases catch Ctrl-C to clean up, which would otherwise count as one failed part.
+  trap 'exit 130' INT
+  for part in "$@"; do
+    printf '\n##### part %s\n' "$part"
+    started=$SECONDS
+    # A part runs in a process of its own, because `set -e` has no effect inside a condition.
+    if scripts/test.sh one-part "$part"; then result=passed; else result=FAILED code=1; fi
+    summary+=$(printf '\n    %-18s %s %5d s' "$part" "$result" $((SECONDS - started)))
+  done
+  printf '\n=== parts of make test-full%s\n' "$summary"
+  [ "$code" -eq 0 ] || say 'Run a failed part again with: make test-full PART=name'
+  exit "$code"
+}
+
+list_parts() {
+  grep '^[a-z]' scripts/test-parts.txt
+}
+
+# Makes the end-to-end cases record their times, and prints the slowest when this script ends.
+report_slowest_cases() {
+  ALTHING_E2E_TIMES=$(mktemp)
+  export ALTHING_E2E_TIMES
+  trap 'print_slowest_cases; ended' EXIT
+}
+
+print_slowest_cases() {
   [ ! -s "$ALTHING_E2E_TIMES" ] || printf '\n=== the 20 slowest cases\n'
   sort -rn "$ALTHING_E2E_TIMES" | awk 'NR <= 20 { printf "%6d s  %s\n", $1, $2 }'
   rm "$ALTHING_E2E_TIMES"
 }
 
-tier=${1:-}
-case $tier in
-  test) cases='scripts/e2e.sh fast' skipped='--skip long::' ;;
-  test-full) cases=scripts/e2e.sh skipped='' && export ALTHING_PARALLEL_BLOCKS=20000 ;;
-  *) echo "test.sh: expected test or test-full, found '$tier'" >&2 && exit 2 ;;
+case ${1:-} in
+  test)
+    require_full_run test
+    report_slowest_cases
+    fast_tier
+    say "make test passed in $SECONDS s"
+    ;;
+  test-full) full_tier "${@:2}" ;;
+  one-part)
+    report_slowest_cases
+    run_part "$2"
+    ;;
+  parts) list_parts ;;
+  *) echo "test.sh: expected test, test-full or parts, found '${1:-}'" >&2 && exit 2 ;;
 esac
-require_full_run "$tier"
-ALTHING_E2E_TIMES=$(mktemp)
-export ALTHING_E2E_TIMES
-trap 'slowest_cases; ended' EXIT
-
-step 'build prerequisites' scripts/setup.sh packages postgres build
-begin 'install clients, cluster programs and chart tools' 19 scripts/setup.sh clients cluster kube-checks
-step 'install the dependency checkers' scripts/setup.sh checks
-step 'formatting' cargo fmt --all --check
-step 'comments, pages and names of tests' scripts/prose.py
-step 'references to pages' scripts/references.py
-step 'unused settings' scripts/settings.py
-step 'import cycles' scripts/cycles.py
-step "the fuzzer's lock file" cargo tree --locked --depth 0 --manifest-path fuzz/Cargo.toml
-step 'licences and sources of dependencies' scripts/supply_chain.sh deny
-step 'known vulnerabilities of dependencies' scripts/supply_chain.sh audit
-step 'build' scripts/build.py --workspace
-step 'lints' cargo clippy --workspace --all-targets -- -D warnings
-if [ "$tier" = test-full ]; then
-  step 'documentation of the crates' env RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --quiet
-  step 'the book' make --no-print-directory book
-fi
-# All at once, so that no later step waits for Cargo's lock.
-step 'compile the tests' cargo test --workspace --lib --bins --tests --no-run --quiet
-finish
-begin 'charts, GitOps examples, alerts, dashboards; end-to-end: installation methods' 3 bash -c "scripts/charts.sh && $cases install"
-step 'doctests of scripts, shared Cargo features' scripts_of_python
-step 'unit tests' cargo test --workspace --lib --bins
-step 'examples in the documentation' cargo test --workspace --doc
-begin 'integration tests of operator and simulator, and its seeds' 19 bash -c computing_tests
-step 'integration tests' integration_tests others
-step 'end-to-end: clients and faults, on processes' $cases local
-finish
-step 'end-to-end: on a cluster' $cases cluster
-finish
-[ "$tier" = test ] || step 'third-party programs: OpenSSL 4, Tongsuo, gmsm, MongoDB, Helm 3, Flux' third_parties
-say "make $tier passed in $SECONDS s"

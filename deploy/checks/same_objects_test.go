@@ -121,7 +121,7 @@ func TestDefinitionsByHelmAndByKubectlAreTheSame(t *testing.T) {
 }
 
 func TestSampleByFolderAndByKustomizationIsTheSame(t *testing.T) {
-	for _, folder := range []string{"deploy/samples/four-agencies", "deploy/samples/four-agencies-sm", "deploy/samples/fisco", "deploy/samples/fisco-sm", "deploy/samples/raft", "deploy/samples/cert-manager", "deploy/samples/regulator", "deploy/samples/home-chain", "deploy/samples/postgresql", "deploy/samples/mongodb"} {
+	for _, folder := range []string{"deploy/samples/quickstart", "deploy/samples/four-agencies", "deploy/samples/four-agencies-sm", "deploy/samples/fisco", "deploy/samples/fisco-sm", "deploy/samples/raft", "deploy/samples/cert-manager", "deploy/samples/regulator", "deploy/samples/home-chain", "deploy/samples/postgresql", "deploy/samples/mongodb"} {
 		t.Run(folder, func(t *testing.T) {
 			built := documents(t, output(t, program(t, "KUBECTL"), "kustomize", folder))
 			same(t, without(t, manifestsIn(t, inRoot(folder)), nil), without(t, built, nil))

@@ -34,6 +34,7 @@ mod membership;
 mod permissions;
 mod privacy;
 mod protocols;
+mod readme;
 mod recovery;
 mod releases;
 mod room;
