@@ -9,14 +9,16 @@ ifdef CI
 export CARGO_TARGET_DIR ?= $(HOME)/.cache/althing/target
 endif
 BIN := $(or $(CARGO_TARGET_DIR),target)/debug
-SAMPLE ?= deploy/samples/four-agencies
+SAMPLE ?= deploy/samples/quickstart
 
-.PHONY: help up down status doctor test test-full conformance e2e cluster cluster-down bench recording screenshot chart sim year torture record fuzz dist fmt clippy deny audit docs book
+.PHONY: help up down status doctor test test-full conformance e2e cluster cluster-down bench screenshot chart sim year torture record fuzz dist fmt clippy deny audit docs book
 
 help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## (.*)/  make \1\t\2/' | expand -t 20
+	@echo; echo 'Parts of make test-full, each at most 20 minutes once everything is compiled:'
+	@scripts/test.sh parts | sed 's/^/  /'
 
-up: ## Build and start the sample consortium on this machine
+up: ## Build and start a sample consortium on this machine; SAMPLE=deploy/samples/quickstart
 	@scripts/setup.sh build
 	@if grep -rqs '^kind: Bridge' $(SAMPLE); then scripts/setup.sh bridge; fi
 	@echo; echo '=== building althing, althing-node and althing-bridge'
@@ -35,8 +37,8 @@ doctor: ## Diagnose the running nodes and suggest remedies
 test: ## Run the checks and tests of every change, as CI does; needs root
 	@scripts/test.sh test
 
-test-full: ## Run those, all other end-to-end cases, the documentation and third-party peers; needs root
-	@scripts/test.sh test-full
+test-full: ## Run every check and test; PART=name runs one of the parts below; needs root
+	@scripts/test.sh test-full $(PART)
 
 conformance: ## Run Ethereum's tools on idle groups, and OpenZeppelin's own tests; not in CI; PART=tools|openzeppelin
 	@scripts/conformance.sh $(PART)
@@ -59,18 +61,13 @@ cluster-down: ## Stop that cluster and delete its data
 bench: ## Run the benchmarks of bench/README.md; PART=throughput|latency|idle|memory|restart|editions|crypto|peers|gas|select|parallel|attacks|wan|stores|scale|pauses
 	@scripts/bench.sh $(or $(PART),all) $(BENCH_ARGS)
 
-recording: ## Record the README's terminal picture from the sample; its ports must be free
-	@scripts/setup.sh build
-	@scripts/build.py -p althing-local -p althing-node
-	@scripts/pictures.py recording $(BIN)
-
-screenshot: ## Take the README's picture of the web console from the sample; its ports must be free
+screenshot: ## Take the pictures of the web console from the samples; their ports must be free
 	@scripts/setup.sh build browser npm
 	@scripts/build.py -p althing-local -p althing-node
 	@scripts/screenshot.sh $(BIN)
 
-chart: ## Run the benchmark `peers`, and draw the README's chart from its output
-	@scripts/bench.sh peers $(BENCH_ARGS) | scripts/pictures.py chart
+chart: ## Run the benchmark `peers`, and draw the chart in bench/README.md from its output
+	@scripts/bench.sh peers $(BENCH_ARGS) | scripts/chart.py
 
 dist: ## Build release binaries, images, charts, checksums and SBOM, in dist/
 	@scripts/dist.sh
@@ -92,6 +89,7 @@ torture: ## Kill random nodes with SIGKILL under load; ROUNDS=50
 record: ## Record the ledgers, backups and frames of a new format or peer protocol, in node/tests/recorded
 	@scripts/setup.sh build
 	@ALTHING_RECORD=1 cargo test --package althing-node --test it -- recorded:: recorder::
+	@ALTHING_RECORD=1 ALTHING_TEST_EDITION=sm cargo test --package althing-node --test it -- suite::recorded::
 
 fuzz: ## Fuzz every decoder of untrusted input, SECONDS=60 each (0: no limit) and RUNS=N inputs at most; DECODER=name for one
 	@scripts/fuzz.sh $(or $(SECONDS),60) $(DECODER)

@@ -112,11 +112,11 @@ tried() {
     cd "$folder/$name"
     for program in ./althing ./althing-node ./althing-bridge ./kubectl-althing "$release_programs/althing-operator"; do env -i "$program" --version; done
     althing=(env -i "HOME=$folder" PATH=/usr/bin:/bin ALTHING_PORT_OFFSET=2000 ./althing)
-    "${althing[@]}" up -f deploy/samples/four-agencies 2>&1 | tail -n 3
+    "${althing[@]}" up -f deploy/samples/quickstart 2>&1 | tail -n 3
     hash=$(curl --fail --silent --show-error --header 'Content-Type: application/json' \
-      --data @deploy/samples/first-transaction.json http://127.0.0.1:10545/group/1 | grep -oE '0x[0-9a-f]{64}')
+      --data @deploy/samples/quickstart/requests/send.json http://127.0.0.1:10545/group/1 | grep -oE '0x[0-9a-f]{64}')
     for _ in {1..50}; do
-      "${althing[@]}" console --node node-3 getTransactionReceipt "$hash" >receipt 2>&1 && grep -q blockNumber receipt && break
+      "${althing[@]}" console --node importer-0 getTransactionReceipt "$hash" >receipt 2>&1 && grep -q blockNumber receipt && break
       sleep 0.1
     done
     grep blockNumber receipt

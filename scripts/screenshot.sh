@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes the README's picture of the web console from the running sample, in a little over two minutes.
+# Takes the pictures of the web console in docs/images from the running samples, in about three minutes.
 #
 #   scripts/screenshot.sh PROGRAMS   with `althing` and `althing-node` of that folder; ALTHING_PORT_OFFSET moves the ports
 set -euo pipefail
@@ -8,13 +8,30 @@ PATH=$(realpath "${1:?name the folder of the programs, such as target/debug}"):$
 cd "$root"
 
 folder=$(mktemp -d)
-export ALTHING_STATE=$folder/state
 trap 'kill ${console:-} 2>/dev/null || true; althing down >/dev/null; rm -r "$folder"' EXIT
-althing up -f deploy/samples/four-agencies >/dev/null
-# One of two votes, so that a change waits.
-althing console --as agency-a addObserver node-4 >/dev/null
 
-exec 3< <(exec althing web --port 0 --no-open)
-console=$!
-read -r address <&3
-node e2e/clients/browser/readme.mjs "$address" docs/images/console.png
+start_sample() {
+  export ALTHING_STATE=$folder/$1
+  althing up -f "deploy/samples/$1" >/dev/null
+}
+
+# take_picture SCRIPT FILE runs a script of e2e/clients/browser against the sample's web console, and then stops the sample.
+take_picture() {
+  local address
+  exec 3< <(exec althing web --port 0 --no-open)
+  console=$!
+  read -r address <&3
+  node "e2e/clients/browser/$1" "$address" "docs/images/$2"
+  kill "$console"
+  althing down >/dev/null
+}
+
+start_sample quickstart
+# The change needs three votes, so it stays open.
+althing console --as bank removeNode importer-0 >/dev/null
+althing console --as carrier removeNode importer-0 >/dev/null
+take_picture picture_vote.mjs vote.png
+
+start_sample four-agencies
+althing console --as agency-a addObserver node-4 >/dev/null
+take_picture picture_overview.mjs console.png

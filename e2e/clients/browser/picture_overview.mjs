@@ -1,4 +1,5 @@
-// The README's picture: node readme.mjs ADDRESS FILE. Sends transactions to the sample's groups until the charts are full.
+// Takes the picture of the overview page: node picture_overview.mjs ADDRESS FILE.
+// It first sends transactions to both groups of the sample four-agencies, until the charts are full.
 import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { enter } from './lib.mjs';
