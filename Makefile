@@ -37,7 +37,7 @@ doctor: ## Diagnose the running nodes and suggest remedies
 test: ## Run the checks and tests of every change, as CI does; needs root
 	@scripts/test.sh test
 
-test-full: ## Run every check and test; PART=name runs one of the parts below; needs root
+test-full: ## Run the full tier of tests; PART=name runs one of the parts below; needs root
 	@scripts/test.sh test-full $(PART)
 
 conformance: ## Run Ethereum's tools on idle groups, and OpenZeppelin's own tests; not in CI; PART=tools|openzeppelin
@@ -88,8 +88,11 @@ torture: ## Kill random nodes with SIGKILL under load; ROUNDS=50
 
 record: ## Record the ledgers, backups and frames of a new format or peer protocol, in node/tests/recorded
 	@scripts/setup.sh build
-	@ALTHING_RECORD=1 cargo test --package althing-node --test it -- recorded:: recorder::
-	@ALTHING_RECORD=1 ALTHING_TEST_EDITION=sm cargo test --package althing-node --test it -- suite::recorded::
+	@# A run fails for each recording that exists already, and that must not keep the other edition from being recorded.
+	@export ALTHING_RECORD=1; code=0; \
+		cargo test --package althing-node --test it -- suite::recorded:: recorder:: || code=$$?; \
+		ALTHING_TEST_EDITION=sm cargo test --package althing-node --test it -- suite::recorded:: || code=$$?; \
+		exit $$code
 
 fuzz: ## Fuzz every decoder of untrusted input, SECONDS=60 each (0: no limit) and RUNS=N inputs at most; DECODER=name for one
 	@scripts/fuzz.sh $(or $(SECONDS),60) $(DECODER)

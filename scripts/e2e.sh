@@ -17,7 +17,14 @@ fast= part=
 case ${1:-} in
   fast) fast=yes && shift ;;
   # The name of a part begins with the kind of its cases.
-  part) part=$2 && set -- "${part%%-*}" ;;
+  part)
+    part=${2:-}
+    if ! grep -qE "^(local|cluster)-" <<<"$part" || ! grep -q "^$part " scripts/test-parts.txt; then
+      say "expected the name of a part local-* or cluster-* in scripts/test-parts.txt, found '$part'" >&2
+      exit 2
+    fi
+    set -- "${part%%-*}"
+    ;;
 esac
 case ${1:-} in
   local | install | cluster | helm3 | flux)
@@ -115,6 +122,7 @@ scripts/setup.sh build
 for kind in "${kinds[@]}"; do
   target=$kind
   case $kind in helm3 | flux) target=install && export ALTHING_E2E_PEER=$kind ;; esac
+  step 'compile the cases' cases "$target" --no-run
   if [ -n "$fast$part" ]; then
     skipped=$(skip_other_cases "$kind")
     # shellcheck disable=SC2086 # a word each

@@ -65,11 +65,6 @@ compile() {
   step 'compile the tests' cargo test --workspace --lib --bins --tests --no-run --quiet
 }
 
-unit_tests() {
-  step 'unit tests' cargo test --no-fail-fast --workspace --lib --bins
-  step 'examples in the documentation' cargo test --no-fail-fast --workspace --doc
-}
-
 fast_tier() {
   step 'build prerequisites' scripts/setup.sh packages postgres build
   begin 'install clients, cluster programs and chart tools' 19 scripts/setup.sh clients cluster kube-checks
@@ -79,13 +74,24 @@ fast_tier() {
   finish
   begin 'charts, GitOps examples, alerts, dashboards; end-to-end: installation methods' 3 \
     bash -c 'scripts/charts.sh && scripts/e2e.sh fast install'
-  unit_tests
+  step 'unit tests' cargo test --workspace --lib --bins
+  step 'examples in the documentation' cargo test --workspace --doc
   begin 'integration tests of operator and simulator, and its seeds' 19 bash -c 'computing_tests --skip long::'
   step 'integration tests' integration_tests others --skip long::
   step 'end-to-end: clients and faults, on processes' scripts/e2e.sh fast local
   finish
   step 'end-to-end: on a cluster' scripts/e2e.sh fast cluster
   finish
+}
+
+# try_step NAME COMMAND… is like `step`, but only records a failure in $failed_steps, so that the following steps still run.
+failed_steps=()
+try_step() {
+  step "$1" record_failure "$@"
+}
+
+record_failure() {
+  "${@:2}" || failed_steps+=("$1")
 }
 
 # Runs one part of the full tier. Each part installs what it needs, so that it can run on a machine of its own.
@@ -95,32 +101,33 @@ run_part() {
     checks)
       check_sources
       lint
-      step 'documentation of the crates' env RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --quiet
-      step 'the book' make --no-print-directory book
+      try_step 'documentation of the crates' env RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --quiet
+      try_step 'the book' make --no-print-directory book
       step 'install the chart tools' scripts/setup.sh cluster kube-checks helm3
-      step 'charts, GitOps examples, alerts, dashboards' scripts/charts.sh
-      step 'charts with Helm 3' scripts/charts.sh helm3
+      try_step 'charts, GitOps examples, alerts, dashboards' scripts/charts.sh
+      try_step 'charts with Helm 3' scripts/charts.sh helm3
       ;;
     crates)
       step 'install the programs that the tests start' scripts/setup.sh packages postgres clients
       compile
-      unit_tests
-      ALTHING_PARALLEL_BLOCKS=20000 step 'integration tests' integration_tests others
-      step 'integration tests of operator and simulator, and its seeds' computing_tests
+      try_step 'unit tests' cargo test --no-fail-fast --workspace --lib --bins
+      try_step 'examples in the documentation' cargo test --no-fail-fast --workspace --doc
+      ALTHING_PARALLEL_BLOCKS=20000 try_step 'integration tests' integration_tests others
+      try_step 'integration tests of operator and simulator, and its seeds' computing_tests
       ;;
     editions)
       step 'install the programs that the tests start' scripts/setup.sh packages postgres clients
       compile
       # The tests that depend on the edition are in a module `suite`, except in the operator, where all do.
-      step 'suites of the node in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --no-fail-fast --workspace --test it -- suite::
-      step 'the operator in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --package althing-operator --test it
-      step 'execution with SM3 in the EVM' env ALTHING_TEST_EDITION=sm-evm cargo test --package althing-execution --test it -- suite::
+      try_step 'suites of the node in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --no-fail-fast --workspace --test it -- suite::
+      try_step 'the operator in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --package althing-operator --test it
+      try_step 'execution with SM3 in the EVM' env ALTHING_TEST_EDITION=sm-evm cargo test --package althing-execution --test it -- suite::
       ;;
     local-* | cluster-*) step 'end-to-end cases' scripts/e2e.sh part "$1" ;;
     install)
-      step 'kubectl and Helm 4' scripts/e2e.sh install
-      step 'Helm 3' scripts/e2e.sh helm3
-      step 'Flux' scripts/e2e.sh flux
+      try_step 'kubectl and Helm 4' scripts/e2e.sh install
+      try_step 'Helm 3' scripts/e2e.sh helm3
+      try_step 'Flux' scripts/e2e.sh flux
       ;;
     third-party)
       step 'install third-party programs' scripts/setup.sh sm-peers mongodb
@@ -129,6 +136,9 @@ run_part() {
       ;;
     *) say "scripts/test-parts.txt lists the part $1, but scripts/test.sh does not define it" >&2 && exit 2 ;;
   esac
+  [ ${#failed_steps[@]} -gt 0 ] || return 0
+  printf '=== %s: FAILED\n' "${failed_steps[@]}" >&2
+  return 1
 }
 
 # Runs the given parts one after the other, or all parts, and ends with a table of their results.

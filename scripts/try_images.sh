@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the README's sample on a cluster of this machine with the images of a release. It needs root.
+# Runs the sample four-agencies on a cluster of this machine with the images of a release. It needs root.
 #
 #   scripts/try_images.sh dist/*.tar
 set -euo pipefail

@@ -15,8 +15,6 @@ spec:
     sealers: [bank-0, carrier-0, exporter-0, importer-0]
     consensus:
       type: PBFT
-      # An idle group makes no blocks. For tools that wait for several confirmations, such as Hardhat Ignition, add:
-      # heartbeat: 2s
     # The committee votes on changes to members, seats and system configuration. A change needs more than 50 % of the weight,
     # which is three of the four companies.
     committee:
@@ -32,3 +30,7 @@ spec:
       threshold: 50
     # Block 0 includes these contracts, which wallets and deployment tools expect on every chain.
     predeploys: [multicall3, create2]
+  # An idle group makes no blocks. For tools that wait for several confirmations, such as Hardhat Ignition, uncomment these lines and
+  # apply the file again. The committee then votes for a block every 2 seconds.
+  # agreed:
+  #   systemConfig: [{key: heartbeat, value: "2", change: 1}]

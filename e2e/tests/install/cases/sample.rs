@@ -41,7 +41,7 @@ pub(crate) async fn an_operator_of_one_namespace_does_the_same(site: &Site) -> a
     deletion_of_the_folder_keeps_keys_and_ledgers(site).await
 }
 
-/// The opposite of the README's third line is refused for all that cannot be made again.
+/// `kubectl delete -f` of the sample's folder is refused for every object that cannot be created again.
 async fn deletion_of_the_folder_keeps_keys_and_ledgers(site: &Site) -> anyhow::Result<()> {
     let kept = [
         "get",
