@@ -78,7 +78,8 @@ fast_tier() {
   step 'examples in the documentation' cargo test --workspace --doc
   begin 'integration tests of operator and simulator, and its seeds' 19 bash -c 'computing_tests --skip long::'
   step 'integration tests' integration_tests others --skip long::
-  step 'end-to-end: clients and faults, on processes' scripts/e2e.sh fast local
+  # The case that kills nodes takes minutes with the 50 rounds that it has in the full tier.
+  step 'end-to-end: clients and faults, on processes' env ALTHING_TORTURE_ROUNDS=8 scripts/e2e.sh fast local
   finish
   step 'end-to-end: on a cluster' scripts/e2e.sh fast cluster
   finish

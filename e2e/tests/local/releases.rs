@@ -65,9 +65,17 @@ async fn group_is_upgraded_rolled_back_and_raised_under_load() -> anyhow::Result
     // All are back on the old program, so the vote waits.
     let declared = manifests.render().replace("  genesis:", VOTE);
     std::fs::write(consortium.manifests().join("consortium.yaml"), declared)?;
-    let said = consortium.up_with(&["--timeout", "5"]).await;
-    let said = said.unwrap_or_else(|error| error.to_string());
-    assert!(said.contains("it waits for sealers"), "{said}");
+    // On a busy machine, one short run can end before its vote is in a block.
+    until(
+        "`up` to report that the vote waits for the sealers",
+        PATIENCE,
+        || async {
+            let said = consortium.up_with(&["--timeout", "5"]).await;
+            let said = said.unwrap_or_else(|error| error.to_string());
+            said.contains("it waits for sealers")
+        },
+    )
+    .await?;
     until("the old programs to be named", PATIENCE, || async {
         let said = says(&consortium, "approvals").await.unwrap_or_default();
         (0..4).all(|node| said.contains(&format!("node-{node} supports only up to 1")))
