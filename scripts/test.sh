@@ -125,8 +125,8 @@ run_part() {
       try_step 'execution with SM3 in the EVM' env ALTHING_TEST_EDITION=sm-evm cargo test --package althing-execution --test it -- suite::
       ;;
     local-* | cluster-*) step 'end-to-end cases' scripts/e2e.sh part "$1" ;;
-    install)
-      try_step 'kubectl and Helm 4' scripts/e2e.sh install
+    install) step 'kubectl and Helm 4' scripts/e2e.sh install ;;
+    install-others)
       try_step 'Helm 3' scripts/e2e.sh helm3
       try_step 'Flux' scripts/e2e.sh flux
       ;;
