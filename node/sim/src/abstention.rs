@@ -80,26 +80,4 @@ impl Cluster {
         self.with_machines(n, |it, _| it.pool_report.release());
         self.pool_changed(n);
     }
-
-    /// Whether a new group has the stall that spec/ledger.md 3 accepts. A sealer that has missed the beginning abstains, and so is a fault
-    /// beyond those of the plan: with the liars and the sealers that have lost their disks, too many are down.
-    pub(crate) fn has_failed_to_begin(&self) -> bool {
-        let honest = self.nodes.iter().filter(|node| !node.faulty);
-        let Some(top) = honest.max_by_key(|node| node.ledger.head().height) else {
-            return false;
-        };
-        let (height, sealers) = (top.ledger.head().height, self.plan.sealers(top.ledger.epoch()));
-        let (mut late, mut faulty) = (0, 0);
-        for identity in sealers.as_slice().iter().filter_map(|id| self.plan.identity(id)) {
-            let node = &self.nodes[identity];
-            let abstains = node.core.status().abstaining_through > Some(height);
-            if node.faulty || (abstains && node.lost) {
-                faulty += 1;
-            } else if abstains {
-                late += 1;
-            }
-        }
-        let quorum = self.plan.protocol.fault_model().quorum(sealers.len());
-        self.plan.begins && late > 0 && faulty > 0 && sealers.len() - late - faulty < quorum
-    }
 }

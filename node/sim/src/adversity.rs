@@ -9,6 +9,7 @@ use althing_replication::takeover::{Signer, Takeover};
 use crate::cluster::Cluster;
 use crate::event::Event;
 use crate::host::Machines;
+use crate::plan::{DiskLoss, LostFiles};
 
 impl Cluster {
     /// Starts the nodes and schedules the plan's partitions and crashes.
@@ -21,6 +22,9 @@ impl Cluster {
         self.links();
         for (at, length) in self.plan.splits.clone() {
             self.clock.after(at, Event::Split { heal_ms: length });
+        }
+        for loss in self.plan.disk_losses.clone() {
+            self.clock.after(loss.at_ms, Event::LoseDisk(loss));
         }
         for (at, identity, down_ms) in self.plan.crashes.clone() {
             for node in (0..self.nodes.len()).filter(|n| self.nodes.get(*n).map(|n| n.identity) == Some(identity)) {
@@ -36,12 +40,39 @@ impl Cluster {
         }
         self.kill(n);
         if self.nodes[n].forgetful {
-            let wiped = self.random.per_mille(400);
-            self.nodes[n].lose_disk(wiped);
-            self.oracle.counts.lost_logs += 1;
-            self.oracle.counts.lost_ledgers += u64::from(wiped);
+            let files = if self.random.per_mille(400) {
+                LostFiles::Both
+            } else {
+                LostFiles::VoteLog
+            };
+            self.lose_files(n, files);
         }
         self.clock.after(down_ms, Event::Restart { node: n });
+    }
+
+    /// Kills a node and takes files from its disk, however many other nodes are faulty.
+    pub(crate) fn lose_disk(&mut self, loss: DiskLoss) {
+        if self.is_healed {
+            return;
+        }
+        // Without `group.N.begun`, a group that has lost all its disks is indistinguishable from a new one (spec/ledger.md 3).
+        let has_block = self.honest_heights().any(|(_, height)| height > 0);
+        self.has_begun_file |= has_block;
+        if !self.has_begun_file {
+            return self.clock.after(2_000, Event::LoseDisk(loss));
+        }
+        let node = loss.identity;
+        if self.nodes[node].up {
+            self.kill(node);
+            self.clock.after(loss.down_ms, Event::Restart { node });
+        }
+        self.lose_files(node, loss.files);
+    }
+
+    fn lose_files(&mut self, n: usize, files: LostFiles) {
+        self.nodes[n].lose(files);
+        self.oracle.counts.lost_logs += u64::from(files != LostFiles::Ledger);
+        self.oracle.counts.lost_ledgers += u64::from(files != LostFiles::VoteLog);
     }
 
     /// Unsynced records may or may not have reached the disk.
@@ -136,7 +167,7 @@ impl Cluster {
         let node = &mut self.nodes[n];
         node.up = true;
         let log = node.log.read(self.plan.protocol);
-        node.voted = Record::forgotten(&log) > 0 || log.iter().any(Record::is_signed);
+        node.voted = self.has_begun_file || Record::forgotten(&log) > 0 || log.iter().any(Record::is_signed);
         let abstain_through = Abstention::is_open(&log).then_some(u64::MAX);
         let signer = Signer {
             key: self.crypto.keys[node.identity].clone(),

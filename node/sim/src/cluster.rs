@@ -53,6 +53,8 @@ pub(crate) struct Cluster {
     pub(crate) submitted: BTreeSet<u64>,
     pub(crate) next_slot: u64,
     pub(crate) is_healed: bool,
+    /// Whether a node that starts finds the file `group.N.begun`, which says that the group has had blocks.
+    pub(crate) has_begun_file: bool,
 }
 
 impl Cluster {
@@ -121,6 +123,7 @@ impl Cluster {
             next_slot: 0,
             skips_body_check: options.planted == Some(PlantedBug::BodyUnchecked),
             is_healed: false,
+            has_begun_file: false,
         }
     }
 
@@ -202,6 +205,7 @@ impl Cluster {
             Event::Wake { node } => self.wake(node),
             Event::Links => self.links(),
             Event::Crash { node, down_ms } => self.crash(node, down_ms),
+            Event::LoseDisk(loss) => self.lose_disk(loss),
             Event::Restart { node } => self.restart(node),
             Event::Written { node, process } if self.nodes.get(node).is_some_and(|n| n.up && n.process == process) => {
                 self.flush(node);
@@ -269,7 +273,24 @@ impl Cluster {
     pub(crate) fn unix_ms(&self, n: usize) -> u64 {
         let identity = self.nodes.get(n).map_or(0, |node| node.identity);
         let skew = self.plan.skews_ms.get(identity).copied().unwrap_or_default();
-        (BEGINNING_UNIX_MS + self.clock.now_ms()).saturating_add_signed(skew)
+        let now_ms = self.clock.now_ms();
+        let jump = self
+            .plan
+            .clock_jump
+            .as_ref()
+            .filter(|jump| jump.during.contains(&now_ms));
+        (BEGINNING_UNIX_MS + now_ms).saturating_add_signed(skew + jump.map_or(0, |jump| jump.offset_ms))
+    }
+
+    /// The latest time that any wall clock has shown so far.
+    pub(crate) fn latest_unix_ms(&self) -> u64 {
+        let now_ms = self.clock.now_ms();
+        let jump = self.plan.clock_jump.as_ref().filter(|jump| jump.during.start <= now_ms);
+        let jumped_ms = jump.map_or(0, |jump| {
+            now_ms.min(jump.during.end).saturating_add_signed(jump.offset_ms)
+        });
+        let skew = self.plan.skews_ms.iter().copied().max().unwrap_or_default();
+        (BEGINNING_UNIX_MS + now_ms.max(jumped_ms)).saturating_add_signed(skew)
     }
 }
 

@@ -38,8 +38,9 @@ counts! {
     /// Crashes between the decision of a block and its writing.
     unwritten_blocks: "crashes before a decided block was written",
     lost_logs: "vote logs lost",
-    /// Ledgers lost with them.
-    lost_ledgers: "ledgers lost with them",
+    lost_ledgers: "ledgers lost",
+    clock_jumps: "jumps of all clocks",
+    sole_founders: "groups that began with one sealer",
     /// Abstention heights determined.
     abstentions: "abstentions through a height",
     /// Abstentions ended because a quorum had not begun.
@@ -49,6 +50,8 @@ counts! {
     lost_votes_in_messages: "of those, in a relayed message",
     /// Runs without progress, because sealers missed the beginning and others were faulty.
     failed_beginnings: "new groups stopped by a fault",
+    /// Runs without progress, because more sealers lost their disks or lied than the group tolerates.
+    lost_quorums: "groups that need a recovery",
     /// Byzantine identities.
     liars: "liars",
     twins: "liars that are twins",

@@ -6,6 +6,7 @@ use althing_replication::sync::SyncedBlock;
 use althing_types::NodeId;
 
 use crate::network::Packet;
+use crate::plan::DiskLoss;
 
 #[derive(Debug)]
 pub(crate) enum Event {
@@ -56,6 +57,8 @@ pub(crate) enum Event {
     Links,
     /// A node's process is killed.
     Crash { node: usize, down_ms: u64 },
+    /// A node's process is killed, and files on its disk are lost.
+    LoseDisk(DiskLoss),
     /// A node starts again.
     Restart { node: usize },
     /// Decided blocks are on the disk.

@@ -5,11 +5,12 @@ use crate::event::Event;
 use crate::invariants::Progress;
 use crate::invariants::Violation;
 use crate::network::LinkQuality;
+use crate::node::Node;
 
 /// How long after healing every honest node must have made progress: a few rounds of the longest length.
 const HEALED_MS: u64 = 300_000;
-/// How long after healing a new group that is stopped by a fault is given up.
-const BEGUN_MS: u64 = 60_000;
+/// How long after healing a group without a quorum is given up. Until then, its safety is still checked.
+const EXCUSE_MS: u64 = 60_000;
 /// The interval between transactions after healing.
 const WORK_MS: u64 = 400;
 /// Detects message storms; normal runs stay far below it.
@@ -26,16 +27,17 @@ impl Cluster {
         }
         self.heal_everything();
         let progress = Progress::new(self.honest_heights().map(|(_, height)| height));
-        let (begun_ms, end_ms) = (self.clock.now_ms() + BEGUN_MS, self.clock.now_ms() + HEALED_MS);
+        let excuse_ms = self.clock.now_ms() + EXCUSE_MS;
+        let end_ms = self.clock.now_ms() + HEALED_MS;
         while self.clock.now_ms() < end_ms && self.oracle.violation.is_none() {
-            if self.clock.now_ms() >= begun_ms && self.has_failed_to_begin() {
-                self.oracle.counts.failed_beginnings += 1;
+            if self.clock.now_ms() >= excuse_ms && self.excuse_stall() {
                 return;
             }
             self.submit_any();
             let until_ms = (self.clock.now_ms() + WORK_MS).min(end_ms);
             if self.run_until(until_ms, |cluster| {
                 cluster.honest_heights().all(|(_, height)| height >= progress.goal())
+                    && cluster.first_abstainer().is_none()
             }) {
                 return;
             }
@@ -43,7 +45,47 @@ impl Cluster {
         let verdict = progress.check(self.honest_heights(), HEALED_MS);
         if let Err(violation) = verdict {
             self.oracle.violation.get_or_insert(violation);
+        } else if let Some(node) = self.first_abstainer() {
+            self.oracle.violation.get_or_insert(Violation {
+                invariant: "progress",
+                what: format!("node {node} still abstains, although the group has made blocks"),
+            });
         }
+    }
+
+    /// The first honest node that may not vote on its next block.
+    fn first_abstainer(&self) -> Option<usize> {
+        let abstains = |node: &Node| !node.faulty && node.core.status().abstaining_through.is_some();
+        self.nodes.iter().position(abstains)
+    }
+
+    /// Returns whether the group has one of the stalls that spec/ledger.md 3 accepts, and counts it. In each of them, the sealers that
+    /// neither lie nor abstain are no quorum, and a fault explains why.
+    fn excuse_stall(&mut self) -> bool {
+        let honest = self.nodes.iter().filter(|node| !node.faulty);
+        let Some(top) = honest.max_by_key(|node| node.ledger.head().height) else {
+            return false;
+        };
+        let sealers = self.plan.sealers(top.ledger.epoch());
+        let identities = sealers.as_slice().iter().filter_map(|id| self.plan.identity(id));
+        let down: Vec<&Node> = identities
+            .map(|identity| &self.nodes[identity])
+            .filter(|node| node.faulty || node.core.status().abstaining_through > Some(top.ledger.head().height))
+            .collect();
+        if down.len() <= self.plan.protocol.fault_model().faults_tolerated(sealers.len()) {
+            return false;
+        }
+        // Only `lose_disk` creates the file, so without it no more disks were lost than the group tolerates.
+        if self.has_begun_file {
+            self.oracle.counts.lost_quorums += 1;
+            return true;
+        }
+        // A node that starts after the others have begun abstains too. Real governance would not change the sealers to a set that
+        // needs such a node, but the simulator has no proofs of life.
+        let has_other_cause = down.iter().any(|node| node.faulty || node.lost) || top.ledger.epoch() > 0;
+        let has_failed_to_begin = self.plan.begins && has_other_cause;
+        self.oracle.counts.failed_beginnings += u64::from(has_failed_to_begin);
+        has_failed_to_begin
     }
 
     /// Runs until `until_ms` and returns whether the goal is reached.

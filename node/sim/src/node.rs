@@ -8,6 +8,7 @@ use althing_crypto::HashFn;
 
 use crate::byzantine::Liar;
 use crate::disk::{Ledger, StoredBlock, VoteLog};
+use crate::plan::LostFiles;
 use crate::pool::Pool;
 
 #[derive(Debug)]
@@ -86,11 +87,14 @@ impl Node {
         self.decided.clear();
     }
 
-    /// Loses the vote log, and perhaps the ledger.
-    pub(crate) fn lose_disk(&mut self, with_ledger: bool) {
-        (self.forgetful, self.lost) = (false, true);
-        self.log.lose();
-        if with_ledger {
+    /// Empties these files of a node that is down.
+    pub(crate) fn lose(&mut self, files: LostFiles) {
+        if files != LostFiles::Ledger {
+            self.forgetful = false;
+            self.lost = true;
+            self.log.lose();
+        }
+        if files != LostFiles::VoteLog {
             self.ledger.lose();
         }
     }

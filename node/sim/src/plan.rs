@@ -29,6 +29,35 @@ pub enum NodeFault {
     Liar(LiarKind),
 }
 
+/// The files that a node loses with its disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LostFiles {
+    VoteLog,
+    Ledger,
+    Both,
+}
+
+/// The loss of an honest node's disk. Unlike [`NodeFault::Forgetful`], it can strike any number of nodes, and one node repeatedly.
+#[derive(Clone, Copy, Debug)]
+pub struct DiskLoss {
+    /// The earliest time of the loss. It is delayed until the group has a block.
+    pub at_ms: u64,
+    pub identity: usize,
+    pub files: LostFiles,
+    /// How long the node stays down afterwards.
+    pub down_ms: u64,
+}
+
+/// A period in which all wall clocks are wrong by the same amount, as after a fault of a shared time service.
+#[derive(Clone, Debug)]
+pub struct ClockJump {
+    /// The simulated milliseconds in which the clocks are wrong.
+    pub during: Range<u64>,
+    /// Positive if the clocks are ahead.
+    pub offset_ms: i64,
+}
+
+/// The group and the faults of one run.
 #[derive(Clone, Debug)]
 pub struct Plan {
     pub protocol: &'static dyn Protocol,
@@ -51,6 +80,10 @@ pub struct Plan {
     pub splits: Vec<(u64, u64)>,
     /// Crashes as (time, identity, downtime).
     pub crashes: Vec<(u64, usize, u64)>,
+    pub disk_losses: Vec<DiskLoss>,
+    /// Whether a node with an empty ledger gets its first blocks without seeing who signed them, as it does from a snapshot.
+    pub joins_from_snapshot: bool,
+    pub clock_jump: Option<ClockJump>,
     /// The maximum duration of an occasional slow execution.
     pub slow_execution_ms: u64,
     /// An identity whose executor answers nothing, and the milliseconds in which it does not.
@@ -69,15 +102,18 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// The plan of this seed, for up to 7 sealers, and at least as many as tolerate a fault.
+    /// The plan of this seed, for 1 to 7 sealers. Most groups always have enough sealers to tolerate a fault.
     pub fn draw(random: &mut Random, crypto: &Crypto, protocol: &'static dyn Protocol) -> Self {
-        let least = if protocol.fault_model() == FaultModel::Crash {
-            3
-        } else {
-            4
+        let is_small = random.per_mille(300);
+        let least = match protocol.fault_model() {
+            _ if is_small => 1,
+            FaultModel::Crash => 3,
+            FaultModel::Byzantine => 4,
         };
-        let sealing = usize::try_from(random.between(least as u64, 7)).unwrap_or(least);
-        let count = (sealing + random.index(3)).min(IDENTITIES_MAX).min(crypto.keys.len());
+        let most = if is_small { 4 } else { 7 };
+        let sealing = least + random.index(most - least + 1);
+        let observing = random.index(if is_small { 5 } else { 3 });
+        let count = (sealing + observing).min(IDENTITIES_MAX).min(crypto.keys.len());
         let ids: Vec<NodeId> = crypto
             .keys
             .iter()
@@ -115,6 +151,9 @@ impl Plan {
             },
             splits: draw_splits(random, chaos_ms),
             crashes: draw_crashes(random, chaos_ms, &faults),
+            disk_losses: draw_disk_losses(random, chaos_ms, &faults),
+            joins_from_snapshot: random.per_mille(500),
+            clock_jump: random.per_mille(150).then(|| draw_clock_jump(random, chaos_ms)),
             slow_execution_ms: random.between(1, 4_000),
             skews_ms: (0..count).map(|_| random.below(4_000).cast_signed()).collect(),
             // In the other protocols the round timer replaces such a leader like a silent one.
@@ -146,6 +185,9 @@ impl Plan {
             chaos_ms: 0,
             splits: Vec::new(),
             crashes: Vec::new(),
+            disk_losses: Vec::new(),
+            joins_from_snapshot: false,
+            clock_jump: None,
             slow_execution_ms: 1,
             stall: None,
             skews_ms: vec![0; ids.len()],
@@ -161,6 +203,8 @@ impl Plan {
     /// Makes every identity honest, and offsets this one's wall clock.
     pub fn with_clock_off(mut self, identity: usize, ms: i64) -> Self {
         self.faults.fill(NodeFault::Honest);
+        self.disk_losses.clear();
+        self.clock_jump = None;
         if let Some(skew) = self.skews_ms.get_mut(identity) {
             *skew = ms;
         }
@@ -187,9 +231,11 @@ impl Plan {
         self.ids.iter().position(|known| known == id)
     }
 
-    /// Counts the liars, slow lines and hidden observers.
+    /// Adds the faults that this plan contains to `counts`.
     pub fn count(&self, counts: &mut Counts) {
         counts.slow_lines += self.lines.iter().filter(|line| **line != Line::FAST).count() as u64;
+        counts.clock_jumps += u64::from(self.clock_jump.is_some());
+        counts.sole_founders += u64::from(self.sealers(0).len() == 1);
         counts.hidden_observers += u64::from(!self.apart.is_empty());
         for what in &self.faults {
             let NodeFault::Liar(kind) = what else { continue };
@@ -224,7 +270,7 @@ fn draw_members(random: &mut Random, least: usize, sealing: usize, count: usize)
     }
     let mut members: Vec<usize> = order.into_iter().take(sealing).collect();
     let mut sets = vec![members.clone()];
-    for _ in 0..random.index(4) {
+    for _ in 0..random.index(if least == 1 { 7 } else { 4 }) {
         let outside: Vec<usize> = (0..count).filter(|n| !members.contains(n)).collect();
         let grow = members.len() < 7 && !outside.is_empty() && (members.len() <= least || random.per_mille(500));
         if grow {
@@ -275,6 +321,46 @@ fn draw_apart(random: &mut Random, members: &[Vec<usize>], faults: &[NodeFault])
     match observer.zip(uplink).filter(|_| random.per_mille(500)) {
         Some((observer, uplink)) => all().filter(|n| *n != uplink).map(|n| (observer, n)).collect(),
         None => Vec::new(),
+    }
+}
+
+/// Draws lost disks for three runs in ten: either a few at different times, or most of them at once, as when a site is lost.
+fn draw_disk_losses(random: &mut Random, chaos_ms: u64, faults: &[NodeFault]) -> Vec<DiskLoss> {
+    let mut victims = Vec::new();
+    match random.below(10) {
+        0 => {
+            let at_ms = random.below(chaos_ms);
+            let at_site = (0..faults.len()).filter(|_| random.per_mille(750));
+            victims.extend(at_site.map(|identity| (at_ms, identity)));
+        }
+        1 | 2 => {
+            for _ in 0..random.between(1, 4) {
+                victims.push((random.below(chaos_ms), random.index(faults.len())));
+            }
+        }
+        _ => {}
+    }
+    victims.retain(|(_, identity)| !matches!(faults[*identity], NodeFault::Liar(_)));
+    let losses = victims.into_iter().map(|(at_ms, identity)| DiskLoss {
+        at_ms,
+        identity,
+        files: match random.below(6) {
+            0 => LostFiles::VoteLog,
+            1 => LostFiles::Ledger,
+            _ => LostFiles::Both,
+        },
+        down_ms: random.between(1, 5_000),
+    });
+    losses.collect()
+}
+
+/// Draws a jump of a minute or of 30 days, forward or back, which is corrected within the fault phase.
+fn draw_clock_jump(random: &mut Random, chaos_ms: u64) -> ClockJump {
+    const MONTH_MS: i64 = 30 * 86_400_000;
+    let from_ms = random.below(chaos_ms);
+    ClockJump {
+        during: from_ms..chaos_ms.min(from_ms + random.between(500, 15_000)),
+        offset_ms: [60_000, -60_000, MONTH_MS, MONTH_MS, -MONTH_MS][random.index(5)],
     }
 }
 

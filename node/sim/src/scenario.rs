@@ -11,7 +11,7 @@ use crate::byzantine::Liar;
 use crate::cluster::Cluster;
 use crate::lines::Line;
 use crate::network::LinkQuality;
-use crate::plan::{NodeFault, Plan};
+use crate::plan::{LostFiles, NodeFault, Plan};
 use crate::random::Random;
 use crate::workload::REPLACE_MS;
 use crate::{Counts, OldRules, Options, Violation, transaction};
@@ -68,7 +68,7 @@ impl Scenario {
     /// Stops a node and takes its vote log and its ledger.
     pub fn wipe(&mut self, node: usize) {
         self.0.kill(node);
-        self.0.nodes[node].lose_disk(true);
+        self.0.nodes[node].lose(LostFiles::Both);
     }
 
     pub const fn set_old_rules(&mut self, old_rules: OldRules) {
@@ -78,7 +78,7 @@ impl Scenario {
     /// Stops a node and takes its ledger alone.
     pub fn lose_ledger(&mut self, node: usize) {
         self.0.kill(node);
-        self.0.nodes[node].ledger.lose();
+        self.0.nodes[node].lose(LostFiles::Ledger);
     }
 
     pub fn start(&mut self, node: usize) {

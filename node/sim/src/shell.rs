@@ -12,8 +12,7 @@ use crate::invariants::Commitment;
 impl Cluster {
     /// Records a final decision and queues the block for writing.
     pub(crate) fn decide(&mut self, n: usize, stored: StoredBlock) {
-        let clocks = (0..self.nodes.len()).map(|n| self.unix_ms(n));
-        self.oracle.schedule.latest_ms = clocks.max().unwrap_or_default();
+        self.oracle.schedule.latest_ms = self.latest_unix_ms();
         let Some(node) = self.nodes.get_mut(n) else { return };
         if !node.faulty {
             let StoredBlock {

@@ -113,6 +113,7 @@ impl Cluster {
     /// Writes blocks up to the first bad one, and tells the core of the last.
     pub(crate) fn import(&mut self, n: usize, peer: NodeId, blocks: Vec<SyncedBlock>) {
         self.flush(n);
+        let is_snapshot = self.plan.joins_from_snapshot && self.nodes[n].ledger.head().height == 0;
         let (mut last, mut signed, mut is_refused) = (None, None, false);
         for synced in blocks {
             let ledger = &self.nodes[n].ledger;
@@ -137,7 +138,7 @@ impl Cluster {
             self.flush(n);
         }
         if let Some(imported) = last {
-            self.detect_lost_votes(n, signed);
+            self.detect_lost_votes(n, signed.filter(|_| !is_snapshot));
             self.feed(n, imported);
             self.pool_changed(n);
         }

@@ -60,6 +60,10 @@ impl Trace {
     pub(crate) fn plan(&mut self, plan: &Plan) {
         self.is_raft = plan.protocol.kind() == ConsensusKind::Raft;
         if self.lines.is_some() {
+            self.line(format!(
+                "faults end at {} ms; {:?}, {:?}",
+                plan.chaos_ms, plan.steps, plan.clock_jump
+            ));
             for (identity, what) in plan.faults.iter().enumerate() {
                 let sets = plan.sets.iter().enumerate();
                 let id = plan.ids.get(identity);
@@ -97,6 +101,7 @@ impl Trace {
             Event::Written { node, .. } => self.mix_all(8, &[*node as u64]),
             Event::Tick { node } => self.mix_all(9, &[*node as u64]),
             Event::Split { heal_ms } => self.mix_all(10, &[*heal_ms]),
+            Event::LoseDisk(loss) => self.mix_all(14, &[loss.identity as u64, loss.files as u64]),
             Event::Submit => self.mix(11),
             Event::Links => self.mix(12),
             Event::Heal => self.mix(13),

@@ -15,7 +15,7 @@ pub struct Schedule {
     /// The step of each height.
     steps: BTreeMap<u64, u64>,
     built: BTreeSet<B256>,
-    /// The time of the fastest clock.
+    /// The latest time that any clock has shown.
     pub latest_ms: u64,
 }
 
