@@ -255,6 +255,19 @@ impl Member {
         answer.text().await.ok()
     }
 
+    /// Waits until this sealer is ready in a group, which includes that it does not abstain.
+    pub async fn votes_in(&self, group: u16) -> anyhow::Result<()> {
+        let path = format!("/readyz?group={group}");
+        let is_ready = || async { self.page(&path).await.is_some() };
+        crate::until(
+            &format!("{} to vote in group {group}", self.name),
+            crate::PATIENCE,
+            is_ready,
+        )
+        .await?;
+        Ok(())
+    }
+
     /// The value of a metric with exactly these labels, such as `althing_group_halted{group="1"}`.
     pub async fn metric(&self, series: &str) -> Option<f64> {
         value_of(&self.page("/metrics").await?, series)

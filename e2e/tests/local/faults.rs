@@ -72,13 +72,11 @@ async fn a_node_with_wiped_data_resyncs_abstains_and_then_votes_again() {
         .agreed(&nodes, 1, head, Duration::from_secs(30))
         .await
         .unwrap();
-    // It abstains through the height after the highest certified one: that block needs the other three.
-    block_comes(&account, 5, &rpc).await.unwrap();
-    block_comes(&account, 6, &rpc).await.unwrap();
+    nodes[3].votes_in(1).await.unwrap();
 
     // Without node 2 the quorum is 3 of {0, 1, 3}: a block is proof that the wiped node votes.
     nodes[2].kill().await.unwrap();
-    for nonce in 7..10 {
+    for nonce in 5..8 {
         block_comes(&account, nonce, &rpc).await.unwrap();
     }
 }

@@ -105,8 +105,9 @@ async fn node_abstains_until_safe_when_older_disk_is_restored() {
     until("the node to say that its votes are lost", BLOCK, told)
         .await
         .unwrap();
-    // It abstains for two heights, which the other three make, and then its vote is needed.
+    // The other three end its abstention, and then its vote is needed.
     scene.blocks(3).await;
+    scene.nodes[3].votes_in(1).await.unwrap();
     scene.nodes[2].kill().await.unwrap();
     scene.blocks(3).await;
     scene

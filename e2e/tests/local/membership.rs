@@ -177,13 +177,14 @@ async fn wiped_sealer_votes_again_when_group_is_idle() {
     let _room = room::enter().await;
     let scene = Scene::start().await;
     scene.commits("before").await;
-    // Read before the restart: the node's first block can be written before `up` returns, and only one more follows.
+    // Read before the restart: the node's first block can be written before `up` returns.
     let before = scene.rpc.height().await.unwrap();
     scene.nodes[3].kill().await.unwrap();
     wipe(&scene.nodes[3]);
     scene.consortium.up().await.unwrap();
-    // It abstains through two more blocks, which its own proofs make.
-    scene.proofs_reach(before + 2).await;
+    // It abstains through the block that its own barrier transaction causes.
+    scene.proofs_reach(before + 1).await;
+    scene.nodes[3].votes_in(1).await.unwrap();
     scene.nodes[2].kill().await.unwrap();
     scene.commits("with its vote").await;
 }

@@ -100,7 +100,7 @@ pub struct Start {
     /// Every record of the vote log above `head.height`, in the order written. Lower ones may be given and are ignored.
     /// A second `Start` has only the newest record of the height [`Record::LASTING`].
     pub log: Vec<Record>,
-    /// Set when the vote log is absent, outdated or ahead of the ledger: no vote is sent up to this height. [`crate::Witnesses`]
+    /// Set when the vote log is absent, outdated or ahead of the ledger: no vote is sent up to this height. Block sync
     /// determines it. It is 0 if the group has not begun, and `u64::MAX` until a second `Start` supplies the height.
     ///
     /// The consensus writes the value to the log, so later starts pass `None`. A log without an abstention record, or whose last one is

@@ -15,7 +15,6 @@
 //! Liskov, OSDI 1999, section 4.5.2) as spec/ledger.md 3 bounds them. [`raft`] follows Ongaro, *Consensus: Bridging Theory and
 //! Practice*, 2014, with the pre-vote of its section 9.6.
 
-mod abstention;
 mod aura;
 mod candidate;
 mod candidates;
@@ -32,7 +31,6 @@ mod recovery;
 mod settings;
 mod status;
 
-pub use abstention::{Standing, Witnesses};
 use althing_types::genesis::ConsensusKind;
 pub use althing_types::recovery::RecoveredHeight;
 pub use aura::AuraProtocol;

@@ -16,8 +16,22 @@ pub struct LostVotes {
     pub known: u64,
 }
 
+/// The end of an abstention, as sync has determined it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct AbstentionEnd {
+    /// The last height at which the node must not vote; 0 if the group is new.
+    pub through: u64,
+    /// The number of [`LostVotes`] that sync had been told of. Sync runs on another thread, so its result can cross the next one.
+    pub losses: u64,
+}
+
+/// Tracks which of a node's votes its vote log accounts for.
 #[derive(Debug)]
 pub struct Abstention {
+    /// Whether the node waits for sync to determine the end of its abstention.
+    is_open: bool,
+    /// How often this process has found that votes were lost.
+    losses: u64,
     /// An upper bound on the height of this node's recorded votes.
     voted_through: u64,
     /// The last height whose votes the log may have dropped.
@@ -38,6 +52,8 @@ impl Abstention {
             _ => None,
         });
         Self {
+            is_open: Self::is_open(log),
+            losses: 0,
             voted_through: Self::reach(log).max(height),
             forgotten: Record::forgotten(log),
             found: Record::abstention(log).unwrap_or(OPEN),
@@ -82,11 +98,12 @@ impl Abstention {
     /// prove no further loss. The result must supersede its predecessor.
     pub const fn freed(&mut self, through: u64) -> Record {
         (self.voted_through, self.forgotten) = (through, through);
+        self.is_open = false;
         Record::Forgotten { through }
     }
 
     /// Whether the height has yet to be determined. A new log is indistinguishable from a lost one, and the node may have crashed before
-    /// the peers' statuses resolved that.
+    /// sync resolved that.
     pub fn is_open(log: &[Record]) -> bool {
         Record::abstention(log).is_none_or(|through| through == OPEN)
     }
@@ -110,13 +127,25 @@ impl Abstention {
 
     /// Notes that the consensus restarts because votes are lost.
     pub fn lost(&mut self, is_writing: bool) {
+        self.is_open = true;
+        self.losses += 1;
         // Voting must stop at once. A consensus that restarts below the decided block would find that block invalid, so it restarts again.
         self.deferred = is_writing.then_some(OPEN);
     }
 
-    /// Takes the height from sync, and returns it if the consensus is to restart now. Before the decided block is written, it would stay
-    /// behind the ledger.
-    pub fn determined(&mut self, through: u64, is_writing: bool) -> Option<u64> {
+    /// Takes the end of the abstention from sync, and returns its height if the consensus is to restart now. The end is ignored if a
+    /// recovery has already let the node vote, or if further votes were found lost in the meantime.
+    pub fn determined(&mut self, end: AbstentionEnd, is_writing: bool) -> Option<u64> {
+        if !self.is_open || end.losses != self.losses {
+            return None;
+        }
+        self.is_open = false;
+        self.restart_with(end.through, is_writing)
+    }
+
+    /// Requests a restart of the consensus with an abstention through this height, and returns the height if the restart is due now. A
+    /// consensus that restarted before the decided block is written would stay behind the ledger.
+    pub fn restart_with(&mut self, through: u64, is_writing: bool) -> Option<u64> {
         self.deferred = Some(through);
         self.written(is_writing)
     }
@@ -130,6 +159,21 @@ impl Abstention {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    const END: AbstentionEnd = AbstentionEnd { through: 5, losses: 0 };
+
+    #[test]
+    fn end_is_ignored_when_a_loss_or_a_recovery_has_overtaken_it() {
+        let mut abstention = Abstention::new(&[], 3);
+        abstention.cited(Some(6), false);
+        assert_eq!(abstention.determined(END, false), None);
+        let later = AbstentionEnd { through: 9, losses: 1 };
+        assert_eq!(abstention.determined(later, false), Some(9));
+
+        let mut recovered = Abstention::new(&[], 3);
+        recovered.freed(3);
+        assert_eq!(recovered.determined(END, false), None);
+    }
 
     #[test]
     fn only_a_signature_above_log_and_ledger_proves_a_loss() {
@@ -162,7 +206,7 @@ mod tests {
     #[test]
     fn restart_waits_for_the_decided_block() {
         let mut abstention = Abstention::new(&[], 3);
-        assert_eq!(abstention.determined(5, true), None);
+        assert_eq!(abstention.determined(END, true), None);
         assert_eq!(
             [true, false, false].map(|it| abstention.written(it)),
             [None, Some(5), None]
@@ -173,7 +217,7 @@ mod tests {
     fn height_that_waits_is_void_when_votes_are_found_lost() {
         for (is_writing, restart) in [(true, Some(OPEN)), (false, None)] {
             let mut abstention = Abstention::new(&[], 3);
-            abstention.determined(5, true);
+            abstention.determined(END, true);
             abstention.cited(Some(6), is_writing);
             assert_eq!(abstention.written(false), restart);
         }

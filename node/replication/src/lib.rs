@@ -22,7 +22,7 @@ pub mod sync;
 pub mod takeover;
 pub mod throttle;
 
-pub use abstention::{Abstention, LostVotes};
+pub use abstention::{Abstention, AbstentionEnd, LostVotes};
 pub use pool_report::{PoolReport, PoolState, WAITING_REPORTED};
 pub use start_log::StartLog;
 

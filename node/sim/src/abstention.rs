@@ -1,16 +1,18 @@
 //! Starts and restarts a core as the node's consensus thread does, when the node's own rules ask for it (spec/ledger.md 3).
 
 use althing_consensus::{Input, PersistId, Start};
+use althing_replication::AbstentionEnd;
 use althing_replication::sync::SyncEvent;
 
 use crate::cluster::Cluster;
 use crate::plan::NodeFault;
+use crate::transaction;
 
 impl Cluster {
     /// Handles the height that sync has determined.
-    pub(crate) fn abstain_through(&mut self, n: usize, through: u64) {
+    pub(crate) fn abstain_through(&mut self, n: usize, end: AbstentionEnd) {
         let node = &self.nodes[n];
-        if through == 0 {
+        if end.through == 0 {
             self.oracle.counts.beginnings += 1;
             if self.plan.faults.get(node.identity) == Some(&NodeFault::Forgetful) && node.lost {
                 self.oracle.begins_anew(node.identity, &self.plan);
@@ -19,9 +21,16 @@ impl Cluster {
             self.oracle.counts.abstentions += 1;
         }
         let is_writing = !node.decided.is_empty();
-        if let Some(through) = self.with_machines(n, |it, _| it.abstention.determined(through, is_writing)) {
+        if let Some(through) = self.with_machines(n, |it, _| it.abstention.determined(end, is_writing)) {
             self.start_core(n, Some(through));
         }
+    }
+
+    /// Submits a transaction that has never existed before, and tells sync its hash.
+    pub(crate) fn submit_barrier(&mut self, n: usize) {
+        let barrier = self.invent(&[0]);
+        self.accept(n, &barrier);
+        self.sync_step(n, SyncEvent::BarrierSubmitted(transaction::hash(barrier[0])));
     }
 
     /// Returns whether a signature of this node proves a loss. Liars and twins do not mind what else their key has signed.

@@ -115,7 +115,7 @@ impl Cluster {
             lines,
             machines: nodes.iter().map(|_| None).collect(),
             nodes,
-            old_rules: OldRules::default(),
+            old_rules: options.old_rules,
             random,
             oracle,
             trace,

@@ -148,6 +148,15 @@ impl Ledger {
         self.slots.contains(&transaction::slot(transaction))
     }
 
+    /// The height of the block that includes exactly this transaction.
+    pub fn height_of(&self, transaction: u64) -> Option<u64> {
+        let found = self
+            .blocks
+            .iter()
+            .rfind(|stored| stored.block.transactions.contains(&transaction));
+        found.map(|stored| stored.block.height)
+    }
+
     /// Simulates the loss of the database.
     pub fn lose(&mut self) {
         self.blocks.clear();

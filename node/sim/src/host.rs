@@ -6,7 +6,7 @@ use alloy_primitives::B256;
 use althing_consensus::Record;
 use althing_replication::compact::{Offers, Rebuilds};
 use althing_replication::gossip::{Carried, Gossip, GossipHost};
-use althing_replication::sync::{BlockSync, Local, SyncHost, SyncedBlock};
+use althing_replication::sync::{BlockSync, Local, SyncHost, SyncedBlock, TransactionStatus};
 use althing_replication::takeover::Takeover;
 use althing_replication::{Abstention, PoolReport, StartLog};
 use althing_types::{FaultModel, NodeId, SealerSet};
@@ -38,7 +38,7 @@ impl Machines {
     pub(crate) fn new(own: NodeId, fault_model: FaultModel, log: Vec<Record>, height: u64, takeover: Takeover) -> Self {
         Self {
             takeover,
-            sync: BlockSync::new(own, fault_model, Abstention::is_open(&log)),
+            sync: BlockSync::new(own, fault_model),
             gossip: Gossip::new(own),
             offers: Offers::default(),
             rebuilds: Rebuilds::default(),
@@ -143,6 +143,17 @@ impl SyncHost for Host<'_> {
     fn has_own_waiting(&self, ages_ms: RangeInclusive<u64>) -> bool {
         let found = self.waiting(1, &|is_ours, age_ms| is_ours && ages_ms.contains(&age_ms));
         !found.is_empty()
+    }
+
+    fn transaction_status(&self, hash: &B256) -> TransactionStatus {
+        let transaction = transaction::decode(&hash.0);
+        if self.node().pool.get(transaction).is_some() {
+            return TransactionStatus::Pending;
+        }
+        let height = self.node().ledger.height_of(transaction);
+        height.map_or(TransactionStatus::Unknown, |height| TransactionStatus::Committed {
+            height,
+        })
     }
 
     fn hash(&self, height: u64) -> Option<B256> {

@@ -10,8 +10,8 @@ const ANSWER_BYTES: usize = 4 << 20;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct OldRules {
-    /// A sealer without its vote log counts itself in the quorum of heights.
-    pub counts_itself: bool,
+    /// A sealer without its vote log derives the end of its abstention from the heights that a quorum, itself included, reports.
+    pub trusts_heights: bool,
     /// A sealer looks for its own signature in imported blocks only.
     pub ignores_relayed_signatures: bool,
     /// A sealer of a new group takes up work before a quorum can vote.
@@ -28,9 +28,12 @@ pub struct OldRules {
 
 impl Cluster {
     pub(crate) fn apply_old_sync_rules(&mut self, n: usize, outputs: &mut Vec<SyncOutput>) {
-        if self.old_rules.counts_itself {
-            outputs.retain(|output| !matches!(output, SyncOutput::AbstainThrough(_)));
-            outputs.extend(self.height_with_itself(n).map(SyncOutput::AbstainThrough));
+        if self.old_rules.trusts_heights {
+            outputs.retain(|output| !matches!(output, SyncOutput::SubmitBarrier));
+            let is_writing = !self.nodes[n].decided.is_empty();
+            if let Some(through) = self.end_by_reported_heights(n).filter(|_| !is_writing) {
+                self.start_core(n, Some(through));
+            }
         }
         if self.old_rules.begins_alone {
             self.with_machines(n, |it, _| it.pool_report.release());
@@ -40,12 +43,12 @@ impl Cluster {
         }
     }
 
-    fn height_with_itself(&mut self, n: usize) -> Option<u64> {
+    fn end_by_reported_heights(&mut self, n: usize) -> Option<u64> {
         let status = self.nodes[n].core.status();
         status.abstaining_through.filter(|through| *through == u64::MAX)?;
         let own = self.nodes[n].ledger.head().height;
-        let peers = self.with_machines(n, |it, _| it.sync.view().peers);
-        let others = peers.iter().filter(|(peer, _)| status.sealers.contains(peer));
+        let view = self.with_machines(n, |it, _| Some(it.sync.view()).filter(|view| view.group_has_begun))?;
+        let others = view.peers.iter().filter(|(peer, _)| status.sealers.contains(peer));
         let heights: Vec<u64> = others.map(|(_, it)| it.height).chain([own]).collect();
         let highest = heights.iter().copied().max()?;
         (heights.len() >= status.quorum() && highest <= own + 1).then_some(highest + 2)

@@ -4,6 +4,7 @@ use althing_consensus::Protocol;
 use althing_consensus::pbft::PbftProtocol;
 use althing_types::genesis::ConsensusKind;
 
+use crate::old_rules::OldRules;
 use crate::suite::Crypto;
 
 /// A bug injected to check that the simulator detects it.
@@ -53,6 +54,8 @@ pub struct Options {
     /// The suite and the keys.
     pub crypto: Crypto,
     pub planted: Option<PlantedBug>,
+    /// Faulty rules that replace the node's own.
+    pub old_rules: OldRules,
     /// Whether to keep the trace's lines.
     pub trace: bool,
     /// How far the wall clock of one identity is off, in milliseconds, while no other one has a fault.
@@ -68,6 +71,7 @@ impl Options {
             protocol: &PbftProtocol,
             crypto: Crypto::toy(),
             planted: None,
+            old_rules: OldRules::default(),
             trace: false,
             clock_off_ms: None,
             has_stores: false,

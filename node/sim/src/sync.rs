@@ -60,7 +60,8 @@ impl Cluster {
                     };
                     self.clock.after(after, event);
                 }
-                SyncOutput::AbstainThrough(through) => self.abstain_through(n, through),
+                SyncOutput::AbstainThrough(end) => self.abstain_through(n, end),
+                SyncOutput::SubmitBarrier => self.submit_barrier(n),
                 SyncOutput::MayBegin => self.release_work(n),
                 SyncOutput::NotDue => {}
                 SyncOutput::Malformed { peer, .. } | SyncOutput::Punish(peer) => self.punish(n, peer),

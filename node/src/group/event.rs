@@ -1,6 +1,7 @@
 //! Input events of a group's consensus thread.
 
 use althing_consensus::{BuiltBlock, Head, Outcome, RecoveredHeight, Slot};
+use althing_replication::AbstentionEnd;
 use althing_types::{B256, CommitCertificate, NodeId, SealerSet};
 
 use super::recovery::{AdoptedRecovery, RecoveryFile};
@@ -31,7 +32,7 @@ pub(crate) enum DriverEvent {
     /// A block is durable in the ledger.
     Written { height: u64, transactions: usize },
     /// Sync has determined the abstention height.
-    AbstainThrough(u64),
+    AbstainThrough(AbstentionEnd),
     /// Sync has found that the consensus may get work.
     MayBegin,
     /// The recovery file has changed.

@@ -225,8 +225,8 @@ impl Group {
         &self.context.metrics
     }
 
-    /// Whether clients are served: the group runs, is in sync and reaches a quorum (spec/ledger.md 8). A sealer must also have
-    /// determined its abstention height.
+    /// Whether clients are served: the group runs, is in sync and reaches a quorum (spec/ledger.md 8). A sealer without a vote log must
+    /// also know whether the group is new.
     pub fn serves(&self) -> Result<(), String> {
         let reason = match self.halted() {
             Some(reason) => Some(format!("has halted: {reason}")),

@@ -82,6 +82,26 @@ impl Liveness {
         self.send(submission);
     }
 
+    /// Submits a barrier transaction, whose block ends the abstention of a node that has lost its vote log, and returns its hash.
+    ///
+    /// # Errors
+    /// The system provides no random number, or the pool refuses the transaction.
+    pub(crate) fn submit_barrier(&self) -> anyhow::Result<B256> {
+        let Context {
+            account, pool, ledger, ..
+        } = &*self.context;
+        // With a salt that an earlier process could have used too, a block from before the loss would end the abstention.
+        let mut salt = B256::ZERO;
+        getrandom::fill(salt.as_mut_slice())?;
+        let raw = account.call(
+            account.address(),
+            Bytes::new(),
+            &salt,
+            ledger.head().height + PROOF_BLOCKS,
+        );
+        Ok(pool.submit(vec![raw], Origin::OWN, ledger).remove(0)?)
+    }
+
     fn probe(&self) -> Option<Submission> {
         let Context {
             pool,
@@ -196,7 +216,8 @@ impl Pause {
     }
 }
 
-/// The transaction to send in this state, if any. A node sends nothing until its abstention height is determined. It sends no proof if its
+/// The transaction to send in this state, if any. Until its abstention height is determined, a node sends only the barrier transactions
+/// that sync asks for. It sends no proof if its
 /// clock is so far behind that it would reject the others' blocks as being from the future.
 fn due(consensus: &ConsensusStatus, is_waited_for: bool, behind_ms: i64) -> Option<Submission> {
     let accepts_timestamps = behind_ms <= i64::try_from(Settings::default().ahead_ms_max).unwrap_or(i64::MAX);

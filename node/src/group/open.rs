@@ -104,7 +104,7 @@ pub struct OpenGroup {
     /// None for a group that runs on its disk alone.
     pub(super) keeper: Option<Keeper>,
     pub(super) records: Vec<Record>,
-    /// Whether the abstention height has yet to be determined from the peers' statuses.
+    /// Whether the abstention height has yet to be determined by sync.
     pub(super) abstention_open: bool,
     pub(super) assembler: Arc<Assembler>,
     pub(super) suite: Arc<dyn Suite>,

@@ -41,9 +41,10 @@ impl OwnAccount {
         self.key.address()
     }
 
-    /// Signs a contract call that expires above `block_limit`. `newest` is the hash of the head.
-    pub(crate) fn call(&self, to: Address, input: Bytes, newest: &B256, block_limit: u64) -> Bytes {
-        let preimage = [newest.as_slice(), &input].concat();
+    /// Signs a contract call that expires above `block_limit`. The randomid is derived from `input` and `salt`, which is usually the
+    /// hash of the head.
+    pub(crate) fn call(&self, to: Address, input: Bytes, salt: &B256, block_limit: u64) -> Bytes {
+        let preimage = [salt.as_slice(), &input].concat();
         let request = FiscoRequest {
             random_id: U256::from_be_bytes((self.hash)(&preimage).0),
             block_limit,

@@ -102,7 +102,7 @@ pub(super) fn start(
     );
     threads.spawn("consensus", move || driver.run(&queues.driver, &inbox, abstain_through))?;
 
-    let sync = SyncTask::new(shared(), Liveness::new(shared(), key), open.abstention_open);
+    let sync = SyncTask::new(shared(), Liveness::new(shared(), key));
     let inbox = network.register(id, module::SYNC, waker(&context.sync, || SyncEvent::Wake));
     threads.spawn("sync", move || sync.run(&queues.sync, &inbox))?;
 

@@ -128,8 +128,8 @@ impl Group {
     }
 }
 
-/// The reason why a running group is not ready, as the predicate of a sentence. A sealer with an undetermined abstention height is not
-/// ready: the others could begin without it, and it would have to abstain for the first blocks.
+/// The reason why a running group is not ready, as the predicate of a sentence. A sealer without a vote log is not ready while it
+/// does not know whether the group is new, because the others could begin without it.
 pub(super) fn unreadiness(own: &NodeId, height: u64, sync: &SyncView, consensus: &ConsensusStatus) -> Option<String> {
     if let Some(highest) = sync.highest.filter(|highest| highest.height > height + 1) {
         let is_offered = sync.peers.iter().any(|(_, status)| status.has_block(height + 1));
@@ -148,8 +148,10 @@ pub(super) fn unreadiness(own: &NodeId, height: u64, sync: &SyncView, consensus:
     if !consensus.quorum_connected() && (consensus.sealing || sync.uplink.is_none()) {
         return Some(missing_quorum(own, consensus));
     }
-    let waits = consensus.sealing && consensus.abstaining_through == Some(u64::MAX);
-    waits.then(|| "waits for a quorum of the other sealers to report their heights before it votes; in a group of up to six, or a new one with Raft, that is all of them".to_owned())
+    let knows_height = sync.highest.is_some() || consensus.sealers.len() == 1;
+    let waits =
+        consensus.sealing && consensus.abstaining_through == Some(u64::MAX) && !(sync.group_has_begun && knows_height);
+    waits.then(|| "waits for a quorum of the other sealers to report their heights before it votes; in a new group of up to six, or with Raft, that is all of them".to_owned())
 }
 
 fn missing_quorum(own: &NodeId, consensus: &ConsensusStatus) -> String {
@@ -191,18 +193,18 @@ fn dial_errors(consensus: &ConsensusStatus, unreached: &[(PeerAddress, String)])
 
 /// Why a sealer does not vote, which makes it count as down (spec/ledger.md 3).
 fn abstention(consensus: &ConsensusStatus) -> Option<String> {
-    match consensus.abstaining_through {
-        Some(u64::MAX) if consensus.sealing => Some(
-            "its votes may have been lost: it abstains until a quorum of the other sealers has reported its height"
-                .to_owned(),
-        ),
-        Some(through) if consensus.sealing && through >= consensus.height => Some(format!(
-            "its votes were lost or are ahead of its ledger, or it has started after the first block: it abstains through block {through}, to which its proofs of life bring the group if a quorum still \
-             votes. If none does, bind its old volume again if it had one and has no store (docs/operations/lost.md) or recover the group (docs/operations/recovery.md; \
-             if all its ledgers were lost, docs/operations/ledger-backups.md)"
-        )),
-        _ => None,
-    }
+    let through = consensus
+        .abstaining_through
+        .filter(|through| consensus.sealing && *through >= consensus.height)?;
+    let end = match through {
+        u64::MAX => "until a quorum of the other sealers has committed a transaction that it submits".to_owned(),
+        _ => format!("through block {through}"),
+    };
+    Some(format!(
+        "its votes were lost or are ahead of its ledger, or it has started after the first block: it abstains {end}. If the other sealers are no \
+         quorum, bind its old volume again if it had one and has no store (docs/operations/lost.md) or recover the group (docs/operations/recovery.md; \
+         if all its ledgers were lost, docs/operations/ledger-backups.md)"
+    ))
 }
 
 fn standstill(waited_ms: u64, height: u64) -> Option<String> {
@@ -302,6 +304,19 @@ mod tests {
             ..abstaining(Some(u64::MAX))
         };
         assert_eq!(ready(&observer), None);
+    }
+
+    #[test]
+    fn sealer_serves_clients_while_it_waits_for_its_barrier_transaction() {
+        let abstaining = ConsensusStatus {
+            abstaining_through: Some(u64::MAX),
+            ..consensus()
+        };
+        let mut sync = recent_status(&[(2, 10, 0)]);
+        sync.group_has_begun = true;
+        assert!(unreadiness(&node(1), 10, &sync, &abstaining).is_some());
+        sync.highest = Some(sync.peers[0].1);
+        assert_eq!(unreadiness(&node(1), 10, &sync, &abstaining), None);
     }
 
     #[test]

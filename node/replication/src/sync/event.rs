@@ -1,9 +1,10 @@
 //! The events and outputs of sync.
 
 use althing_consensus::To;
-use althing_types::{DecodeError, NodeId};
+use althing_types::{B256, DecodeError, NodeId};
 
 use super::{SyncMessage, SyncedBlock};
+use crate::AbstentionEnd;
 
 #[derive(Clone, Copy, Debug)]
 pub enum SyncEvent {
@@ -25,8 +26,10 @@ pub enum SyncEvent {
     OtherBranch { peer: NodeId },
     /// The host has finished a [`SyncOutput::Import`].
     ImportDone,
-    /// Peers have proved that votes of this node are missing from its vote log.
+    /// Peers have proved that votes of this node are missing from its vote log. The host sends it once for each [`crate::LostVotes`].
     VotesLost,
+    /// The pool has accepted the transaction with this hash, which answers [`SyncOutput::SubmitBarrier`].
+    BarrierSubmitted(B256),
 }
 
 #[derive(Debug)]
@@ -36,7 +39,10 @@ pub enum SyncOutput {
     /// Verify and write these blocks, and answer [`SyncEvent::ImportDone`].
     Import { peer: NodeId, blocks: Vec<SyncedBlock> },
     /// The last height at which this node must not vote, for [`crate::Abstention::determined`].
-    AbstainThrough(u64),
+    AbstainThrough(AbstentionEnd),
+    /// Submit an empty transaction that contains a new, unpredictable random number. If the pool accepts it, answer
+    /// [`SyncEvent::BarrierSubmitted`] before any other event.
+    SubmitBarrier,
     /// The consensus may get work from now on: call [`crate::PoolReport::release`]. Sent once.
     MayBegin,
     /// A message was dropped unread: blocks that were not requested, or too many messages of a non-member.

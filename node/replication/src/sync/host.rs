@@ -16,7 +16,7 @@ pub struct Local {
     pub sealers: SealerSet,
     /// The sealers according to the consensus, which follows a recovery before the ledger has it.
     pub voters: SealerSet,
-    /// Whether this node ever voted in this group.
+    /// Whether this node ever voted in this group, or knows from `group.N.begun` that the group has had blocks.
     pub voted: bool,
     /// A height that the vote log holds durably, because peers rely on it.
     pub abstaining_through: Option<u64>,
@@ -46,6 +46,17 @@ impl Local {
     }
 }
 
+/// Where a transaction is on this node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TransactionStatus {
+    /// It waits in the pool.
+    Pending,
+    /// It is in the ledger, in the block of this height.
+    Committed { height: u64 },
+    /// It is in neither, for example because it has expired.
+    Unknown,
+}
+
 /// No method changes anything.
 pub trait SyncHost {
     fn local(&self) -> Local;
@@ -67,6 +78,9 @@ pub trait SyncHost {
 
     /// Whether an executable transaction that was submitted to this node has waited for so many milliseconds.
     fn has_own_waiting(&self, ages_ms: RangeInclusive<u64>) -> bool;
+
+    /// Looks up the transaction with this hash in the pool and the ledger.
+    fn transaction_status(&self, hash: &B256) -> TransactionStatus;
 
     fn hash(&self, height: u64) -> Option<B256>;
 

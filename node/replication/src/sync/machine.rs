@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use althing_consensus::{Now, To, Witnesses};
+use althing_consensus::{Now, To};
 use althing_types::{FaultModel, NodeId, SealerSet};
 
 use super::beginning::may_begin;
 use super::peers::SyncPeers;
+use super::rejoin::Rejoin;
 use super::requests::Requests;
 use super::uplink::Uplink;
 use super::{
@@ -30,12 +31,10 @@ pub struct BlockSync {
     fault_model: FaultModel,
     peers: SyncPeers,
     received_ms: BTreeMap<NodeId, u64>,
-    witnesses: Witnesses,
+    rejoin: Rejoin,
     requests: Requests<Request>,
     /// Messages of each kind from each peer that is no member.
     non_members: Throttle<(NodeId, Option<u8>)>,
-    /// Set while it is not known through which height to abstain.
-    abstention_open: bool,
     may_begin: bool,
     importing: bool,
     /// Set while a peer is ahead: the end of the wait for the consensus.
@@ -51,17 +50,16 @@ pub struct BlockSync {
 }
 
 impl BlockSync {
-    /// `abstention_open` is [`crate::Abstention::is_open`] of the vote log.
-    pub fn new(own: NodeId, fault_model: FaultModel, abstention_open: bool) -> Self {
+    /// Creates the state machine of the node `own`, which knows no peers yet.
+    pub fn new(own: NodeId, fault_model: FaultModel) -> Self {
         Self {
             own,
             fault_model,
             peers: SyncPeers::new(fault_model),
             received_ms: BTreeMap::new(),
-            witnesses: Witnesses::default(),
+            rejoin: Rejoin::new(own, fault_model),
             requests: Requests::default(),
             non_members: Throttle::new(NON_MEMBER_PAUSE_MS),
-            abstention_open,
             may_begin: false,
             importing: false,
             fetch_ms: None,
@@ -96,7 +94,6 @@ impl BlockSync {
             SyncEvent::Peer { id, up: false } => {
                 self.received_ms.remove(&id);
                 self.peers.lost(&id);
-                self.witnesses.disconnect(&id);
             }
             SyncEvent::Committed | SyncEvent::Determined => self.announce(now, &local),
             SyncEvent::Fetch => self.fetch_ms = Some(0),
@@ -106,10 +103,8 @@ impl BlockSync {
             }
             SyncEvent::OtherBranch { peer } => self.peers.failed(&peer, now.monotonic_ms),
             SyncEvent::ImportDone => self.importing = false,
-            SyncEvent::VotesLost => {
-                self.abstention_open = true;
-                self.witnesses.forget_fresh();
-            }
+            SyncEvent::VotesLost => self.rejoin.votes_lost(),
+            SyncEvent::BarrierSubmitted(hash) => self.rejoin.barrier_submitted(hash),
         }
         self.apply_rules(now.monotonic_ms, host, &local)
     }
@@ -124,7 +119,6 @@ impl BlockSync {
             Ok(SyncMessage::Status(status)) => {
                 self.received_ms.insert(peer, now.monotonic_ms);
                 self.peers.announced(peer, status, now.unix_ms);
-                self.witnesses.report(peer, status.standing());
                 self.notify_removed(host, &peer, status.height, self.status(&local, now.unix_ms));
             }
             Ok(SyncMessage::Request(request)) => self.requests.push(peer, request, now.monotonic_ms),
@@ -180,6 +174,7 @@ impl BlockSync {
             starting_height: self.starting_height,
             highest: self.highest,
             uplink: self.uplink(),
+            group_has_begun: self.rejoin.group_has_begun(),
             peers: peers.map(|(peer, status)| (*peer, *status)).collect(),
             received_ms: self.received_ms.clone(),
         }
@@ -219,7 +214,6 @@ impl BlockSync {
         let stays = |peer: &NodeId| sealers.contains(peer) || connected.contains(peer);
         self.received_ms.retain(|peer, _| stays(peer));
         self.peers.retain(stays);
-        self.witnesses.retain(stays);
         self.uplink.retain(|peer| host.is_member(peer));
     }
 
@@ -251,7 +245,6 @@ impl BlockSync {
     }
 
     fn apply_rules(&mut self, now_ms: u64, host: &dyn SyncHost, local: &Local) -> Vec<SyncOutput> {
-        self.settle_abstention(local);
         if !self.may_begin && may_begin(&self.own, local, self.peers.statuses(), self.fault_model) {
             self.may_begin = true;
             self.out.push(SyncOutput::MayBegin);
@@ -259,21 +252,14 @@ impl BlockSync {
         self.catch_up(now_ms, host, local);
         self.choose_uplink(now_ms, host, local);
         self.measure_lag(local);
+        self.determine_abstention(now_ms, host, local);
         std::mem::take(&mut self.out)
     }
 
-    fn settle_abstention(&mut self, local: &Local) {
-        if !self.abstention_open {
-            return;
-        }
-        let own = self.status(local, 0).standing();
-        if let Some(height) = self
-            .witnesses
-            .abstain_through(&self.own, own, &local.sealers, self.fault_model)
-        {
-            self.abstention_open = false;
-            self.out.push(SyncOutput::AbstainThrough(height));
-        }
+    fn determine_abstention(&mut self, now_ms: u64, host: &dyn SyncHost, local: &Local) {
+        let is_in_sync = self.highest.is_some() && !self.syncing && !local.halted && host.is_member(&self.own);
+        let output = self.rejoin.step(now_ms, host, local, self.peers.statuses(), is_in_sync);
+        self.out.extend(output);
     }
 
     /// Requests blocks once this node has been behind for longer than the consensus needs to commit them. Without the votes of a quorum it

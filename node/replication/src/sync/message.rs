@@ -1,7 +1,6 @@
 //! Block synchronisation messages: heights, and blocks with their certificates.
 
 use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable};
-use althing_consensus::Standing;
 use althing_types::codec::{BLOCK_BYTES_MAX, bounded};
 use althing_types::{B256, Bytes, CommitCertificate, DecodeError, Holdings};
 
@@ -34,14 +33,6 @@ impl Status {
     /// Whether it can serve the block of this height.
     pub const fn has_block(&self, height: u64) -> bool {
         self.holdings.oldest.body <= height && height <= self.height
-    }
-
-    pub(super) const fn standing(&self) -> Standing {
-        Standing {
-            height: self.height,
-            begun: self.begun,
-            abstains: self.abstains_through > self.height,
-        }
     }
 }
 

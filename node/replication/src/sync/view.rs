@@ -24,6 +24,8 @@ pub struct SyncView {
     pub highest: Option<Status>,
     /// For a node that does not seal: the member that is nearest to a quorum, according to its recent status.
     pub uplink: Option<NodeId>,
+    /// For a node without its vote log: whether it has concluded that the group is not new.
+    pub group_has_begun: bool,
     /// The latest announcement of each connected peer.
     pub peers: Vec<(NodeId, Status)>,
     /// The arrival time of each announcement, on this node's monotonic clock.

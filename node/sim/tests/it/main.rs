@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_sim::suite::IDENTITIES_MAX;
-use althing_sim::{Counts, Crypto, Options, PlantedBug, Report, run};
+use althing_sim::{Counts, Crypto, OldRules, Options, PlantedBug, Report, run};
 use p256::pkcs8::{EncodePrivateKey, LineEnding};
 
 /// Seeds of every run of the tests; `althing-sim --seeds 0..20000` runs many more.
@@ -182,6 +182,29 @@ fn a_new_view_without_justification_is_found() {
 #[test]
 fn an_unchecked_block_body_is_found() {
     assert_detected(PlantedBug::BodyUnchecked, &["agreement"]);
+}
+
+#[test]
+fn random_seeds_find_the_double_vote_of_a_sealer_that_trusts_reported_heights() {
+    for &protocol in althing_consensus::PROTOCOLS {
+        let correct = Options {
+            protocol,
+            ..Options::toy()
+        };
+        let mut faulty = correct.clone();
+        faulty.old_rules = OldRules {
+            trusts_heights: true,
+            ..OldRules::default()
+        };
+        let is_found = |seed: &u64| {
+            let violation = run(*seed, &faulty).violation;
+            violation.is_some_and(|violation| ["no double vote", "agreement"].contains(&violation.invariant))
+        };
+        let seed = (0..SEEDS)
+            .find(is_found)
+            .unwrap_or_else(|| panic!("not found with {protocol:?}"));
+        assert_eq!(run(seed, &correct).violation, None, "{protocol:?}, seed {seed}");
+    }
 }
 
 #[test]

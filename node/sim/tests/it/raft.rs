@@ -169,7 +169,7 @@ fn lost_disk_cannot_help_to_replace_a_decided_block() {
     group.run(20_000);
     assert_eq!((group.heights()[stale], group.leader(stale)), (1, None));
 
-    // With the leader back it abstains for three blocks, and then stands in for it.
+    // With the leader back its abstention ends, and it then stands in for the leader.
     group.start(leader);
     for _ in 0..5 {
         group.run(5_000);

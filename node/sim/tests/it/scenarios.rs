@@ -11,7 +11,7 @@ const SMALL: usize = 100;
 const DOCUMENT: usize = ((4 << 20) - 256) / 8;
 
 const NOW: OldRules = OldRules {
-    counts_itself: false,
+    trusts_heights: false,
     ignores_relayed_signatures: false,
     begins_alone: false,
     overfills_answers: false,
@@ -64,7 +64,7 @@ fn wiped_sealer_signs_no_second_block_when_a_liar_leads_it() {
     assert_one_chain(wiped_sealer_among_liar_and_late_sealer(NOW));
 
     let forked = wiped_sealer_among_liar_and_late_sealer(OldRules {
-        counts_itself: true,
+        trusts_heights: true,
         ignores_relayed_signatures: true,
         ..NOW
     });
@@ -128,7 +128,7 @@ fn pair_goes_on_when_a_ledger_is_lost_and_its_vote_log_kept() {
 #[test]
 fn own_signature_in_a_relayed_message_prolongs_the_abstention() {
     let scenario = wiped_sealer_among_liar_and_late_sealer(OldRules {
-        counts_itself: true,
+        trusts_heights: true,
         ..NOW
     });
     assert_eq!(scenario.heights(), [5, 6, 5, 6]);
@@ -137,7 +137,7 @@ fn own_signature_in_a_relayed_message_prolongs_the_abstention() {
 }
 
 #[test]
-fn witnesses_prevent_the_fork_without_relayed_signatures() {
+fn barrier_prevents_the_fork_without_relayed_signatures() {
     assert_one_chain(wiped_sealer_among_liar_and_late_sealer(OldRules {
         ignores_relayed_signatures: true,
         ..NOW

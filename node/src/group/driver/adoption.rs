@@ -42,7 +42,7 @@ impl Driver {
         // Before the executor can cross the recovery.
         let abstains = self.consensus.status().abstaining_through;
         if let Some(through) = abstains.and_then(|through| self.behind(Some(through)))
-            && let Some(through) = self.abstention.determined(through, self.is_writing())
+            && let Some(through) = self.abstention.restart_with(through, self.is_writing())
         {
             self.begin(Some(through))?;
         }
@@ -185,7 +185,6 @@ impl Driver {
         };
         let record = self.abstention.freed(height);
         self.vote_log.supersede(record.height(), &record.encode())?;
-        self.is_freed = true;
         Ok(Some(0))
     }
 

@@ -64,8 +64,6 @@ pub(super) struct Driver {
     /// The last height that was decided; the executor may still be writing it.
     decided: u64,
     abstention: Abstention,
-    /// A recovery has named the ticket, so the height that sync determines does not count.
-    is_freed: bool,
     /// Whether the consensus has voted since its last start.
     has_voted: bool,
     takeover: Takeover,
@@ -103,7 +101,6 @@ impl Driver {
             pool_report: PoolReport::default(),
             decided: 0,
             abstention,
-            is_freed: false,
             has_voted: false,
             takeover,
             blocks_of_others: Throttle::new(BLOCK_OF_OTHERS_MS),
@@ -187,7 +184,7 @@ impl Driver {
             None => {}
             Some(0) => info!("the other sealers report that the group has not begun: voting is enabled"),
             Some(u64::MAX) => info!(
-                "votes may have been lost: none is sent until a quorum of the other sealers has reported its height"
+                "votes may have been lost: none is sent until the other sealers report that the group is new, or commit a transaction of this node"
             ),
             Some(height) => warn!(
                 height,
@@ -305,8 +302,7 @@ impl Driver {
                 self.check_recovery()?;
                 self.pool_changed()
             }
-            DriverEvent::AbstainThrough(_) if self.is_freed => Ok(()),
-            DriverEvent::AbstainThrough(height) => match self.abstention.determined(height, self.is_writing()) {
+            DriverEvent::AbstainThrough(end) => match self.abstention.determined(end, self.is_writing()) {
                 Some(through) => self.begin(Some(through)),
                 None => Ok(()),
             },
@@ -348,7 +344,6 @@ impl Driver {
             alarm = "votes_lost",
             height, known, "peers hold a vote of this node that its vote log does not: it abstains until it is safe"
         );
-        self.is_freed = false;
         let _ = self.context.sync.send(SyncEvent::VotesLost);
         self.begin(Some(u64::MAX))
     }

@@ -6,7 +6,7 @@
 //! snapshot thread of each member ◀─ module 12
 //! ```
 //!
-//! The group runs at block 0 meanwhile, so its peers, its status and its abstention need nothing special.
+//! The group runs at block 0 meanwhile, so its peers and its status need nothing special.
 
 mod blocks;
 mod fetch;

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 
 use althing_consensus::Head;
 use althing_execution::governance;
-use althing_replication::sync::{Local, SyncHost, SyncedBlock};
+use althing_replication::sync::{Local, SyncHost, SyncedBlock, TransactionStatus};
 use althing_types::{B256, NodeId};
 use tracing::warn;
 
@@ -62,6 +62,17 @@ impl SyncHost for Context {
 
     fn awaits_snapshot(&self, highest: u64) -> bool {
         self.joining.holds_sync(highest)
+    }
+
+    fn transaction_status(&self, hash: &B256) -> TransactionStatus {
+        // The pool is asked first, because a transaction leaves it only after its block is in the ledger.
+        if self.pool.get(hash).is_some() {
+            return TransactionStatus::Pending;
+        }
+        match self.ledger.transaction_position(hash) {
+            Ok(Some((height, _))) => TransactionStatus::Committed { height },
+            Ok(None) | Err(_) => TransactionStatus::Unknown,
+        }
     }
 
     fn hash(&self, height: u64) -> Option<B256> {

@@ -33,10 +33,10 @@ pub(crate) struct SyncTask {
 }
 
 impl SyncTask {
-    pub(in crate::group) fn new(context: Arc<Context>, liveness: Liveness, abstention_open: bool) -> Self {
+    pub(in crate::group) fn new(context: Arc<Context>, liveness: Liveness) -> Self {
         let fault_model = context.consensus.load().fault_model;
         Self {
-            sync: BlockSync::new(context.own, fault_model, abstention_open),
+            sync: BlockSync::new(context.own, fault_model),
             context,
             liveness,
             ticks: 0,
@@ -152,12 +152,18 @@ impl SyncTask {
         }
     }
 
-    fn apply(&self, output: SyncOutput) {
+    fn apply(&mut self, output: SyncOutput) {
         let context = &self.context;
         match output {
             SyncOutput::Send { to, message } => self.send(to, &message),
             SyncOutput::Import { peer, blocks } => drop(context.jobs.send(Job::Import { peer, blocks })),
-            SyncOutput::AbstainThrough(height) => drop(context.driver.send(DriverEvent::AbstainThrough(height))),
+            SyncOutput::AbstainThrough(end) => drop(context.driver.send(DriverEvent::AbstainThrough(end))),
+            SyncOutput::SubmitBarrier => match self.liveness.submit_barrier() {
+                Ok(hash) => self.step(SyncEvent::BarrierSubmitted(hash)),
+                Err(error) => warn!(
+                    "the transaction that ends this node's abstention was not submitted, and is tried again: {error}"
+                ),
+            },
             SyncOutput::MayBegin => drop(context.driver.send(DriverEvent::MayBegin)),
             SyncOutput::NotDue => context.metrics.message_refused("not_due"),
             SyncOutput::Malformed { peer, error } => {

@@ -41,6 +41,28 @@ fn waiting_transaction_is_fetched_once_when_announced_often() {
 }
 
 #[test]
+fn barrier_transaction_differs_from_that_of_an_earlier_process_at_the_same_block() {
+    let (folders, [running, other]) = two_sealers();
+    let hash = Account::new(&running, 1).send(Address::ZERO, vec![], 21_000).unwrap();
+    receipt(&running, &hash);
+    receipt(&other, &hash);
+    drop(other);
+    folders[1].remove("data/group1/votes.log");
+    // One of two sealers abstains, so both barrier transactions stay in the other's pool.
+    for barriers in 1..=2 {
+        let _abstaining = Running::start(&folders[1].file("config.ini"), folders[1].ports);
+        running.until("a new barrier transaction waits", |node| {
+            let pending = node.ask("getPendingTransactions", json!([1]));
+            let pending = pending["result"].as_array().unwrap();
+            let from_first_sender = pending
+                .iter()
+                .filter(|transaction| transaction["from"] == pending[0]["from"]);
+            from_first_sender.count() >= barriers
+        });
+    }
+}
+
+#[test]
 fn accepted_transactions_are_included_after_an_orderly_restart() {
     let (folders, [running, other]) = two_sealers();
     drop(other);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use alloy_primitives::B256;
 use althing_consensus::{BlockDecoder, Domains, Input, OtherBranch, Record, RecoveredHeight};
 use althing_replication::import::{Misplaced, check_place};
-use althing_replication::sync::{BlockSync, Local, SyncEvent, SyncHost, SyncOutput, SyncedBlock};
+use althing_replication::sync::{BlockSync, Local, SyncEvent, SyncHost, SyncOutput, SyncedBlock, TransactionStatus};
 use althing_sim::block::{Block, Reader};
 use althing_types::NodeId;
 
@@ -64,6 +64,10 @@ impl SyncHost for Host<'_> {
     /// Answers arrive whole.
     fn received_bytes(&self, _: &NodeId) -> u64 {
         0
+    }
+
+    fn transaction_status(&self, _: &B256) -> TransactionStatus {
+        TransactionStatus::Unknown
     }
 
     fn hash(&self, height: u64) -> Option<B256> {

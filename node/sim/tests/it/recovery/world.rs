@@ -8,7 +8,6 @@ use althing_consensus::{
     Adoption, BuiltBlock, Consensus, Domains, Head, Input, Limits, Now, Outcome, Output, Protocol, Record,
     RecoveredHeight, RecoveryFacts, Settings, Slot, Start, Timer, WorkReason,
 };
-use althing_replication::Abstention;
 use althing_replication::sync::{BlockSync, SyncEvent, TICK_MS};
 use althing_sim::Crypto;
 use althing_sim::block::Block;
@@ -238,11 +237,7 @@ impl World {
     pub(super) fn start(&mut self, node: usize) {
         let peer = &mut self.peers[node];
         peer.up = true;
-        peer.sync = Some(BlockSync::new(
-            self.ids[node],
-            self.protocol.fault_model(),
-            Abstention::is_open(&peer.log),
-        ));
+        peer.sync = Some(BlockSync::new(self.ids[node], self.protocol.fault_model()));
         self.start_core(node);
         for other in self.others_up(node) {
             self.sync_step(
