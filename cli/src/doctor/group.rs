@@ -209,7 +209,7 @@ fn block_time_ahead(snapshot: &NodeSnapshot<'_>, now: jiff::Timestamp) -> Vec<Fi
                 format!("{}, group {}", snapshot.name(), sample.label("group")),
                 Symptom::BlockTimeAhead { seconds: ahead as u64 },
                 "the sealers' clocks were ahead when it was made, or this one is behind; block time never goes back",
-                "set the clocks. Blocks go on, and contracts see nearly the same time until the clocks have reached it",
+                "set the clocks. Blocks go on. Until the clocks have reached the block time, contracts see nearly the same time; with Aura, blocks and their time advance at half the rate",
             )
         })
     });

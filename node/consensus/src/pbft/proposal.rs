@@ -252,12 +252,13 @@ impl Pbft {
 
     /// The reason, if any, not to vote for a justified proposal.
     fn refusal_of(&self, proposal: &Proposal) -> Option<Refusal> {
-        // The least time that a block can have is acceptable, or a head that is ahead of the clocks would stop the group until they reach it.
-        let least = self.head.unix_ms.saturating_add(1);
-        let latest = self.now.unix_ms.saturating_add(self.settings.ahead_ms_max).max(least);
         if proposal.candidate.parent != self.head.hash {
             Some(Refusal::WrongParent)
-        } else if proposal.candidate.unix_ms > latest {
+        } else if proposal.certificate.is_some() {
+            // A quorum has accepted this block's time, and every later leader must propose the block again. Refusing it after the
+            // clocks were set back would stall the group.
+            None
+        } else if proposal.candidate.unix_ms > self.latest_block_ms(proposal.view) {
             Some(Refusal::TooFarInTheFuture)
         } else {
             self.off_schedule(proposal)

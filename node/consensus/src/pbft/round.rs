@@ -32,6 +32,8 @@ pub(super) struct SentRoundChange {
 #[derive(Debug, Default)]
 pub(super) struct Round {
     pub(super) slot: Slot,
+    /// When this node entered the current view, by the monotonic clock.
+    pub(super) entered_ms: u64,
     /// The proposal of the current view that may be voted for: its view and block.
     pub(super) accepted: Option<(u64, B256)>,
     /// When this node began to build the block of this height, or accepted that of another leader, by the monotonic clock.
@@ -63,8 +65,9 @@ pub(super) struct Round {
 }
 
 impl Round {
-    pub(super) fn new(height: u64) -> Self {
+    pub(super) fn new(height: u64, entered_ms: u64) -> Self {
         Self {
+            entered_ms,
             slot: Slot { height, view: 0 },
             ..Self::default()
         }

@@ -80,6 +80,7 @@ impl Pbft {
         // The lock, the candidates and the votes are kept: an earlier view's block may still be decided or proposed again.
         let round = &mut self.round;
         round.slot.view = view;
+        round.entered_ms = self.now.monotonic_ms;
         round.accepted = None;
         round.proposed = None;
         round.build = Build::Open;

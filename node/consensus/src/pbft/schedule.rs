@@ -11,6 +11,10 @@ use althing_types::{NodeId, Steps};
 use super::{Pbft, Proposal};
 use crate::{Refusal, Timer};
 
+/// How many step durations each view waits while the chain is ahead of the clocks. Every block advances the chain's time by a step, so the
+/// clocks catch up only if this is more than 1.
+const STEPS_PER_VIEW_WHEN_AHEAD: u64 = 2;
+
 impl Pbft {
     /// The leader of a view of the height in flight.
     pub(super) fn leader_of(&self, view: u64) -> Option<NodeId> {
@@ -25,11 +29,33 @@ impl Pbft {
 
     /// How long it is until the step of the current view begins, by this node's clock. Until then its leader builds nothing, and is not
     /// waited for.
+    ///
+    /// If the head is far ahead of the clock, as after a fault of the time service, the step may be days away. The monotonic clock then
+    /// paces the views instead.
     pub(super) fn until_step_ms(&self) -> u64 {
         self.settings.steps.map_or(0, |steps| {
             let step = self.step_of(steps, self.round.slot.view);
-            steps.start_ms(step).saturating_sub(self.now.unix_ms)
+            let by_wall_clock = steps.start_ms(step).saturating_sub(self.now.unix_ms);
+            if self.head.unix_ms <= self.now.unix_ms.saturating_add(self.settings.ahead_ms_max) {
+                return by_wall_clock;
+            }
+            let due_ms = self.round.entered_ms + STEPS_PER_VIEW_WHEN_AHEAD * steps.duration_ms();
+            due_ms.saturating_sub(self.now.monotonic_ms).min(by_wall_clock)
         })
+    }
+
+    /// The latest time that this node accepts for a new block of this view.
+    pub(super) fn latest_block_ms(&self, view: u64) -> u64 {
+        // The earliest time that the leader can choose must be acceptable, or a head that is ahead of the clocks would stop the group
+        // until they reach it.
+        let earliest_ms = match self.settings.steps {
+            Some(steps) if self.head.unix_ms > self.now.unix_ms => steps.start_ms(self.step_of(steps, view)),
+            _ => self.head.unix_ms.saturating_add(1),
+        };
+        self.now
+            .unix_ms
+            .saturating_add(self.settings.ahead_ms_max)
+            .max(earliest_ms)
     }
 
     /// Whether the schedule wants a block at this height, with or without transactions.
@@ -55,12 +81,12 @@ impl Pbft {
         self.settings.steps.map_or(0, |steps| steps.duration_ms() + grace_ms)
     }
 
-    /// The part of the schedule that only a voter can check; [`Steps::check`] is the rest.
+    /// The part of the schedule that only a voter can check, for a new block; [`Steps::check`] is the rest.
     pub(super) fn off_schedule(&self, proposal: &Proposal) -> Option<Refusal> {
         let steps = self.settings.steps?;
         let step = steps.at(proposal.candidate.unix_ms);
-        // A block is not signed by its author, so a leader could make one in another's name. A prepared block keeps its step and author.
-        if proposal.certificate.is_none() && Steps::primary(step, &self.sealers) != Some(&proposal.by.sealer) {
+        // A block is not signed by its author, so a leader could make one in another's name.
+        if Steps::primary(step, &self.sealers) != Some(&proposal.by.sealer) {
             return Some(Refusal::NotTheLeader);
         }
         // A block in a later rotation takes the steps of all other sealers, so those must really be over.

@@ -57,7 +57,7 @@ impl Pbft {
         }
         self.head = head;
         self.sealers = sealers;
-        self.round = Round::new(height);
+        self.round = Round::new(height, self.now.monotonic_ms);
         self.unsaved.clear();
         self.timers.end_height(&mut self.out);
         self.ahead.retain(|_, seen| *seen > height);

@@ -10,6 +10,10 @@ use super::record::{Acknowledged, Stored};
 use crate::candidates::State;
 use crate::{BuiltBlock, Candidate, Output, PersistId, Slot, Timer, To, WorkReason};
 
+/// After so many further leaders in a row have proposed the same block, a follower accepts its time. A block that was acknowledged while
+/// the clocks were ahead must be proposed again by its holders, and the others may be too few to elect a leader of their own.
+const REPEATS_TO_ACCEPT_TIME: u32 = 5;
+
 impl Raft {
     const fn slot(&self, term: u64) -> Slot {
         Slot {
@@ -122,6 +126,12 @@ impl Raft {
         let is_new = self.height.proposal.is_none_or(|(known, _)| known.term < term);
         if is_new && self.follow(leader, term) {
             let block = candidate.hash;
+            let is_repeated = self.height.proposal.is_some_and(|(known, _)| known.block == block);
+            self.height.repeated_proposals = if is_repeated {
+                self.height.repeated_proposals + 1
+            } else {
+                0
+            };
             self.height.proposal = Some((Entry { term, block }, self.now.monotonic_ms));
             self.begin_pause();
             self.hold(candidate, term);
@@ -147,8 +157,10 @@ impl Raft {
         // A block with the least possible time is acceptable, or a head that is ahead of the clocks would stop the group.
         let by_clock = self.now.unix_ms.saturating_add(self.settings.ahead_ms_max);
         let latest = by_clock.max(self.head.unix_ms.saturating_add(1));
-        matches!(self.height.candidates.state(&block), Some(State::Invalid(_)))
-            || self.height.candidates.get(&block).is_some_and(|it| it.unix_ms > latest)
+        let is_ahead = self.height.candidates.get(&block).is_some_and(|it| it.unix_ms > latest);
+        let was_acknowledged = self.height.own.is_some_and(|(own, _)| own.block == block);
+        let is_unavoidable = was_acknowledged || self.height.repeated_proposals >= REPEATS_TO_ACCEPT_TIME;
+        matches!(self.height.candidates.state(&block), Some(State::Invalid(_))) || (is_ahead && !is_unavoidable)
     }
 
     /// Execution comes first, so a certificate also proves that a majority has the parent and computed the same state.

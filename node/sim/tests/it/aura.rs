@@ -127,3 +127,21 @@ fn cloned_key_in_two_partitions_makes_no_fork() {
         assert_eq!(group.violation(), None);
     }
 }
+
+#[test]
+fn blocks_come_at_half_the_rate_until_the_clocks_have_caught_up_with_the_chain() {
+    const JUMP_MS: u64 = 600_000;
+    let mut group = Scenario::aura(STEP_MS, &HONEST, &[JUMP_MS.cast_signed(); 5]);
+    group.run(5 * STEP_MS);
+    (0..5).for_each(|node| group.set_clock_off(node, 0));
+    let before = group.heights()[0];
+    group.run(40 * STEP_MS);
+    assert!(
+        (19..=20).contains(&(group.heights()[0] - before)),
+        "{before}, {:?}",
+        group.heights()
+    );
+    group.run(2 * JUMP_MS);
+    assert!(group.head_age_ms(0) >= 0);
+    assert_eq!(skipped(&mut group), [0; 0]);
+}

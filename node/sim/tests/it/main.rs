@@ -4,6 +4,7 @@
 
 mod aura;
 mod beginning;
+mod clocks;
 mod compact;
 mod raft;
 mod raft_rules;
