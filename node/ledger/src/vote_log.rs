@@ -5,6 +5,9 @@
 //! record: payload length u32 ‖ height u64 ‖ CRC-32C of those 12 bytes ‖ CRC-32C of the payload ‖ payload (big-endian)
 //! ```
 //!
+//! Each sync is followed by a *sync marker*: a record of height 0 without a payload, which is never encrypted. A record that was synced,
+//! and whose vote may have been sent, is therefore not the last one, and damage to it is not mistaken for a torn write.
+//!
 //! An encrypted log has another magic, and each payload is sealed for its height. Its checksums are those of the sealed bytes.
 //!
 //! Invariants: every appended and synced record is read back, or opening fails. Only a last record that a power failure may have torn is
@@ -153,6 +156,7 @@ impl VoteLog {
             encode(cipher, *height, payload, &mut bytes);
             live.push((*height, start..bytes.len() as u64));
         }
+        bytes.extend(sync_marker());
         if let Some(folder) = path.parent() {
             std::fs::create_dir_all(folder).map_err(failed("make the folder of"))?;
         }
@@ -197,7 +201,13 @@ impl VoteLog {
     pub fn sync(&mut self) -> Result<(), VoteLogError> {
         self.check_usable()?;
         let synced = self.file.sync_data();
-        self.record_failure("sync", synced)
+        self.record_failure("sync", synced)?;
+        // The marker needs no sync of its own: if a power failure tears it, it is cut off like any other torn record.
+        let written = self.file.write_all(&sync_marker());
+        self.record_failure("append to", written)?;
+        self.end += HEADER_BYTES as u64;
+        self.obsolete_bytes += HEADER_BYTES as u64;
+        Ok(())
     }
 
     /// Says that records below a height are no longer needed. They leave the file when enough of them are gone, by an
@@ -239,6 +249,7 @@ impl VoteLog {
                 .read_to_end(&mut bytes)?;
             live.push((*height, start..bytes.len() as u64));
         }
+        bytes.extend(sync_marker());
         replace(&self.path, &bytes)?;
         self.file = OpenOptions::new().read(true).write(true).open(&self.path)?;
         self.end = self.file.seek(SeekFrom::End(0))?;
@@ -318,6 +329,13 @@ fn encode(cipher: Option<&Cipher>, height: u64, payload: &[u8], out: &mut Vec<u8
     out.extend_from_slice(payload);
 }
 
+/// The encoded record which shows that everything before it was synced.
+fn sync_marker() -> Vec<u8> {
+    let mut marker = Vec::with_capacity(HEADER_BYTES);
+    encode(None, 0, &[], &mut marker);
+    marker
+}
+
 #[derive(Default)]
 struct ParsedLog {
     records: Vec<Record>,
@@ -337,7 +355,10 @@ fn parse(bytes: &[u8]) -> Result<ParsedLog, (u64, String)> {
         match next(rest) {
             NextRecord::Record { record, after } => {
                 let end = (bytes.len() - after.len()) as u64;
-                parsed.records.push(record);
+                let is_sync_marker = record.height == 0 && record.payload.is_empty();
+                if !is_sync_marker {
+                    parsed.records.push(record);
+                }
                 (parsed.end, rest) = (end, after);
             }
             NextRecord::Torn => break,
@@ -469,7 +490,8 @@ mod tests {
         let folder = folder();
         let path = folder.path().join("votes.log");
         written(&path);
-        let whole = std::fs::read(&path).unwrap();
+        let synced = std::fs::read(&path).unwrap();
+        let whole = synced.strip_suffix(&sync_marker()[..]).unwrap();
         let last = whole.len() - HEADER_BYTES - b"commit".len();
         for cut in last + 1..whole.len() {
             for zeros in [0, whole.len() - cut, 4096] {
@@ -485,13 +507,33 @@ mod tests {
     }
 
     #[test]
-    fn open_fails_when_damage_precedes_the_tail() {
+    fn torn_sync_marker_loses_no_record() {
         let folder = folder();
         let path = folder.path().join("votes.log");
         written(&path);
         let whole = std::fs::read(&path).unwrap();
-        let last = whole.len() - HEADER_BYTES - b"commit".len();
-        for at in 0..last {
+        for missing in 1..=HEADER_BYTES {
+            for length in [whole.len() - missing, whole.len()] {
+                let mut torn = whole[..whole.len() - missing].to_vec();
+                torn.resize(length, 0);
+                std::fs::write(&path, &torn).unwrap();
+                assert_eq!(
+                    VoteLog::open(&path).unwrap().records.len(),
+                    2,
+                    "{missing} bytes are missing"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn open_fails_when_any_synced_record_is_damaged() {
+        let folder = folder();
+        let path = folder.path().join("votes.log");
+        written(&path);
+        let whole = std::fs::read(&path).unwrap();
+        let last_payload = whole.windows(6).position(|bytes| bytes == b"commit").unwrap();
+        for at in 0..last_payload + 6 {
             let mut damaged = whole.clone();
             damaged[at] ^= 0x10;
             std::fs::write(&path, &damaged).unwrap();
