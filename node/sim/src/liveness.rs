@@ -46,7 +46,7 @@ impl Cluster {
         if let Err(violation) = verdict {
             self.oracle.violation.get_or_insert(violation);
         } else if let Some(node) = self.first_abstainer() {
-            self.oracle.violation.get_or_insert(Violation {
+            self.oracle.violation.get_or_insert_with(|| Violation {
                 invariant: "progress",
                 what: format!("node {node} still abstains, although the group has made blocks"),
             });
