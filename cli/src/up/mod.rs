@@ -133,6 +133,14 @@ fn summary(scenes: &[Scene]) -> String {
     if !bridges.is_empty() {
         groups = format!("{groups}\n{bridges}");
     }
+    for group in scenes.iter().flat_map(|scene| &scene.groups) {
+        if !group.declared && !group.live.is_empty() {
+            groups += &format!(
+                "\nGroup {} has no manifest and keeps running: removing a manifest stops no ledger. To stop it, see althing doctor.\n",
+                group.id
+            );
+        }
+    }
     let suspended = match status::own_nodes(scenes)
         .filter(|node| node.state == NodeHealth::Suspended)
         .count()

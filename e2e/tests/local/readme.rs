@@ -35,6 +35,14 @@ async fn the_sample_is_healthy_and_takes_a_transaction_and_a_second_group() {
     std::fs::write(shell.folder().join("sample/payments.yaml"), manifest).unwrap();
     let summary = run(UP).await;
     assert_eq!(healthy_groups(&summary), 2, "{summary}");
+    assert!(!summary.contains("no manifest"), "{summary}");
+
+    run("rm sample/payments.yaml").await;
+    let summary = run(UP).await;
+    assert!(
+        summary.contains("Group 2 has no manifest and keeps running"),
+        "{summary}"
+    );
 }
 
 /// Counts the groups in the output of `althing up` that have four live sealers and can tolerate a failure.

@@ -338,6 +338,34 @@ fn a_recorded_genesis_is_never_rendered_again() {
 }
 
 #[test]
+fn edited_genesis_sealers_are_reported_by_name_even_if_one_is_unknown() {
+    let (all, mut edge) = running();
+    for (sealers, expected) in [
+        (&["node-0", "node-1", "node-2"][..], "\"node-3\""),
+        (&["node0", "node-1", "node-2", "node-3"], "node-0 is recorded"),
+        (
+            &["node-0", "node-1", "node-2", "node-3", "nobody"],
+            "the manifest has 5",
+        ),
+    ] {
+        let edited = changed(&all, "trade", |namespace| {
+            let genesis = &mut namespace.groups.get_mut("group-1").unwrap().spec.genesis;
+            genesis.sealers = serde_json::from_value(serde_json::json!(sealers)).unwrap();
+        });
+        let plan = edge.plan(&edited, "trade", now());
+        let group = ObjectRef::Group(GroupName::new("group-1").unwrap());
+        let status = plan.statuses.iter().find(|status| status.object == group).unwrap();
+        let in_sync = status.condition(ConditionType::InSync).unwrap();
+        assert_eq!(in_sync.reason, Reason::GenesisRecordDiffers, "{sealers:?}");
+        assert!(
+            in_sync.message.contains(expected) && in_sync.message.contains("spec.agreed"),
+            "{}",
+            in_sync.message
+        );
+    }
+}
+
+#[test]
 fn group_stalls_and_names_fields_when_pinned_hash_differs() {
     let (all, mut edge) = running();
     let pinned = |hash: String, gas: i64| {

@@ -92,15 +92,12 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
         check_record(&group, &genesis, &rendered.clone().map_err(with_pin_advice)?)?;
     }
     let conflicting_hash = conflicting_hash(ctx, &group, &genesis, known.agencies)?;
-    let difference = match (is_new, &rendered) {
-        (false, Ok(manifest)) => genesis.difference(manifest).map(|difference| {
-            Obstacle::new(
-                Reason::GenesisRecordDiffers,
-                format!("spec.genesis: the recorded genesis applies: {difference}. A genesis never changes: undo the edit, or declare a new Group"),
-            )
-        }),
-        _ => None,
+    let difference = match &rendered {
+        _ if is_new => None,
+        Ok(manifest) => genesis.difference(manifest),
+        Err(_) => sealer_difference(&group, &genesis, known.nodes),
     };
+    let difference = difference.map(|difference| edited_genesis(difference, known.nodes));
     let difference = difference.or(conflicting_hash);
     let unconfirmed = unconfirmed(ctx, &group, &genesis, known.agencies);
     let agreed = ctx
@@ -120,6 +117,39 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
         gone,
         unconfirmed,
     })
+}
+
+/// Describes an edit of the sealers in a manifest that cannot be rendered. An unknown name alone proves no edit, because it may be that of
+/// a founder whose Node was deleted.
+fn sealer_difference(
+    group: &ValidatedGroup,
+    record: &GenesisDocument,
+    nodes: &BTreeMap<NodeName, NodeId>,
+) -> Option<String> {
+    let recorded = &record.genesis.sealers;
+    let mut founders = nodes.iter().filter(|(_, id)| recorded.contains(id));
+    if let Some((name, _)) = founders.find(|(name, _)| !group.sealers.contains(name)) {
+        return Some(format!("sealers: {name} is recorded, but is not in the manifest"));
+    }
+    (group.sealers.len() != recorded.len()).then(|| {
+        format!(
+            "sealers: {} are recorded, but the manifest has {}",
+            recorded.len(),
+            group.sealers.len()
+        )
+    })
+}
+
+/// The warning about a manifest that differs from its recorded genesis. It shows known nodes by name instead of by nodeID.
+fn edited_genesis(mut difference: String, nodes: &BTreeMap<NodeName, NodeId>) -> Obstacle {
+    for (name, id) in nodes {
+        difference = difference.replace(&id.to_string(), name.as_str());
+    }
+    let text = format!(
+        "spec.genesis: the recorded genesis applies: {difference}. A genesis never changes: undo the edit. Change members and settings in \
+         spec.agreed (docs/operations/changes.md), or declare a new Group"
+    );
+    Obstacle::new(Reason::GenesisRecordDiffers, text)
 }
 
 /// Asks the members, because their image may be older than the operator, or a build with native contracts of its own (ADR 0049).

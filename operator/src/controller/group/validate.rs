@@ -171,7 +171,10 @@ fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
     if let Some(other) = inventory::id_of(object).and_then(|id| ended.get(&id)) {
         return Err(Hold::field(
             "spec.groupId",
-            format!("{}, which Group {other} had until it ended", object.spec.group_id),
+            format!(
+                "{}, which Group {other} had until it was ended or its manifest was removed",
+                object.spec.group_id
+            ),
             "a number that no group has had: nodes keep the ledger of the other one",
         ));
     }
