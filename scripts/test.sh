@@ -42,21 +42,19 @@ computing_tests() {
 export -f integration_tests computing_tests
 export programs computing third_party_targets
 
+# check_sources step|try_step runs the static checks, each with that function.
 check_sources() {
   step 'install the dependency checkers' scripts/setup.sh checks
-  step 'formatting' cargo fmt --all --check
-  step 'references to pages' scripts/references.py
-  step 'unused settings' scripts/settings.py
-  step 'import cycles' scripts/cycles.py
-  step "the fuzzer's lock file" cargo tree --locked --depth 0 --manifest-path fuzz/Cargo.toml
-  step 'licences and sources of dependencies' scripts/supply_chain.sh deny
-  step 'known vulnerabilities of dependencies' scripts/supply_chain.sh audit
-  step 'doctests of scripts' python3 -m doctest scripts/build.py scripts/cycles.py scripts/references.py scripts/settings.py
-  step 'shared Cargo features' scripts/features.py
-}
-
-lint() {
-  step 'lints' cargo clippy --workspace --all-targets -- -D warnings
+  "$1" 'formatting' cargo fmt --all --check
+  "$1" 'references to pages' scripts/references.py
+  "$1" 'unused settings' scripts/settings.py
+  "$1" 'import cycles' scripts/cycles.py
+  "$1" "the fuzzer's lock file" cargo tree --locked --depth 0 --manifest-path fuzz/Cargo.toml
+  "$1" 'licences and sources of dependencies' scripts/supply_chain.sh deny
+  "$1" 'known vulnerabilities of dependencies' scripts/supply_chain.sh audit
+  "$1" 'doctests of scripts' python3 -m doctest scripts/build.py scripts/cycles.py scripts/references.py scripts/settings.py
+  "$1" 'shared Cargo features' scripts/features.py
+  "$1" 'lints' cargo clippy --workspace --all-targets -- -D warnings
 }
 
 # Compiles the programs and all tests at once, so that no later step waits for Cargo's lock.
@@ -68,8 +66,7 @@ compile() {
 fast_tier() {
   step 'build prerequisites' scripts/setup.sh packages postgres build
   begin 'install clients, cluster programs and chart tools' 19 scripts/setup.sh clients cluster kube-checks
-  check_sources
-  lint
+  check_sources step
   compile
   finish
   begin 'charts, GitOps examples, alerts, dashboards; end-to-end: installation methods' 3 \
@@ -92,7 +89,9 @@ try_step() {
 }
 
 record_failure() {
-  "${@:2}" || failed_steps+=("$1")
+  "${@:2}" && return
+  failed_steps+=("$1")
+  say 'this step FAILED; the following steps still run' >&2
 }
 
 # Runs one part of the full tier. Each part installs what it needs, so that it can run on a machine of its own.
@@ -100,8 +99,7 @@ run_part() {
   step 'build prerequisites' scripts/setup.sh build
   case $1 in
     checks)
-      check_sources
-      lint
+      check_sources try_step
       try_step 'documentation of the crates' env RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --quiet
       try_step 'the book' make --no-print-directory book
       step 'install the chart tools' scripts/setup.sh cluster kube-checks helm3
@@ -121,6 +119,7 @@ run_part() {
       compile
       # The tests that depend on the edition are in a module `suite`, except in the operator, where all do.
       try_step 'suites of the node in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --no-fail-fast --workspace --test it -- suite::
+      try_step 'block assembly in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --package althing-node --lib assemble_tests::
       try_step 'the operator in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --package althing-operator --test it
       try_step 'execution with SM3 in the EVM' env ALTHING_TEST_EDITION=sm-evm cargo test --package althing-execution --test it -- suite::
       ;;

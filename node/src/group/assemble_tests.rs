@@ -40,17 +40,18 @@ fn sealer() -> NodeId {
     NodeId::new([7; 64])
 }
 
-/// The edition under test, selected by the name under which this module is included.
-fn edition() -> Edition {
-    Edition::named(module_path!())
+#[test]
+fn recovered_block_is_assembled_in_the_sm_edition() {
+    althing_test_edition::Edition::Sm
+        .run_test("group::assemble_tests::recovered_block_begins_with_the_signed_recovery");
 }
 
 fn suite() -> Arc<dyn Suite> {
-    edition().suite()
+    Edition::current().suite()
 }
 
 fn genesis() -> Genesis {
-    testing::genesis(edition(), &sealer())
+    testing::genesis(Edition::current(), &sealer())
 }
 
 /// With the real time budget, a busy machine would leave transactions out of a block.
@@ -343,7 +344,7 @@ fn recovered_block_begins_with_the_signed_recovery() {
     };
     let signature = seat.sign(&recovery.digest(suite().hash_fn())).to_bytes();
     recovery.add_signatures([AccountSignatureBytes::try_from(&signature[..]).unwrap()]);
-    let account = OwnAccount::new(&*edition().node_key(), &*suite(), fixture.ledger.genesis()).unwrap();
+    let account = OwnAccount::new(&*Edition::current().node_key(), &*suite(), fixture.ledger.genesis()).unwrap();
     let first = recording(&recovery, &account, suite().hash_fn()).unwrap();
     // It expires after this block, so no pool can keep it for another.
     let limit = first.transaction.fisco().unwrap().request.block_limit;

@@ -9,6 +9,8 @@
 
 mod active_config;
 mod assemble;
+#[cfg(test)]
+mod assemble_tests;
 mod audience;
 mod blocks;
 mod clients;
@@ -52,15 +54,6 @@ mod ticket;
 mod time_budget;
 pub mod txpool;
 mod used_ids;
-
-// The same tests run in both editions.
-#[cfg(test)]
-#[path = "assemble_tests.rs"]
-mod sm;
-#[cfg(test)]
-#[allow(clippy::duplicate_mod, reason = "the same promises hold in both editions")]
-#[path = "assemble_tests.rs"]
-mod standard;
 
 pub use active_config::ActiveConfig;
 pub use assemble::{Assembler, StageTimes};

@@ -286,7 +286,7 @@ fn on_entered(driver: Queue<DriverEvent>, gossip: Sender<GossipEvent>, subscribe
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::group::standard::Fixture;
+    use crate::group::assemble_tests::Fixture;
     use crate::group::status::unreadiness;
 
     #[test]

@@ -7,8 +7,8 @@ use althing_types::permissions::{Grantees, Permission};
 use althing_types::{Address, B256, Bytes, FiscoRequest, RecoveredTransaction, Transaction, U256};
 use prometheus_client::registry::Registry;
 
+use super::assemble_tests::{Fixture, call, unsigned_recovery};
 use super::own_account::OwnAccount;
-use super::standard::{Fixture, call, unsigned_recovery};
 use super::testing::{self, Edition, node};
 use crate::clock::Clock;
 use crate::group::txpool::{Admission, Origin, PoolError, PoolLimits, Senders, TxPool};

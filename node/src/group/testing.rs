@@ -16,12 +16,12 @@ pub(super) enum Edition {
 impl Edition {
     pub(super) const ALL: [Self; 2] = [Self::Standard, Self::Sm];
 
-    /// The edition that the last part of a path names.
-    pub(super) fn named(path: &str) -> Self {
-        match path.rsplit("::").next() {
-            Some("standard") => Self::Standard,
-            Some("sm") => Self::Sm,
-            other => panic!("{other:?} is no edition"),
+    /// The edition that the variable `ALTHING_TEST_EDITION` selects.
+    pub(super) fn current() -> Self {
+        if althing_test_edition::Edition::current().cryptography().sm_crypto() {
+            Self::Sm
+        } else {
+            Self::Standard
         }
     }
 
