@@ -334,6 +334,7 @@ mod long {
         });
         let mut second = start(&joiner);
         second.until_said("the snapshot is checked and stored");
+        second.until_barrier_is_committed();
 
         // A full backup before a snapshot's mark, and increments over that mark and the next.
         let mut height = 0;
@@ -356,6 +357,9 @@ mod long {
         let next = load(&mut account, 1, 1);
         let mut second = start(&joiner);
         second.until_said(&format!("restored to block {height} "));
-        second.until("it follows", |it| status(it)["groups"]["1"]["height"] == next);
+        // Its new barrier transaction adds a block.
+        second.until("it follows", |it| {
+            status(it)["groups"]["1"]["height"].as_u64() >= Some(next)
+        });
     }
 }

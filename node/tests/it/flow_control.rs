@@ -138,5 +138,6 @@ fn withholds_blocks_until_raised(file: &str) {
     sealer.stop();
     source.replace(file, "=0.01", "=50");
     let _sealer = start(&source);
-    follower.until("the rest is imported", |node| height(node) == 3);
+    // The follower's barrier transaction adds a block.
+    follower.until("the rest is imported", |node| height(node) >= 3);
 }

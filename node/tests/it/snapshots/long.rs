@@ -159,7 +159,13 @@ fn joiner_follows_the_sealers_and_fetches_older_blocks() {
     let select = json!({"to": CRUD, "data": hex::encode_prefixed(select.abi_encode())});
     agree(&second, &successor, "eth_call", json!([select, "latest"]));
     agree(&second, &successor, "eth_getProof", json!([CRUD, [], "0x41a"]));
-    agree(&second, &successor, "getTotalTransactionCount", json!([1]));
+    // The barrier transactions of the joiners may still add blocks, so the totals are compared at one height.
+    second.until("both report their totals at one height", |it| {
+        let [own, other] = [it, &successor].map(|node| node.ask("getTotalTransactionCount", json!([1])));
+        let is_same_height = number(&own["result"]["blockNumber"]) == number(&other["result"]["blockNumber"]);
+        assert!(!is_same_height || own == other, "{own}, not {other}");
+        is_same_height
+    });
 
     dial(&folders[3], &folders[1..3]);
     second.until_said("the blocks from before the snapshot are fetched");

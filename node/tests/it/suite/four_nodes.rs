@@ -220,12 +220,11 @@ fn wiped_sealer_waits_for_the_one_witness_of_its_lost_votes() {
         .max()
         .unwrap();
     drop(nodes);
-    for folder in [wiped, liar] {
-        fs::remove_dir_all(folder.file("data")).unwrap();
-    }
+    fs::remove_dir_all(wiped.file("data")).unwrap();
+    fs::rename(liar.file("data"), liar.file("current")).unwrap();
     fs::rename(liar.file("old"), liar.file("data")).unwrap();
 
-    let [mut wiped, late, _liar] = [wiped, late, liar].map(start);
+    let [mut wiped, late, lying] = [wiped, late, liar].map(start);
     has_block_of(&wiped, &late, &old);
     wiped.until("two sealers have reported", |node| {
         node.ask("getSyncStatus", json!([1]))["result"]["peers"]
@@ -233,8 +232,12 @@ fn wiped_sealer_waits_for_the_one_witness_of_its_lost_votes() {
             .map(Vec::len)
             == Some(2)
     });
-    let _truthful = start(truthful);
-    let line = wiped.until_said("votes were lost: none is sent up to this height");
+    // The barrier transaction needs the votes of all three others, and with its old disk the liar would abstain too.
+    drop(lying);
+    fs::remove_dir_all(liar.file("data")).unwrap();
+    fs::rename(liar.file("current"), liar.file("data")).unwrap();
+    let _others = [truthful, liar].map(start);
+    let line = wiped.until_barrier_is_committed();
     let through: u64 = line.rsplit_once("height=").unwrap().1.trim().parse().unwrap();
     assert!(through > voted, "it voted through {voted}: {line}");
 }
