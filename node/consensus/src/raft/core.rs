@@ -68,8 +68,6 @@ pub(super) struct Height {
     pub(super) candidates: Candidates,
     /// The proposal of the highest term, and when it came.
     pub(super) proposal: Option<(Entry, u64)>,
-    /// How many proposals in a row, each of a new term, have repeated the block of the one before.
-    pub(super) repeated_proposals: u32,
     /// This node's last acknowledgement, and its signature.
     pub(super) own: Option<(Entry, [u8; 64])>,
     /// The record of `own`, until it is durable.

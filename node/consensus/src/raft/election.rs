@@ -39,12 +39,15 @@ impl Raft {
     /// Check-quorum for a leader, and the election timeout for all others.
     pub(super) fn on_round_timer(&mut self) {
         let (quorum, may_vote, is_unfit) = (self.quorum(), self.may_vote(), self.is_unfit());
+        let has_proposed = self.proposal().is_some();
         match &mut self.role {
             Role::Leader { .. } if is_unfit => self.step_aside(),
             Role::Leader { heard } if heard.len() + 1 >= quorum => {
                 heard.clear();
                 self.set_timer(Timer::Round, 2 * self.patience_ms());
             }
+            // Followers that reject a proposal fall silent. If this node won again, it would have to repeat that block.
+            Role::Leader { .. } if has_proposed => self.step_aside(),
             Role::Leader { .. } => self.resign(),
             _ if may_vote => self.canvass(),
             _ => self.resign(),
@@ -90,9 +93,11 @@ impl Raft {
         }
     }
 
-    /// A block that may have been decided was acknowledged by a majority, so its holders elect no candidate with an older one.
+    /// A block that may have been decided was acknowledged by a majority, so its holders elect no candidate with an older one. In a group
+    /// of two, a block that the candidate has not acknowledged was not decided.
     fn would_vote(&self, term: u64, acknowledged: u64) -> bool {
-        self.may_vote() && term > self.term.spent && term >= self.term.current && acknowledged >= self.acknowledged()
+        let is_up_to_date = acknowledged >= self.acknowledged() || self.quorum() == self.sealers.len();
+        self.may_vote() && term > self.term.spent && term >= self.term.current && is_up_to_date
     }
 
     pub(super) fn on_support(&mut self, sender: NodeId, of_term: u64) {

@@ -10,10 +10,6 @@ use super::record::{Acknowledged, Stored};
 use crate::candidates::State;
 use crate::{BuiltBlock, Candidate, Output, PersistId, Slot, Timer, To, WorkReason};
 
-/// After so many further leaders in a row have proposed the same block, a follower accepts its time. A block that was acknowledged while
-/// the clocks were ahead must be proposed again by its holders, and the others may be too few to elect a leader of their own.
-const REPEATS_TO_ACCEPT_TIME: u32 = 5;
-
 impl Raft {
     const fn slot(&self, term: u64) -> Slot {
         Slot {
@@ -23,7 +19,7 @@ impl Raft {
     }
 
     /// The proposal of the current term.
-    fn proposal(&self) -> Option<Entry> {
+    pub(super) fn proposal(&self) -> Option<Entry> {
         self.height
             .proposal
             .map(|(entry, _)| entry)
@@ -126,12 +122,6 @@ impl Raft {
         let is_new = self.height.proposal.is_none_or(|(known, _)| known.term < term);
         if is_new && self.follow(leader, term) {
             let block = candidate.hash;
-            let is_repeated = self.height.proposal.is_some_and(|(known, _)| known.block == block);
-            self.height.repeated_proposals = if is_repeated {
-                self.height.repeated_proposals + 1
-            } else {
-                0
-            };
             self.height.proposal = Some((Entry { term, block }, self.now.monotonic_ms));
             self.begin_pause();
             self.hold(candidate, term);
@@ -158,9 +148,22 @@ impl Raft {
         let by_clock = self.now.unix_ms.saturating_add(self.settings.ahead_ms_max);
         let latest = by_clock.max(self.head.unix_ms.saturating_add(1));
         let is_ahead = self.height.candidates.get(&block).is_some_and(|it| it.unix_ms > latest);
-        let was_acknowledged = self.height.own.is_some_and(|(own, _)| own.block == block);
-        let is_unavoidable = was_acknowledged || self.height.repeated_proposals >= REPEATS_TO_ACCEPT_TIME;
-        matches!(self.height.candidates.state(&block), Some(State::Invalid(_))) || (is_ahead && !is_unavoidable)
+        matches!(self.height.candidates.state(&block), Some(State::Invalid(_)))
+            || (is_ahead && !self.is_time_settled(block))
+    }
+
+    /// Whether the time of this block is accepted whatever this node's clock shows, because the clocks may have been set back since the
+    /// block was made. Once half of the sealers have acknowledged it, the others are no majority and cannot replace it. One other
+    /// sealer is never enough, or a single wrong clock could move the group's time.
+    fn is_time_settled(&self, block: B256) -> bool {
+        let holders = self
+            .height
+            .acks
+            .values()
+            .filter(|(entry, _)| entry.block == block)
+            .count();
+        let has_acknowledged = self.height.own.is_some_and(|(own, _)| own.block == block);
+        has_acknowledged || (holders >= 2 && 2 * holders >= self.sealers.len())
     }
 
     /// Execution comes first, so a certificate also proves that a majority has the parent and computed the same state.

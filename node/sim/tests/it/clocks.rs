@@ -1,4 +1,4 @@
-//! Scripted runs in which all clocks were far ahead, and are corrected.
+//! Scripted runs in which clocks are far ahead.
 
 use althing_consensus::Protocol;
 use althing_consensus::pbft::PbftProtocol;
@@ -7,33 +7,59 @@ use althing_sim::Scenario;
 
 const MONTH_MS: i64 = 30 * 86_400_000;
 
-/// Restarts a group of two with corrected clocks at each millisecond of a round, so that some runs leave a block half decided.
-fn assert_goes_on_after_a_correction_within_a_round(protocol: &'static dyn Protocol) {
+/// Restarts a group with corrected clocks at each millisecond of a round, so that some runs leave a block half decided.
+fn assert_goes_on_after_a_correction_within_a_round(protocol: &'static dyn Protocol, sealers: usize) {
     for elapsed_ms in 0..60 {
-        let mut group = Scenario::with_protocol(protocol, 2, 2);
+        let mut group = Scenario::with_protocol(protocol, sealers, sealers);
         group.submit(0, &[100]);
         group.run(5_000);
-        (0..2).for_each(|node| group.set_clock_off(node, MONTH_MS));
+        (0..sealers).for_each(|node| group.set_clock_off(node, MONTH_MS));
         group.submit(0, &[100]);
         group.run(elapsed_ms);
-        (0..2).for_each(|node| group.stop(node));
-        (0..2).for_each(|node| group.set_clock_off(node, 0));
+        (0..sealers).for_each(|node| group.stop(node));
+        (0..sealers).for_each(|node| group.set_clock_off(node, 0));
         group.run(1_000);
-        (0..2).for_each(|node| group.start(node));
+        (0..sealers).for_each(|node| group.start(node));
         let before = group.heights()[0];
         group.submit(0, &[100]);
-        group.run(180_000);
-        assert!(group.heights()[0] > before, "stalled after {elapsed_ms} ms");
+        group.run(60_000);
+        assert!(
+            group.heights()[0] > before,
+            "{sealers} sealers stalled after {elapsed_ms} ms"
+        );
         assert_eq!(group.violation(), None);
     }
 }
 
 #[test]
 fn pbft_finishes_a_block_that_was_prepared_while_the_clocks_were_ahead() {
-    assert_goes_on_after_a_correction_within_a_round(&PbftProtocol);
+    for sealers in 2..=4 {
+        assert_goes_on_after_a_correction_within_a_round(&PbftProtocol, sealers);
+    }
 }
 
 #[test]
-fn raft_finishes_a_block_that_was_acknowledged_while_the_clocks_were_ahead() {
-    assert_goes_on_after_a_correction_within_a_round(&RaftProtocol);
+fn raft_goes_on_after_a_block_was_acknowledged_while_the_clocks_were_ahead() {
+    for sealers in 2..=4 {
+        assert_goes_on_after_a_correction_within_a_round(&RaftProtocol, sealers);
+    }
+}
+
+#[test]
+fn one_fast_clock_does_not_move_the_time_of_a_raft_group_that_needs_its_sealer() {
+    for sealers in [2, 3] {
+        let mut group = Scenario::with_protocol(&RaftProtocol, sealers, sealers);
+        (2..sealers).for_each(|node| group.stop(node));
+        group.submit(0, &[100]);
+        group.run(5_000);
+        let fast = group.leader(0).unwrap();
+        group.set_clock_off(fast, MONTH_MS);
+        group.submit(fast, &[100]);
+        group.run(600_000);
+        (2..sealers).for_each(|node| group.start(node));
+        group.run(200_000);
+        assert_eq!(group.heights(), vec![2; sealers]);
+        assert!(group.head_age_ms(1 - fast) >= 0, "{sealers} sealers");
+        assert_eq!(group.violation(), None);
+    }
 }
