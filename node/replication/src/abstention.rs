@@ -108,6 +108,12 @@ impl Abstention {
         Record::abstention(log).is_none_or(|through| through == OPEN)
     }
 
+    /// Whether the log says only that the group was new. If such a node then gets a ledger from a snapshot, it must abstain again: it may
+    /// have been wrong, and the snapshot skips the certificates in which its own signature would have shown that.
+    pub fn rests_on_a_new_group(log: &[Record]) -> bool {
+        Record::abstention(log) == Some(0) && Self::reach(log) == 0
+    }
+
     /// Notes a new record of this height, and returns whether it is a vote.
     pub fn persisted(&mut self, height: u64) -> bool {
         if height < Record::FORGOTTEN {

@@ -313,6 +313,7 @@ fn new_node(identity: usize, plan: &Plan, random: &mut Random, options: &Options
         Some(NodeFault::Forgetful) => node.forgetful = true,
         _ => {}
     }
+    node.is_rejoining = plan.begins;
     if !plan.begins {
         node.log.begin();
     }

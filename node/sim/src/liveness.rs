@@ -60,7 +60,7 @@ impl Cluster {
     }
 
     /// Returns whether the group has one of the stalls that spec/ledger.md 3 accepts, and counts it. In each of them, the sealers that
-    /// neither lie nor abstain are no quorum, and a fault explains why.
+    /// neither lie nor abstain are no quorum, counting only abstentions that a lost disk or a missed beginning explains.
     fn excuse_stall(&mut self) -> bool {
         let honest = self.nodes.iter().filter(|node| !node.faulty);
         let Some(top) = honest.max_by_key(|node| node.ledger.head().height) else {
@@ -71,6 +71,7 @@ impl Cluster {
         let down: Vec<&Node> = identities
             .map(|identity| &self.nodes[identity])
             .filter(|node| node.faulty || node.core.status().abstaining_through > Some(top.ledger.head().height))
+            .filter(|node| node.faulty || node.lost || node.is_rejoining)
             .collect();
         if down.len() <= self.plan.protocol.fault_model().faults_tolerated(sealers.len()) {
             return false;

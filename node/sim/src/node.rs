@@ -44,6 +44,8 @@ pub(crate) struct Node {
     pub(crate) decided: VecDeque<StoredBlock>,
     /// Whether it has lost its log.
     pub(crate) lost: bool,
+    /// Whether it has yet to vote since it started with a new log, or lost its ledger.
+    pub(crate) is_rejoining: bool,
     /// Whether its next crash loses the vote log.
     pub(crate) forgetful: bool,
 }
@@ -70,6 +72,7 @@ impl Node {
             voted: false,
             decided: VecDeque::new(),
             lost: false,
+            is_rejoining: false,
             forgetful: false,
         }
     }
@@ -95,6 +98,7 @@ impl Node {
             self.log.lose();
         }
         if files != LostFiles::VoteLog {
+            self.is_rejoining = true;
             self.ledger.lose();
         }
     }

@@ -1,7 +1,7 @@
 //! Executes the outputs of a consensus core.
 
 use alloy_primitives::{B256, Bytes};
-use althing_consensus::{Candidate, Output, PersistId, Timer};
+use althing_consensus::{Candidate, Output, PersistId, Record, Timer};
 use althing_replication::sync::SyncEvent;
 use althing_types::CommitCertificate;
 
@@ -85,6 +85,7 @@ impl Cluster {
         });
         let Some(node) = self.nodes.get_mut(n) else { return };
         node.voted |= is_vote;
+        node.is_rejoining &= height >= Record::FORGOTTEN;
         node.log.append(id, height, record, supersedes);
         let life = node.life;
         self.clock.after(after, Event::Saved { node: n, life, id });

@@ -162,7 +162,14 @@ impl OpenGroup {
         // Block 0 wins over an edited file.
         let protocol = protocol_of(ledger.genesis().consensus.kind);
         refuse_conflicts(&spec, ledger.genesis())?;
-        let records = decode_records(&file, &records, protocol)?;
+        let mut records = decode_records(&file, &records, protocol)?;
+        let may_be_from_snapshot = ledger.oldest().state > 0;
+        if may_be_from_snapshot && Abstention::rests_on_a_new_group(&records) {
+            let record = Record::Abstain { through: u64::MAX };
+            vote_log.append(record.height(), &record.encode())?;
+            vote_log.sync()?;
+            records.push(record);
+        }
         let abstention_open = Abstention::is_open(&records);
         let assembler = Assembler::new(&ledger, Arc::clone(&suite)).map_err(|reason| OpenGroupError::Assembler {
             group: spec.genesis.group_id,

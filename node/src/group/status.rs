@@ -148,6 +148,14 @@ pub(super) fn unreadiness(own: &NodeId, height: u64, sync: &SyncView, consensus:
     if !consensus.quorum_connected() && (consensus.sealing || sync.uplink.is_none()) {
         return Some(missing_quorum(own, consensus));
     }
+    if sync.group_has_begun
+        && height == 0
+        && consensus.sealers.len() == 1
+        && let Some(why) = abstention(consensus)
+    {
+        // The only founder has nobody to ask for the height, and the group may have grown since.
+        return Some(format!("has had blocks, and this node has none; {why}"));
+    }
     let knows_height = sync.highest.is_some() || consensus.sealers.len() == 1;
     let waits =
         consensus.sealing && consensus.abstaining_through == Some(u64::MAX) && !(sync.group_has_begun && knows_height);
@@ -317,6 +325,25 @@ mod tests {
         assert!(unreadiness(&node(1), 10, &sync, &abstaining).is_some());
         sync.highest = Some(sync.peers[0].1);
         assert_eq!(unreadiness(&node(1), 10, &sync, &abstaining), None);
+    }
+
+    #[test]
+    fn only_founder_does_not_serve_block_0_of_a_group_that_has_had_blocks() {
+        let founder = ConsensusStatus {
+            abstaining_through: Some(u64::MAX),
+            sealers: althing_types::SealerSet::new(vec![node(1)]),
+            ..consensus()
+        };
+        let sync = SyncView {
+            group_has_begun: true,
+            ..SyncView::default()
+        };
+        assert!(
+            unreadiness(&node(1), 0, &sync, &founder)
+                .unwrap()
+                .contains("has had blocks")
+        );
+        assert_eq!(unreadiness(&node(1), 10, &sync, &founder), None);
     }
 
     #[test]

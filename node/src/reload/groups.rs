@@ -83,8 +83,15 @@ impl GroupWatcher {
             if ledger.head().height > 0 && self.begun.insert(group.id()) {
                 let (name, text) = begun_file(group.id(), ledger.genesis_hash());
                 let file = starter.files.group_folder(&starter.config).join(name);
-                if std::fs::read_to_string(&file).ok().as_ref() != Some(&text) {
-                    let _ = durable::replace(&file, text.as_bytes());
+                if std::fs::read_to_string(&file).ok().as_ref() != Some(&text)
+                    && let Err(error) = durable::replace(&file, text.as_bytes())
+                    && error.kind() != std::io::ErrorKind::ReadOnlyFilesystem
+                {
+                    warn!(
+                        "{} cannot be written: {error}. Without it, this node may take its group for new after losing its data; make the \
+                         folder writable and restart the node",
+                        file.display()
+                    );
                 }
             }
         }

@@ -267,3 +267,31 @@ fn wiped_node_joins_a_pruned_group_and_names_a_forger() {
     reaches(&joiner, number(&last));
     agree(&joiner, &first, "getBlockHashByNumber", json!([1, last]));
 }
+
+#[test]
+fn founder_that_took_its_group_for_new_abstains_after_joining_from_a_snapshot() {
+    let folders = folders(2, "storage", 20);
+    let founder = start(&folders[0]);
+    is_ready(&founder);
+    let mut account = Account::new(&founder, 1);
+    admit(&mut account, &folders[1]);
+    let mut observer = start(&folders[1]);
+    observer.until_barrier_is_committed();
+    // The founder leaves the sealers, so no later certificate can remind it of its votes.
+    promote(&mut account, &folders[1], &observer);
+    admit(&mut account, &folders[0]);
+    founder.until("it no longer seals", |it| status(it)["role"] == "observer");
+    let last = height(&founder) + 50;
+    while height(&founder) < last {
+        call(&mut account, Address::ZERO, vec![]);
+    }
+    let begun = "conf/group.1.begun";
+    founder.until("it has recorded the first block", |_| folders[0].file(begun).exists());
+    drop(founder);
+    folders[0].remove(begun);
+    std::fs::remove_dir_all(folders[0].file("data")).unwrap();
+
+    let mut founder = start(&folders[0]);
+    founder.until_said(STORED);
+    founder.until_barrier_is_committed();
+}
