@@ -1,5 +1,7 @@
 //! The second phase of a run: the network heals, all nodes restart, and the group must make progress.
 
+use althing_types::genesis::ConsensusKind;
+
 use crate::cluster::Cluster;
 use crate::event::Event;
 use crate::invariants::Progress;
@@ -69,12 +71,19 @@ impl Cluster {
         let sealers = self.plan.sealers(top.ledger.epoch());
         let identities = sealers.as_slice().iter().filter_map(|id| self.plan.identity(id));
         let down: Vec<&Node> = identities
+            .clone()
             .map(|identity| &self.nodes[identity])
             .filter(|node| node.faulty || node.core.status().abstaining_through > Some(top.ledger.head().height))
             .filter(|node| node.faulty || node.lost || node.is_rejoining)
             .collect();
-        if down.len() <= self.plan.protocol.fault_model().faults_tolerated(sealers.len()) {
-            return false;
+        let tolerated = self.plan.protocol.fault_model().faults_tolerated(sealers.len());
+        if down.len() <= tolerated {
+            let bound = identities
+                .filter(|identity| self.may_hold_future_block(&self.nodes[*identity]))
+                .count();
+            let is_excused = !down.is_empty() && down.len() + bound > tolerated;
+            self.oracle.counts.lost_quorums += u64::from(is_excused);
+            return is_excused;
         }
         // Only `lose_disk` creates the file, so without it no more disks were lost than the group tolerates.
         if self.has_begun_file {
@@ -87,6 +96,20 @@ impl Cluster {
         let has_failed_to_begin = self.plan.begins && has_other_cause;
         self.oracle.counts.failed_beginnings += u64::from(has_failed_to_begin);
         has_failed_to_begin
+    }
+
+    /// Whether a Raft sealer has acknowledged an undecided block in a run whose clocks were ahead. It elects no leader without that block,
+    /// and the others may refuse the block's time, so it counts as down (spec/ledger.md 3, "Raft").
+    fn may_hold_future_block(&self, node: &Node) -> bool {
+        let were_clocks_ahead = self.plan.clock_jump.as_ref().is_some_and(|jump| jump.offset_ms > 0);
+        let next_height = node.ledger.head().height + 1;
+        were_clocks_ahead
+            && self.plan.protocol.kind() == ConsensusKind::Raft
+            && node
+                .log
+                .read(self.plan.protocol)
+                .iter()
+                .any(|record| record.height() == next_height)
     }
 
     /// Runs until `until_ms` and returns whether the goal is reached.
