@@ -17,14 +17,13 @@ use crate::host::Machines;
 use crate::lines::Lines;
 use crate::network::{LinkQuality, Network};
 use crate::node::Node;
-use crate::old_rules::OldRules;
 use crate::oracle::Oracle;
 use crate::plan::{NodeFault, Plan};
 use crate::random::Random;
 use crate::suite::{Crypto, ToySuite};
 use crate::trace::Trace;
 use crate::transaction::PHANTOM;
-use crate::{Options, PlantedBug};
+use crate::{OldRules, Options, PlantedBug};
 
 /// The wall clock at the beginning of every run.
 const BEGINNING_UNIX_MS: u64 = 1_800_000_000_000;

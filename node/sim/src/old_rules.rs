@@ -8,24 +8,6 @@ use crate::cluster::Cluster;
 /// The size at which an answer was full.
 const ANSWER_BYTES: usize = 4 << 20;
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct OldRules {
-    /// A sealer without its vote log derives the end of its abstention from the heights that a quorum, itself included, reports.
-    pub trusts_heights: bool,
-    /// A sealer looks for its own signature in imported blocks only.
-    pub ignores_relayed_signatures: bool,
-    /// A sealer of a new group takes up work before a quorum can vote.
-    pub begins_alone: bool,
-    /// An answer includes the block that overfills it.
-    pub overfills_answers: bool,
-    /// A round timer that lost its reason begins anew with the next.
-    pub restarts_round_timer: bool,
-    /// A sealer votes without comparing its store with the marks of its peers.
-    pub trusts_store: bool,
-    /// A sealer votes above its ledger, also where its vote log has dropped the votes.
-    pub trusts_ledger: bool,
-}
-
 impl Cluster {
     pub(crate) fn apply_old_sync_rules(&mut self, n: usize, outputs: &mut Vec<SyncOutput>) {
         if self.old_rules.trusts_heights {

@@ -4,7 +4,6 @@ use althing_consensus::Protocol;
 use althing_consensus::pbft::PbftProtocol;
 use althing_types::genesis::ConsensusKind;
 
-use crate::old_rules::OldRules;
 use crate::suite::Crypto;
 
 /// A bug injected to check that the simulator detects it.
@@ -44,6 +43,25 @@ impl PlantedBug {
     pub fn fits(self, kind: ConsensusKind) -> bool {
         self == Self::LockNotPersisted || (self == Self::SecondVoteInTerm) == (kind == ConsensusKind::Raft)
     }
+}
+
+/// Selects rules that once caused a fork or a stall, which the simulator then uses in place of the node's own.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct OldRules {
+    /// A sealer without its vote log derives the end of its abstention from the heights that a quorum, itself included, reports.
+    pub trusts_heights: bool,
+    /// A sealer looks for its own signature in imported blocks only.
+    pub ignores_relayed_signatures: bool,
+    /// A sealer of a new group takes up work before a quorum can vote.
+    pub begins_alone: bool,
+    /// An answer includes the block that overfills it.
+    pub overfills_answers: bool,
+    /// A round timer that lost its reason begins anew with the next.
+    pub restarts_round_timer: bool,
+    /// A sealer votes without comparing its store with the marks of its peers.
+    pub trusts_store: bool,
+    /// A sealer votes above its ledger, also where its vote log has dropped the votes.
+    pub trusts_ledger: bool,
 }
 
 #[derive(Clone, Debug)]
