@@ -9,6 +9,7 @@ use alloy_primitives::keccak256;
 use althing_crypto::{NodeKey, Suite};
 use althing_key_files::{Error as FileError, Key, PASSPHRASE, certificates_pem, key_pem};
 use althing_network::{Blacklist, Lists, PeerAddress, PemText, Settings};
+use althing_replica::{GroupSpec, RecoveryFile};
 use althing_types::backup::begun_file;
 use althing_types::config::{
     ConfigError, GroupConfig, IdentityFiles, NodeConfig, NodesJsonError, Ports, parse_group_config, parse_node_config,
@@ -17,8 +18,6 @@ use althing_types::config::{
 use althing_types::genesis::{GenesisError, genesis_hash, parse_genesis};
 use althing_types::recovery::parse_recovery;
 use althing_types::{B256, Genesis, GroupId, NodeId};
-
-use crate::group::{GroupSpec, RecoveryFile};
 
 const ISSUED: &str = "put the file there that the agency issued";
 

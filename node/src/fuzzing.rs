@@ -4,11 +4,10 @@ use std::sync::Arc;
 
 use althing_crypto::{StandardSuite, Suite};
 use althing_execution::{SenderError, recover};
+use althing_replica::ForkMessage;
+use althing_replication::sync::SyncMessage;
 use althing_replication::{bundles, compact, gossip, snapshot, takeover};
 use althing_types::{NodeId, RecoveredTransaction, Transaction};
-
-use crate::group::fork::ForkMessage;
-use crate::group::sync::SyncMessage;
 
 /// Statuses, block requests, blocks, the search for a fork, and the parts of a snapshot.
 pub fn sync_message(data: &[u8]) {

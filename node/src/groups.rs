@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 
 use althing_network::{NetworkEvent, NetworkHandle, ServedGroup};
+use althing_replica::HaltReason;
 use althing_types::{GroupId, HaltCause};
 use parking_lot::RwLock;
 use tokio::sync::Notify;
@@ -13,7 +14,6 @@ use tracing::info;
 
 use crate::backup::BackupMetrics;
 use crate::group::{Group, wait_closed};
-use crate::halt_reason::HaltReason;
 use crate::lifecycle::RequestedState;
 use crate::openings::Openings;
 use crate::stores::Stores;

@@ -27,7 +27,6 @@ pub mod files;
 pub mod fuzzing;
 pub mod group;
 pub mod groups;
-mod halt_reason;
 mod https;
 mod lifecycle;
 mod log_limit;
@@ -49,8 +48,6 @@ mod stores;
 pub mod telemetry;
 mod token_file;
 mod verify;
-
-use althing_replication::throttle;
 
 /// The version of this program.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -3,18 +3,15 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
+use althing_consensus::{Evidence, Refusal};
 use althing_rpc::backend::{GroupRole, GroupStatus};
-use althing_types::FaultModel;
-use althing_types::GroupId;
+use althing_types::{FaultModel, GroupId, NodeId};
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
-
-use crate::group::StageTimes;
-use crate::group::txpool::PoolSize;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct GroupLabel {
@@ -398,53 +395,6 @@ impl Metrics {
         }
     }
 
-    /// Whether the group has halted here.
-    pub fn halted(&self, halted: bool) {
-        self.families.halted.get_or_create(&self.label()).set(i64::from(halted));
-    }
-
-    /// Whether the genesis file differs from block 0.
-    pub fn genesis_differs(&self, differs: bool) {
-        self.families
-            .genesis_differs
-            .get_or_create(&self.label())
-            .set(i64::from(differs));
-    }
-
-    /// Whether `group.N.recovery`, or the recovery in a peer's next block, is refused.
-    pub fn recovery_refused(&self, refused: bool) {
-        self.families
-            .recovery_refused
-            .get_or_create(&self.label())
-            .set(i64::from(refused));
-    }
-
-    /// The height of a fork that is not settled.
-    pub fn fork(&self, height: Option<u64>) {
-        let gauge = self.families.fork.get_or_create(&self.label());
-        gauge.set(height.map_or(0, signed));
-    }
-
-    /// The height the group starts from.
-    pub fn height(&self, height: u64) {
-        self.families.height.get_or_create(&self.label()).set(signed(height));
-    }
-
-    /// A block was written.
-    pub fn committed(&self, height: u64, transactions: usize, seconds: f64) {
-        self.height(height);
-        self.families
-            .transactions
-            .get_or_create(&self.label())
-            .inc_by(transactions as u64);
-        self.families.commit.get_or_create(&self.label()).observe(seconds);
-    }
-
-    /// Counts the rounds of a decided height that ended without a block.
-    pub fn view(&self, view: u64) {
-        self.families.views.get_or_create(&self.label()).inc_by(view);
-    }
-
     /// Sets the gauges that follow from the group's status.
     pub fn status(&self, status: &GroupStatus, fault_model: FaultModel, block_unix_ms: u64) {
         let (f, label) = (&self.families, self.label());
@@ -480,55 +430,6 @@ impl Metrics {
         }
     }
 
-    pub fn pool(&self, size: PoolSize) {
-        self.families
-            .pool_executable
-            .get_or_create(&self.label())
-            .set(size.executable as i64);
-        self.families
-            .pool_queued
-            .get_or_create(&self.label())
-            .set(size.queued as i64);
-    }
-
-    /// Counts transactions that expired in the pool.
-    pub fn pool_expired(&self, count: usize) {
-        self.families
-            .pool_expired
-            .get_or_create(&self.label())
-            .inc_by(count as u64);
-    }
-
-    /// Counts a refused transaction.
-    pub fn pool_refused(&self, reason: &'static str) {
-        self.families.pool_refused.get_or_create(&self.reason(reason)).inc();
-    }
-
-    /// Counts a refused peer message.
-    pub fn message_refused(&self, reason: &'static str) {
-        self.families.messages_refused.get_or_create(&self.reason(reason)).inc();
-    }
-
-    /// Counts the transactions of compact messages that were here, and those that were requested.
-    pub fn compact(&self, hits: usize, misses: usize) {
-        let (f, label) = (&self.families, self.label());
-        f.compact_hits.get_or_create(&label).inc_by(hits as u64);
-        f.compact_misses.get_or_create(&label).inc_by(misses as u64);
-    }
-
-    /// Counts a proof of equivocation.
-    pub fn evidence(&self) {
-        self.families.evidence.get_or_create(&self.label()).inc();
-    }
-
-    pub fn sync(&self, syncing: bool, highest: u64) {
-        self.families
-            .syncing
-            .get_or_create(&self.label())
-            .set(i64::from(syncing));
-        self.families.highest.get_or_create(&self.label()).set(signed(highest));
-    }
-
     /// Whether this sealer abstains.
     pub fn abstaining(&self, abstains: bool) {
         self.families
@@ -553,22 +454,105 @@ impl Metrics {
     pub fn behind(&self, blocks: u64) {
         self.families.behind.get_or_create(&self.label()).set(signed(blocks));
     }
+}
 
-    /// How far the sealers' median clock is ahead of this node's, milliseconds.
-    pub fn clock_offset(&self, milliseconds: i64) {
+impl althing_replica::env::Metrics for Metrics {
+    fn halted(&self, halted: bool) {
+        self.families.halted.get_or_create(&self.label()).set(i64::from(halted));
+    }
+
+    fn genesis_differs(&self, differs: bool) {
+        self.families
+            .genesis_differs
+            .get_or_create(&self.label())
+            .set(i64::from(differs));
+    }
+
+    fn recovery_refused(&self, refused: bool) {
+        self.families
+            .recovery_refused
+            .get_or_create(&self.label())
+            .set(i64::from(refused));
+    }
+
+    fn fork(&self, height: Option<u64>) {
+        let gauge = self.families.fork.get_or_create(&self.label());
+        gauge.set(height.map_or(0, signed));
+    }
+
+    fn height(&self, height: u64) {
+        self.families.height.get_or_create(&self.label()).set(signed(height));
+    }
+
+    fn committed(&self, height: u64, transactions: usize, seconds: f64) {
+        self.height(height);
+        self.families
+            .transactions
+            .get_or_create(&self.label())
+            .inc_by(transactions as u64);
+        self.families.commit.get_or_create(&self.label()).observe(seconds);
+    }
+
+    fn view(&self, view: u64) {
+        self.families.views.get_or_create(&self.label()).inc_by(view);
+    }
+
+    fn pool(&self, executable: usize, queued: usize) {
+        self.families
+            .pool_executable
+            .get_or_create(&self.label())
+            .set(executable as i64);
+        self.families
+            .pool_queued
+            .get_or_create(&self.label())
+            .set(queued as i64);
+    }
+
+    fn pool_expired(&self, count: usize) {
+        self.families
+            .pool_expired
+            .get_or_create(&self.label())
+            .inc_by(count as u64);
+    }
+
+    fn pool_refused(&self, reason: &'static str) {
+        self.families.pool_refused.get_or_create(&self.reason(reason)).inc();
+    }
+
+    fn message_refused(&self, reason: &'static str) {
+        self.families.messages_refused.get_or_create(&self.reason(reason)).inc();
+    }
+
+    fn compact(&self, hits: usize, misses: usize) {
+        let (f, label) = (&self.families, self.label());
+        f.compact_hits.get_or_create(&label).inc_by(hits as u64);
+        f.compact_misses.get_or_create(&label).inc_by(misses as u64);
+    }
+
+    fn evidence(&self, _: &Evidence) {
+        self.families.evidence.get_or_create(&self.label()).inc();
+    }
+
+    fn sync(&self, syncing: bool, highest: u64) {
+        self.families
+            .syncing
+            .get_or_create(&self.label())
+            .set(i64::from(syncing));
+        self.families.highest.get_or_create(&self.label()).set(signed(highest));
+    }
+
+    fn clock_offset(&self, milliseconds: i64) {
         self.families
             .clock_offset
             .get_or_create(&self.label())
             .set(milliseconds);
     }
 
-    /// The vote log was made durable.
-    pub fn votes_synced(&self, seconds: f64) {
+    fn votes_synced(&self, seconds: f64) {
         self.families.vote_sync.get_or_create(&self.label()).observe(seconds);
     }
 
-    /// Processor time spent in a stage.
-    pub fn stage(&self, stage: &'static str, seconds: f64) {
+    fn stage(&self, stage: &'static str, seconds: f64) {
         self.families
             .stages
             .get_or_create(&StageLabel {
@@ -578,10 +562,7 @@ impl Metrics {
             .inc_by(seconds);
     }
 
-    /// Processor time spent on making or checking one block.
-    pub fn stages(&self, times: StageTimes) {
-        self.stage("execute", times.execute);
-        self.stage("roots", times.roots);
-        self.stage("state_root", times.state_root);
+    fn consensus_refused(&self, _: &NodeId, reason: Refusal) {
+        self.message_refused(reason.name());
     }
 }

@@ -5,14 +5,13 @@ use std::path::{Path, PathBuf};
 
 use althing_consensus::{BlockSummary, Domains, Limits, RecoveredHeight, open_envelope, protocol_of};
 use althing_crypto::{StandardSuite, Suite};
+use althing_replica::ForkMessage;
+use althing_replication::sync::SyncMessage;
 use althing_replication::{bundles, compact, gossip, snapshot, takeover};
 use althing_types::genesis::ConsensusKind;
 use althing_types::recovery::parse_recovery;
 use althing_types::{B256, Block, Bytes, Transaction};
 use anyhow::{anyhow, bail, ensure};
-
-use crate::group::fork::ForkMessage;
-use crate::group::sync::SyncMessage;
 
 fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path())

@@ -5,6 +5,9 @@ use std::sync::Arc;
 
 use althing_crypto::{NodeKey, Suite};
 use althing_network::NetworkHandle;
+use althing_replica::HaltReason;
+use althing_replica::env::Metrics as _;
+use althing_replica::{GroupSpec, OpenGroupError, OpenReplica, StoreSpec, engine_name};
 use althing_types::config::NodeConfig;
 use althing_types::{GroupId, HaltCause, NodeId};
 use anyhow::Context;
@@ -15,9 +18,8 @@ use crate::backup::{Schedule, Source, is_ledger_missing, restore_missing};
 use crate::clock::Clock;
 use crate::encryption::DiskKey;
 use crate::files::NodeFiles;
-use crate::group::{Group, GroupSpec, OpenGroup, OpenGroupError, StoreSpec, engine_name, wait_closed};
+use crate::group::{Group, open_replica, wait_closed};
 use crate::groups::Groups;
-use crate::halt_reason::HaltReason;
 use crate::lifecycle::{RequestedState, StateFile};
 use crate::metrics::NodeMetrics;
 use crate::one_line::one_line;
@@ -156,11 +158,17 @@ impl Starter {
         self.files.group_paths(&self.config, id).0
     }
 
-    fn run(&self, group: OpenGroup) -> anyhow::Result<()> {
+    fn run(&self, group: OpenReplica) -> anyhow::Result<()> {
         let id = group.id();
         let source = Source::of(group.spec(), self.files.base(), &self.suite);
         let _entered = self.runtime.enter();
-        let started = Group::start(group, Arc::clone(&self.key), &self.network, self.clock);
+        let started = Group::start(
+            group,
+            self.metrics.group(id),
+            Arc::clone(&self.key),
+            &self.network,
+            self.clock,
+        );
         let group = started.with_context(|| format!("group {id}: its threads cannot be started"))?;
         if self.config.backup.is_set() {
             let schedule = Schedule::start(source, group.ledger().clone(), self.data(id));
@@ -180,7 +188,7 @@ impl Starter {
     }
 
     /// None for a group that opens in the background: with a store, from its backups, or with a migration.
-    fn open(self: &Arc<Self>, id: GroupId) -> anyhow::Result<Option<OpenGroup>> {
+    fn open(self: &Arc<Self>, id: GroupId) -> anyhow::Result<Option<OpenReplica>> {
         let spec = self.files.group_spec(&self.config, id, self.own, &*self.suite)?;
         // Here already, so that no store is reported as opening meanwhile.
         self.disk_key.engines()?;
@@ -219,7 +227,7 @@ impl Starter {
     }
 
     /// A migration may take hours, in which the node must answer its probes and run its other groups.
-    fn migrate(self: &Arc<Self>, group: OpenGroup, format: u32) -> anyhow::Result<()> {
+    fn migrate(self: &Arc<Self>, group: OpenReplica, format: u32) -> anyhow::Result<()> {
         let (id, starter) = (group.id(), Arc::clone(self));
         self.groups.activate(id);
         let finish = move |preparation: &Preparation| starter.finish_opening(id, Ok(group), preparation);
@@ -228,7 +236,7 @@ impl Starter {
     }
 
     /// The end of an opening in the background.
-    fn finish_opening(&self, id: GroupId, opened: anyhow::Result<OpenGroup>, preparation: &Preparation) {
+    fn finish_opening(&self, id: GroupId, opened: anyhow::Result<OpenReplica>, preparation: &Preparation) {
         let opened = opened.and_then(|group| {
             group.migrate(|format, steps| {
                 preparation.say(migrating(id, format, steps));
@@ -261,13 +269,14 @@ impl Starter {
         opening.with_context(|| format!("group {id}: its threads cannot be started"))
     }
 
-    fn open_spec(&self, spec: GroupSpec) -> anyhow::Result<OpenGroup> {
+    fn open_spec(&self, spec: GroupSpec) -> anyhow::Result<OpenReplica> {
         let id = spec.genesis.group_id;
-        Ok(OpenGroup::open(
+        Ok(open_replica(
             spec,
             Arc::clone(&self.suite),
             self.disk_key.engines()?,
             self.metrics.group(id),
+            self.clock,
         )?)
     }
 

@@ -35,11 +35,16 @@ impl Cipher {
     pub fn new(suite: &dyn Suite, key: &[u8; 32]) -> std::io::Result<Self> {
         let mut random = [0; 16];
         getrandom::fill(&mut random).map_err(std::io::Error::other)?;
-        Ok(Self(Arc::new(Keyed {
+        Ok(Self::with_first_nonce(suite, key, u128::from_be_bytes(random)))
+    }
+
+    /// As [`Cipher::new`], with the caller's random number. Using a number twice with one key breaks the encryption.
+    pub fn with_first_nonce(suite: &dyn Suite, key: &[u8; 32], first_nonce: u128) -> Self {
+        Self(Arc::new(Keyed {
             aead: suite.aead(key),
-            first_nonce: u128::from_be_bytes(random),
+            first_nonce,
             sealed: AtomicU64::new(0),
-        })))
+        }))
     }
 
     /// Such as `AES-256-GCM`.

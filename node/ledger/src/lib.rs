@@ -14,6 +14,7 @@
 mod cipher;
 pub mod copy;
 mod error;
+pub mod files;
 pub mod format;
 mod keys;
 mod ledger;

@@ -14,12 +14,14 @@
 //! truncated; any other damage is [`VoteLogError::Corrupt`], because a node that lost a vote may vote twice. Interpreting an empty log is
 //! left to the consensus, which writes an abstention as the first record of a new one.
 
-use std::fs::{File, OpenOptions};
-use std::io::{Read, Seek, SeekFrom, Write};
+use std::fs::File;
+use std::io::Read;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use crate::Cipher;
+use crate::files::{FileSystem, OpenFile, OsFileSystem};
 use crate::storage::StorageError;
 
 /// The file header; the last byte is the format version.
@@ -98,7 +100,8 @@ pub struct OpenedVoteLog {
 #[derive(Debug)]
 pub struct VoteLog {
     path: PathBuf,
-    file: File,
+    files: Arc<dyn FileSystem>,
+    file: Box<dyn OpenFile>,
     cipher: Option<Cipher>,
     end: u64,
     /// The height and place of each record that is still needed, in order.
@@ -124,6 +127,15 @@ impl VoteLog {
 
     /// As [`VoteLog::open`]. With a cipher the log is encrypted, also one that was not so far: a sealer keeps its votes.
     pub fn open_with(path: &Path, cipher: Option<&Cipher>) -> Result<OpenedVoteLog, VoteLogError> {
+        Self::open_in(Arc::new(OsFileSystem), path, cipher)
+    }
+
+    /// As [`VoteLog::open_with`], in any file system.
+    pub fn open_in(
+        files: Arc<dyn FileSystem>,
+        path: &Path,
+        cipher: Option<&Cipher>,
+    ) -> Result<OpenedVoteLog, VoteLogError> {
         let failed = |action| {
             move |source| VoteLogError::Io {
                 action,
@@ -131,11 +143,7 @@ impl VoteLog {
                 source,
             }
         };
-        let temporary = temporary(path);
-        if temporary.exists() {
-            std::fs::remove_file(&temporary).map_err(failed("remove a leftover of"))?;
-        }
-        let found = match std::fs::read(path) {
+        let found = match files.read(path) {
             Ok(bytes) => bytes,
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => MAGIC.to_vec(),
             Err(error) => return Err(failed("read")(error)),
@@ -157,19 +165,14 @@ impl VoteLog {
             live.push((*height, start..bytes.len() as u64));
         }
         bytes.extend(sync_marker());
-        if let Some(folder) = path.parent() {
-            std::fs::create_dir_all(folder).map_err(failed("make the folder of"))?;
-        }
         // After a failed sync the page cache may show records that are not on the disk, and another sync would not write them.
-        replace(path, &bytes).map_err(failed("write"))?;
-        let opened = OpenOptions::new().read(true).write(true).open(path);
-        let mut file = opened.map_err(failed("open"))?;
-        let end = file.seek(SeekFrom::End(0)).map_err(failed("read"))?;
+        let file = files.replace(path, &bytes).map_err(failed("write"))?;
         let log = Self {
             path: path.into(),
+            files,
             file,
             cipher: cipher.cloned(),
-            end,
+            end: bytes.len() as u64,
             live,
             obsolete_bytes: 0,
             failed: false,
@@ -189,7 +192,7 @@ impl VoteLog {
         }
         let mut record = Vec::with_capacity(HEADER_BYTES + payload.len());
         encode(self.cipher.as_ref(), height, payload, &mut record);
-        let written = self.file.write_all(&record);
+        let written = self.file.append(&record);
         self.record_failure("append to", written)?;
         let end = self.end + record.len() as u64;
         self.live.push((height, self.end..end));
@@ -200,10 +203,10 @@ impl VoteLog {
     /// Makes everything appended so far durable (fdatasync).
     pub fn sync(&mut self) -> Result<(), VoteLogError> {
         self.check_usable()?;
-        let synced = self.file.sync_data();
+        let synced = self.file.sync();
         self.record_failure("sync", synced)?;
         // The marker needs no sync of its own: if a power failure tears it, it is cut off like any other torn record.
-        let written = self.file.write_all(&sync_marker());
+        let written = self.file.append(&sync_marker());
         self.record_failure("append to", written)?;
         self.end += HEADER_BYTES as u64;
         self.obsolete_bytes += HEADER_BYTES as u64;
@@ -243,16 +246,13 @@ impl VoteLog {
         let mut live = Vec::with_capacity(self.live.len());
         for (height, place) in &self.live {
             let start = bytes.len() as u64;
-            self.file.seek(SeekFrom::Start(place.start))?;
-            Read::by_ref(&mut self.file)
-                .take(place.end - place.start)
-                .read_to_end(&mut bytes)?;
+            bytes.resize((start + place.end - place.start) as usize, 0);
+            self.file.read_range(place.start, &mut bytes[start as usize..])?;
             live.push((*height, start..bytes.len() as u64));
         }
         bytes.extend(sync_marker());
-        replace(&self.path, &bytes)?;
-        self.file = OpenOptions::new().read(true).write(true).open(&self.path)?;
-        self.end = self.file.seek(SeekFrom::End(0))?;
+        self.file = self.files.replace(&self.path, &bytes)?;
+        self.end = bytes.len() as u64;
         self.live = live;
         self.obsolete_bytes = 0;
         Ok(())
@@ -277,26 +277,6 @@ impl VoteLog {
                 source,
             }
         })
-    }
-}
-
-fn temporary(path: &Path) -> PathBuf {
-    path.with_extension("new")
-}
-
-/// Puts a file in place as a whole, durably: the folder's entry included.
-fn replace(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
-    let temporary = temporary(path);
-    let mut file = File::create(&temporary)?;
-    if let Err(error) = file.write_all(bytes).and_then(|()| file.sync_all()) {
-        // Half a copy would keep the disk full for every group. The next opening removes one that stays.
-        let _ = std::fs::remove_file(&temporary);
-        return Err(error);
-    }
-    std::fs::rename(&temporary, path)?;
-    match path.parent().filter(|folder| !folder.as_os_str().is_empty()) {
-        Some(folder) => File::open(folder)?.sync_all(),
-        None => File::open(".")?.sync_all(),
     }
 }
 
@@ -451,8 +431,8 @@ mod tests {
     fn copy_is_removed_when_the_disk_is_full() {
         let folder = folder();
         let path = folder.path().join("votes");
-        std::os::unix::fs::symlink("/dev/full", temporary(&path)).unwrap();
-        let error = replace(&path, MAGIC).unwrap_err();
+        std::os::unix::fs::symlink("/dev/full", crate::files::temporary_path(&path)).unwrap();
+        let error = OsFileSystem.replace(&path, MAGIC).unwrap_err();
         assert_eq!(error.kind(), std::io::ErrorKind::StorageFull);
         assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 0);
     }
@@ -558,7 +538,7 @@ mod tests {
         assert!(log.size() < 3 * (5 << 20), "{}", log.size());
         let heights: Vec<u64> = VoteLog::open(&path).unwrap().records.iter().map(|r| r.height).collect();
         assert_eq!(heights, [5, 6]);
-        assert!(!temporary(&path).exists());
+        assert!(!crate::files::temporary_path(&path).exists());
     }
 
     #[test]

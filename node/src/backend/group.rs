@@ -316,7 +316,7 @@ impl GroupBackend for GroupRpc {
             height: status.height,
             hash: status.hash,
         });
-        let peer = |(node_id, status): &(NodeId, crate::group::sync::Status)| PeerHead {
+        let peer = |(node_id, status): &(NodeId, althing_replication::sync::Status)| PeerHead {
             node_id: *node_id,
             head: Head {
                 height: status.height,

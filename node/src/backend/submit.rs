@@ -1,11 +1,12 @@
 //! Submits clients' transactions to the pool.
 
 use althing_execution::{InvalidReason, SenderError};
+use althing_replica::env::Metrics as _;
+use althing_replica::txpool::{Origin, PoolError};
 use althing_rpc::backend::SubmitError;
 use althing_types::{B256, Bytes};
 
 use crate::group::Group;
-use crate::group::txpool::{Origin, PoolError};
 
 /// Returns the results in input order.
 pub(super) fn submit(group: &Group, client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>> {

@@ -14,6 +14,7 @@ use std::sync::Arc;
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 use althing_crypto::Suite;
 use althing_ledger::{Cipher, format};
+use althing_replica::GroupSpec;
 use althing_types::backup::{BackupConfig, KEY_FILE};
 use althing_types::genesis::genesis_hash;
 use althing_types::{B256, Bytes, GroupId, NodeId};
@@ -27,7 +28,6 @@ use tokio_util::sync::CancellationToken;
 use zeroize::Zeroizing;
 
 use super::target::{self, OBJECT_BYTES_MAX};
-use crate::group::GroupSpec;
 use crate::one_line::one_line;
 
 /// The key is only hashed, so a word that a person remembers could be guessed.

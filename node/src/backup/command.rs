@@ -8,6 +8,8 @@ use std::time::{Duration, Instant};
 
 use althing_crypto::Suite;
 use althing_ledger::copy::audit;
+use althing_replica::folder::LEDGER;
+use althing_replica::{GroupSpec, check_certificate};
 use althing_types::config::NodeConfig;
 use althing_types::{GroupId, NodeId};
 use anyhow::{Context, ensure};
@@ -20,8 +22,6 @@ use super::lost::Lost;
 use super::restore::Restore;
 use super::{date, first_block, from_block, lock, schedule, scratch_in};
 use crate::files::NodeFiles;
-use crate::group::folder::LEDGER;
-use crate::group::{GroupSpec, check_certificate};
 use crate::one_line::one_line;
 
 /// The interval of lines about progress.

@@ -6,9 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use althing_consensus::protocol_of;
+use althing_ledger::files::OsFileSystem;
 use althing_ledger::storage::{Column, Storage, StorageError};
 use althing_ledger::vote_log::VoteLogError;
 use althing_ledger::{Dump, Engines, Head, Ledger, OpenError, OpenOptions, VoteLog};
+use althing_replica::folder::{LEDGER, RESTORING, SCRATCH, VOTES_FILE, lacks_ledger, place_restored};
+use althing_replica::{GroupSpec, Replay};
 use althing_replication::Abstention;
 use althing_types::{Block, Bytes, ChangeSet, CommitCertificate};
 use anyhow::{Context, anyhow, bail, ensure};
@@ -18,11 +21,11 @@ use super::archive::{Archive, Index, Name, SavedBlock, Source, Unusable};
 use super::lost::{LOST_FILE, Lost};
 use super::schedule::STATUS_FILE;
 use super::{date, first_block, from_block, lock};
-use crate::group::folder::{LEDGER, RESTORING, SCRATCH, VOTES_FILE, lacks_ledger, place_restored};
-use crate::group::{GroupSpec, Replay};
+use crate::clock::{Clock, unix_seconds};
 use crate::one_line::one_line;
 use crate::openings::Preparation;
 use crate::pause::pause;
+use crate::release::Release;
 
 /// The pauses between the attempts of a starting node. Each may fetch the whole backup.
 const RETRY_FIRST: Duration = Duration::from_secs(2);
@@ -30,7 +33,7 @@ const RETRY_MAX: Duration = Duration::from_secs(120);
 
 /// Whether a group must look for its backups before it opens.
 pub(crate) fn is_ledger_missing(spec: &GroupSpec) -> bool {
-    spec.node.backup.is_set() && lacks_ledger(&spec.folder)
+    spec.node.backup.is_set() && lacks_ledger(&OsFileSystem, &spec.folder)
 }
 
 /// Tries until the ledger is restored or the target has shown that it has none. False if the group was stopped.
@@ -170,7 +173,7 @@ impl Restore<'_> {
         // A log that is older than the backup may lack later votes, and the node would fetch no certificate that shows it.
         let keeps_votes = reach.is_some_and(|reach| reach >= head.height);
         let _ = fs::remove_file(folder.join(STATUS_FILE));
-        let replaced = place_restored(folder, keeps_votes)
+        let replaced = place_restored(&OsFileSystem, folder, keeps_votes, unix_seconds())
             .with_context(|| format!("replace the ledger in {}", folder.display()))?;
         Ok(Some(Restored {
             head,
@@ -246,7 +249,13 @@ impl Restore<'_> {
                 continue;
             }
             let ledger = self.load(&full, folder).map_err(without_series)?;
-            let Some(replay) = Replay::new(&ledger, &self.spec.installed)? else {
+            let Some(replay) = Replay::new(
+                &ledger,
+                &self.spec.installed,
+                Release::running().versions,
+                Arc::new(Clock::start()),
+            )?
+            else {
                 continue;
             };
             let mut is_done = self.height == Some(full.height);

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use std::{fs, io};
 
 use althing_ledger::Ledger;
+use althing_replica::folder::RESTORING;
 use althing_types::backup::{BackupStatus, GoodBackup};
 use anyhow::{Context, ensure};
 use parking_lot::Mutex;
@@ -19,7 +20,6 @@ use super::take::Backup;
 use super::{lock, scratch_in};
 use crate::clock::{Clock, unix_seconds};
 use crate::durable;
-use crate::group::folder::RESTORING;
 use crate::one_line::one_line;
 use crate::pause::{GLANCE, pause};
 

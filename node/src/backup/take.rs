@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use althing_execution::governance;
 use althing_ledger::{Head, Ledger, LedgerError};
+use althing_replica::env::CpuTimer;
 use althing_types::B256;
 use althing_types::backup::{BackupConfig, GoodBackup};
 use anyhow::{Context, anyhow, bail, ensure};
@@ -11,7 +12,7 @@ use tracing::info;
 
 use super::archive::{Archive, Index, Listing, Name, SavedBlock, Unusable};
 use super::first_block;
-use crate::cpu::CpuTimer;
+use crate::cpu::thread_time;
 use crate::pause::pause;
 
 const PART_BYTES: usize = 4 << 20;
@@ -268,7 +269,7 @@ impl Backup<'_> {
     ) -> anyhow::Result<u64> {
         let mut seen = self.ledger.head().height;
         let mut add_parts = || loop {
-            let cpu = CpuTimer::start();
+            let cpu = CpuTimer::start(thread_time);
             let Some(part) = part()? else { return anyhow::Ok(()) };
             self.archive.add_part(&mut index, &part)?;
             let before = std::mem::replace(&mut seen, self.ledger.head().height);

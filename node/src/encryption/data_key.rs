@@ -5,11 +5,11 @@
 use std::path::{Path, PathBuf};
 
 use althing_ledger::VoteLog;
+use althing_replica::folder::VOTES_FILE;
 use anyhow::{Context, bail, ensure};
 
 use super::provider::{Key, Provider, read_text, wrapper_of};
 use crate::durable;
-use crate::group::folder::VOTES_FILE;
 
 pub(super) struct DataKey {
     file: PathBuf,

@@ -16,6 +16,7 @@ use std::time::{Duration, Instant};
 
 use althing_crypto::Suite;
 use althing_ledger::{Cipher, Engines};
+use althing_replica::OpenGroupError;
 use althing_types::config::NodeConfig;
 use althing_types::encryption::{DATA_KEY_FILE, EncryptionStatus};
 use anyhow::Context;
@@ -29,7 +30,6 @@ use tracing::{error, info};
 use self::data_key::DataKey;
 use self::provider::{Entries, Provider};
 use crate::files::NodeFiles;
-use crate::group::OpenGroupError;
 use crate::one_line::one_line;
 
 /// Between two looks at the key folder.

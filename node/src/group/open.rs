@@ -1,312 +1,41 @@
-//! A group before it runs: its files read, its ledger and vote log open. Everything that may fail at a start fails here.
+//! Opens a replica in the environment of this process.
 
-use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
-use althing_consensus::{Protocol, Record, protocol_of};
 use althing_crypto::Suite;
-use althing_execution::{UnknownProtocolVersion, genesis_changes};
-use althing_ledger::copy::{Keeper, Votes};
-use althing_ledger::storage::StorageError;
-use althing_ledger::vote_log::VoteLogError;
-use althing_ledger::{Cipher, Engines, Ledger, OpenError, OpenOptions, VoteLog, vote_log};
-use althing_replication::Abstention;
-use althing_types::config::{GroupConfig, NodeConfig, StorageEngine};
-use althing_types::genesis::{GenesisDifference, genesis_hash};
-use althing_types::{B256, Genesis, GroupId, HaltCause, NodeId};
-use tracing::{error, info, warn};
+use althing_execution::Workers;
+use althing_ledger::{Engines, OpenOptions};
+use althing_replica::env::Environment;
+use althing_replica::{GroupSpec, OpenGroupError, OpenReplica};
 
-use super::assemble::Assembler;
-use super::conflicts::LocalSettings;
-use super::folder::{LEDGER, VOTES_FILE, open_ledger_folder};
-use super::parallel::Parallelism;
-use super::recovery::RecoveryFile;
-use super::store::{StoreSpec, engine_name, open_copy};
-use crate::halt_reason::{HaltReason, cause_of};
+use super::store::open_copy;
+use crate::clock::Clock;
+use crate::cpu::thread_time;
 use crate::metrics::Metrics;
 use crate::release::Release;
 
-/// The inputs for opening a group.
-#[derive(Clone, Debug)]
-pub struct GroupSpec {
-    /// From the current `group.N.genesis`; block 0 takes precedence if they differ.
-    pub genesis: Genesis,
-    /// From `group.N.ini`.
-    pub config: GroupConfig,
-    /// Keccak-256 of its text; none where there is no such file.
-    pub settings_digest: Option<B256>,
-    /// From `group.N.recovery`.
-    pub installed: RecoveryFile,
-    /// Whether `group.N.begun` says that the group has had blocks.
-    pub had_blocks: bool,
-    /// The folder of this group's data.
-    pub folder: PathBuf,
-    /// None without `[storage] connection`.
-    pub store: Option<StoreSpec>,
-    /// From `config.ini`.
-    pub node: NodeConfig,
-    /// This node.
-    pub own: NodeId,
-}
+/// The threads for parallel execution, which all groups share. The number of cores respects a container's limit.
+static WORKERS: LazyLock<Option<Workers>> = LazyLock::new(|| {
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    Workers::new(cores, thread_time)
+});
 
-/// Why a group does not start. The node's other groups do.
-#[derive(Debug, thiserror::Error)]
-pub enum OpenGroupError {
-    #[error(transparent)]
-    Ledger(#[from] OpenError),
-    #[error(transparent)]
-    VoteLog(#[from] VoteLogError),
-    #[error("the node waits for its data key: {0}")]
-    Key(String),
-    /// A record of the vote log cannot be decoded.
-    #[error("the vote log {file}: record {index}: {why}; move the file away, the node then abstains until it is safe")]
-    Record {
-        file: PathBuf,
-        /// Zero-based.
-        index: usize,
-        why: String,
-    },
-    /// The rules or the randomids of the next block cannot be determined.
-    #[error("group {group}: {reason}")]
-    Assembler { group: GroupId, reason: HaltReason },
-    /// The genesis asks for a feature that this program lacks, or does not suit the node's settings.
-    #[error("group {group}: {what}")]
-    Unsupported {
-        group: GroupId,
-        /// Describes the requested and the accepted values.
-        what: String,
-    },
-}
-
-impl OpenGroupError {
-    pub const fn cause(&self) -> HaltCause {
-        match self {
-            Self::Ledger(OpenError::Storage { source, .. }) => cause_of(source),
-            Self::Ledger(OpenError::Format { .. }) => HaltCause::Format,
-            Self::Key(_) => HaltCause::KeyUnavailable,
-            Self::VoteLog(VoteLogError::Key { .. }) => HaltCause::Configuration,
-            Self::Assembler { reason, .. } => reason.cause,
-            Self::Unsupported { .. } | Self::Ledger(OpenError::Copy { .. }) => HaltCause::Configuration,
-            Self::Ledger(_) | Self::VoteLog(_) | Self::Record { .. } => HaltCause::Storage,
-        }
-    }
-}
-
-#[derive(Debug)]
-pub struct OpenGroup {
-    pub(super) spec: GroupSpec,
-    pub(super) protocol: &'static dyn Protocol,
-    pub(super) ledger: Ledger,
-    pub(super) engines: Engines,
-    pub(super) vote_log: Votes,
-    /// For the group's other files; none if the node does not encrypt.
-    pub(super) cipher: Option<Cipher>,
-    /// None for a group that runs on its disk alone.
-    pub(super) keeper: Option<Keeper>,
-    pub(super) records: Vec<Record>,
-    /// Whether the abstention height has yet to be determined by sync.
-    pub(super) abstention_open: bool,
-    pub(super) assembler: Arc<Assembler>,
-    pub(super) suite: Arc<dyn Suite>,
-    pub(super) metrics: Metrics,
-}
-
-impl OpenGroup {
-    /// Opens ledger and vote log, making them where the group is new. With a store, this may take as long as a takeover.
-    pub fn open(
-        spec: GroupSpec,
-        suite: Arc<dyn Suite>,
-        engines: &Engines,
-        metrics: Metrics,
-    ) -> Result<Self, OpenGroupError> {
-        supported(&spec)?;
-        let changes = genesis_changes(&spec.genesis, genesis_hash(&spec.genesis, suite.hash_fn()));
-        let engine = engines.select(&spec.config);
-        info!(group = %spec.genesis.group_id, "the ledger is opened with a shared cache of {} MiB", engine.cache_bytes() >> 20);
-        let folder = spec.folder.join(LEDGER);
-        // Before block 0 is written, so that the genesis can still be corrected.
-        if !folder.exists() || spec.store.is_some() {
-            refuse_conflicts(&spec, &spec.genesis)?;
-        }
-        let local = open_ledger_folder(&folder, engine)?;
-        let (genesis, own) = (&spec.genesis, spec.own);
-        let copy = open_copy(
-            spec.store.as_ref(),
-            &local,
-            engines.cipher(),
-            &folder,
-            &spec.config,
-            genesis,
-            own,
-            &suite,
-        )?;
-        let (storage, options) = (
-            copy.as_ref().map_or(local, |it| Arc::clone(&it.storage)),
-            OpenOptions::default(),
-        );
-        let opened = Ledger::open_storage(storage, &folder, genesis, &changes, own, Arc::clone(&suite), options)?;
-        let ledger = opened.ledger;
-        ledger.set_account_index(spec.config.index_accounts);
-        report_genesis_edits(spec.genesis.group_id, &opened.genesis_differences, &metrics);
-        let file = spec.folder.join(VOTES_FILE);
-        let (vote_log, records, keeper) = match copy {
-            Some(copy) => (copy.votes, copy.records, Some(copy.keeper)),
-            None => {
-                let votes = VoteLog::open_with(&file, engines.cipher())?;
-                if votes.torn_bytes > 0 {
-                    warn!(group = %spec.genesis.group_id, bytes = votes.torn_bytes, "the torn end of the vote log was cut off");
-                }
-                (votes.log.into(), votes.records, None)
-            }
-        };
-        // Block 0 wins over an edited file.
-        let protocol = protocol_of(ledger.genesis().consensus.kind);
-        refuse_conflicts(&spec, ledger.genesis())?;
-        let mut records = decode_records(&file, &records, protocol)?;
-        let may_be_from_snapshot = ledger.oldest().state > 0;
-        if may_be_from_snapshot && Abstention::rests_on_a_new_group(&records) {
-            let record = Record::Abstain { through: u64::MAX };
-            vote_log.append(record.height(), &record.encode())?;
-            vote_log.sync()?;
-            records.push(record);
-        }
-        let abstention_open = Abstention::is_open(&records);
-        let assembler = Assembler::new(&ledger, Arc::clone(&suite)).map_err(|reason| OpenGroupError::Assembler {
-            group: spec.genesis.group_id,
-            reason,
-        })?;
-        let assembler = assembler.with_parallelism(Parallelism::of_node(spec.config.enable_parallel));
-        metrics.height(ledger.head().height);
-        Ok(Self {
-            spec,
-            protocol,
-            ledger,
-            engines: engines.clone(),
-            vote_log,
-            cipher: engines.cipher().cloned(),
-            keeper,
-            records,
-            abstention_open,
-            assembler: Arc::new(assembler),
-            suite,
-            metrics,
-        })
-    }
-
-    pub fn id(&self) -> GroupId {
-        self.ledger.genesis().group_id
-    }
-
-    pub(crate) const fn spec(&self) -> &GroupSpec {
-        &self.spec
-    }
-
-    /// The format to which its ledger must be migrated before it starts.
-    pub(crate) fn due_format(&self) -> Result<Option<u32>, OpenGroupError> {
-        self.ledger.due_format().map_err(|source| self.failed(source))
-    }
-
-    /// Runs the due migrations until they end, or `goes_on` says no. That gets the format and the steps so far.
-    pub(crate) fn migrate(&self, goes_on: impl Fn(u32, u64) -> bool) -> Result<(), OpenGroupError> {
-        let group = self.id();
-        while let Some(format) = self.due_format()? {
-            info!(%group, "the ledger is being migrated to format {format}");
-            let mut steps = 0;
-            while self.due_format()? == Some(format) {
-                if !goes_on(format, steps) {
-                    return Ok(());
-                }
-                self.ledger.migrate().map_err(|source| self.failed(source))?;
-                steps += 1;
-            }
-            info!(%group, "the ledger is migrated to format {format}");
-        }
-        Ok(())
-    }
-
-    fn failed(&self, source: StorageError) -> OpenGroupError {
-        let folder = self.spec.folder.join(LEDGER);
-        OpenError::Storage { folder, source }.into()
-    }
-
-    pub const fn ledger(&self) -> &Ledger {
-        &self.ledger
-    }
-}
-
-/// Raises an alarm for each difference between block 0 (`left`), which takes precedence, and `group.N.genesis`. Without differences, clears
-/// the metric.
-pub(crate) fn report_genesis_edits(group: GroupId, differences: &[GenesisDifference], metrics: &Metrics) {
-    metrics.genesis_differs(!differences.is_empty());
-    for difference in differences {
-        error!(
-            alarm = "genesis_differs", %group,
-            "group.{group}.genesis was edited: {} is {}, block 0 holds {}; block 0 wins, nothing has changed; put the file back",
-            difference.field, difference.right, difference.left
-        );
-    }
-}
-
-fn decode_records(
-    file: &std::path::Path,
-    records: &[vote_log::Record],
-    protocol: &dyn Protocol,
-) -> Result<Vec<Record>, OpenGroupError> {
-    let decode = |(index, record): (usize, &vote_log::Record)| {
-        protocol
-            .decode_record(&record.payload)
-            .map_err(|e| OpenGroupError::Record {
-                file: file.to_path_buf(),
-                index,
-                why: e.to_string(),
-            })
+/// Opens a group's ledger and vote log, on its disk or in its store.
+pub(crate) fn open_replica(
+    spec: GroupSpec,
+    suite: Arc<dyn Suite>,
+    engines: &Engines,
+    metrics: Metrics,
+    clock: Clock,
+) -> Result<OpenReplica, OpenGroupError> {
+    let env = Environment {
+        suite,
+        engines: engines.clone(),
+        ledger_options: OpenOptions::default(),
+        versions: Release::running().versions,
+        workers: spec.config.enable_parallel.then(|| WORKERS.as_ref()).flatten(),
+        clock: Arc::new(clock),
+        metrics: Arc::new(metrics),
     };
-    records.iter().enumerate().map(decode).collect()
-}
-
-fn refuse_conflicts(spec: &GroupSpec, genesis: &Genesis) -> Result<(), OpenGroupError> {
-    let settings = LocalSettings::new(spec.own, &spec.node, &spec.config);
-    settings.conflicts(&genesis.into()).next().map_or(Ok(()), |conflict| {
-        Err(OpenGroupError::Unsupported {
-            group: genesis.group_id,
-            what: conflict.to_string(),
-        })
-    })
-}
-
-fn supported(spec: &GroupSpec) -> Result<(), OpenGroupError> {
-    let genesis = &spec.genesis;
-    let refuse = |what: String| {
-        Err(OpenGroupError::Unsupported {
-            group: genesis.group_id,
-            what,
-        })
-    };
-    // Before block 0 is written: an upgraded node must not find one without the version's contracts.
-    let (found, newest) = (genesis.protocol_version, Release::running().versions.newest());
-    if found > newest {
-        return refuse(UnknownProtocolVersion { found, newest }.to_string());
-    }
-    if spec.config.storage != StorageEngine::RocksDb && spec.store.is_none() {
-        return refuse(format!(
-            "group.{}.ini has [storage] type={} and no connection; name the folder that holds the server's address",
-            genesis.group_id,
-            engine_name(spec.config.storage)
-        ));
-    }
-    if genesis.chain_id != spec.node.chain.id {
-        return refuse(format!(
-            "group.{}.genesis is of chain {}, config.ini [chain] id is {}; use the files of one chain. A genesis of FISCO names no chain: add [chain] id to it on every node",
-            genesis.group_id, genesis.chain_id, spec.node.chain.id
-        ));
-    }
-    if genesis.cryptography != spec.node.chain.cryptography {
-        return refuse(format!(
-            "group.{}.genesis has [chain] sm_crypto={}, config.ini has sm_crypto={}; use the files of one chain. A genesis of FISCO names no edition: add [chain] sm_crypto to it on every node",
-            genesis.group_id,
-            genesis.cryptography.sm_crypto(),
-            spec.node.chain.cryptography.sm_crypto()
-        ));
-    }
-    Ok(())
+    OpenReplica::open(spec, env, open_copy)
 }

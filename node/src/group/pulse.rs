@@ -2,11 +2,11 @@
 //! view of an idle group stands still. So they are shown a *pulse*: the seconds since 1970 while a sealer works, and otherwise 0 (ADR 0071).
 
 use althing_consensus::ConsensusStatus;
+use althing_replication::sync::SyncView;
 use althing_rpc::backend::{GroupStatus, Pulse};
 use althing_types::NodeId;
 
 use super::Group;
-use super::sync::SyncView;
 
 impl Group {
     pub fn pulse(&self) -> Pulse {
@@ -42,8 +42,8 @@ mod tests {
     use althing_types::B256;
 
     use super::*;
-    use crate::group::sync::Status;
     use crate::group::testing::{consensus, node};
+    use althing_replication::sync::Status;
 
     /// The pulses of a node and of the four sealers, of which the first three work until `change` says otherwise.
     fn pulses(own: u8, change: impl FnOnce(&mut GroupStatus, &mut ConsensusStatus, &mut SyncView)) -> (u64, Vec<u64>) {

@@ -4,12 +4,12 @@ use althing_consensus::ConsensusStatus;
 use althing_execution::governance;
 use althing_governance::Subject;
 use althing_network::PeerAddress;
+use althing_replica::txpool::STANDSTILL_MS;
+use althing_replication::sync::{LAG_BLOCKS_MAX, STATUS_AGE_MS_MAX, SyncView, live};
 use althing_rpc::backend::{GroupRole, GroupStatus, Head};
 use althing_types::NodeId;
 
 use super::Group;
-use crate::group::sync::{LAG_BLOCKS_MAX, STATUS_AGE_MS_MAX, SyncView, live};
-use crate::group::txpool::STANDSTILL_MS;
 
 /// Missing sealers that one status names.
 const MISSING_MAX: usize = 8;
@@ -244,8 +244,8 @@ mod tests {
     use althing_types::B256;
 
     use super::*;
-    use crate::group::sync::Status;
     use crate::group::testing::{consensus, node};
+    use althing_replication::sync::Status;
 
     /// A view of peers, each given as (number, height, time of receipt).
     fn recent_status(peers: &[(u8, u64, u64)]) -> SyncView {

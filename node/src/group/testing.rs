@@ -1,51 +1,7 @@
 //! Helpers for the tests of the group module.
 
-use std::sync::Arc;
-
 use althing_consensus::{ConsensusStatus, Head};
-use althing_crypto::{NodeKey, SmSuite, StandardSuite, Suite};
-use althing_types::genesis::parse_genesis;
-use althing_types::{B256, FaultModel, Genesis, NodeId, SealerSet};
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Edition {
-    Standard,
-    Sm,
-}
-
-impl Edition {
-    pub(super) const ALL: [Self; 2] = [Self::Standard, Self::Sm];
-
-    /// The edition that the variable `ALTHING_TEST_EDITION` selects.
-    pub(super) fn current() -> Self {
-        if althing_test_edition::Edition::current().cryptography().sm_crypto() {
-            Self::Sm
-        } else {
-            Self::Standard
-        }
-    }
-
-    pub(super) fn suite(self) -> Arc<dyn Suite> {
-        match self {
-            Self::Standard => Arc::new(StandardSuite),
-            Self::Sm => Arc::new(SmSuite),
-        }
-    }
-
-    pub(super) fn node_key(self) -> Arc<dyn NodeKey> {
-        self.suite().node_key_of(&[7; 32]).unwrap()
-    }
-}
-
-/// A group of one.
-pub(super) fn genesis(edition: Edition, sealer: &NodeId) -> Genesis {
-    let text = format!(
-        "[consensus]\nconsensus_type=pbft\nmax_trans_num=1000\nconsensus_timeout=3\nnode.0={sealer}\n\n[state]\ntype=storage\n\n\
-         [tx]\ngas_limit=300000000\n\n[group]\nid=1\ntimestamp=1767225600000\n\n[chain]\nid=20260\nsm_crypto={}\n",
-        edition == Edition::Sm
-    );
-    parse_genesis("group.1.genesis", &text).unwrap()
-}
+use althing_types::{B256, FaultModel, NodeId, SealerSet};
 
 pub(super) fn node(number: u8) -> NodeId {
     NodeId::new([number; 64])

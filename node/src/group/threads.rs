@@ -1,57 +1,98 @@
-//! The threads of a group: their names, their log span, and the order in which they end.
+//! Runs each task of a replica on a thread of its own.
 
-use std::sync::Arc;
+use std::io;
 use std::thread::JoinHandle;
+use std::time::Duration;
 
+use althing_replica::env::Host;
+use althing_replica::task::{NextPoll, Task, TaskFactory, TaskKind};
+use althing_types::events::GroupEvent;
+use althing_types::{B256, GroupId};
+use crossbeam_channel::{Receiver, Sender, bounded};
 use parking_lot::Mutex;
 
-use super::context::Context;
-use crate::halt_reason::HaltReason;
+use super::subscribers::Subscribers;
+use crate::clock::Clock;
 
-pub(super) struct Threads {
-    context: Arc<Context>,
+/// The [`Host`] of a replica in a node.
+#[derive(Debug)]
+pub(super) struct ThreadHost {
     chain_id: u64,
+    group: GroupId,
+    clock: Clock,
+    /// A channel for each kind of task. It holds one wake-up, so that one that comes during a poll is not lost.
+    wake_ups: [(Sender<()>, Receiver<()>); TaskKind::ALL.len()],
     running: Mutex<Vec<JoinHandle<()>>>,
+    pub(super) subscribers: Subscribers,
 }
 
-impl Threads {
-    pub(super) fn new(context: Arc<Context>, chain_id: u64) -> Self {
+impl ThreadHost {
+    pub(super) fn new(chain_id: u64, group: GroupId, clock: Clock) -> Self {
         Self {
-            context,
             chain_id,
+            group,
+            clock,
+            wake_ups: TaskKind::ALL.map(|_| bounded(1)),
             running: Mutex::default(),
+            subscribers: Subscribers::default(),
         }
     }
 
-    /// A panic of `work`, which nothing is known to cause, halts the group instead of leaving it silently stuck.
-    pub(super) fn spawn(&self, name: &'static str, work: impl FnOnce() + Send + 'static) -> std::io::Result<()> {
-        let (context, chain) = (Arc::clone(&self.context), self.chain_id);
-        let group = context.ledger.genesis().group_id;
-        let thread = std::thread::Builder::new()
-            .name(format!("{name}-{group}"))
-            .spawn(move || {
-                // Every line of its threads names the consortium, by its chain id, and the group.
-                let _span = tracing::error_span!("ledger", chain, %group).entered();
-                if std::panic::catch_unwind(std::panic::AssertUnwindSafe(work)).is_err() {
-                    let why = format!("its {name} thread ended with a panic; report this with the log");
-                    context.halt.halt(HaltReason::internal(why));
-                }
-            })?;
-        self.running.lock().push(thread);
-        Ok(())
-    }
-
-    /// Joins the threads, the newest first. The oldest works for the others, so `stop_oldest` is called only after they have ended.
-    pub(super) fn join(&self, stop_oldest: impl Fn()) {
-        let mut running = self.running.lock();
-        while let Some(thread) = running.pop() {
-            if running.is_empty() {
-                stop_oldest();
-            }
+    /// Waits until all tasks have ended.
+    pub(super) fn join(&self) {
+        // The lock is released for each wait, because a task may still start another.
+        for thread in std::iter::from_fn(|| self.running.lock().pop()) {
             let name = thread.thread().name().unwrap_or_default().to_owned();
             if thread.join().is_err() {
                 tracing::error!("the thread {name} had ended with a panic");
             }
+        }
+    }
+}
+
+impl Host for ThreadHost {
+    fn spawn(&self, kind: TaskKind, create: TaskFactory) -> io::Result<()> {
+        let Self {
+            chain_id, group, clock, ..
+        } = *self;
+        let woken = self.wake_ups[kind as usize].1.clone();
+        let builder = std::thread::Builder::new().name(format!("{}-{group}", kind.name()));
+        let thread = builder.spawn(move || {
+            // Every line of the log names the consortium, by its chain id, and the group.
+            let _span = tracing::error_span!("ledger", chain = chain_id, %group).entered();
+            run(create(), &woken, clock);
+        })?;
+        let mut running = self.running.lock();
+        running.retain(|thread| !thread.is_finished());
+        running.push(thread);
+        Ok(())
+    }
+
+    fn wake(&self, kind: TaskKind) {
+        let _ = self.wake_ups[kind as usize].0.try_send(());
+    }
+
+    fn publish(&self, events: &mut dyn Iterator<Item = GroupEvent>) {
+        self.subscribers.notify(events);
+    }
+
+    fn random(&self) -> io::Result<B256> {
+        let mut number = B256::ZERO;
+        getrandom::fill(number.as_mut_slice()).map_err(io::Error::other)?;
+        Ok(number)
+    }
+}
+
+fn run(mut task: Box<dyn Task>, woken: &Receiver<()>, clock: Clock) {
+    loop {
+        match task.poll() {
+            NextPoll::Now => drop(woken.try_recv()),
+            NextPoll::At(at_ms) => {
+                let left = Duration::from_millis(at_ms.saturating_sub(clock.monotonic_ms()));
+                let _ = woken.recv_timeout(left);
+            }
+            NextPoll::WhenWoken => drop(woken.recv()),
+            NextPoll::Never => return,
         }
     }
 }

@@ -19,6 +19,7 @@ use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 
+use althing_replica::folder::LEDGER;
 use althing_rpc::backend::{GroupLifecycle, Lifecycle, LifecycleAnswer, LifecycleCode};
 use althing_types::config::{GroupConfig, render_group_config};
 use althing_types::genesis::{differences, render_genesis};
@@ -28,7 +29,6 @@ use serde_json::Value;
 use tracing::info;
 
 pub(crate) use self::record::{RequestedState, StateFile};
-use crate::group::folder::LEDGER;
 use crate::group::{Group, wait_closed};
 use crate::one_line::one_line;
 use crate::starter::Starter;

@@ -12,6 +12,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use althing_replica::report_genesis_edits;
 use althing_types::GroupId;
 use althing_types::backup::begun_file;
 use althing_types::config::NodeConfig;
@@ -21,7 +22,7 @@ use tracing::{error, info, warn};
 use super::stamps::{Stamps, stamps};
 use crate::durable;
 use crate::files::NodeFiles;
-use crate::group::{Group, report_genesis_edits};
+use crate::group::Group;
 use crate::starter::Starter;
 
 /// The files of the groups as they were last seen.

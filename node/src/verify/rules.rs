@@ -8,11 +8,10 @@ use althing_consensus::{Domains, RecoveredHeight, protocol_of};
 use althing_crypto::Suite;
 use althing_execution::{carried_recovery, recover};
 use althing_ledger::BlockRules;
+use althing_replica::RecoveryFile;
 use althing_types::genesis::genesis_hash;
 use althing_types::{Address, Block, CommitCertificate, Genesis, ProofTree, Receipt, Recovery, SealerSet};
 use rayon::prelude::*;
-
-use crate::group::RecoveryFile;
 
 pub(super) struct Rules<'a> {
     pub(super) suite: &'a dyn Suite,

@@ -43,6 +43,8 @@ pub struct OpenOptions {
     pub state_cache_bytes: usize,
     /// For a new ledger whose rows are compared with another's. By default it is random.
     pub topic_salt: Option<[u8; 16]>,
+    /// Whether a thread hashes the state of each snapshot ahead of time. Otherwise the block that needs the hash computes it.
+    pub hashes_in_background: bool,
 }
 
 impl Default for OpenOptions {
@@ -50,6 +52,7 @@ impl Default for OpenOptions {
         Self {
             state_cache_bytes: 16 << 20,
             topic_salt: None,
+            hashes_in_background: true,
         }
     }
 }
@@ -72,7 +75,10 @@ impl Ledger {
 
     /// The storage in a folder, which is made if it is missing.
     pub fn open_folder(folder: &Path, engine: &dyn Engine) -> Result<Arc<dyn Storage>, OpenError> {
-        std::fs::create_dir_all(folder).map_err(|error| folder_error(folder, &error))?;
+        engine
+            .files()
+            .create_dir_all(folder)
+            .map_err(|error| folder_error(folder, &error))?;
         let storage = engine.open(folder).map_err(|source| OpenError::Storage {
             folder: folder.into(),
             source,
@@ -339,7 +345,13 @@ impl Inner {
             cache: StateCache::new(options.state_cache_bytes, head.height),
             writing_height: AtomicU64::new(head.height),
             genesis_hash: genesis_hash(&genesis, hash),
-            hasher: StateHasher::new(genesis.group_id, Arc::clone(&storage), hash, genesis.snapshots()),
+            hasher: StateHasher::new(
+                genesis.group_id,
+                Arc::clone(&storage),
+                hash,
+                genesis.snapshots(),
+                options.hashes_in_background,
+            ),
             head: RwLock::new(Arc::new(head)),
             recent: RwLock::new(RecentBlocks::default()),
             oldest: RwLock::default(),

@@ -30,18 +30,26 @@ pub(crate) struct StateHasher {
     storage: Arc<dyn Storage>,
     hash: HashFn,
     snapshots: Snapshots,
+    uses_thread: bool,
     /// The latest walk and the height of its state.
     walk: Mutex<Option<(u64, Walk)>>,
     cancelled: Arc<AtomicBool>,
 }
 
 impl StateHasher {
-    pub(crate) fn new(group: GroupId, storage: Arc<dyn Storage>, hash: HashFn, snapshots: Snapshots) -> Self {
+    pub(crate) fn new(
+        group: GroupId,
+        storage: Arc<dyn Storage>,
+        hash: HashFn,
+        snapshots: Snapshots,
+        uses_thread: bool,
+    ) -> Self {
         Self {
             group,
             storage,
             hash,
             snapshots,
+            uses_thread,
             walk: Mutex::new(None),
             cancelled: Arc::default(),
         }
@@ -59,6 +67,9 @@ impl StateHasher {
         // Without a stored result or a thread, `hash_of` walks by itself and reports what fails.
         if let Ok(Some(hash)) = self.stored(base) {
             *walk = Some((base, Walk::Done { hash, is_stored: true }));
+            return;
+        }
+        if !self.uses_thread {
             return;
         }
         let (storage, hash, cancelled) = (Arc::clone(&self.storage), self.hash, Arc::clone(&self.cancelled));

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::column_family::Column;
+use crate::files::FileSystem;
 
 /// A key with its value.
 pub type Entry = (Box<[u8]>, Box<[u8]>);
@@ -43,12 +44,18 @@ pub enum StorageError {
 }
 
 /// Opens the storages of all groups of a process, and owns the memory that they share.
-pub trait Engine {
+pub trait Engine: Send + Sync + std::fmt::Debug {
     /// Creates whatever is missing in an existing folder.
     fn open(&self, folder: &Path) -> Result<Arc<dyn Storage>, StorageError>;
 
     /// The size of the cache that its storages share.
     fn cache_bytes(&self) -> usize;
+
+    /// Enlarges that cache to at least this size. It never shrinks, because another group may have asked for its size.
+    fn grow_cache(&self, bytes: usize);
+
+    /// The file system that holds its folders.
+    fn files(&self) -> Arc<dyn FileSystem>;
 }
 
 /// The data of one group. `tests/it/engines.rs` checks every implementation.

@@ -21,21 +21,31 @@ use std::sync::Arc;
 use althing_types::config::{GroupConfig, StorageEngine};
 
 use crate::Cipher;
+use crate::files::FileSystem;
 
 /// The engines of a process. No other place turns a setting into an engine.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct Engines {
-    rocks_db: Arc<RocksDb>,
+    local: Arc<dyn Engine>,
     cipher: Option<Cipher>,
 }
 
+impl Default for Engines {
+    /// RocksDB without encryption.
+    fn default() -> Self {
+        Self::new(Arc::new(RocksDb::default()), None)
+    }
+}
+
 impl Engines {
+    /// Uses `local` for the node's disk, and encrypts all values if a cipher is given.
+    pub const fn new(local: Arc<dyn Engine>, cipher: Option<Cipher>) -> Self {
+        Self { local, cipher }
+    }
+
     /// Engines whose storages encrypt their values.
     pub fn encrypted(cipher: Cipher) -> Self {
-        Self {
-            rocks_db: Arc::default(),
-            cipher: Some(cipher),
-        }
+        Self::new(Arc::new(RocksDb::default()), Some(cipher))
     }
 
     /// The cipher for the node's other files that hold parts of a ledger. None if the node does not encrypt.
@@ -47,7 +57,7 @@ impl Engines {
     pub fn select(&self, config: &GroupConfig) -> &dyn Engine {
         match config.storage {
             StorageEngine::RocksDb | StorageEngine::PostgreSql | StorageEngine::MongoDb => {
-                self.rocks_db.grow_cache((config.storage_cache_mb as usize) << 20);
+                self.local.grow_cache((config.storage_cache_mb as usize) << 20);
                 self
             }
         }
@@ -56,10 +66,18 @@ impl Engines {
 
 impl Engine for Engines {
     fn open(&self, folder: &Path) -> Result<Arc<dyn Storage>, StorageError> {
-        encrypted::through(self.cipher(), self.rocks_db.open(folder)?)
+        encrypted::through(self.cipher(), self.local.open(folder)?)
+    }
+
+    fn files(&self) -> Arc<dyn FileSystem> {
+        self.local.files()
+    }
+
+    fn grow_cache(&self, bytes: usize) {
+        self.local.grow_cache(bytes);
     }
 
     fn cache_bytes(&self) -> usize {
-        self.rocks_db.cache_bytes()
+        self.local.cache_bytes()
     }
 }

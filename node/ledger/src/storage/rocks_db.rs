@@ -12,6 +12,7 @@ use rocksdb::{
 
 use super::column_family::{Column, Family};
 use super::interface::{Batch, Engine, Entries, Entry, Storage, StorageError};
+use crate::files::{FileSystem, OsFileSystem};
 
 /// Bytes of one column family's write buffer before it is flushed.
 const WRITE_BUFFER_BYTES: usize = 8 << 20;
@@ -57,15 +58,6 @@ impl std::fmt::Debug for RocksDb {
     }
 }
 
-impl RocksDb {
-    /// The cache never shrinks, because another group may have asked for its size.
-    pub(super) fn grow_cache(&self, bytes: usize) {
-        let mut size = self.cache_bytes.lock();
-        *size = bytes.max(*size);
-        self.cache.clone().set_capacity(*size);
-    }
-}
-
 impl Engine for RocksDb {
     fn open(&self, folder: &Path) -> Result<Arc<dyn Storage>, StorageError> {
         if is_foreign(folder) {
@@ -77,6 +69,16 @@ impl Engine for RocksDb {
         let families = families.into_iter().chain(later_families(folder));
         let db = DB::open_cf_descriptors(&database_options(self, folder)?, folder, families).map_err(engine_error)?;
         Ok(Arc::new(Database { db }))
+    }
+
+    fn files(&self) -> Arc<dyn FileSystem> {
+        Arc::new(OsFileSystem)
+    }
+
+    fn grow_cache(&self, bytes: usize) {
+        let mut size = self.cache_bytes.lock();
+        *size = bytes.max(*size);
+        self.cache.clone().set_capacity(*size);
     }
 
     fn cache_bytes(&self) -> usize {

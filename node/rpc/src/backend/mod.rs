@@ -23,6 +23,7 @@ use althing_types::{
 };
 use tokio::sync::broadcast;
 
+pub use althing_types::events::{Dropped, GroupEvent};
 pub use bundles::{BundleExchange, SignedBundle};
 pub use call::{
     AccessListOutcome, AccountOverride, BlockOverrides, CallContext, CallFailure, CallOutcome, CallRequest, Cancel,
@@ -33,11 +34,11 @@ pub use chain::{
     MinedReceipt, MinedTransaction, PageEnd, SlotProof, TransactionLocation, TransactionPage, TransactionSearch,
 };
 pub use lifecycle::{GroupLifecycle, Lifecycle, LifecycleAnswer, LifecycleCode};
-pub use pool::{Dropped, PoolContent, PoolStatus, SubmitError};
+pub use pool::{PoolContent, PoolStatus, SubmitError};
 pub use simulation::{BlockPlan, Offer, SimulatedBlock, SimulatedCall, Simulation, SimulationFault, SimulationOutcome};
 pub use status::{
-    CertificateStatus, ClientVersion, ConsensusStatus, Fork, GroupEvent, GroupInfo, GroupRole, GroupStatus, NodeStatus,
-    PeerHead, PeerInfo, Pulse, SyncStatus, Totals,
+    CertificateStatus, ClientVersion, ConsensusStatus, Fork, GroupInfo, GroupRole, GroupStatus, NodeStatus, PeerHead,
+    PeerInfo, Pulse, SyncStatus, Totals,
 };
 pub use trace::{GethDebugTracingOptions, GethTrace, TraceError, TraceOptions};
 

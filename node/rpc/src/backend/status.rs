@@ -76,16 +76,6 @@ pub struct GroupInfo {
     pub gas_limit: u64,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum GroupEvent {
-    /// A block is committed and durable.
-    Committed { height: u64, hash: B256 },
-    /// A transaction entered the pool.
-    Pending(B256),
-    /// The group has stopped on this node; nothing follows.
-    Stopped,
-}
-
 /// The consensus as one node sees it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ConsensusStatus {

@@ -1,0 +1,94 @@
+//! The peers that may send and receive a group's messages: its sealers and observers, but no free nodes (spec/ledger.md 4). The set follows
+//! from the state after the head. It is read when the group is opened and updated after every block.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use althing_execution::governance;
+use althing_governance::Governance;
+use althing_ledger::Ledger;
+use althing_types::{NodeId, StateError};
+use arc_swap::ArcSwap;
+
+/// The members of the group after the newest block. Clones share them.
+#[derive(Clone, Debug)]
+pub(crate) struct Audience {
+    own: NodeId,
+    /// FISCO's `allow_free_node`: every connected peer receives the group's messages.
+    allow_free_node: bool,
+    members: Arc<ArcSwap<BTreeSet<NodeId>>>,
+}
+
+impl Audience {
+    /// Reads the members from the state after the head.
+    pub(crate) fn of(ledger: &Ledger, own: NodeId, allow_free_node: bool) -> Result<Self, StateError> {
+        let found = governance(&ledger.state_latest())?;
+        let sealers = || ledger.head().next_sealers.as_slice().iter().copied().collect();
+        let members = found.map_or_else(sealers, |found| members(&found));
+        Ok(Self::new(own, allow_free_node, members))
+    }
+
+    fn new(own: NodeId, allow_free_node: bool, members: BTreeSet<NodeId>) -> Self {
+        Self {
+            own,
+            allow_free_node,
+            members: Arc::new(ArcSwap::from_pointee(members)),
+        }
+    }
+
+    /// Sealers and observers.
+    pub(crate) fn members(&self) -> Arc<BTreeSet<NodeId>> {
+        self.members.load_full()
+    }
+
+    /// Whether a peer is sent blocks, votes and transactions, and may send votes and transactions. A node that is not yet listed makes
+    /// no exception: it would relay an outsider's transactions once it is a member.
+    pub(crate) fn receives(&self, peer: &NodeId) -> bool {
+        self.allow_free_node || self.members.load().contains(peer)
+    }
+
+    /// Whether this node receives the group's messages, according to its own ledger.
+    pub(crate) fn includes_own(&self) -> bool {
+        self.receives(&self.own)
+    }
+
+    /// Whether a peer is sent this node's height. A node that its own ledger does not list is new or far behind. Its member list may be
+    /// outdated, so it sends its status to all peers.
+    pub(crate) fn receives_status(&self, peer: &NodeId) -> bool {
+        self.receives(peer) || !self.members.load().contains(&self.own)
+    }
+
+    /// Stores the members that result from a written block.
+    pub(crate) fn set(&self, members: BTreeSet<NodeId>) {
+        self.members.store(Arc::new(members));
+    }
+}
+
+/// Sealers and observers.
+pub(crate) fn members(governance: &Governance) -> BTreeSet<NodeId> {
+    governance.members().keys().copied().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::node;
+
+    #[test]
+    fn free_node_gets_status_only_from_non_members() {
+        let audience = Audience::new(node(1), false, BTreeSet::from([node(1), node(2)]));
+        assert!(audience.receives(&node(2)) && audience.receives_status(&node(2)));
+        assert!(!audience.receives(&node(3)) && !audience.receives_status(&node(3)));
+        let shared = audience.clone();
+        shared.set(BTreeSet::from([node(2)]));
+        assert!(!audience.receives(&node(3)) && audience.receives_status(&node(3)));
+        shared.set(BTreeSet::from([node(2), node(3)]));
+        assert!(audience.receives(&node(3)));
+    }
+
+    #[test]
+    fn free_node_receives_everything_when_allowed() {
+        let audience = Audience::new(node(1), true, BTreeSet::from([node(1)]));
+        assert!(audience.receives(&node(3)) && audience.receives_status(&node(3)));
+    }
+}

@@ -1,0 +1,500 @@
+//! Builds and verifies blocks. A header is a function of the parent, the section and the execution results. Leader and voters compute it
+//! with the same code, so a proposal is valid if it equals this node's result.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+use althing_crypto::Suite;
+use althing_execution::{
+    BlockBuilder, BlockContext, ChainIds, ExecutedBlock, ExecutionError, InvalidReason, Limit, PushOutcome, Rules,
+    Stubbed, Versions, beneficiary, carried_recovery, changed_governance, check_recovery, execute_block_on, governance,
+};
+use althing_governance::{RecoveryRefusal, SystemConfig};
+use althing_ledger::{Ledger, LedgerError, PreparedState};
+use althing_types::permissions::Grantees;
+use althing_types::{
+    Address, B256, Block, Bytes, HaltCause, Header, NodeId, RecoveredTransaction, SealerSet, Section, StateReader,
+    Transaction,
+};
+
+use crate::audience::members;
+use crate::block::active_config::ActiveConfig;
+use crate::block::parallel::{ExecutionTime, Parallelism};
+use crate::block::roots::Roots;
+use crate::block::schedule::{block_ms, check_turn};
+use crate::block::time_budget::TimeBudget;
+use crate::block::used_ids::UsedIds;
+use crate::env::Clock;
+use crate::halt_reason::HaltReason;
+use crate::recovery::BlockRecovery;
+use crate::txpool::Offer;
+
+/// A block with everything that committing it needs.
+#[derive(Debug)]
+pub struct SealedBlock {
+    pub block: Arc<Block>,
+    pub hash: B256,
+    /// The senders, one per transaction.
+    pub senders: Vec<Address>,
+    /// The results of the block's transactions.
+    pub executed: ExecutedBlock,
+    /// The state root and the data that the ledger needs to write it.
+    pub prepared: PreparedState,
+    /// The sealers of the height after it.
+    pub next_sealers: SealerSet,
+    /// The configuration that applies to the next block.
+    pub next_config: SystemConfig,
+    /// The grantees of the permission read, if the block changes the governance state.
+    pub next_readers: Option<Grantees>,
+    /// The sealers and observers of that height; none when the block changed nothing about them.
+    pub next_members: Option<BTreeSet<NodeId>>,
+    /// The recovery it carries.
+    pub(crate) carried: Option<BlockRecovery>,
+    /// Processor time of its execution here, without discarded speculation, seconds.
+    pub(crate) seconds: f64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Parent {
+    pub height: u64,
+    pub hash: B256,
+    /// Its time in milliseconds since 1970.
+    pub unix_ms: u64,
+}
+
+/// A block could not be built or verified.
+#[derive(Debug, thiserror::Error)]
+pub enum AssembleError {
+    /// The block differs from the result of executing its transactions on its parent.
+    #[error("{0}")]
+    Invalid(String),
+    #[error("the execution was cancelled")]
+    Cancelled,
+    /// The group must halt on this node: unreadable state or a failing disk.
+    #[error("{0}")]
+    Fatal(HaltReason),
+}
+
+impl AssembleError {
+    /// A quorum has certified the block, so any failure to execute it halts the group on this node (spec/ledger.md 3).
+    pub(crate) fn of_certified_block(self) -> HaltReason {
+        match self {
+            Self::Fatal(reason) => reason,
+            other => HaltReason::new(HaltCause::Divergence, other),
+        }
+    }
+}
+
+impl From<LedgerError> for AssembleError {
+    fn from(error: LedgerError) -> Self {
+        Self::Fatal(error.into())
+    }
+}
+
+impl From<ExecutionError> for AssembleError {
+    fn from(error: ExecutionError) -> Self {
+        match error {
+            ExecutionError::Cancelled => Self::Cancelled,
+            ExecutionError::State(_) => Self::Fatal(HaltReason::storage(error)),
+            // The EVM passes a failed read of a system contract on as text.
+            ExecutionError::Internal(_) => Self::Fatal(HaltReason::system_or(HaltCause::Internal, error)),
+            ExecutionError::InvalidTransaction { .. } | ExecutionError::OverLimit { .. } => {
+                Self::Invalid(error.to_string())
+            }
+        }
+    }
+}
+
+/// CPU time of each stage of a block, in seconds.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct StageTimes {
+    /// The EVM.
+    pub execute: f64,
+    /// The roots of transactions and receipts.
+    pub roots: f64,
+    pub state_root: f64,
+}
+
+/// Pool transactions that a newly built block could not include.
+#[derive(Debug, Default)]
+pub struct Exclusions {
+    /// Transactions that can never be included: the pool drops them.
+    pub unusable: Vec<B256>,
+    /// The transaction that was running when the time budget ended.
+    pub interrupted: Option<InterruptedTransaction>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct InterruptedTransaction {
+    pub hash: B256,
+    pub sender: Address,
+    /// Its processor time, microseconds.
+    pub micros: u64,
+    /// Whether the block was still empty, so that it had the whole time budget.
+    pub was_alone: bool,
+}
+
+/// Makes and checks the blocks of one group.
+#[derive(Debug)]
+pub struct Assembler {
+    suite: Arc<dyn Suite>,
+    clock: Arc<dyn Clock>,
+    genesis_rules: Rules,
+    active_config: ActiveConfig,
+    used: UsedIds,
+    ids: ChainIds,
+    parallelism: Parallelism,
+    /// A field, because work is priced so that no transaction reliably outlasts the real budget in a test.
+    pub(crate) time_budget: fn(u64) -> TimeBudget,
+}
+
+impl Assembler {
+    /// Uses the ledger's genesis and the configuration voted on since.
+    pub fn new(ledger: &Ledger, versions: Versions, clock: Arc<dyn Clock>) -> Result<Self, HaltReason> {
+        let suite = Arc::clone(ledger.suite());
+        let genesis = ledger.genesis();
+        let assembler = Self {
+            genesis_rules: Rules::among(versions, genesis, Arc::clone(&suite))?,
+            suite,
+            clock,
+            active_config: ActiveConfig::of(ledger).map_err(HaltReason::storage)?,
+            used: UsedIds::of(ledger)?,
+            ids: ChainIds::of(genesis),
+            parallelism: Parallelism::default(),
+            time_budget: TimeBudget::from_execution_ms,
+        };
+        assembler.rules_after(ledger.head().height)?;
+        Ok(assembler)
+    }
+
+    pub(crate) fn with_parallelism(self, parallelism: Parallelism) -> Self {
+        Self { parallelism, ..self }
+    }
+
+    /// The rules of block 1. [`Rules::at`] gives those of a later protocol version.
+    pub const fn genesis_rules(&self) -> &Rules {
+        &self.genesis_rules
+    }
+
+    /// The rules of the block after the head, which has this height. The group halts if the program lacks them.
+    pub fn rules_after(&self, head: u64) -> Result<Rules, HaltReason> {
+        let rules = self.genesis_rules.at(self.active_config.config().protocol_version);
+        rules.map_err(|error| HaltReason::from(error).context(&format!("this node stops before block {}", head + 1)))
+    }
+
+    pub const fn active_config(&self) -> &ActiveConfig {
+        &self.active_config
+    }
+
+    /// The randomids that the next block may not use.
+    pub const fn used(&self) -> &UsedIds {
+        &self.used
+    }
+
+    /// The chain and group identifiers that transactions must carry.
+    pub const fn ids(&self) -> &ChainIds {
+        &self.ids
+    }
+
+    /// The execution environment of a block under `config`.
+    pub fn context(&self, height: u64, unix_ms: u64, proposer: Option<&NodeId>, config: &SystemConfig) -> BlockContext {
+        BlockContext {
+            number: height,
+            unix_ms,
+            beneficiary: beneficiary(proposer, self.suite.hash_fn()),
+            ids: self.ids,
+            limits: self.active_config.limits_of(config),
+        }
+    }
+
+    /// The recovery that a block on the ledger's head carries: its sealers are those of the block.
+    pub(crate) fn carried(
+        &self,
+        ledger: &Ledger,
+        parent: &Parent,
+        block: &Block,
+    ) -> Result<Option<BlockRecovery>, AssembleError> {
+        self.carried_in(ledger, parent, block.transactions.first())
+    }
+
+    fn carried_in(
+        &self,
+        ledger: &Ledger,
+        parent: &Parent,
+        first: Option<&Arc<Transaction>>,
+    ) -> Result<Option<BlockRecovery>, AssembleError> {
+        let invalid_recovery = |fault: RecoveryRefusal| invalid(format!("it begins with an invalid recovery: {fault}"));
+        let Some(recovery) = carried_recovery(first).map_err(invalid_recovery)? else {
+            return Ok(None);
+        };
+        let state =
+            governance(&ledger.state_latest()).map_err(|error| AssembleError::Fatal(HaltReason::storage(error)))?;
+        let state = state.ok_or_else(|| invalid_recovery(RecoveryRefusal::NoCommittee))?;
+        let suite = self.suite.as_ref();
+        check_recovery(&state, &recovery, (parent.height, parent.hash), suite).map_err(invalid_recovery)?;
+        Ok(Some(BlockRecovery {
+            digest: recovery.digest(suite.hash_fn()),
+            sealers: recovery.sealers,
+        }))
+    }
+
+    /// Builds a block from `first`, if given, and the offered transactions. `wall_ms` is the leader's clock.
+    pub fn build(
+        &self,
+        ledger: &Ledger,
+        parent: &Parent,
+        first: Option<RecoveredTransaction>,
+        offered: Offer,
+        proposer: &NodeId,
+        wall_ms: u64,
+    ) -> Result<(SealedBlock, Exclusions, StageTimes), AssembleError> {
+        let carried = self.carried_in(ledger, parent, first.as_ref().map(|first| &first.transaction))?;
+        let unix_ms = block_ms(ledger, parent.unix_ms, carried.as_ref(), proposer, wall_ms);
+        let config = self.active_config.config();
+        let context = self.context(parent.height + 1, unix_ms, Some(proposer), &config);
+        let budget = (self.time_budget)(context.limits.execution_ms());
+        let rules = self.rules_after(parent.height).map_err(AssembleError::Fatal)?;
+        let latest = ledger.state_latest();
+        let state = Stubbed::new(&rules, &latest).map_err(ExecutionError::State)?;
+        let used = self.used.after(parent.height).map_err(AssembleError::Fatal)?;
+        let cpu = self.clock.cpu_timer();
+        let workers = self.parallelism.workers(self.clock.monotonic());
+        let (report, (transactions, mut executed), exclusions) = budget.run(&*self.clock, |last_start, is_over| {
+            let mut builder = BlockBuilder::new(&rules, &state, &used, &context, is_over).with_workers(workers);
+            let exclusions = fill(&mut builder, &state, first, offered, &*self.clock, last_start);
+            exclusions.map(|exclusions| (builder.report(), builder.finish(), exclusions))
+        })?;
+        drop(used);
+        state.add_to(&mut executed.changes);
+        let ExecutionTime { total: execute, useful } =
+            self.parallelism.record(report, cpu.seconds(), self.clock.monotonic());
+        let (mut sealed, times) = self.seal(ledger, parent, unix_ms, proposer, transactions, executed, None)?;
+        sealed.seconds = useful;
+        Ok((sealed, exclusions, StageTimes { execute, ..times }))
+    }
+
+    /// Executes a block on the ledger's head and compares it with the result.
+    pub fn verify(
+        &self,
+        ledger: &Ledger,
+        parent: &Parent,
+        block: &Block,
+        recovered: Vec<RecoveredTransaction>,
+        cancel: &AtomicBool,
+    ) -> Result<(SealedBlock, StageTimes), AssembleError> {
+        let unix_ms = block.section.unix_ms;
+        let proposer = block
+            .section
+            .proposer()
+            .ok_or_else(|| invalid("it names no proposer"))?;
+        let carried = self.carried(ledger, parent, block)?;
+        check_turn(ledger, parent.unix_ms, carried.as_ref(), &proposer, unix_ms).map_err(invalid)?;
+        let context = self.context(
+            parent.height + 1,
+            unix_ms,
+            Some(&proposer),
+            &self.active_config.config(),
+        );
+        let rules = self.rules_after(parent.height).map_err(AssembleError::Fatal)?;
+        let latest = ledger.state_latest();
+        let state = Stubbed::new(&rules, &latest).map_err(ExecutionError::State)?;
+        let used = self.used.after(parent.height).map_err(AssembleError::Fatal)?;
+        let cpu = self.clock.cpu_timer();
+        let workers = self.parallelism.workers(self.clock.monotonic());
+        let (mut executed, report) = execute_block_on(workers, &rules, &state, &used, &context, &recovered, cancel)?;
+        state.add_to(&mut executed.changes);
+        let ExecutionTime { total: execute, useful } =
+            self.parallelism.record(report, cpu.seconds(), self.clock.monotonic());
+        drop(used);
+        // Decoding has already checked the transactions against this root.
+        let root = Some(block.header.transactions_root);
+        let (mut sealed, times) = self.seal(ledger, parent, unix_ms, &proposer, recovered, executed, root)?;
+        sealed.seconds = useful;
+        match difference(&sealed.block, block) {
+            None => Ok((sealed, StageTimes { execute, ..times })),
+            Some(field) => Err(invalid(field)),
+        }
+    }
+
+    fn seal(
+        &self,
+        ledger: &Ledger,
+        parent: &Parent,
+        unix_ms: u64,
+        proposer: &NodeId,
+        transactions: Vec<RecoveredTransaction>,
+        executed: ExecutedBlock,
+        transactions_root: Option<B256>,
+    ) -> Result<(SealedBlock, StageTimes), AssembleError> {
+        let cpu = self.clock.cpu_timer();
+        let protocol_version = self.active_config.config().protocol_version;
+        let prepared = ledger.prepare(None, protocol_version, &executed.changes)?;
+        let state_root = cpu.seconds();
+        let governance = changed_governance(&ledger.state_latest(), &executed.changes);
+        let governance = governance.map_err(|error| AssembleError::Fatal(HaltReason::storage(error)))?;
+        let next_config = self.active_config.after(governance.as_ref());
+        let next_readers = governance.as_ref().map(ActiveConfig::readers_in);
+        let next_members = governance.as_ref().map(members);
+        let first = transactions.first().map(|recovered| &recovered.transaction);
+        let carried = self.carried_in(ledger, parent, first)?;
+        let next_sealers = governance.map_or_else(|| ledger.head().next_sealers.clone(), |found| found.sealers());
+        if carried.as_ref().is_some_and(|carried| carried.sealers != next_sealers) {
+            return Err(invalid("the recovery it begins with was not carried out"));
+        }
+        let hash_fn = self.suite.hash_fn();
+        let roots = Roots::of(
+            &*self.clock,
+            self.suite.as_ref(),
+            &transactions,
+            &executed.receipts,
+            prepared.state_root(),
+            transactions_root,
+        );
+        let section = Section {
+            protocol_version,
+            unix_ms,
+            proposer: Bytes::copy_from_slice(proposer.as_bytes()),
+            next_sealers: next_sealers.hash(hash_fn),
+            genesis: None,
+            proof_roots: Some(roots.proofs),
+            totals: ledger.next_totals(&executed.receipts),
+            snapshot: prepared.snapshot(),
+        };
+        let header = Header {
+            parent_hash: parent.hash,
+            beneficiary: beneficiary(Some(proposer), hash_fn),
+            state_root: prepared.state_root(),
+            transactions_root: roots.transactions,
+            receipts_root: roots.receipts,
+            logs_bloom: executed.logs_bloom,
+            number: parent.height + 1,
+            gas_limit: self.active_config.config().gas,
+            gas_used: executed.gas_used,
+            timestamp: unix_ms / 1000,
+            extra_data: Bytes::copy_from_slice(section.hash(hash_fn).as_slice()),
+            base_fee_per_gas: Some(0),
+            ..Header::default()
+        };
+        let hash = althing_types::block::header_hash(&header, hash_fn);
+        let senders = transactions.iter().map(|recovered| recovered.sender).collect();
+        let transactions = transactions
+            .into_iter()
+            .map(|recovered| recovered.transaction)
+            .collect();
+        let block = Arc::new(Block {
+            header,
+            section,
+            transactions,
+        });
+        let sealed = SealedBlock {
+            block,
+            hash,
+            senders,
+            executed,
+            prepared,
+            next_sealers,
+            next_config,
+            next_readers,
+            next_members,
+            carried,
+            seconds: 0.0,
+        };
+        Ok((
+            sealed,
+            StageTimes {
+                execute: 0.0,
+                roots: roots.seconds,
+                state_root,
+            },
+        ))
+    }
+}
+
+/// Adds transactions until the block is full. Returns the exclusions for the pool.
+fn fill(
+    builder: &mut BlockBuilder<'_>,
+    state: &dyn StateReader,
+    first: Option<RecoveredTransaction>,
+    mut offered: Offer,
+    clock: &dyn Clock,
+    deadline: Duration,
+) -> Result<Exclusions, AssembleError> {
+    let mut exclusions = Exclusions::default();
+    if let Some(first) = first {
+        let pushed = builder.try_push(&first)?;
+        if !matches!(pushed, PushOutcome::Included { .. }) {
+            return Err(invalid(format!("its first transaction cannot be included: {pushed:?}")));
+        }
+    }
+    loop {
+        builder.speculate(offered.upcoming().take_while(|_| clock.monotonic() < deadline));
+        let Some((origin, recovered)) = offered.take().filter(|_| clock.monotonic() < deadline) else {
+            break;
+        };
+        let hash = recovered.transaction.hash();
+        let cpu = clock.cpu_timer();
+        let pushed = builder.try_push(&recovered)?;
+        let micros = (cpu.seconds() * 1e6) as u64;
+        offered.charge(origin, micros + builder.take_time_ahead().as_micros() as u64);
+        match pushed {
+            PushOutcome::Included { .. } => {}
+            PushOutcome::Skipped(InvalidReason::NonceTooHigh { .. }) => {}
+            // A FISCO-format deployment, an authorisation or delegated code in this block used the nonce. The pool drops the transaction
+            // only if the block is committed.
+            PushOutcome::Skipped(InvalidReason::NonceTooLow { transaction, .. })
+                if is_nonce_unused(state, &recovered.sender, transaction)? => {}
+            PushOutcome::Skipped(_) => exclusions.unusable.push(hash),
+            PushOutcome::Full(Limit::Time) => {
+                exclusions.interrupted = Some(InterruptedTransaction {
+                    hash,
+                    sender: recovered.sender,
+                    micros,
+                    was_alone: builder.transactions().is_empty(),
+                });
+                break;
+            }
+            PushOutcome::Full(_) => break,
+        }
+    }
+    Ok(exclusions)
+}
+
+/// Whether the nonce is unused in `state`.
+fn is_nonce_unused(state: &dyn StateReader, sender: &Address, nonce: u64) -> Result<bool, AssembleError> {
+    let account = state
+        .account(sender)
+        .map_err(|e| AssembleError::Fatal(HaltReason::storage(e)))?;
+    Ok(account.map_or(0, |account| account.nonce) <= nonce)
+}
+
+fn invalid(why: impl Into<String>) -> AssembleError {
+    AssembleError::Invalid(why.into())
+}
+
+/// Describes the first field in which a proposed block differs from this node's result.
+fn difference(own: &Block, found: &Block) -> Option<String> {
+    let (a, b) = (&own.header, &found.header);
+    let fields: [(&str, String, String); 9] = [
+        ("parentHash", a.parent_hash.to_string(), b.parent_hash.to_string()),
+        ("number", a.number.to_string(), b.number.to_string()),
+        ("stateRoot", a.state_root.to_string(), b.state_root.to_string()),
+        (
+            "transactionsRoot",
+            a.transactions_root.to_string(),
+            b.transactions_root.to_string(),
+        ),
+        ("receiptsRoot", a.receipts_root.to_string(), b.receipts_root.to_string()),
+        ("gasUsed", a.gas_used.to_string(), b.gas_used.to_string()),
+        ("gasLimit", a.gas_limit.to_string(), b.gas_limit.to_string()),
+        ("timestamp", a.timestamp.to_string(), b.timestamp.to_string()),
+        ("section", format!("{:?}", own.section), format!("{:?}", found.section)),
+    ];
+    let differing = fields.into_iter().find(|(_, own, found)| own != found);
+    match differing {
+        Some((field, own, found)) => Some(format!("{field} is {found}, this node computes {own}")),
+        None if a != b => Some("its header differs outside the named fields".to_owned()),
+        None => None,
+    }
+}

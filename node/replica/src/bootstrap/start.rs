@@ -1,0 +1,260 @@
+//! Connects the parts of an open group and starts its tasks.
+
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use althing_consensus::{ConsensusStatus, Head, Record};
+use althing_crypto::NodeKey;
+use althing_ledger::Ledger;
+use althing_ledger::storage::Engine;
+use althing_replication::gossip::GossipEvent;
+use althing_types::NodeId;
+use althing_types::events::GroupEvent;
+
+use crate::audience::Audience;
+use crate::block::blocks::BlockCache;
+use crate::bootstrap::folder::{Folders, POOL_FILE};
+use crate::bootstrap::open::OpenReplica;
+use crate::conflicts::LocalSettings;
+use crate::context::Context;
+use crate::driver::Driver;
+use crate::env::{Environment, Host, Module, Network};
+use crate::event::DriverEvent;
+use crate::executor::Executor;
+use crate::fork::watch::Forks;
+use crate::gossip::{GossipTask, carried};
+use crate::halt::Halt;
+use crate::job::{Job, RunningExecution};
+use crate::latest::Latest;
+use crate::liveness::Liveness;
+use crate::outlet::Outlet;
+use crate::own_account::OwnAccount;
+use crate::pruning::{PruneTask, Pruning};
+use crate::queue::{Events, Queue};
+use crate::recovery::AdoptedRecovery;
+use crate::replica::Replica;
+use crate::snapshot::{self, Joining};
+use crate::sync::{SyncEvent, SyncTask};
+use crate::task::{AsyncTask, TaskKind};
+use crate::ticket::Ticket;
+use crate::txpool::{Admission, OnEntered, PoolLimits, SENDER_BYTES, Senders, TxPool};
+
+/// The receiving ends of the queues between the tasks.
+struct Queues {
+    driver: Events<DriverEvent>,
+    jobs: Events<Job>,
+    sync: Events<SyncEvent>,
+    gossip: Events<GossipEvent>,
+}
+
+impl OpenReplica {
+    /// Hands the replica's tasks to `host`. `key` is the node's key, which signs its votes.
+    ///
+    /// # Errors
+    /// The data folder cannot be read or written, or the host cannot start a task.
+    pub fn start(self, key: Arc<dyn NodeKey>, network: Arc<dyn Network>, host: Arc<dyn Host>) -> io::Result<Replica> {
+        let (context, queues) = connect(&self, &*key, network, host)?;
+        let Self {
+            spec,
+            env,
+            vote_log,
+            records,
+            ..
+        } = self;
+        let shared = || Arc::clone(&context);
+        let adopted = AdoptedRecovery::in_log(&records, &context.ledger.head(), &*env.suite);
+
+        let executor = Executor::new(shared(), queues.jobs, spec.installed.clone(), adopted.clone());
+        context.spawn(TaskKind::Executor, || executor)?;
+        let driver = Driver::new(
+            shared(),
+            queues.driver,
+            Arc::clone(&key),
+            &spec,
+            vote_log,
+            records,
+            adopted,
+        );
+        context.spawn(TaskKind::Consensus, || driver)?;
+        let sync = SyncTask::new(shared(), queues.sync, Liveness::new(shared(), key));
+        context.spawn(TaskKind::Sync, || sync)?;
+        let gossip = GossipTask::new(shared(), queues.gossip);
+        context.spawn(TaskKind::Gossip, || gossip)?;
+        if context.pruning.is_on() {
+            let pruned = shared();
+            context.spawn(TaskKind::Prune, || {
+                AsyncTask::new(|timer| PruneTask::new(pruned, timer).run())
+            })?;
+        }
+        let folders = Folders {
+            group: spec.folder,
+            engines: env.engines,
+        };
+        snapshot::start(&context, folders.clone(), !spec.config.retention.is_set())?;
+        Ok(Replica { context, folders })
+    }
+}
+
+fn connect(
+    open: &OpenReplica,
+    key: &dyn NodeKey,
+    network: Arc<dyn Network>,
+    host: Arc<dyn Host>,
+) -> io::Result<(Arc<Context>, Queues)> {
+    let OpenReplica {
+        spec,
+        env,
+        ledger,
+        records,
+        ..
+    } = open;
+    let Environment {
+        suite,
+        engines,
+        metrics,
+        ..
+    } = env;
+    let id = open.id();
+    let audience = Audience::of(ledger, spec.own, spec.config.sync.allow_free_node)
+        .map_err(|error| io::Error::other(format!("the members of group {id}: {error}")))?;
+    let account = OwnAccount::new(key, &**suite, ledger.genesis())
+        .map_err(|error| io::Error::other(format!("the node's account: {error}")))?;
+    let (driver, driver_rx) = Queue::bounded(&host, TaskKind::Consensus);
+    let (jobs, jobs_rx) = Queue::unbounded(&host, TaskKind::Executor);
+    let (sync, sync_rx) = Queue::bounded(&host, TaskKind::Sync);
+    let (gossip, gossip_rx) = Queue::unbounded(&host, TaskKind::Gossip);
+    let outlet = Outlet::new(network, audience, Arc::clone(&host), Arc::clone(metrics));
+    let forks = outlet.listen(Module::Forks);
+    // An alarm at the start must name its group, as the lines of the group's tasks do.
+    let span = tracing::error_span!("ledger", chain = spec.node.chain.id, group = %id);
+    // A store holds every block, so it cannot begin with a snapshot.
+    let may_join = spec.config.sync.from_snapshot && spec.store.is_none() && ledger.head().height == 0;
+    let context = Context {
+        own: spec.own,
+        account,
+        protocol: open.protocol,
+        suite: Arc::clone(suite),
+        ledger: ledger.clone(),
+        assembler: Arc::clone(&open.assembler),
+        active_config: open.assembler.active_config().clone(),
+        local_settings: LocalSettings::new(spec.own, &spec.node, &spec.config),
+        pool: restored_pool(open, on_entered(driver.clone(), gossip.clone(), Arc::clone(&host))),
+        blocks: BlockCache::new(Arc::clone(suite)),
+        execution: RunningExecution::default(),
+        outlet,
+        pruning: Pruning::new(&spec.config),
+        forks: span.in_scope(|| Forks::open(engines.files(), spec.folder.clone(), forks, metrics.clone())),
+        joining: Joining::new(may_join, ledger.genesis().snapshots(), spec.installed.clone()),
+        driver,
+        jobs,
+        sync,
+        gossip,
+        consensus: Latest::new(starting_status(ledger, &spec.own, records)),
+        // A node that says so is no witness that the group is new.
+        voted: AtomicBool::new(
+            spec.had_blocks || Record::forgotten(records) > 0 || records.iter().any(Record::is_signed),
+        ),
+        ticket: Ticket::open(engines.files(), &*host, &spec.folder, records.is_empty())?,
+        view: Latest::default(),
+        stopping: AtomicBool::new(false),
+        halt: Halt::new(id, metrics.clone()),
+        metrics: metrics.clone(),
+        clock: Arc::clone(&env.clock),
+        newest_version: env.versions.newest(),
+        host,
+    };
+    context.local_settings.warn_of_votes(ledger, &context.active_config);
+    let queues = Queues {
+        driver: driver_rx,
+        jobs: jobs_rx,
+        sync: sync_rx,
+        gossip: gossip_rx,
+    };
+    Ok((Arc::new(context), queues))
+}
+
+/// The pool, with the transactions that were pending when the group last stopped.
+fn restored_pool(open: &OpenReplica, on_entered: OnEntered) -> Arc<TxPool> {
+    let (config, assembler) = (&open.spec.config.tx_pool, &open.assembler);
+    let bytes = (config.memory_mb as usize) << 20;
+    let limits = PoolLimits {
+        transactions: config.limit as usize,
+        bytes,
+        senders: bytes / SENDER_BYTES,
+        expiration_ms: u64::from(config.expiration_seconds) * 1000,
+        ..PoolLimits::default()
+    };
+    let admission = Admission {
+        suite: Arc::clone(&open.env.suite),
+        rules: assembler.genesis_rules().clone(),
+        active_config: assembler.active_config().clone(),
+        used: assembler.used().clone(),
+        ids: *assembler.ids(),
+        senders: Senders::default(),
+        allow_unprotected: config.allow_unprotected,
+    };
+    let pool = TxPool::new(
+        admission,
+        limits,
+        Arc::clone(&open.env.clock),
+        Arc::clone(&open.env.metrics),
+        on_entered,
+    );
+    pool.restore(&open.spec.folder.join(POOL_FILE), &open.env.engines, &open.ledger);
+    // A scrape before the first event must find a value.
+    let size = pool.size();
+    open.env.metrics.pool(size.executable, size.queued);
+    Arc::new(pool)
+}
+
+fn starting_status(ledger: &Ledger, own: &NodeId, log: &[Record]) -> ConsensusStatus {
+    // Otherwise a node that is about to abstain would be ready until its consensus has started.
+    let abstention = Record::abstention(log).unwrap_or(u64::MAX).max(Record::forgotten(log));
+    let head = ledger.head();
+    ConsensusStatus {
+        head: Head {
+            height: head.height,
+            hash: head.hash,
+            unix_ms: head.unix_ms(),
+        },
+        height: head.height + 1,
+        view: 0,
+        failed_rounds: 0,
+        leader: None,
+        fault_model: ledger.genesis().consensus.kind.fault_model(),
+        sealers: head.next_sealers.clone(),
+        sealing: head.next_sealers.contains(own),
+        connected: Vec::new(),
+        abstaining_through: (abstention > head.height).then_some(abstention),
+        halted: false,
+    }
+}
+
+fn on_entered(driver: Queue<DriverEvent>, gossip: Queue<GossipEvent>, host: Arc<dyn Host>) -> OnEntered {
+    Box::new(move |transactions, origin| {
+        let hashes = transactions.iter().map(|recovered| recovered.transaction.hash());
+        host.publish(&mut hashes.map(GroupEvent::Pending));
+        if origin.is_ours() {
+            let all = transactions.iter().map(|recovered| carried(origin, recovered));
+            gossip.send(GossipEvent::Submitted(all.collect()));
+        }
+        // Safe to drop if the queue is full: a consensus task that is awake checks the pool twice a second.
+        driver.try_send(DriverEvent::Pool);
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::block::assemble_tests::Fixture;
+
+    #[test]
+    fn sealer_abstains_from_the_start_when_its_vote_log_is_new() {
+        let fixture = Fixture::new();
+        let own = fixture.ledger.genesis().sealers.as_slice()[0];
+        let abstention = |log: &[Record]| starting_status(&fixture.ledger, &own, log).abstaining_through;
+        assert_eq!(abstention(&[]), Some(u64::MAX));
+        assert_eq!(abstention(&[Record::Abstain { through: 0 }]), None);
+    }
+}

@@ -1,0 +1,113 @@
+//! The parts of a running group that its tasks share.
+
+use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use althing_consensus::{ConsensusStatus, Protocol};
+use althing_crypto::Suite;
+use althing_ledger::Ledger;
+use althing_replication::gossip::GossipEvent;
+use althing_types::NodeId;
+
+use crate::block::active_config::ActiveConfig;
+use crate::block::assemble::Assembler;
+use crate::block::blocks::BlockCache;
+use crate::conflicts::LocalSettings;
+use crate::env::{Clock, Host, Metrics};
+use crate::event::DriverEvent;
+use crate::fork::watch::Forks;
+use crate::halt::Halt;
+use crate::halt_reason::HaltReason;
+use crate::job::{Job, RunningExecution};
+use crate::latest::Latest;
+use crate::outlet::Outlet;
+use crate::own_account::OwnAccount;
+use crate::pruning::Pruning;
+use crate::queue::Queue;
+use crate::snapshot::Joining;
+use crate::sync::{SyncEvent, SyncView};
+use crate::task::{NextPoll, Task, TaskKind};
+use crate::ticket::Ticket;
+use crate::txpool::TxPool;
+
+/// State that only one task uses belongs to that task, not here.
+pub(crate) struct Context {
+    pub(crate) own: NodeId,
+    pub(crate) account: OwnAccount,
+    /// Names this vote log in a recovery.
+    pub(crate) ticket: Ticket,
+    pub(crate) protocol: &'static dyn Protocol,
+    pub(crate) suite: Arc<dyn Suite>,
+    pub(crate) ledger: Ledger,
+    pub(crate) assembler: Arc<Assembler>,
+    pub(crate) active_config: ActiveConfig,
+    pub(crate) local_settings: LocalSettings,
+    pub(crate) pool: Arc<TxPool>,
+    pub(crate) blocks: BlockCache,
+    pub(crate) execution: RunningExecution,
+    pub(crate) outlet: Outlet,
+    pub(crate) forks: Forks,
+    pub(crate) joining: Joining,
+    pub(crate) pruning: Pruning,
+
+    pub(crate) driver: Queue<DriverEvent>,
+    pub(crate) jobs: Queue<Job>,
+    pub(crate) sync: Queue<SyncEvent>,
+    pub(crate) gossip: Queue<GossipEvent>,
+    pub(crate) host: Arc<dyn Host>,
+    /// The newest protocol version that this program supports.
+    pub(crate) newest_version: u32,
+
+    /// Written by the consensus task.
+    pub(crate) consensus: Latest<ConsensusStatus>,
+    /// Whether this node ever voted in this group; announced to peers.
+    pub(crate) voted: AtomicBool,
+    /// Written by the sync task.
+    pub(crate) view: Latest<SyncView>,
+    pub(crate) stopping: AtomicBool,
+    pub(crate) halt: Halt,
+    pub(crate) metrics: Arc<dyn Metrics>,
+    pub(crate) clock: Arc<dyn Clock>,
+}
+
+impl Context {
+    pub(crate) fn is_stopping(&self) -> bool {
+        self.stopping.load(Ordering::Relaxed)
+    }
+
+    /// Asks the host to run the task that `create` returns.
+    pub(crate) fn spawn<T: Task + 'static>(
+        self: &Arc<Self>,
+        kind: TaskKind,
+        create: impl FnOnce() -> T + Send + 'static,
+    ) -> io::Result<()> {
+        let context = Arc::clone(self);
+        let guarded = move || -> Box<dyn Task> {
+            let task = create();
+            Box::new(HaltOnPanic { context, kind, task })
+        };
+        self.host.spawn(kind, Box::new(guarded))
+    }
+}
+
+/// Wraps a task so that a panic halts the group, instead of leaving it silently stuck.
+struct HaltOnPanic<T> {
+    context: Arc<Context>,
+    kind: TaskKind,
+    task: T,
+}
+
+impl<T: Task> Task for HaltOnPanic<T> {
+    fn poll(&mut self) -> NextPoll {
+        catch_unwind(AssertUnwindSafe(|| self.task.poll())).unwrap_or_else(|_| {
+            let why = format!(
+                "its {} thread ended with a panic; report this with the log",
+                self.kind.name()
+            );
+            self.context.halt.halt(HaltReason::internal(why));
+            NextPoll::Never
+        })
+    }
+}

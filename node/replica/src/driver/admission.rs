@@ -1,0 +1,108 @@
+//! Admission of a member's message to the consensus: the cheap checks first, then its block, then its signatures.
+
+use std::cell::Cell;
+
+use althing_consensus::{BlockDecoder, BlockRole, Input, Limits, MessageRefusal, Verified, open_envelope};
+use althing_types::codec::BLOCK_ENVELOPE_BYTES;
+use althing_types::{Bytes, NodeId, SealerSet};
+use tracing::warn;
+
+use super::Driver;
+use super::block_debts::Debtor;
+use crate::halt_reason::HaltReason;
+
+/// Signatures of non-sealers that a message may contain, because a membership change may be in progress.
+const FOREIGN_SIGNATURES_MAX: usize = 4;
+
+impl Driver {
+    /// `admitted` is the role under which the message's compact form has passed [`Self::admit_block`].
+    pub(super) fn message(
+        &mut self,
+        peer: &NodeId,
+        payload: &Bytes,
+        admitted: Option<BlockRole>,
+    ) -> Result<(), HaltReason> {
+        let cpu = self.context.clock.cpu_timer();
+        let verified = self.admit(peer, payload, admitted);
+        self.context.metrics.stage("consensus_verify", cpu.seconds());
+        match verified {
+            Ok((verified, signed)) => {
+                // Before the step: a relayed certificate can lead the consensus to a height at which the lost votes were cast.
+                self.detect_lost_votes(signed)?;
+                self.step(Input::Message(verified))
+            }
+            Err(refusal) => {
+                self.refuse(peer, &refusal);
+                Ok(())
+            }
+        }
+    }
+
+    pub(super) fn refuse(&self, peer: &NodeId, refusal: &MessageRefusal) {
+        self.context.metrics.message_refused(refusal.name());
+        if refusal.is_malice() {
+            warn!(peer = %peer.short(), "a consensus message is refused: {refusal}");
+            self.context.outlet.network().punish(peer);
+        }
+    }
+
+    pub(super) fn limits(&self) -> Limits {
+        let block_bytes = self.context.ledger.genesis().block_bytes as usize + BLOCK_ENVELOPE_BYTES;
+        Limits { block_bytes }
+    }
+
+    /// Whether this member may cost the time for another block now.
+    pub(super) fn admit_block(&mut self, debtor: Debtor, sealers: &SealerSet) -> Result<(), MessageRefusal> {
+        let now_ms = self.context.clock.monotonic_ms();
+        // Another member may have become a sealer in a block that this node lacks.
+        let may_send = sealers.contains(&debtor.peer) || self.blocks_of_others.admits(debtor.peer, now_ms);
+        if !may_send || !self.block_debts.admits(debtor, sealers.len(), now_ms) {
+            return Err(MessageRefusal::BlockBudget);
+        }
+        Ok(())
+    }
+
+    /// Returns the message, and the greatest height for which it cites a signature of this node.
+    fn admit(
+        &mut self,
+        peer: &NodeId,
+        payload: &Bytes,
+        admitted: Option<BlockRole>,
+    ) -> Result<(Verified, Option<u64>), MessageRefusal> {
+        let context = &self.context;
+        let (recovery, payload) = open_envelope(payload);
+        let message = context.protocol.read_message(&payload, self.limits())?;
+        if message.signer().is_some_and(|signer| signer != *peer) {
+            return Err(MessageRefusal::Relayed);
+        }
+        let sealers = self.next_sealers();
+        if message.foreign_signatures(&sealers) > FOREIGN_SIGNATURES_MAX {
+            return Err(MessageRefusal::ForeignSigners);
+        }
+        let signed = message.height_signed_by(&context.own);
+        let Some(role) = message.block_role() else {
+            let verified = message.verify(recovery, &|_: &Bytes| None, context.suite.as_ref(), self.domains)?;
+            return Ok((verified, signed));
+        };
+        let (debtor, now_ms) = (Debtor { peer: *peer, role }, context.clock.monotonic_ms());
+        if admitted != Some(role) {
+            self.admit_block(debtor, &sealers)?;
+        }
+        let context = &self.context;
+        let (hash, micros) = (Cell::new(None), Cell::new(0));
+        let metered = |bytes: &Bytes| {
+            let cpu = self.context.clock.cpu_timer();
+            let block = context.blocks.describe(bytes);
+            hash.set(block.map(|block| block.hash));
+            micros.set(micros.get() + (cpu.seconds() * 1e6) as u64);
+            block
+        };
+        let verified = message.verify(recovery, &metered, context.suite.as_ref(), self.domains);
+        // The debt for a forged message stays even if its block is committed.
+        let hash = hash
+            .get()
+            .filter(|_| !verified.as_ref().is_err_and(MessageRefusal::is_malice));
+        self.block_debts.charge(debtor, hash, micros.get(), now_ms);
+        Ok((verified?, signed))
+    }
+}

@@ -1,0 +1,203 @@
+//! Adoption of a recovery: first the executor switches, then the vote log records it, then the consensus restarts with the new sealers and
+//! signing domain.
+//!
+//! The executor answers jobs in order, so all results for the old sealers arrive before its confirmation and none reaches the new
+//! consensus.
+
+use althing_consensus::{Record, RecoveredHeight};
+use althing_types::NodeId;
+use tracing::{error, info};
+
+use super::Driver;
+use crate::halt_reason::HaltReason;
+use crate::job::Job;
+use crate::recovery::{AdoptedRecovery, RecoveryFile, RecoveryStatus, evaluate, recovery_in_force};
+
+/// The recovery state of the consensus task.
+#[derive(Debug, Default)]
+pub(super) struct RecoveryState {
+    pub(super) installed: RecoveryFile,
+    /// The recovery adopted for the height above the head, according to the vote log.
+    pub(super) adopted: Option<AdoptedRecovery>,
+    status: RecoveryStatus,
+    /// A recovery of the next height that a peer has offered, and that is not installed.
+    offered: Option<RecoveredHeight>,
+}
+
+impl RecoveryState {
+    pub(super) fn new(installed: RecoveryFile, adopted: Option<AdoptedRecovery>) -> Self {
+        Self {
+            installed,
+            adopted,
+            status: RecoveryStatus::Absent,
+            offered: None,
+        }
+    }
+}
+
+impl Driver {
+    /// Handles a change of the recovery file.
+    pub(super) fn install(&mut self, installed: RecoveryFile) -> Result<(), HaltReason> {
+        self.recovery.installed = installed.clone();
+        // Before the executor can cross the recovery.
+        let abstains = self.consensus.status().abstaining_through;
+        if let Some(through) = abstains.and_then(|through| self.behind(Some(through)))
+            && let Some(through) = self.abstention.restart_with(through, self.is_writing())
+        {
+            self.begin(Some(through))?;
+        }
+        self.job(Job::Install(installed));
+        self.recovery.offered = None;
+        if self.recovery.status == RecoveryStatus::Done {
+            self.recovery.status = RecoveryStatus::Absent;
+        }
+        self.check_recovery()
+    }
+
+    /// The longer abstention that a ledger behind the vote log needs, if any.
+    pub(super) fn behind(&self, through: Option<u64>) -> Option<u64> {
+        let ledger = &self.context.ledger;
+        let installed = self.recovery.installed.document(ledger).ok().flatten();
+        let installed = installed.map(|it| it.recovered_height());
+        self.abstention.behind(through, ledger.head().height, installed)
+    }
+
+    /// Raises the alarm until the node has a block of that height, or another recovery file.
+    pub(super) fn recovery_offered(&mut self, peer: NodeId, offered: RecoveredHeight) -> Result<(), HaltReason> {
+        if self.recovery.offered.replace(offered) != Some(offered) {
+            let (group, RecoveredHeight { height, digest }) = (self.context.ledger.genesis().group_id, offered);
+            error!(
+                alarm = "recovery_refused", %group, peer = %peer.short(),
+                "group {group} does not take block {height} of a peer: it carries recovery {digest}, which is not installed on this node. \
+                 If the other agencies confirm that recovery, put the group's newest document into spec.recovery (group.{group}.recovery); \
+                 otherwise connect this node to their nodes"
+            );
+        }
+        self.check_recovery()
+    }
+
+    /// The recovery adopted for the current height.
+    pub(super) fn adopted(&self) -> Option<&AdoptedRecovery> {
+        let head = self.context.ledger.head().height;
+        self.recovery.adopted.as_ref().filter(|adopted| adopted.is_next(head))
+    }
+
+    /// The last recovery up to the height in flight.
+    pub(super) fn recovered(&self) -> Result<Option<RecoveredHeight>, HaltReason> {
+        if let Some(adopted) = self.adopted() {
+            return Ok(Some(adopted.recovered()));
+        }
+        recovery_in_force(&self.context.ledger, u64::MAX)
+    }
+
+    /// Called after each change of the recovery file and after each block.
+    pub(super) fn check_recovery(&mut self) -> Result<(), HaltReason> {
+        // The file stays for good, and no later block can undo its recovery.
+        if self.recovery.status != RecoveryStatus::Done {
+            self.evaluate_file()?;
+        }
+        let (head, recovery) = (self.context.ledger.head().height, &mut self.recovery);
+        recovery.offered = recovery.offered.filter(|offered| offered.height > head);
+        let refused = recovery.offered.is_some() || matches!(recovery.status, RecoveryStatus::Refused(_));
+        self.context.metrics.recovery_refused(refused);
+        Ok(())
+    }
+
+    fn evaluate_file(&mut self) -> Result<(), HaltReason> {
+        let (context, recovery) = (&self.context, &self.recovery);
+        let status = evaluate(
+            &recovery.installed,
+            self.adopted(),
+            &context.ledger,
+            context.suite.as_ref(),
+        )?;
+        if status == recovery.status {
+            return Ok(());
+        }
+        match &status {
+            // The executor is still writing this height's block; the check runs again afterwards.
+            RecoveryStatus::Due(_) if self.decided > context.ledger.head().height => return Ok(()),
+            RecoveryStatus::Due(adopted) => self.job(Job::Recover(adopted.clone())),
+            _ => self.log_recovery_status(&status),
+        }
+        self.recovery.status = status;
+        Ok(())
+    }
+
+    fn log_recovery_status(&self, status: &RecoveryStatus) {
+        let group = self.context.ledger.genesis().group_id;
+        match status {
+            RecoveryStatus::Refused(why) => error!(
+                alarm = "recovery_refused", %group,
+                "group {group} does not follow the recovery in group.{group}.recovery: {why}; the group continues unchanged"
+            ),
+            RecoveryStatus::Pending => {
+                info!(%group, "group.{group}.recovery starts from a block that this node has yet to fetch")
+            }
+            RecoveryStatus::Done => {
+                info!(%group, "the recovery in group.{group}.recovery is recorded in the chain; keep it for nodes that fetch the ledger later")
+            }
+            RecoveryStatus::Absent | RecoveryStatus::Adopted | RecoveryStatus::Due(_) => {}
+        }
+    }
+
+    /// Called once the executor accepts only this recovery's blocks. Writes the vote log and restarts the consensus with the new sealers.
+    pub(super) fn adopt(&mut self, adopted: AdoptedRecovery) -> Result<(), HaltReason> {
+        let head = self.context.ledger.head();
+        if !adopted.is_next(head.height) || self.decided > head.height {
+            // The old sealers decided the height in the meantime.
+            return self.check_recovery();
+        }
+        if let Some(before) = self
+            .adopted()
+            .filter(|before| adopted.recovery.replaces != Some(before.digest))
+            .cloned()
+        {
+            // The file changed while the job was queued. The vote log takes precedence, also for the executor.
+            return if before.digest == adopted.digest {
+                Ok(())
+            } else {
+                self.job(Job::Recover(before));
+                self.check_recovery()
+            };
+        }
+        let record = Record::Recovered(Box::new(adopted.recovery.as_ref().clone()));
+        self.vote_log.append(record.height(), &record.encode())?;
+        self.vote_log.sync()?;
+        let group = self.context.ledger.genesis().group_id;
+        info!(
+            %group, height = adopted.recovery.recovered_height(), digest = %adopted.digest, sealers = adopted.recovery.sealers.len(),
+            "group {group} has adopted its committee's recovery"
+        );
+        self.recovery.adopted = Some(adopted);
+        self.recovery.status = RecoveryStatus::Adopted;
+        let abstains = self.consensus.status().abstaining_through;
+        let abstains = self.free_votes()?.or(abstains);
+        self.begin(abstains)
+    }
+
+    /// Ends the abstention if the adopted recovery names this vote log's ticket. Returns the height to restart with.
+    pub(super) fn free_votes(&mut self) -> Result<Option<u64>, HaltReason> {
+        let ticket = self.context.ticket.get();
+        let named = self.adopted().filter(|it| it.recovery.tickets.contains(&ticket));
+        let Some(height) = named.map(|it| it.recovery.height) else {
+            return Ok(None);
+        };
+        let record = self.abstention.freed(height);
+        self.vote_log.supersede(record.height(), &record.encode())?;
+        Ok(Some(0))
+    }
+
+    /// The sealers of the height in flight.
+    pub(super) fn next_sealers(&self) -> althing_types::SealerSet {
+        match self.adopted() {
+            Some(adopted) => adopted.recovery.sealers.clone(),
+            None => self.context.ledger.head().next_sealers.clone(),
+        }
+    }
+
+    /// The digest of the adopted recovery, which counts as pending work until its height is decided.
+    pub(super) fn recovery_to_record(&self) -> Option<althing_types::B256> {
+        self.adopted().map(|adopted| adopted.digest)
+    }
+}

@@ -1,0 +1,164 @@
+//! Connects [`althing_replication::compact`] to the pool, the network and the admission of messages.
+
+use althing_consensus::{MessageRefusal, Settings, Timer, To, open_envelope};
+use althing_replication::compact::{Answer, Compact, Enclosed, Message, Named, Request, SAVING_MIN, Source, Step};
+use althing_replication::takeover;
+use althing_types::{Block, Bytes, DecodeError, NodeId};
+
+use super::Driver;
+use super::block_debts::Debtor;
+use crate::env::CpuTimer;
+use crate::halt_reason::HaltReason;
+
+impl Driver {
+    /// The compact form of a message of this node, if it has a block that gains from one.
+    pub(super) fn compact(&mut self, to: To, message: &Bytes) -> Option<Bytes> {
+        if message.len() < SAVING_MIN {
+            return None;
+        }
+        let (cpu, context) = (self.context.clock.cpu_timer(), &self.context);
+        let (_, inner) = open_envelope(message);
+        let parsed = context.protocol.read_message(&inner, self.limits()).ok()?;
+        let (role, (hash, bytes)) = parsed.block_role().zip(parsed.block())?;
+        let block = context.blocks.get(&hash, bytes).ok()?;
+        let mut enclosed = Enclosed {
+            role,
+            height: block.height(),
+            hash,
+            bytes,
+            named: named(&block),
+        };
+        context
+            .pool
+            .with(|pool| enclosed.keep_shared(|hash| pool.contains(hash)));
+        let compact = self.offers.compact(to, message, &enclosed, &context.suite.hash_fn());
+        context.metrics.stage("compact", cpu.seconds());
+        compact
+    }
+
+    /// Handles any frame of the consensus's module.
+    pub(super) fn receive(&mut self, peer: &NodeId, payload: &Bytes) -> Result<(), HaltReason> {
+        let taken = match Message::decode(payload) {
+            Ok(None) => match takeover::Message::decode(payload) {
+                Ok(None) => return self.message(peer, payload, None),
+                Ok(Some(message)) => return self.take_mark(peer, message),
+                Err(error) => Err(malformed(error)),
+            },
+            Ok(Some(Message::Compact(compact))) => self.take_compact(peer, compact),
+            Ok(Some(Message::Request(request))) => self.take_request(peer, request),
+            Ok(Some(Message::Answer(answer))) => self.take_answer(peer, &answer),
+            Err(error) => Err(malformed(error)),
+        };
+        if let Err(refusal) = taken {
+            self.refuse(peer, &refusal);
+        }
+        self.rebuild()
+    }
+
+    fn take_compact(&mut self, peer: &NodeId, compact: Compact) -> Result<(), MessageRefusal> {
+        let (found, accepted) = (compact.bytes, self.limits().block_bytes);
+        if found > accepted {
+            let what = "the block of a compact message";
+            return Err(malformed(DecodeError::TooLong { what, found, accepted }));
+        }
+        if !compact.is_of_use_at(self.context.consensus.load().height) {
+            return Ok(());
+        }
+        let (peer, role, sealers) = (*peer, compact.role(), self.next_sealers());
+        self.admit_block(Debtor { peer, role }, &sealers)?;
+        let source = Source {
+            peer,
+            role,
+            is_sealer: sealers.contains(&peer),
+        };
+        let (cpu, times) = (self.context.clock.cpu_timer(), self.rebuild_times());
+        let decoded = self.context.blocks.cached(&compact.block);
+        let decoded = decoded.as_deref().map(named).unwrap_or_default();
+        self.context.pool.with(|pool| {
+            self.rebuilds.begin(source, compact, decoded, times, &|id| {
+                pool.only_with_prefix(&id).map(Named::from)
+            });
+        });
+        self.charge_rebuild(source, &cpu);
+        Ok(())
+    }
+
+    fn take_request(&mut self, peer: &NodeId, request: Request) -> Result<(), MessageRefusal> {
+        let (failed_rounds, outlet) = (self.context.consensus.load().failed_rounds, &self.context.outlet);
+        if let Some(answer) = self
+            .offers
+            .answer(*peer, request, failed_rounds, outlet.network().queued_bytes(peer))?
+        {
+            outlet.consensus_to(peer, answer);
+        }
+        Ok(())
+    }
+
+    fn take_answer(&mut self, peer: &NodeId, answer: &Answer) -> Result<(), MessageRefusal> {
+        let (cpu, now_ms) = (self.context.clock.cpu_timer(), self.context.clock.monotonic_ms());
+        let awaited = self
+            .rebuilds
+            .answered(peer, answer, now_ms, &self.context.suite.hash_fn());
+        if let Some(source) = awaited.map_err(malformed)? {
+            self.charge_rebuild(source, &cpu);
+        }
+        Ok(())
+    }
+
+    /// Passes on the messages that are complete, and requests what others have waited for long enough. Votes do not wait behind a
+    /// message of their sender: those of other sealers can overtake a proposal anyway.
+    pub(super) fn rebuild(&mut self) -> Result<(), HaltReason> {
+        if self.rebuilds.is_empty() {
+            return Ok(());
+        }
+        self.rebuilds.retain(self.context.consensus.load().height);
+        let now_ms = self.context.clock.monotonic_ms();
+        self.context.pool.with(|pool| {
+            self.rebuilds
+                .look(now_ms, &|id| pool.only_with_prefix(&id).map(Named::from));
+        });
+        loop {
+            let cpu = self.context.clock.cpu_timer();
+            let Some((source, step)) = self.rebuilds.step(now_ms, &self.context.suite.hash_fn()) else {
+                return Ok(());
+            };
+            self.charge_rebuild(source, &cpu);
+            match step {
+                Step::Ask { request, misses } => {
+                    self.context.metrics.compact(0, misses);
+                    self.context.outlet.consensus_to(&source.peer, request);
+                }
+                Step::Rebuilt { message, hits } => {
+                    self.context.metrics.compact(hits, 0);
+                    self.message(&source.peer, &message, Some(source.role))?;
+                }
+                Step::Failed(error) => self.refuse(&source.peer, &malformed(error)),
+            }
+        }
+    }
+
+    /// The time, and what is left of the round.
+    fn rebuild_times(&self) -> (u64, u64) {
+        let now_ms = self.context.clock.monotonic_ms();
+        let left_ms = match self.timers.deadline(Timer::Round) {
+            Some(end_ms) => end_ms.saturating_sub(now_ms),
+            None => Settings::with_timeout_ms(self.timeout_ms).round_ms(self.context.consensus.load().failed_rounds),
+        };
+        (now_ms, left_ms)
+    }
+
+    fn charge_rebuild(&mut self, Source { peer, role, .. }: Source, cpu: &CpuTimer) {
+        let (seconds, now_ms) = (cpu.seconds(), self.context.clock.monotonic_ms());
+        self.context.metrics.stage("compact", seconds);
+        self.block_debts
+            .add(Debtor { peer, role }, (seconds * 1e6) as u64, now_ms);
+    }
+}
+
+fn named(block: &Block) -> Vec<Named> {
+    block.transactions.iter().map(|it| it.as_ref().into()).collect()
+}
+
+fn malformed(error: DecodeError) -> MessageRefusal {
+    MessageRefusal::Malformed(error.into())
+}

@@ -1,0 +1,79 @@
+//! A replica's access to its peers.
+
+use std::collections::BTreeSet;
+use std::fmt::Debug;
+use std::time::Duration;
+
+use althing_types::{Bytes, Lane, NodeId, SealerSet};
+
+/// The part of a replica that a message is for. The numbers are those in the frames of the peer protocol.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[repr(u16)]
+pub enum Module {
+    /// Proposals and votes.
+    Consensus = 8,
+    /// Statuses and blocks.
+    Sync = 9,
+    /// Transactions that wait for a block.
+    Transactions = 10,
+    /// The search for the height at which two ledgers differ.
+    Forks = 11,
+    /// The requests of a node that joins from a snapshot.
+    SnapshotRequests = 12,
+    /// The answers to those requests.
+    SnapshotPages = 13,
+}
+
+/// The authenticated connections of one group. No method blocks, and any message may be lost.
+pub trait Network: Debug + Send + Sync {
+    /// Starts to queue the messages for a module, until the returned inbox is dropped.
+    fn listen(&self, module: Module, listener: Box<dyn Listener>) -> Box<dyn Inbox>;
+
+    /// Sends a message to a peer, if that is connected.
+    fn send(&self, peer: &NodeId, lane: Lane, module: Module, message: Bytes);
+
+    /// Sends a message to those of [`Network::peers`] that `is_recipient` selects.
+    fn broadcast(&self, lane: Lane, module: Module, message: Bytes, is_recipient: &dyn Fn(&NodeId) -> bool);
+
+    /// Disconnects a peer for a message that no honest node sends.
+    fn punish(&self, peer: &NodeId);
+
+    /// Reserves connection slots for these members, among which the sealers have precedence. It replaces the earlier reservation.
+    fn reserve_connections(&self, members: &BTreeSet<NodeId>, sealers: &SealerSet);
+
+    /// The connected peers that announce this group, whether or not they are members.
+    fn peers(&self) -> Vec<NodeId>;
+
+    /// Whether the key of this node's agency has certified the peer.
+    fn is_of_own_agency(&self, peer: &NodeId) -> bool;
+
+    /// Names a peer for a log message.
+    fn describe(&self, peer: &NodeId) -> String;
+
+    /// A running count of the bytes that have arrived from a peer on the bulk lane, for all groups.
+    fn received_bytes(&self, peer: &NodeId) -> u64;
+
+    /// The bytes, of all groups, that wait to be sent to a peer on the bulk lane.
+    fn queued_bytes(&self, peer: &NodeId) -> usize;
+
+    /// The time for which no blocks may be sent, because of `outgoing_bandwidth_limit`.
+    fn bandwidth_debt(&self) -> Duration;
+}
+
+/// The callbacks with which the network fills an [`Inbox`].
+pub trait Listener: Send + Sync {
+    /// Whether to queue a message from this peer.
+    fn accepts(&self, peer: &NodeId) -> bool;
+
+    /// Called when a message arrives in an empty inbox.
+    fn wake(&self);
+}
+
+/// The messages that wait for one module.
+pub trait Inbox: Send + Sync {
+    /// Whether no message waits.
+    fn is_empty(&self) -> bool;
+
+    /// Passes the next message and its sender to `handle`, and charges the time to that sender. Returns false if none waits.
+    fn serve(&self, handle: &mut dyn FnMut(&NodeId, &Bytes)) -> bool;
+}

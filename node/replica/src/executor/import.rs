@@ -1,0 +1,140 @@
+//! Verifies and writes the blocks that sync has fetched.
+
+use std::sync::Arc;
+
+use althing_consensus::{BlockSummary, Domains, Head, RecoveredHeight};
+use althing_replication::import::{Misplaced, check_place, height_signed_by};
+use althing_types::{NodeId, SealerSet};
+use tracing::{error, warn};
+
+use super::{Executor, NOT_CANCELLED};
+use crate::block::blocks::read;
+use crate::event::DriverEvent;
+use crate::halt_reason::HaltReason;
+use crate::recovery::recovery_in_force;
+use crate::sync::{SyncEvent, SyncedBlock};
+
+impl Executor {
+    pub(super) fn import(&mut self, peer: NodeId, blocks: Vec<SyncedBlock>) {
+        let mut last: Option<DriverEvent> = None;
+        for synced in blocks {
+            match self.import_one(&synced, last.as_ref()) {
+                Ok(None) => {}
+                Ok(Some(imported)) => last = Some(imported),
+                Err(ImportError::Peer(why)) => {
+                    warn!(peer = %peer.short(), "blocks of a peer are refused: {why}");
+                    self.context.sync.send(SyncEvent::Refused { peer });
+                    break;
+                }
+                Err(ImportError::OtherRecovery(why)) => {
+                    error!(alarm = "recovery_apart", peer = %peer.short(), "a peer continued without the recovery that this node follows: {why}");
+                    self.context.sync.send(SyncEvent::OtherBranch { peer });
+                    break;
+                }
+                Err(ImportError::NotInstalled(offered)) => {
+                    self.notify(DriverEvent::RecoveryOffered { peer, offered });
+                    self.context.sync.send(SyncEvent::OtherBranch { peer });
+                    break;
+                }
+                Err(ImportError::OtherParent(height)) => {
+                    warn!(peer = %peer.short(), "a peer's block {height} does not follow this node's last block");
+                    self.context.sync.send(SyncEvent::OtherBranch { peer });
+                    break;
+                }
+                Err(ImportError::Fatal(why)) => {
+                    self.fatal("import a block", why);
+                    break;
+                }
+            }
+        }
+        if let Some(imported) = last {
+            self.notify(imported);
+        }
+        self.context.sync.send(SyncEvent::ImportDone);
+    }
+
+    fn import_one(
+        &mut self,
+        synced: &SyncedBlock,
+        before: Option<&DriverEvent>,
+    ) -> Result<Option<DriverEvent>, ImportError> {
+        let suite = Arc::clone(&self.context.suite);
+        let head = self.head();
+        if synced.certificate.height <= head.height {
+            return Ok(None);
+        }
+        let block = read(&synced.block, suite.as_ref()).map_err(|e| ImportError::Peer(e.to_string()))?;
+        let hash = block.hash(suite.hash_fn());
+        let certificate = &synced.certificate;
+        let summary = BlockSummary {
+            height: block.height(),
+            parent: block.header.parent_hash,
+            hash,
+            unix_ms: block.section.unix_ms,
+        };
+        check_place((head.height, head.hash), &summary, certificate).map_err(|fault| match fault {
+            Misplaced::Parent { height } => ImportError::OtherParent(height),
+            other => ImportError::Peer(other.to_string()),
+        })?;
+        let carried = self.recovery_of(&block)?;
+        let digest = carried.as_ref().map(|carried| carried.digest);
+        let sealers = carried.map_or_else(
+            || self.context.ledger.head().next_sealers.clone(),
+            |carried| carried.sealers,
+        );
+        let height = block.height();
+        let recovery = match digest {
+            Some(digest) => Some(RecoveredHeight { height, digest }),
+            None => recovery_in_force(&self.context.ledger, height).map_err(ImportError::Fatal)?,
+        };
+        let domains = Domains::new(self.context.ledger.genesis_hash(), recovery);
+        self.context
+            .protocol
+            .verify_certificate(certificate, suite.as_ref(), domains, &sealers)
+            .map_err(|e| ImportError::Peer(format!("the certificate of block {}: {e}", block.height())))?;
+        let sealed = match self.candidates.remove(&hash) {
+            Some(sealed) => sealed,
+            None => self.verify_block(&block, &NOT_CANCELLED).map_err(|error| {
+                let action = format!("block {height} {hash} is certified");
+                ImportError::Fatal(error.of_certified_block().context(&action))
+            })?,
+        };
+        let next_sealers: SealerSet = sealed.next_sealers.clone();
+        let head = Head {
+            height: block.height(),
+            hash,
+            unix_ms: block.section.unix_ms,
+        };
+        if !self.write(sealed, certificate.clone()) {
+            return Err(ImportError::Fatal(HaltReason::internal(
+                "the block could not be written",
+            )));
+        }
+        let signed = match (height_signed_by(&self.context.own, certificate, &sealers), before) {
+            (None, Some(DriverEvent::Imported { signed, .. })) => *signed,
+            (signed, _) => signed,
+        };
+        Ok(Some(DriverEvent::Imported {
+            head,
+            certificate: certificate.clone(),
+            sealers,
+            next_sealers,
+            recovery,
+            signed,
+        }))
+    }
+}
+
+/// Why a peer's block is not written.
+pub(super) enum ImportError {
+    /// The peer sent an invalid block or certificate.
+    Peer(String),
+    /// The peer does not follow this node's recovery; both may be honest.
+    OtherRecovery(String),
+    /// The block carries a valid recovery that this node has not been told to follow.
+    NotInstalled(RecoveredHeight),
+    /// The peer may be honest and on another branch. It must stay connected, or a fork could not be proved.
+    OtherParent(u64),
+    /// The group must halt on this node.
+    Fatal(HaltReason),
+}

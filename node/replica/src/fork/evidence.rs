@@ -1,0 +1,80 @@
+//! The files about forks in a group's data folder (docs/operations/fork.md). `fork-H.json` is the evidence of one at height H, and keeps
+//! the alarm up across restarts. `fork-H.settled` is made by a person and ends it.
+
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use althing_ledger::files::FileSystem;
+use althing_types::{Bytes, NodeId};
+use serde_json::{Value, json};
+
+use super::message::Certified;
+use super::rules::Decided;
+
+#[derive(Debug)]
+pub(super) struct EvidenceFolder {
+    pub(super) files: Arc<dyn FileSystem>,
+    pub(super) path: PathBuf,
+}
+
+impl EvidenceFolder {
+    pub(super) fn file(&self, height: u64) -> PathBuf {
+        self.path.join(format!("fork-{height}.json"))
+    }
+
+    /// Deleting the evidence would not do: any member that has kept the other block could raise the alarm again.
+    pub(super) fn is_settled(&self, height: u64) -> bool {
+        self.files.exists(&self.file(height).with_extension("settled"))
+    }
+
+    /// The lowest height with evidence that is not settled. The names suffice, so a damaged file still raises the alarm.
+    pub(super) fn unsettled(&self) -> io::Result<Option<u64>> {
+        let entries = self.files.list(&self.path)?;
+        let heights = entries.into_iter().filter_map(|entry| {
+            let name = entry.file_name()?.to_str()?;
+            name.strip_prefix("fork-")?.strip_suffix(".json")?.parse().ok()
+        });
+        Ok(heights.filter(|height| !self.is_settled(*height)).min())
+    }
+
+    /// The first evidence of a height stays.
+    pub(super) fn keep(&self, own: &Decided, other: &Certified, peer: &NodeId) -> io::Result<()> {
+        let file = self.file(own.height());
+        if self.files.exists(&file) {
+            return Ok(());
+        }
+        let evidence = json!({
+            "height": own.height(),
+            "genesisHash": own.genesis,
+            "recovery": own.recovery,
+            "sealers": own.sealers.as_slice(),
+            "signedBoth": signed_both(own, other),
+            "peer": peer,
+            "own": describe(&own.block),
+            "other": describe(other),
+        });
+        self.files
+            .replace(&file, format!("{evidence:#}\n").as_bytes())
+            .map(drop)
+    }
+}
+
+fn signed_both<'a>(own: &'a Decided, other: &Certified) -> Vec<&'a NodeId> {
+    let signers = |block: &Certified| -> Vec<u64> { block.certificate.signatures.iter().map(|it| it.sealer).collect() };
+    let of_other = signers(other);
+    let both = signers(&own.block).into_iter().filter(|it| of_other.contains(it));
+    both.filter_map(|sealer| own.sealers.get(usize::try_from(sealer).ok()?))
+        .collect()
+}
+
+fn describe(Certified { header, certificate }: &Certified) -> Value {
+    let signatures = certificate.signatures.iter();
+    let signatures = signatures.map(|it| json!({"sealer": it.sealer, "signature": it.signature}));
+    json!({
+        "hash": certificate.block,
+        "header": Bytes::from(alloy_rlp::encode(header)),
+        "view": certificate.view,
+        "signatures": signatures.collect::<Vec<_>>(),
+    })
+}

@@ -1,0 +1,106 @@
+//! The messages with which two members find the first height at which their ledgers differ.
+
+use alloy_rlp::{RlpDecodable, RlpEncodable};
+use althing_types::codec::bounded;
+use althing_types::{B256, Bytes, CommitCertificate, DecodeError, Header};
+
+/// The parts into which one message divides a range of heights. Six messages search sixteen million blocks.
+pub(super) const PARTS: u64 = 16;
+/// A header beside the signatures of 256 sealers.
+const MESSAGE_BYTES_MAX: usize = 32 * 1024;
+
+/// The hash that a ledger has at a height.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
+pub struct Mark {
+    pub(super) height: u64,
+    pub(super) hash: B256,
+}
+
+/// A block without its transactions: the header binds the certified hash to a parent.
+#[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
+pub struct Certified {
+    pub(super) header: Header,
+    pub(super) certificate: CommitCertificate,
+}
+
+/// A message of the search for a fork (spec/ledger.md 3).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ForkMessage {
+    /// Ascending, from a height at which the ledgers agree to one at which they differ.
+    Marks(Vec<Mark>),
+    /// The sender's block at the first height that differs.
+    Claim(Box<Certified>),
+    /// The same, after a claim that was true. It ends the exchange.
+    Answer(Box<Certified>),
+}
+
+impl ForkMessage {
+    /// A kind, then RLP.
+    pub(super) fn encode(&self) -> Bytes {
+        let (kind, body) = match self {
+            Self::Marks(marks) => (0, alloy_rlp::encode(marks)),
+            Self::Claim(block) => (1, alloy_rlp::encode(block)),
+            Self::Answer(block) => (2, alloy_rlp::encode(block)),
+        };
+        [vec![kind], body].concat().into()
+    }
+
+    /// Decodes the bytes of a peer. Fails if they are malformed or longer than 32 KiB.
+    pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
+        const WHAT: &str = "a message about a fork";
+        bounded(WHAT, bytes, MESSAGE_BYTES_MAX)?;
+        let message = match bytes.split_first() {
+            Some((0, body)) => alloy_rlp::decode_exact(body).map(Self::Marks),
+            Some((1, body)) => alloy_rlp::decode_exact(body).map(Self::Claim),
+            Some((2, body)) => alloy_rlp::decode_exact(body).map(Self::Answer),
+            _ => Err(alloy_rlp::Error::Custom("its kind is unknown")),
+        };
+        // Each mark costs a read of the ledger.
+        let are_usable =
+            |marks: &[Mark]| marks.len() as u64 <= PARTS + 1 && marks.is_sorted_by(|a, b| a.height < b.height);
+        match message.map_err(|error| DecodeError::malformed(WHAT, error))? {
+            Self::Marks(marks) if !are_usable(&marks) => Err(DecodeError::malformed(
+                WHAT,
+                "its heights are too many, or do not ascend",
+            )),
+            message => Ok(message),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_types::certificate::SealerSignature;
+    use althing_types::codec::SEALERS_MAX;
+
+    use super::*;
+
+    #[test]
+    fn marks_are_refused_when_too_many_or_unordered() {
+        let decodes = |heights: Vec<u64>| {
+            let hash = B256::ZERO;
+            let marks = heights.into_iter().map(|height| Mark { height, hash });
+            ForkMessage::decode(&ForkMessage::Marks(marks.collect()).encode()).is_ok()
+        };
+        assert!(decodes((0..=PARTS).collect()));
+        assert!(!decodes((0..=PARTS + 1).collect()) && !decodes(vec![2, 1]) && !decodes(vec![1, 1]));
+    }
+
+    #[test]
+    fn certificate_of_the_largest_group_fits_a_message() {
+        let signature = |sealer| SealerSignature {
+            sealer,
+            signature: vec![1; 64].into(),
+        };
+        let claim = ForkMessage::Claim(Box::new(Certified {
+            header: Header::default(),
+            certificate: CommitCertificate {
+                height: u64::MAX,
+                view: u64::MAX,
+                block: B256::ZERO,
+                signatures: (0..SEALERS_MAX as u64).map(signature).collect(),
+            },
+        }));
+        assert_eq!(ForkMessage::decode(&claim.encode()), Ok(claim));
+    }
+}

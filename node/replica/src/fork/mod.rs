@@ -1,0 +1,132 @@
+//! Detects a fork: two certified blocks at one height (ADR 0055).
+//!
+//! ```text
+//! a member announces a hash that this ledger does not have at that height
+//!   ─▶ Marks ◀─▶ Marks … ─▶ Claim ─▶ verified: evidence, alarm ─▶ Answer ─▶ verified: evidence, alarm
+//! ```
+//!
+//! The node that is not lower begins, because only it can compare. The exchange ends with both knowing.
+
+mod evidence;
+mod message;
+mod rules;
+pub(crate) mod watch;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use althing_types::{B256, Bytes, NodeId};
+use tracing::{info, warn};
+
+use self::message::Certified;
+pub use self::message::ForkMessage;
+use self::rules::{Decided, Step};
+use crate::context::Context;
+use crate::halt_reason::HaltReason;
+use crate::recovery::recovery_in_force;
+
+/// The time of one tick after which messages wait for the next.
+const TICK_BUDGET: Duration = Duration::from_millis(20);
+
+/// Begins searches, answers those of peers, and ends an alarm that is settled. Each member gets one answer per call.
+pub(crate) fn tick(context: &Context) {
+    let forks = &context.forks;
+    if let Some(height) = forks.height().filter(|height| forks.folder.is_settled(*height)) {
+        info!(height, "the fork is settled");
+        forks.read_folder();
+    }
+    let (began, mut answered) = (context.clock.monotonic(), BTreeSet::new());
+    let mut take = |peer: &NodeId, payload: &Bytes| {
+        // Two nodes that are level both begin. One of the two searches is dropped here, and the other serves both.
+        if answered.insert(*peer) {
+            receive(context, peer, payload);
+        }
+    };
+    while context.clock.elapsed(began) < TICK_BUDGET && forks.inbox.serve(&mut take) {}
+
+    let (head, now_ms) = (context.ledger.head(), context.clock.monotonic_ms());
+    for (peer, status) in &context.view.load().peers {
+        let may_differ = status.hash != head.hash && status.height <= head.height;
+        let is_due =
+            may_differ && context.outlet.audience().receives(peer) && forks.compared.lock().admits(*peer, now_ms);
+        if is_due && hash_at(context, status.height).is_some_and(|own| own != status.hash) {
+            // A ledger that began with a snapshot lacks the headers before it.
+            let first = context.ledger.oldest().header.max(status.holdings.oldest.header);
+            advance(
+                context,
+                peer,
+                rules::step(first, status.height, |at| hash_at(context, at)),
+            );
+        }
+    }
+}
+
+fn receive(context: &Context, peer: &NodeId, payload: &[u8]) {
+    match ForkMessage::decode(payload) {
+        Ok(ForkMessage::Marks(marks)) => advance(context, peer, rules::compare(&marks, |at| hash_at(context, at))),
+        Ok(ForkMessage::Claim(other)) => {
+            if let Some(own) = judge(context, peer, &other) {
+                context.outlet.fork_to(peer, ForkMessage::Answer(own.into()).encode());
+            }
+        }
+        Ok(ForkMessage::Answer(other)) => drop(judge(context, peer, &other)),
+        Err(error) => {
+            context.metrics.message_refused("malformed");
+            warn!(peer = %peer.short(), "{error}");
+            context.outlet.network().punish(peer);
+        }
+    }
+}
+
+fn advance(context: &Context, peer: &NodeId, step: Option<Step>) {
+    let message = step.and_then(|step| match step {
+        Step::Narrow(marks) => Some(ForkMessage::Marks(marks)),
+        Step::Parted(height) => Some(ForkMessage::Claim(certified(context, height)?.into())),
+    });
+    if let Some(message) = message {
+        context.outlet.fork_to(peer, message.encode());
+    }
+}
+
+/// Records a fork if the peer's block proves one, and then returns this node's block. A block that proves none is no offence: its
+/// holder may be on the other side of a recovery.
+fn judge(context: &Context, peer: &NodeId, other: &Certified) -> Option<Certified> {
+    let (ledger, height) = (&context.ledger, other.certificate.height);
+    let own = Decided {
+        block: certified(context, height)?,
+        genesis: ledger.genesis_hash(),
+        sealers: readable(ledger.sealers(height))??,
+        recovery: readable(recovery_in_force(ledger, height))?.map(|it| it.digest),
+    };
+    if !own.conflicts_with(other, context.protocol, &*context.suite) {
+        context.metrics.message_refused("no_fork");
+        return None;
+    }
+    if let Err(error) = context.forks.record(&own, other, peer) {
+        let file = context.forks.folder.file(height);
+        warn!(
+            "{} cannot be written, so a restart ends the alarm: {error}",
+            file.display()
+        );
+    }
+    Some(own.block)
+}
+
+fn certified(context: &Context, height: u64) -> Option<Certified> {
+    Some(Certified {
+        certificate: readable(context.ledger.certificate(height))??,
+        header: readable(context.ledger.header(height))??.header,
+    })
+}
+
+fn hash_at(context: &Context, height: u64) -> Option<B256> {
+    if (1..context.ledger.oldest().header).contains(&height) {
+        return None;
+    }
+    Some(readable(context.ledger.header(height))??.hash)
+}
+
+fn readable<T>(read: Result<T, impl Into<HaltReason>>) -> Option<T> {
+    let warn = |error: &HaltReason| warn!("the ledger cannot be compared with a peer's: {error}");
+    read.map_err(Into::into).inspect_err(warn).ok()
+}

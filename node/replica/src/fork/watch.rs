@@ -1,0 +1,93 @@
+//! The state of a group's watch for forks, and its alarm.
+
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use althing_ledger::files::FileSystem;
+use althing_replication::throttle::Throttle;
+use althing_types::NodeId;
+use parking_lot::Mutex;
+use tracing::{error, warn};
+
+use super::evidence::EvidenceFolder;
+use super::message::Certified;
+use super::rules::Decided;
+use crate::env::{Inbox, Metrics};
+
+/// The minimum interval between two comparisons with one member. A search whose message was lost begins again after it.
+const COMPARE_PAUSE_MS: u64 = 5_000;
+
+/// It has no task: the sync task calls [`tick`](super::tick).
+pub(crate) struct Forks {
+    pub(super) inbox: Box<dyn Inbox>,
+    pub(super) folder: EvidenceFolder,
+    pub(super) compared: Mutex<Throttle<NodeId>>,
+    /// The height of the fork that is not settled. One at a time, which bounds the files.
+    alarm: Mutex<Option<u64>>,
+    metrics: Arc<dyn Metrics>,
+}
+
+impl Forks {
+    /// Raises the alarm again if the group's data folder holds evidence.
+    pub(crate) fn open(
+        files: Arc<dyn FileSystem>,
+        path: PathBuf,
+        inbox: Box<dyn Inbox>,
+        metrics: Arc<dyn Metrics>,
+    ) -> Self {
+        let forks = Self {
+            inbox,
+            folder: EvidenceFolder { files, path },
+            compared: Mutex::new(Throttle::new(COMPARE_PAUSE_MS)),
+            alarm: Mutex::default(),
+            metrics,
+        };
+        forks.read_folder();
+        forks
+    }
+
+    /// The height at which the group has forked.
+    pub(crate) fn height(&self) -> Option<u64> {
+        *self.alarm.lock()
+    }
+
+    pub(super) fn read_folder(&self) {
+        let unsettled = self.folder.unsettled().unwrap_or_else(|error| {
+            warn!(
+                "{} cannot be searched for evidence of forks: {error}",
+                self.folder.path.display()
+            );
+            None
+        });
+        self.set(unsettled);
+    }
+
+    fn set(&self, alarm: Option<u64>) {
+        *self.alarm.lock() = alarm;
+        self.metrics.fork(alarm);
+        if let Some(height) = alarm {
+            error!(
+                alarm = "fork",
+                height,
+                "the group has forked: two blocks are certified at one height; the evidence is {}; follow docs/operations/fork.md",
+                self.folder.file(height).display()
+            );
+        }
+    }
+
+    pub(super) fn record(&self, own: &Decided, other: &Certified, peer: &NodeId) -> io::Result<()> {
+        let (height, raised) = (own.height(), self.height());
+        if raised.is_some_and(|raised| raised != height) || self.folder.is_settled(height) {
+            return Ok(());
+        }
+        // A full disk must not silence the alarm. The next exchange tries the file again.
+        let kept = self.folder.keep(own, other, peer);
+        if raised.is_none() {
+            let (own, other) = (own.block.certificate.block, other.certificate.block);
+            warn!(peer = %peer.short(), height, %own, %other, "a peer holds another certified block");
+            self.set(Some(height));
+        }
+        kept
+    }
+}

@@ -1,0 +1,139 @@
+//! The reason that a group's task ends with, or that keeps a group from starting.
+
+use std::fmt::Display;
+
+use althing_execution::UnknownProtocolVersion;
+use althing_ledger::LedgerError;
+use althing_ledger::storage::StorageError;
+use althing_ledger::vote_log::VoteLogError;
+use althing_types::HaltCause;
+
+/// The C library's texts for error numbers. RocksDB passes these on and drops the numbers.
+const SYSTEM_ERRORS: [(&str, HaltCause); 6] = [
+    ("No space left", HaltCause::DiskFull),
+    ("Disk quota exceeded", HaltCause::DiskFull),
+    ("Too many open files", HaltCause::TooManyOpenFiles),
+    ("Read-only file system", HaltCause::DiskReadOnly),
+    ("Permission denied", HaltCause::DiskReadOnly),
+    ("Operation not permitted", HaltCause::DiskReadOnly),
+];
+
+/// A cause for programs, and one line for people.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{message}")]
+pub struct HaltReason {
+    pub cause: HaltCause,
+    pub message: String,
+}
+
+impl HaltReason {
+    pub(crate) fn new(cause: HaltCause, message: impl Display) -> Self {
+        let message = message.to_string();
+        Self { cause, message }
+    }
+
+    /// Takes the cause from the system error inside `error`, if there is one.
+    pub fn system_or(fallback: HaltCause, error: impl Display) -> Self {
+        let message = error.to_string();
+        let system = SYSTEM_ERRORS.iter().find(|(text, _)| message.contains(text));
+        // A server's "No space left" is not about this machine's disk, nor is a key that cannot be read.
+        let is_remote = matches!(
+            fallback,
+            HaltCause::StoreUnavailable | HaltCause::StoreRefused | HaltCause::KeyUnavailable
+        );
+        let cause = system.filter(|_| !is_remote).map_or(fallback, |(_, cause)| *cause);
+        Self { cause, message }
+    }
+
+    /// Takes the cause from a storage engine's error, and the message from `error`.
+    pub fn of_storage(source: &StorageError, error: impl Display) -> Self {
+        Self::system_or(cause_of(source), error)
+    }
+
+    pub(crate) fn storage(error: impl Display) -> Self {
+        Self::system_or(HaltCause::Storage, error)
+    }
+
+    pub(crate) fn internal(error: impl Display) -> Self {
+        Self::new(HaltCause::Internal, error)
+    }
+
+    /// Prefixes the message with the action that failed.
+    pub(crate) fn context(self, action: &str) -> Self {
+        Self::new(self.cause, format!("{action}: {self}"))
+    }
+}
+
+pub(crate) const fn cause_of(error: &StorageError) -> HaltCause {
+    match error {
+        StorageError::Full(_) => HaltCause::DiskFull,
+        StorageError::ReadOnly(_) => HaltCause::DiskReadOnly,
+        StorageError::Locked(_) => HaltCause::Locked,
+        StorageError::Unavailable(_) => HaltCause::StoreUnavailable,
+        StorageError::Refused(_) => HaltCause::StoreRefused,
+        StorageError::Fenced(_) => HaltCause::Fenced,
+        StorageError::Key(_) => HaltCause::Configuration,
+        StorageError::Corrupt(_) | StorageError::Engine(_) => HaltCause::Storage,
+    }
+}
+
+impl From<VoteLogError> for HaltReason {
+    fn from(error: VoteLogError) -> Self {
+        match &error {
+            VoteLogError::Store(source) => Self::of_storage(source, &error),
+            _ => Self::storage(error),
+        }
+    }
+}
+
+impl From<UnknownProtocolVersion> for HaltReason {
+    fn from(error: UnknownProtocolVersion) -> Self {
+        Self::new(HaltCause::ProtocolVersion, error)
+    }
+}
+
+impl From<LedgerError> for HaltReason {
+    fn from(error: LedgerError) -> Self {
+        match &error {
+            LedgerError::Storage { source, .. } => Self::of_storage(source, &error),
+            _ => Self::storage(error),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rustix::io::Errno;
+
+    use super::*;
+
+    #[test]
+    fn cause_follows_the_engine_when_its_wording_is_unknown() {
+        let source = StorageError::Full("table is full".to_owned());
+        assert_eq!(
+            HaltReason::from(LedgerError::Storage {
+                action: "write",
+                source
+            })
+            .cause,
+            HaltCause::DiskFull
+        );
+    }
+
+    #[test]
+    fn cause_follows_the_error_number_when_a_write_fails() {
+        for (number, cause) in [
+            (Errno::NOSPC, HaltCause::DiskFull),
+            (Errno::DQUOT, HaltCause::DiskFull),
+            (Errno::MFILE, HaltCause::TooManyOpenFiles),
+            (Errno::NFILE, HaltCause::TooManyOpenFiles),
+            (Errno::ROFS, HaltCause::DiskReadOnly),
+            (Errno::ACCESS, HaltCause::DiskReadOnly),
+            (Errno::PERM, HaltCause::DiskReadOnly),
+            (Errno::IO, HaltCause::Storage),
+        ] {
+            let reason = HaltReason::storage(std::io::Error::from(number)).context("write block 7");
+            assert_eq!(reason.cause, cause, "{reason}");
+        }
+    }
+}

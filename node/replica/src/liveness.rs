@@ -1,0 +1,313 @@
+//! Proofs of life, which state that this node runs, is in sync and may vote, and which protocol versions it supports. They are sent while a change on the chain requires them
+//! (spec/ledger.md 4).
+//!
+//! An abstaining node (spec/ledger.md 3) sends no proof: a change that relied on it could cost the group its quorum, and the abstention
+//! would then never end. It sends empty transactions instead, because an idle group would not reach the end of the abstention.
+//!
+//! A node also sends no proof if its clock is so far behind that it refuses the other sealers' blocks.
+//!
+//! An empty transaction also probes a group that seems to stand still (`txpool/standstill.rs`).
+
+use std::sync::Arc;
+
+use althing_consensus::{ConsensusStatus, Settings};
+use althing_crypto::NodeKey;
+use althing_execution::{GOVERNANCE, alive_call, alive_digest, governance};
+use althing_governance::{BlockTime, PROOF_BLOCKS, Role};
+use althing_types::{B256, Bytes};
+use tracing::{debug, warn};
+
+use crate::context::Context;
+use crate::txpool::Origin;
+
+/// The normal interval between proofs.
+const PAUSE_MS: u64 = 10_000;
+/// The initial interval while the chain has no valid proof of this node. It doubles after each attempt.
+const PAUSE_MS_MIN: u64 = 1_000;
+
+/// Sends this node's liveness proofs to one group.
+pub(crate) struct Liveness {
+    context: Arc<Context>,
+    key: Arc<dyn NodeKey>,
+    /// The last checked height and its result.
+    checked_at: Option<(u64, PendingChange)>,
+    sent_ms: Option<u64>,
+    pause: Pause,
+}
+
+/// Whether something on the chain waits for proofs of this node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum PendingChange {
+    Nothing,
+    /// Proofs are required, and the newest one is valid.
+    Proven,
+    /// Proofs are required, and none is valid.
+    Unproven,
+}
+
+/// The kind of transaction to send.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Submission {
+    /// States that the node runs and may vote on the next block.
+    Proof,
+    /// Only causes a block to be built.
+    EmptyTransaction,
+}
+
+impl Liveness {
+    pub(crate) fn new(context: Arc<Context>, key: Arc<dyn NodeKey>) -> Self {
+        Self {
+            context,
+            key,
+            checked_at: None,
+            sent_ms: None,
+            pause: Pause::default(),
+        }
+    }
+
+    /// Sends a transaction if one is due. `behind_ms` is the lag of this node's clock behind the sealers' median.
+    pub(crate) fn tick(&mut self, consensus: &ConsensusStatus, behind_ms: i64, now_ms: u64) {
+        let pending_change = self.pending_change();
+        let pause_ms = self.pause.next_ms(pending_change);
+        if self.sent_ms.is_some_and(|at| now_ms.saturating_sub(at) < pause_ms) {
+            return;
+        }
+        let due = due(consensus, pending_change != PendingChange::Nothing, behind_ms);
+        let Some(submission) = due.or_else(|| self.probe()) else {
+            return;
+        };
+        self.sent_ms = Some(now_ms);
+        self.pause.sent(pending_change);
+        self.send(submission);
+    }
+
+    /// Submits a barrier transaction, whose block ends the abstention of a node that has lost its vote log, and returns its hash.
+    ///
+    /// # Errors
+    /// The system provides no random number, or the pool refuses the transaction.
+    pub(crate) fn submit_barrier(&self) -> anyhow::Result<B256> {
+        let Context {
+            account, pool, ledger, ..
+        } = &*self.context;
+        // With a salt that an earlier process could have used too, a block from before the loss would end the abstention.
+        let salt = self.context.host.random()?;
+        let raw = account.call(
+            account.address(),
+            Bytes::new(),
+            &salt,
+            ledger.head().height + PROOF_BLOCKS,
+        );
+        Ok(pool.submit(vec![raw], Origin::OWN, ledger).remove(0)?)
+    }
+
+    fn probe(&self) -> Option<Submission> {
+        let Context {
+            pool,
+            ledger,
+            outlet,
+            halt,
+            ..
+        } = &*self.context;
+        let is_needed = pool.with(|pool| pool.standstill()).needs_probe(ledger.head().height);
+        (is_needed && halt.reason().is_none() && outlet.audience().includes_own())
+            .then_some(Submission::EmptyTransaction)
+    }
+
+    /// Whether the chain is waiting for a proof from this node; cached per block.
+    fn pending_change(&mut self) -> PendingChange {
+        let head = self.context.ledger.head();
+        if let Some((checked_at, pending_change)) = self.checked_at
+            && checked_at == head.height
+        {
+            return pending_change;
+        }
+        let found = governance(&self.context.ledger.state_latest());
+        let found = found.inspect_err(|error| warn!("the governance state cannot be read: {error}"));
+        let now = BlockTime {
+            height: head.height,
+            unix_ms: head.section.unix_ms,
+        };
+        let wanted = found
+            .ok()
+            .flatten()
+            .filter(|found| found.needs_proofs() && found.role(&self.context.own) != Role::Free);
+        let pending_change = match wanted {
+            None => PendingChange::Nothing,
+            Some(found) if found.has_current_proof(&self.context.own, self.context.newest_version, now) => {
+                PendingChange::Proven
+            }
+            Some(_) => PendingChange::Unproven,
+        };
+        self.checked_at = Some((head.height, pending_change));
+        pending_change
+    }
+
+    fn send(&self, submission: Submission) {
+        let address = self.context.account.address();
+        if self.context.pool.with(|pool| pool.has_of(&address)) {
+            debug!("the previous liveness transaction is still pending");
+            return;
+        }
+        let head = self.context.ledger.head();
+        let (to, input) = match submission {
+            Submission::Proof => (GOVERNANCE, self.proof(head.height, head.hash)),
+            Submission::EmptyTransaction => (address, Bytes::new()),
+        };
+        // The proof would be too old for any block above this limit.
+        let raw = self
+            .context
+            .account
+            .call(to, input, &head.hash, head.height + PROOF_BLOCKS);
+        let answers = self.context.pool.submit(vec![raw], Origin::OWN, &self.context.ledger);
+        for refused in answers.into_iter().filter_map(Result::err) {
+            debug!("the pool refused a proof of life: {refused}");
+        }
+    }
+
+    fn proof(&self, height: u64, block: B256) -> Bytes {
+        let genesis = self.context.ledger.genesis_hash();
+        let digest = alive_digest(
+            self.context.suite.hash_fn(),
+            &genesis,
+            &self.context.own,
+            height,
+            &block,
+            self.context.newest_version,
+        );
+        alive_call(
+            &self.context.own,
+            height,
+            block,
+            self.context.newest_version,
+            &self.key.sign(&digest),
+        )
+    }
+}
+
+/// The interval between proofs. It starts short while a first valid proof, or one after a lease, is awaited, and backs off so that a proof
+/// that the chain rejects is not resent every second.
+struct Pause {
+    /// The interval while no proof is valid.
+    unproven_ms: u64,
+}
+
+impl Default for Pause {
+    fn default() -> Self {
+        Self {
+            unproven_ms: PAUSE_MS_MIN,
+        }
+    }
+}
+
+impl Pause {
+    fn next_ms(&mut self, pending_change: PendingChange) -> u64 {
+        match pending_change {
+            PendingChange::Unproven => self.unproven_ms,
+            PendingChange::Nothing | PendingChange::Proven => {
+                *self = Self::default();
+                PAUSE_MS
+            }
+        }
+    }
+
+    fn sent(&mut self, pending_change: PendingChange) {
+        if pending_change == PendingChange::Unproven {
+            self.unproven_ms = (2 * self.unproven_ms).min(PAUSE_MS);
+        }
+    }
+}
+
+/// The transaction to send in this state, if any. Until its abstention height is determined, a node sends only the barrier transactions
+/// that sync asks for. It sends no proof if its
+/// clock is so far behind that it would reject the others' blocks as being from the future.
+fn due(consensus: &ConsensusStatus, is_waited_for: bool, behind_ms: i64) -> Option<Submission> {
+    let accepts_timestamps = behind_ms <= i64::try_from(Settings::default().ahead_ms_max).unwrap_or(i64::MAX);
+    match consensus
+        .abstaining_through
+        .filter(|through| *through >= consensus.height)
+    {
+        None => (is_waited_for && accepts_timestamps).then_some(Submission::Proof),
+        Some(u64::MAX) => None,
+        Some(_) => (consensus.sealing || is_waited_for).then_some(Submission::EmptyTransaction),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing;
+
+    fn consensus(sealing: bool, abstaining_through: Option<u64>) -> ConsensusStatus {
+        ConsensusStatus {
+            sealing,
+            abstaining_through,
+            ..testing::consensus()
+        }
+    }
+
+    #[test]
+    fn voter_sends_proof_when_one_is_awaited() {
+        for through in [None, Some(0), Some(10)] {
+            for sealing in [false, true] {
+                assert_eq!(due(&consensus(sealing, through), true, 0), Some(Submission::Proof));
+                assert_eq!(due(&consensus(sealing, through), false, 0), None);
+            }
+        }
+    }
+
+    #[test]
+    fn proof_interval_doubles_while_no_proof_is_valid() {
+        let mut pause = Pause::default();
+        let pauses = std::array::from_fn(|_| {
+            let before = pause.next_ms(PendingChange::Unproven);
+            pause.sent(PendingChange::Unproven);
+            before
+        });
+        assert_eq!(pauses, [1_000, 2_000, 4_000, 8_000, 10_000, 10_000]);
+        // A valid proof resets the back-off.
+        assert_eq!(pause.next_ms(PendingChange::Proven), PAUSE_MS);
+        pause.sent(PendingChange::Proven);
+        assert_eq!(pause.next_ms(PendingChange::Unproven), PAUSE_MS_MIN);
+    }
+
+    #[test]
+    fn abstaining_node_advances_group_and_sends_no_proof() {
+        for through in [11, 12] {
+            assert_eq!(
+                due(&consensus(true, Some(through)), false, 0),
+                Some(Submission::EmptyTransaction)
+            );
+            assert_eq!(
+                due(&consensus(false, Some(through)), true, 0),
+                Some(Submission::EmptyTransaction)
+            );
+            assert_eq!(due(&consensus(false, Some(through)), false, 0), None);
+        }
+        assert_eq!(due(&consensus(true, Some(u64::MAX)), true, 0), None);
+    }
+
+    #[test]
+    fn node_sends_no_proof_when_its_clock_is_behind() {
+        for (behind_ms, submission) in [
+            (15_000, Some(Submission::Proof)),
+            (15_001, None),
+            (300_000, None),
+            (i64::MAX, None),
+            // A node with a fast clock has its own blocks rejected but still votes for the others'.
+            (-300_000, Some(Submission::Proof)),
+        ] {
+            for sealing in [false, true] {
+                assert_eq!(
+                    due(&consensus(sealing, None), true, behind_ms),
+                    submission,
+                    "{behind_ms}"
+                );
+            }
+        }
+        // An abstaining node still sends empty transactions, for the other sealers to include.
+        assert_eq!(
+            due(&consensus(true, Some(11)), false, 300_000),
+            Some(Submission::EmptyTransaction)
+        );
+    }
+}

@@ -1,0 +1,241 @@
+//! The prune task of a group with a retention, and the group's word on its past (spec/ledger.md 9).
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use althing_ledger::LedgerError;
+use althing_replication::retention::{Member, keepers};
+use althing_types::config::{GroupConfig, Retention, StorageEngine};
+use althing_types::holdings::PastStatus;
+use althing_types::{Holdings, NodeId, Part};
+use tracing::{info, warn};
+
+use crate::context::Context;
+use crate::latest::Latest;
+use crate::sync::{STATUS_AGE_MS_MAX, Status};
+use crate::task::Timer;
+
+const DAY_MS: u64 = 86_400_000;
+const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+const RETRY_INTERVAL: Duration = Duration::from_secs(60);
+/// A sweep reads all that is kept. So the next begins when a tenth of that is due, or after a hundred times its duration.
+const DUE_SHARE: u64 = 10;
+const REST_FACTOR: u32 = 100;
+
+/// The part of a group's context that concerns its past.
+pub(crate) struct Pruning {
+    /// Never set with a store, which keeps everything.
+    retention: Retention,
+    has_store: bool,
+    /// Why blocks beyond the retention are still there. Written by the prune task.
+    waits: Latest<Option<String>>,
+}
+
+impl Pruning {
+    pub(crate) fn new(config: &GroupConfig) -> Self {
+        let is_local = config.store.connection.is_empty();
+        Self {
+            retention: if is_local {
+                config.retention
+            } else {
+                Retention::default()
+            },
+            has_store: config.storage != StorageEngine::RocksDb,
+            waits: Latest::default(),
+        }
+    }
+
+    pub(crate) const fn is_on(&self) -> bool {
+        self.retention.is_set()
+    }
+}
+
+impl Context {
+    pub(crate) fn holdings(&self) -> Holdings {
+        Holdings {
+            oldest: self.ledger.oldest(),
+            is_pruning: self.pruning.is_on(),
+            has_store: self.pruning.has_store,
+        }
+    }
+
+    /// None for a whole ledger without a retention.
+    pub(crate) fn past(&self) -> Option<PastStatus> {
+        let oldest = self.ledger.oldest();
+        (self.pruning.is_on() || !oldest.is_whole()).then(|| PastStatus {
+            oldest,
+            kept_by: self.members_that(|status| has_all_before(status, oldest.receipt)),
+            waits: Option::clone(&self.pruning.waits.load()),
+        })
+    }
+
+    /// The members that say that they have this part of a block.
+    pub(crate) fn holders(&self, part: Part, height: u64) -> Vec<NodeId> {
+        self.members_that(|status| has(status, part, height))
+    }
+
+    fn members_that(&self, is_meant: impl Fn(&Status) -> bool) -> Vec<NodeId> {
+        let members = self.member_statuses().into_iter();
+        members.filter(|(_, it)| is_meant(it)).map(|(id, _)| id).collect()
+    }
+
+    /// Only those that the chain lists: an agency certifies any number of other nodes.
+    fn member_statuses(&self) -> Vec<(NodeId, Status)> {
+        let (view, now_ms) = (self.view.load(), self.clock.monotonic_ms());
+        let recent = |id: &NodeId| Some((*id, view.recent_status(id, now_ms, STATUS_AGE_MS_MAX)?));
+        let members = self.outlet.audience().members();
+        members.iter().filter_map(recent).collect()
+    }
+}
+
+fn has(status: &Status, part: Part, height: u64) -> bool {
+    (status.holdings.oldest.of(part)..=status.height).contains(&height)
+}
+
+/// A member that has block 1 may have stopped long before `first`, and then the blocks between are nowhere.
+fn has_all_before(status: &Status, first: u64) -> bool {
+    has(status, Part::Receipt, 1) && status.height >= first.saturating_sub(1)
+}
+
+pub(crate) struct PruneTask {
+    context: Arc<Context>,
+    /// None before the first sweep, which deletes what a crash has left.
+    rests_until: Option<Duration>,
+    timer: Timer,
+}
+
+impl PruneTask {
+    pub(crate) const fn new(context: Arc<Context>, timer: Timer) -> Self {
+        Self {
+            context,
+            rests_until: None,
+            timer,
+        }
+    }
+
+    /// Runs until the group stops. A failure halts nothing: a failing disk shows at the next block.
+    pub(crate) async fn run(mut self) {
+        let mut rest = LOOK_INTERVAL;
+        while self.pause(rest).await {
+            rest = LOOK_INTERVAL;
+            if let Err(error) = self.look().await {
+                warn!("old blocks cannot be pruned, which is tried again in a minute: {error}");
+                self.context.pruning.waits.store(Arc::new(Some(error.to_string())));
+                (rest, self.rests_until) = (RETRY_INTERVAL, None);
+            }
+        }
+    }
+
+    /// Waits for this long, and returns whether the group still runs.
+    async fn pause(&self, duration: Duration) -> bool {
+        let clock = &self.context.clock;
+        let end_ms = clock.monotonic_ms() + (duration.as_millis() as u64).max(1);
+        while !self.context.is_stopping() && clock.monotonic_ms() < end_ms {
+            self.timer.wait_until(end_ms).await;
+        }
+        !self.context.is_stopping()
+    }
+
+    async fn look(&mut self) -> Result<(), LedgerError> {
+        let ledger = self.context.ledger.clone();
+        let (first, waits) = self.first_kept()?;
+        self.context.pruning.waits.store(Arc::new(waits));
+        let before = ledger.oldest();
+        let (due, kept) = (
+            first.saturating_sub(before.body),
+            ledger.head().height.saturating_sub(first),
+        );
+        let is_resting = self
+            .rests_until
+            .is_some_and(|until| self.context.clock.monotonic() < until);
+        if is_resting && due < kept / DUE_SHARE {
+            return Ok(());
+        }
+        let oldest = ledger.prune_below(first)?;
+        if oldest.is_whole() || (oldest == before && self.rests_until.is_some()) {
+            return Ok(());
+        }
+        let (mut sweep, mut worked) = (ledger.sweep(), Duration::ZERO);
+        loop {
+            let began = self.context.clock.monotonic();
+            let is_more = sweep.step()?;
+            worked += self.context.clock.elapsed(began);
+            if !is_more {
+                break;
+            }
+            // Blocks get the disk for half of the time.
+            if !self.pause(self.context.clock.elapsed(began)).await {
+                return Ok(());
+            }
+        }
+        let rest = worked * if oldest == before { 0 } else { REST_FACTOR };
+        self.rests_until = Some(self.context.clock.monotonic() + rest);
+        info!(
+            seconds = worked.as_secs(),
+            "the blocks before {} are pruned", oldest.body
+        );
+        Ok(())
+    }
+
+    /// The first block that stays, and the reason if that is older than the retention.
+    fn first_kept(&self) -> Result<(u64, Option<String>), LedgerError> {
+        let context = &*self.context;
+        let (ledger, retention) = (&context.ledger, context.pruning.retention);
+        let (head, oldest) = (ledger.head(), ledger.oldest());
+        let by_blocks = retention.blocks.map(|blocks| (head.height + 1).saturating_sub(blocks));
+        // Neither a clock that has jumped nor a block from the future makes blocks old.
+        let now_ms = context.clock.unix_ms().min(head.unix_ms());
+        let since = |days| ledger.first_since(now_ms.saturating_sub(u64::from(days) * DAY_MS));
+        let by_days = retention.days.map(since).transpose()?;
+        let wanted = by_blocks.into_iter().chain(by_days).min().unwrap_or(0);
+        let member = |(id, status)| Member {
+            status,
+            is_of_own_agency: context.outlet.network().is_of_own_agency(&id),
+        };
+        let members: Vec<Member> = context.member_statuses().into_iter().map(member).collect();
+        let (others, needed) = (keepers(retention.copies, &oldest, &members), ledger.first_needed());
+        let is_troubled = context.halt.reason().is_some() || context.forks.height().is_some();
+        let waits = if wanted <= oldest.body.max(1) {
+            None
+        } else if is_troubled {
+            Some("the group has halted or forked".to_owned())
+        } else if others.below == 0 {
+            Some(format!(
+                "connected members that keep all blocks: {} of {}; start one without a retention, or lower retention.copies",
+                others.count, retention.copies
+            ))
+        } else if others.below < wanted.min(needed) {
+            Some("the members that keep all blocks are behind".to_owned())
+        } else {
+            (needed < wanted).then(|| format!("a joining node needs the blocks from {needed} on"))
+        };
+        let first = if is_troubled {
+            0
+        } else {
+            wanted.min(needed).min(others.below)
+        };
+        Ok((first, waits))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn member_keeps_the_past_only_if_it_leaves_no_gap() {
+        for (oldest, height, is_keeper) in [(0, 150, true), (1, 900, true), (0, 149, false), (2, 900, false)] {
+            let mut status = Status {
+                height,
+                hash: Default::default(),
+                begun: true,
+                unix_ms: 0,
+                abstains_through: 0,
+                holdings: Holdings::default(),
+                distance: None,
+            };
+            status.holdings.oldest.receipt = oldest;
+            assert_eq!(has_all_before(&status, 151), is_keeper, "{oldest} to {height}");
+        }
+    }
+}

@@ -1,0 +1,164 @@
+//! Connects the downloads to the network, for a task that waits for one item after another.
+
+use std::collections::BTreeSet;
+use std::fmt::Display;
+use std::sync::Arc;
+
+use althing_ledger::LedgerError;
+use althing_replication::snapshot::{Downloads, Item};
+use althing_types::NodeId;
+use tracing::error;
+
+use crate::context::Context;
+use crate::env::{Inbox, Module};
+use crate::halt_reason::HaltReason;
+use crate::sync::Status;
+use crate::task::Timer;
+
+/// The time without a whole item after which the peers count as unable to serve it.
+const PATIENCE_MS: u64 = 180_000;
+const POLL_MS: u64 = 50;
+
+/// Why the work ends early.
+#[derive(Debug)]
+pub(super) enum Break {
+    /// The group stops.
+    Stopped,
+    /// The peers have not delivered; the text says what. It is tried again.
+    Stalled(String),
+    /// This node's disk has failed.
+    Fatal(HaltReason),
+}
+
+impl From<LedgerError> for Break {
+    fn from(error: LedgerError) -> Self {
+        Self::Fatal(error.into())
+    }
+}
+
+pub(super) struct Delivery {
+    pub(super) peer: NodeId,
+    pub(super) item: Item,
+    pub(super) bytes: Vec<u8>,
+}
+
+pub(super) struct Fetch {
+    pub(super) context: Arc<Context>,
+    pub(super) downloads: Downloads,
+    /// The peers whose items were taken.
+    pub(super) senders: BTreeSet<NodeId>,
+    inbox: Box<dyn Inbox>,
+    timer: Timer,
+}
+
+impl Fetch {
+    pub(super) fn new(context: Arc<Context>, timer: Timer) -> Self {
+        Self {
+            downloads: Downloads::new(context.clock.unix_ms() << 10),
+            senders: BTreeSet::new(),
+            inbox: context.outlet.listen(Module::SnapshotPages),
+            context,
+            timer,
+        }
+    }
+
+    /// The connected peers whose status `suits`, without the refused ones.
+    pub(super) fn peers(&self, suits: impl Fn(&Status) -> bool) -> Vec<NodeId> {
+        let view = self.context.view.load();
+        let suited = view.peers.iter().filter(|(_, status)| suits(status));
+        let suited = suited.map(|(peer, _)| *peer);
+        suited.filter(|peer| !self.downloads.is_refused(peer)).collect()
+    }
+
+    pub(super) fn go_on(&self) -> Result<(), Break> {
+        if self.context.is_stopping() || self.context.halt.reason().is_some() {
+            return Err(Break::Stopped);
+        }
+        Ok(())
+    }
+
+    /// Waits, unless the group stops.
+    pub(super) async fn pause(&self, milliseconds: u64) -> Result<(), Break> {
+        let clock = &self.context.clock;
+        let end_ms = clock.monotonic_ms() + milliseconds;
+        while clock.monotonic_ms() < end_ms {
+            self.go_on()?;
+            self.timer.wait_until(end_ms).await;
+        }
+        self.go_on()
+    }
+
+    /// Passes each wanted item to `take`, until none is left. `take` returns why an item is false; it then goes to another peer.
+    pub(super) async fn all(
+        &mut self,
+        suits: impl Fn(&Status) -> bool,
+        mut take: impl FnMut(&mut Downloads, &Item, &[u8]) -> Result<Result<(), String>, Break>,
+    ) -> Result<(), Break> {
+        loop {
+            let deadline_ms = self.context.clock.monotonic_ms() + PATIENCE_MS;
+            let Some(Delivery { peer, item, bytes }) = self.next(&suits, deadline_ms).await? else {
+                return Ok(());
+            };
+            match take(&mut self.downloads, &item, &bytes)? {
+                Ok(()) => drop(self.senders.insert(peer)),
+                Err(why) => {
+                    self.refuse(peer, why);
+                    self.downloads.want(item);
+                }
+            }
+        }
+    }
+
+    /// The next whole item; none if no more are wanted.
+    pub(super) async fn next(
+        &mut self,
+        suits: impl Fn(&Status) -> bool,
+        deadline_ms: u64,
+    ) -> Result<Option<Delivery>, Break> {
+        loop {
+            self.go_on()?;
+            self.ask(&suits);
+            let now_ms = self.context.clock.monotonic_ms();
+            if self.downloads.is_idle() {
+                return Ok(None);
+            }
+            if now_ms >= deadline_ms {
+                self.downloads.clear();
+                return Err(Break::Stalled("no connected member sends the next part".to_owned()));
+            }
+            let mut received = None;
+            self.inbox
+                .serve(&mut |peer, payload| received = Some((*peer, self.downloads.receive(now_ms, peer, payload))));
+            match received {
+                None => self.timer.wait_until(now_ms + POLL_MS).await,
+                Some((_, Ok(None))) => {}
+                Some((peer, Ok(Some((item, bytes))))) => {
+                    // The peer reads its next item while this one is checked and written.
+                    self.ask(&suits);
+                    return Ok(Some(Delivery { peer, item, bytes }));
+                }
+                Some((peer, Err(error))) => self.refuse(peer, error),
+            }
+        }
+    }
+
+    fn ask(&mut self, suits: impl Fn(&Status) -> bool) {
+        let (peers, now_ms) = (self.peers(suits), self.context.clock.monotonic_ms());
+        for (peer, ask) in self.downloads.asks(now_ms, &peers) {
+            self.context.outlet.snapshot_ask(&peer, ask.encode());
+        }
+    }
+
+    /// Names a peer that has sent what no honest node sends.
+    pub(super) fn refuse(&mut self, peer: NodeId, why: impl Display) {
+        let context = &self.context;
+        error!(
+            alarm = "snapshot_refused", peer = %peer.short(),
+            "a part of a snapshot from {} is refused: {why}; other members are asked instead. Tell that node's agency",
+            context.outlet.network().describe(&peer)
+        );
+        context.metrics.message_refused("false_snapshot");
+        context.outlet.network().punish(&peer);
+        self.downloads.refuse(peer);
+    }
+}

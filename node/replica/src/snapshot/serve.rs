@@ -1,0 +1,231 @@
+//! The task that answers joining members. Each has one request at a time and a pause after it, as in sync.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use althing_ledger::{Hold, Ledger, SnapshotIndex};
+use althing_replication::snapshot::{Ask, Item, Page};
+use althing_replication::sync::Requests;
+use althing_types::{Bytes, NodeId, Snapshots};
+use crossbeam_channel::{Receiver, bounded};
+use tracing::{debug, warn};
+
+use super::sources::{self, Read};
+use crate::context::Context;
+use crate::env::{Inbox, Module};
+use crate::task::{AsyncTask, NextPoll, Task, TaskKind};
+
+/// A joining node may be away for so long, which covers the opening of its new ledger.
+const ABSENCE_MS: u64 = 60_000;
+/// The time for which a snapshot is served, and keeps pruning back, after the next is marked. No request prolongs it.
+const OUTDATED_MS: u64 = 24 * 3_600_000;
+const REVIEW_MS: u64 = 1_000;
+
+/// A member that was offered a snapshot, and has not caught up yet.
+struct Visit {
+    /// The height of its snapshot.
+    base: u64,
+    _hold: Hold,
+    seen_ms: u64,
+}
+
+pub(super) struct Server {
+    context: Arc<Context>,
+    inbox: Arc<dyn Inbox>,
+    requests: Requests<Ask>,
+    visits: BTreeMap<NodeId, Visit>,
+    /// By the height of their snapshots; none if the walk has failed.
+    indexes: BTreeMap<u64, Option<SnapshotIndex>>,
+    walk: Option<Walk>,
+    /// Before this time only the newest snapshot is walked, so that older ones take a fifth of a core at most.
+    rests_until_ms: u64,
+}
+
+struct Walk {
+    base: u64,
+    began_ms: u64,
+    result: Receiver<Option<SnapshotIndex>>,
+}
+
+impl Task for Server {
+    fn poll(&mut self) -> NextPoll {
+        if self.context.is_stopping() {
+            return NextPoll::Never;
+        }
+        Arc::clone(&self.inbox).serve(&mut |peer, payload| self.receive(peer, payload));
+        let now_ms = self.context.clock.monotonic_ms();
+        self.review(now_ms);
+        let debt_ms = self.context.outlet.bandwidth_debt_ms();
+        if debt_ms == 0 {
+            self.serve(now_ms);
+        }
+        let request_ms = self
+            .requests
+            .next_due()
+            .map(|at_ms| at_ms.max(now_ms.saturating_add(debt_ms)));
+        let review_ms = (!self.visits.is_empty()).then_some(now_ms + REVIEW_MS);
+        NextPoll::new(!self.inbox.is_empty(), request_ms.or(review_ms))
+    }
+}
+
+impl Server {
+    pub(super) fn new(context: Arc<Context>) -> Self {
+        Self {
+            inbox: context.outlet.listen(Module::SnapshotRequests).into(),
+            context,
+            requests: Requests::default(),
+            visits: BTreeMap::new(),
+            indexes: BTreeMap::new(),
+            walk: None,
+            rests_until_ms: 0,
+        }
+    }
+
+    fn receive(&mut self, peer: &NodeId, payload: &Bytes) {
+        let context = &self.context;
+        match Ask::decode(payload) {
+            Ok(ask) => self.requests.push(*peer, ask, context.clock.monotonic_ms()),
+            Err(error) => {
+                context.metrics.message_refused("malformed");
+                warn!(peer = %peer.short(), "{error}");
+                context.outlet.network().punish(peer);
+            }
+        }
+    }
+
+    fn newest(&self) -> Option<u64> {
+        let ledger = &self.context.ledger;
+        ledger.genesis().snapshots().newest(ledger.head().height)
+    }
+
+    /// Ends the visits of members that have caught up or are gone, and drops the indexes that none of the others uses.
+    fn review(&mut self, now_ms: u64) {
+        let (view, newest) = (self.context.view.load(), self.newest().unwrap_or(0));
+        let ledger = &self.context.ledger;
+        let recent = ledger
+            .head()
+            .height
+            .saturating_sub(ledger.genesis().snapshots().delay());
+        self.visits.retain(|peer, visit| {
+            let status = view.peers.iter().find(|(other, _)| other == peer);
+            if status.is_some() {
+                visit.seen_ms = now_ms;
+            }
+            let has_caught_up = status.is_some_and(|(_, status)| status.height >= recent);
+            !has_caught_up
+                && now_ms < visit.seen_ms + ABSENCE_MS
+                && is_served(ledger, visit.base, self.context.clock.unix_ms())
+        });
+        if let Some(walk) = self.walk.take_if(|walk| !walk.result.is_empty()) {
+            self.rests_until_ms = now_ms + 4 * (now_ms - walk.began_ms);
+            self.indexes.insert(walk.base, walk.result.try_recv().ok().flatten());
+        }
+        let is_used = |base: u64| base == newest || self.visits.values().any(|visit| visit.base == base);
+        self.indexes.retain(|base, _| is_used(*base));
+    }
+
+    fn serve(&mut self, now_ms: u64) {
+        let Some((peer, ask)) = self.requests.take_due(now_ms) else {
+            return;
+        };
+        let began = self.context.clock.monotonic();
+        let read = self.read(peer, &ask.item, now_ms);
+        let read =
+            read.inspect_err(|error| debug!(peer = %peer.short(), "a part of a snapshot is not served: {error}"));
+        let page = Page::of(&ask, &read.ok().flatten().unwrap_or_default());
+        self.requests
+            .charge(peer, page.bytes.len(), self.context.clock.elapsed(began), now_ms);
+        self.context.outlet.snapshot_page(&peer, page.encode());
+    }
+
+    fn read(&mut self, peer: NodeId, item: &Item, now_ms: u64) -> Read {
+        let ledger = self.context.ledger.clone();
+        match item {
+            // A former member's snapshot is true but old, and the blocks after it may be pruned.
+            Item::Offer if !self.context.outlet.audience().includes_own() => Ok(None),
+            Item::Offer => match self.newest() {
+                Some(base) => {
+                    self.visit(peer, base, now_ms);
+                    sources::offer(&ledger, base)
+                }
+                None => Ok(None),
+            },
+            Item::Changes { after } => sources::changes(&ledger, *after),
+            Item::Hashes { height } => {
+                let joined = |index: &SnapshotIndex| index.hashes().iter().flat_map(|hash| hash.0).collect();
+                Ok(self.index(peer, *height, now_ms).map(joined))
+            }
+            Item::Chunks { height, first } => match self.index(peer, *height, now_ms) {
+                Some(index) => sources::chunks(&ledger, index, *first),
+                None => Ok(None),
+            },
+            Item::Values(hashes) => sources::values(&ledger, hashes),
+            Item::Blocks { first, last } => sources::blocks(&ledger, *first, *last),
+        }
+    }
+
+    fn visit(&mut self, peer: NodeId, base: u64, now_ms: u64) {
+        let visit = Visit {
+            base,
+            _hold: self.context.ledger.hold(Snapshots::first_block(base)),
+            seen_ms: now_ms,
+        };
+        self.visits.insert(peer, visit);
+    }
+
+    /// None until the state is walked, which this begins.
+    fn index(&mut self, peer: NodeId, base: u64, now_ms: u64) -> Option<&SnapshotIndex> {
+        let (newest, known) = (self.newest()?, self.visits.get(&peer).map(|visit| visit.base));
+        let ledger = &self.context.ledger;
+        if !(ledger.oldest().state..=newest).contains(&base) || !ledger.genesis().snapshots().is_at(base) {
+            return None;
+        }
+        if !is_served(ledger, base, self.context.clock.unix_ms()) {
+            return None;
+        }
+        if known != Some(base) {
+            self.visit(peer, base, now_ms);
+        }
+        let may_walk = self.walk.is_none() && (base == newest || now_ms >= self.rests_until_ms);
+        if may_walk && !self.indexes.contains_key(&base) {
+            let context = Arc::clone(&self.context);
+            let (sender, result) = bounded(1);
+            let walk = move |_| async move {
+                let walked = context.ledger.index_snapshot(base, &context.stopping);
+                let warn = |error: &_| warn!("the snapshot of block {base} is not served: {error}");
+                let _ = sender.send(walked.inspect_err(warn).ok().flatten());
+            };
+            let spawned = self.context.spawn(TaskKind::SnapshotIndex, || AsyncTask::new(walk));
+            self.walk = spawned.ok().map(|()| Walk {
+                base,
+                began_ms: now_ms,
+                result,
+            });
+        }
+        self.indexes.get(&base)?.as_ref()
+    }
+}
+
+fn is_served(ledger: &Ledger, base: u64, unix_ms: u64) -> bool {
+    let time_of = |height| Some(ledger.header(height).ok()??.section.unix_ms);
+    is_recent(ledger.genesis().snapshot_interval, base, unix_ms, time_of)
+}
+
+/// `time_of` gives the time of a block, and none above the head.
+fn is_recent(interval: u64, base: u64, unix_ms: u64, time_of: impl Fn(u64) -> Option<u64>) -> bool {
+    let next_mark = base + interval + Snapshots::every(interval).delay();
+    time_of(next_mark).is_none_or(|marked_ms| unix_ms.saturating_sub(marked_ms) < OUTDATED_MS)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_snapshot_is_served_until_a_day_after_the_next_mark() {
+        let served = |unix_ms| [100, 200].map(|base| is_recent(100, base, unix_ms, |at| (at <= 319).then_some(at)));
+        assert_eq!(served(219 + OUTDATED_MS), [true, true]);
+        assert_eq!(served(220 + OUTDATED_MS), [false, true]);
+        assert_eq!(served(u64::MAX), [false, true]);
+    }
+}

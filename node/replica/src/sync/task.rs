@@ -1,0 +1,210 @@
+//! The sync task of a group: announces the head, and requests and serves blocks. Serving them here keeps disk reads from delaying votes.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use althing_consensus::{Now, To};
+use althing_replication::sync::{BlockSync, SyncOutput, TICK_MS};
+use althing_types::{Bytes, NodeId, SealerSet};
+use tracing::{debug, warn};
+
+use super::{SyncEvent, SyncMessage, live};
+use crate::context::Context;
+use crate::env::{Inbox, Module};
+use crate::event::DriverEvent;
+use crate::fork;
+use crate::job::Job;
+use crate::liveness::Liveness;
+use crate::queue::Events;
+use crate::task::{NextPoll, Task};
+
+/// Ticks between two expiry passes over the pool. Each also samples the standstill, which is therefore reported up to 10 s late (ADR 0055).
+const EXPIRE_TICKS: u64 = 20;
+/// How far this node's clock may be from the sealers' median, milliseconds (spec/ledger.md 2).
+const CLOCK_OFF_MS: u64 = 5_000;
+
+pub(crate) struct SyncTask {
+    context: Arc<Context>,
+    events: Events<SyncEvent>,
+    inbox: Arc<dyn Inbox>,
+    next_tick_ms: u64,
+    liveness: Liveness,
+    sync: BlockSync,
+    ticks: u64,
+    clock_off: bool,
+    /// The members for which the network keeps places.
+    reserved: Option<Arc<BTreeSet<NodeId>>>,
+}
+
+impl Task for SyncTask {
+    fn poll(&mut self) -> NextPoll {
+        if self.context.is_stopping() {
+            self.context.outlet.release_connections();
+            return NextPoll::Never;
+        }
+        self.step(self.events.try_recv().map_or(SyncEvent::Wake, |event| *event));
+        Arc::clone(&self.inbox).serve(&mut |peer, payload| self.receive(peer, payload));
+        self.serve();
+        let now_ms = self.context.clock.monotonic_ms();
+        if now_ms >= self.next_tick_ms {
+            self.next_tick_ms = now_ms + TICK_MS;
+            self.tick();
+        }
+        self.publish();
+
+        // A request that is due, and withheld for lack of bandwidth, must not make this task spin.
+        let free_ms = now_ms.saturating_add(self.context.outlet.bandwidth_debt_ms());
+        let wake_ms = self.sync.wake_ms().map_or(u64::MAX, |at_ms| at_ms.max(free_ms));
+        let has_work = !self.events.is_empty() || !self.inbox.is_empty();
+        NextPoll::new(has_work, Some(wake_ms.min(self.next_tick_ms)))
+    }
+}
+
+impl SyncTask {
+    pub(crate) fn new(context: Arc<Context>, events: Events<SyncEvent>, liveness: Liveness) -> Self {
+        let fault_model = context.consensus.load().fault_model;
+        Self {
+            sync: BlockSync::new(context.own, fault_model),
+            events,
+            inbox: context.outlet.listen(Module::Sync).into(),
+            next_tick_ms: 0,
+            context,
+            liveness,
+            ticks: 0,
+            clock_off: false,
+            reserved: None,
+        }
+    }
+
+    fn tick(&mut self) {
+        self.reserve_connections();
+        self.step(SyncEvent::Tick);
+        let now_ms = self.context.clock.monotonic_ms();
+        let behind_ms = self.sync.clock_offset_ms(&self.sealers());
+        self.check_clocks(behind_ms);
+        fork::tick(&self.context);
+        self.liveness.tick(&self.context.consensus.load(), behind_ms, now_ms);
+        self.ticks += 1;
+        if self.ticks.is_multiple_of(EXPIRE_TICKS) {
+            self.expire(now_ms);
+            self.context.driver.try_send(DriverEvent::Pool);
+        }
+    }
+
+    /// Each block that changes the governance state stores a new set.
+    fn reserve_connections(&mut self) {
+        let members = self.context.outlet.audience().members();
+        if !self.reserved.as_ref().is_some_and(|it| Arc::ptr_eq(it, &members)) {
+            self.context.outlet.reserve_connections(&self.sealers());
+            self.reserved = Some(members);
+        }
+    }
+
+    /// Expires old transactions, taking into account whether a quorum could have included them.
+    fn expire(&self, now_ms: u64) {
+        let (height, consensus) = (self.context.ledger.head().height, self.context.consensus.load());
+        let votes = consensus.abstaining_through.is_none_or(|through| through <= height);
+        let live = live(
+            self.context.own,
+            votes,
+            height,
+            &consensus,
+            &self.context.view.load(),
+            now_ms,
+        );
+        self.context.pool.expire(height, live.len() >= consensus.quorum());
+    }
+
+    /// The sealers of the next block, according to this node's ledger.
+    fn sealers(&self) -> SealerSet {
+        self.context.ledger.head().next_sealers.clone()
+    }
+
+    /// A clock far from the sealers' median raises an alarm: its blocks would be refused.
+    fn check_clocks(&mut self, offset: i64) {
+        self.context.metrics.clock_offset(offset);
+        let off = offset.unsigned_abs() > CLOCK_OFF_MS;
+        if off && !self.clock_off {
+            warn!(
+                alarm = "clock_off",
+                offset_ms = offset,
+                "this node's clock is off the sealers' median; check its time service"
+            );
+        }
+        self.clock_off = off;
+    }
+
+    fn now(&self) -> Now {
+        Now {
+            monotonic_ms: self.context.clock.monotonic_ms(),
+            unix_ms: self.context.clock.unix_ms(),
+        }
+    }
+
+    fn step(&mut self, event: SyncEvent) {
+        let outputs = self.sync.step(self.now(), &*self.context, event);
+        outputs.into_iter().for_each(|output| self.apply(output));
+    }
+
+    fn receive(&mut self, peer: &NodeId, payload: &Bytes) {
+        let outputs = self.sync.receive(self.now(), &*self.context, *peer, payload);
+        outputs.into_iter().for_each(|output| self.apply(output));
+    }
+
+    fn serve(&mut self) {
+        let (began, now_ms) = (self.context.clock.monotonic(), self.context.clock.monotonic_ms());
+        if self.context.outlet.bandwidth_debt_ms() > 0 {
+            self.sync.withhold(now_ms);
+        } else if let Some(answer) = self
+            .sync
+            .serve(now_ms, &*self.context, &|| self.context.clock.elapsed(began))
+        {
+            self.apply(answer);
+        }
+    }
+
+    fn apply(&mut self, output: SyncOutput) {
+        let context = &self.context;
+        match output {
+            SyncOutput::Send { to, message } => self.send(to, &message),
+            SyncOutput::Import { peer, blocks } => context.jobs.send(Job::Import { peer, blocks }),
+            SyncOutput::AbstainThrough(end) => context.driver.send(DriverEvent::AbstainThrough(end)),
+            SyncOutput::SubmitBarrier => match self.liveness.submit_barrier() {
+                Ok(hash) => self.step(SyncEvent::BarrierSubmitted(hash)),
+                Err(error) => warn!(
+                    "the transaction that ends this node's abstention was not submitted, and is tried again: {error}"
+                ),
+            },
+            SyncOutput::MayBegin => context.driver.send(DriverEvent::MayBegin),
+            SyncOutput::NotDue => context.metrics.message_refused("not_due"),
+            SyncOutput::Malformed { peer, error } => {
+                context.metrics.message_refused("malformed");
+                warn!(peer = %peer.short(), "a sync message is malformed: {error}");
+                context.outlet.network().punish(&peer);
+            }
+            SyncOutput::Punish(peer) => context.outlet.network().punish(&peer),
+        }
+    }
+
+    fn send(&self, to: To, message: &SyncMessage) {
+        let (outlet, bytes) = (&self.context.outlet, message.encode());
+        match (to, message) {
+            (To::All, _) => outlet.status_to_all(bytes),
+            (To::One(peer), SyncMessage::Status(_)) => outlet.status_to(&peer, bytes),
+            (To::One(peer), SyncMessage::Request(request)) => {
+                debug!(peer = %peer.short(), from = request.from, count = request.count, "asking for blocks");
+                outlet.sync_to(&peer, bytes);
+            }
+            (To::One(peer), SyncMessage::Blocks(_)) => outlet.sync_to(&peer, bytes),
+        }
+    }
+
+    fn publish(&self) {
+        let (view, height) = (self.sync.view(), self.context.ledger.head().height);
+        let highest = view.highest.map_or(0, |status| status.height);
+        self.context.metrics.sync(view.syncing, highest.max(height));
+        if *self.context.view.load() != view {
+            self.context.view.store(Arc::new(view));
+        }
+    }
+}

@@ -1,0 +1,615 @@
+//! The pool as a plain value: no lock, no clock, no signature.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::num::NonZeroUsize;
+
+use alloy_consensus::Transaction as _;
+use althing_execution::InvalidReason;
+use althing_types::events::Dropped;
+use althing_types::{Address, B256, RecoveredTransaction, Transaction, U256};
+use lru::LruCache;
+
+use super::account::{PooledTransaction, SenderQueue, Slot};
+use super::admission::PoolError;
+use super::cost::Cost;
+use super::limits::{PoolLimits, QUEUED_MIN, left_for_gossip};
+use super::offer::Offer;
+use super::quotas::ClientQuotas;
+use super::scheduler::{Origin, Scheduler};
+use super::standstill::Standstill;
+
+/// Execution timeouts after which a transaction is banned.
+const TRIES: u8 = 3;
+/// The capacity of each cache of dropped transactions.
+const DROPPED_KEPT: NonZeroUsize = NonZeroUsize::new(4096).expect("not zero");
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct PoolSize {
+    /// Transactions that could be included now.
+    pub executable: usize,
+    /// Transactions that wait for an earlier nonce.
+    pub queued: usize,
+    /// Bytes of both.
+    pub bytes: usize,
+}
+
+/// The waiting transactions of a group.
+#[derive(Debug)]
+pub struct Pool {
+    limits: PoolLimits,
+    senders: HashMap<Address, SenderQueue>,
+    /// Ordered, so that the first bytes of a hash find a transaction.
+    by_hash: BTreeMap<B256, (Address, Slot)>,
+    /// The executable transactions.
+    scheduler: Scheduler,
+    /// Transactions that wait for an earlier nonce. They have a limited share and are evicted first.
+    queued: ClientQuotas<(Address, u64)>,
+    /// The keys of `senders`, by the client that brought each.
+    accounts: ClientQuotas<Address>,
+    /// Executable transactions, by the client that delivered each. Queued ones are left out: they would use up the share of gossip that
+    /// their missing nonce needs.
+    carried: ClientQuotas<()>,
+    /// The block limits of FISCO-format transactions.
+    block_limits: BTreeSet<(u64, Address, U256)>,
+    /// The number of times that a transaction timed out alone in a block. Kept after it is dropped, because peers gossip it again.
+    too_long: LruCache<B256, u8>,
+    /// Recently dropped transactions, for clients that request their receipts.
+    dropped: LruCache<B256, Dropped>,
+    standstill: Standstill,
+    next_sequence: u64,
+    next_arrival: u64,
+    bytes: usize,
+}
+
+impl Pool {
+    pub fn new(limits: PoolLimits) -> Self {
+        Self {
+            limits,
+            senders: HashMap::new(),
+            by_hash: BTreeMap::new(),
+            scheduler: Scheduler::default(),
+            queued: ClientQuotas::new(),
+            accounts: ClientQuotas::new(),
+            carried: ClientQuotas::new(),
+            block_limits: BTreeSet::new(),
+            too_long: LruCache::sparse(DROPPED_KEPT),
+            dropped: LruCache::sparse(DROPPED_KEPT),
+            standstill: Standstill::default(),
+            next_sequence: 0,
+            next_arrival: 0,
+            bytes: 0,
+        }
+    }
+
+    /// `now_ms` is monotonic.
+    pub const fn set_now(&mut self, now_ms: u64) {
+        self.scheduler.now_ms = now_ms;
+    }
+
+    pub fn contains(&self, hash: &B256) -> bool {
+        self.by_hash.contains_key(hash)
+    }
+
+    pub fn get(&self, hash: &B256) -> Option<&RecoveredTransaction> {
+        self.waiting(self.by_hash.get(hash)?).map(|waiting| &waiting.recovered)
+    }
+
+    /// The transaction whose hash begins with `prefix`, unless there are several.
+    pub fn only_with_prefix(&self, prefix: &[u8; 8]) -> Option<&Transaction> {
+        let from = self.by_hash.range(B256::right_padding_from(prefix)..);
+        let mut found = from.take_while(|(hash, _)| hash.starts_with(prefix));
+        let (_, place) = found.next().filter(|_| found.next().is_none())?;
+        Some(&self.waiting(place)?.recovered.transaction)
+    }
+
+    fn waiting(&self, (sender, slot): &(Address, Slot)) -> Option<&PooledTransaction> {
+        self.senders.get(sender)?.get(slot)
+    }
+
+    /// Whether this sender has any transaction in the pool.
+    pub fn has_of(&self, sender: &Address) -> bool {
+        self.senders.contains_key(sender)
+    }
+
+    /// The cached account nonce; `None` for a sender without pending transactions.
+    pub fn known_nonce(&self, sender: &Address) -> Option<u64> {
+        self.senders.get(sender).map(|queue| queue.next)
+    }
+
+    /// The nonce after a sender's executable transactions; none for a sender without waiting transactions.
+    pub fn pending_nonce(&self, sender: &Address) -> Option<u64> {
+        self.senders.get(sender).map(|queue| queue.first_missing)
+    }
+
+    pub fn size(&self) -> PoolSize {
+        let executable = self.scheduler.len();
+        PoolSize {
+            executable,
+            queued: self.queued.len(),
+            bytes: self.bytes,
+        }
+    }
+
+    /// The number of further transactions to accept from a peer's client. The peer keeps the rest and gossips them again.
+    pub fn room_for_gossip(&self, origin: Origin) -> usize {
+        // Accounts run out long before transactions do. Without a share of them a flood would be verified only to displace its own.
+        let accounts = left_for_gossip(self.limits.senders, self.accounts.count(origin));
+        left_for_gossip(self.limits.transactions, self.carried.count(origin)).min(accounts)
+    }
+
+    /// The number of transactions ahead of this client's next one under round-robin scheduling.
+    pub fn before(&self, origin: Origin) -> usize {
+        self.carried.before(origin)
+    }
+
+    /// `account_nonce` is the sender's next nonce on chain, used unless the pool has cached it.
+    pub fn insert(
+        &mut self,
+        recovered: RecoveredTransaction,
+        origin: Origin,
+        account_nonce: u64,
+        now_ms: u64,
+    ) -> Result<(), PoolError> {
+        let hash = recovered.transaction.hash();
+        // Pools expire a transaction at slightly different times, and would otherwise gossip it back to each other indefinitely.
+        let is_echo = origin.is_relayed() && self.dropped.peek(&hash) == Some(&Dropped::Expired);
+        if self.contains(&hash) || is_echo {
+            return Err(PoolError::AlreadyKnown);
+        }
+        if self.too_long.peek(&hash) == Some(&TRIES) {
+            return Err(PoolError::TooLong);
+        }
+        let (sender, slot) = (recovered.sender, Slot::of(&recovered.transaction));
+        let next = self.known_nonce(&sender).unwrap_or(account_nonce);
+        let old = self.waiting(&(sender, slot));
+        match (slot, old) {
+            (Slot::Nonce(nonce), _) => self.check_nonce(nonce, next)?,
+            (Slot::RandomId(id), Some(_)) => return Err(PoolError::RandomIdWaits(id)),
+            (Slot::RandomId(_), None) => {}
+        }
+        let size = recovered.transaction.raw().len();
+        match old {
+            Some(old) if tip(&recovered) <= tip(&old.recovered) => return Err(PoolError::ReplacementUnderpriced),
+            Some(old) if size > old.recovered.transaction.raw().len() && self.bytes + size > self.limits.bytes => {
+                return Err(PoolError::Full);
+            }
+            Some(_) => {}
+            None => self.make_room(origin, sender, slot, next, size)?,
+        }
+        self.place(recovered, origin, slot, next, now_ms);
+        Ok(())
+    }
+
+    /// Evicts transactions to fit a new one. Queued transactions go first, also when a new queued one would exceed their share. Then the
+    /// client with the most bytes loses its last transaction.
+    fn make_room(
+        &mut self,
+        origin: Origin,
+        sender: Address,
+        slot: Slot,
+        next: u64,
+        size: usize,
+    ) -> Result<(), PoolError> {
+        let first_missing = self.pending_nonce(&sender).unwrap_or(next);
+        let is_executable = matches!(slot, Slot::RandomId(_)) || slot == Slot::Nonce(first_missing);
+        if !is_executable && self.queued.len() >= self.limits.queued() {
+            self.drop_queued(sender, slot)?;
+        }
+        if self.senders.len() >= self.limits.senders && !self.has_of(&sender) {
+            self.drop_account_for(origin)?;
+        }
+        let is_full =
+            |pool: &Self| pool.by_hash.len() >= pool.limits.transactions || pool.bytes + size > pool.limits.bytes;
+        while is_full(self) {
+            if !is_executable && self.queued.len() < QUEUED_MIN {
+                return Err(PoolError::Full);
+            }
+            if !self.drop_queued(sender, slot)? {
+                let (sender, slot) = self
+                    .scheduler
+                    .last_of_longest(origin, weight(size))
+                    .ok_or(PoolError::Full)?;
+                self.remove_at(sender, slot);
+            }
+        }
+        Ok(())
+    }
+
+    /// Drops the newest account of the client with the most, unless that is the client that needs the room.
+    fn drop_account_for(&mut self, origin: Origin) -> Result<(), PoolError> {
+        let others = self.accounts.heaviest().filter(|(heaviest, _)| *heaviest != origin);
+        let newest = others.and_then(|(_, mut accounts)| accounts.next_back());
+        let sender = newest.ok_or(PoolError::Full)?;
+        let queue = self.senders.get(&sender);
+        let ids: Vec<U256> = queue.iter().flat_map(|it| it.unordered.keys().copied()).collect();
+        ids.into_iter().for_each(|id| self.remove_by_random_id(sender, id));
+        self.truncate(sender, 0);
+        Ok(())
+    }
+
+    /// Evicts a queued transaction of the heaviest client's oldest account, and returns whether there was one. Fails if the new transaction
+    /// would itself be evicted.
+    fn drop_queued(&mut self, for_sender: Address, for_slot: Slot) -> Result<bool, PoolError> {
+        let Some((sender, _)) = self.queued.heaviest().and_then(|(_, mut places)| places.next()) else {
+            return Ok(false);
+        };
+        // Only the account's highest nonce: the lower ones can run without it.
+        let Some((last, _)) = self
+            .senders
+            .get(&sender)
+            .and_then(|queue| queue.waiting.last_key_value())
+        else {
+            return Ok(false);
+        };
+        if sender == for_sender && matches!(for_slot, Slot::Nonce(nonce) if nonce > *last) {
+            return Err(PoolError::Full);
+        }
+        self.truncate(sender, *last);
+        Ok(true)
+    }
+
+    fn check_nonce(&self, nonce: u64, next: u64) -> Result<(), PoolError> {
+        if nonce < next {
+            return Err(InvalidReason::NonceTooLow {
+                transaction: nonce,
+                account: next,
+            }
+            .into());
+        }
+        if nonce - next > self.limits.nonces_ahead {
+            return Err(PoolError::NonceTooFar {
+                next,
+                found: nonce,
+                ahead: self.limits.nonces_ahead,
+            });
+        }
+        Ok(())
+    }
+
+    fn place(&mut self, recovered: RecoveredTransaction, origin: Origin, slot: Slot, next: u64, now_ms: u64) {
+        let (sender, hash) = (recovered.sender, recovered.transaction.hash());
+        let size = recovered.transaction.raw().len();
+        self.bytes += size;
+        self.by_hash.insert(hash, (sender, slot));
+        let block_limit = recovered.transaction.fisco().map(|fisco| fisco.request.block_limit);
+        let arrival = self.next_arrival;
+        self.next_arrival += 1;
+        let queue = self.senders.entry(sender).or_insert_with(|| {
+            self.accounts.insert(origin, arrival, sender, 1);
+            SenderQueue::new(next, origin, arrival)
+        });
+        let carrier = origin;
+        let waiting = PooledTransaction {
+            recovered,
+            since_ms: now_ms,
+            sequence: None,
+            arrival,
+            carrier,
+        };
+        // All transactions of an account share one client queue, regardless of their origin, so that they stay in order.
+        let origin = queue.origin;
+        match slot {
+            Slot::RandomId(id) => {
+                let sequence = Some(self.next_sequence);
+                queue.unordered.insert(id, PooledTransaction { sequence, ..waiting });
+                self.scheduler
+                    .insert(origin, self.next_sequence, sender, slot, weight(size));
+                self.carried.insert(carrier, arrival, (), 1);
+                self.next_sequence += 1;
+                self.block_limits.extend(block_limit.map(|limit| (limit, sender, id)));
+            }
+            Slot::Nonce(nonce) => {
+                self.queued.insert(origin, arrival, (sender, nonce), weight(size));
+                if let Some(old) = queue.waiting.insert(nonce, waiting) {
+                    // A replacement inherits the old position, so that nonces stay in order.
+                    self.bytes -= old.recovered.transaction.raw().len();
+                    self.by_hash.remove(&old.recovered.transaction.hash());
+                    self.queued.remove(origin, old.arrival);
+                    self.carried.remove(old.carrier, old.arrival);
+                    if let Some(new) = queue.waiting.get_mut(&nonce) {
+                        new.sequence = old.sequence;
+                    }
+                    if let Some(sequence) = old.sequence {
+                        self.scheduler.insert(origin, sequence, sender, slot, weight(size));
+                        self.queued.remove(origin, arrival);
+                        self.carried.insert(carrier, arrival, (), 1);
+                    }
+                }
+                self.promote(sender);
+            }
+        }
+    }
+
+    /// Schedules the sender's transactions that have become executable.
+    fn promote(&mut self, sender: Address) {
+        let Some(queue) = self.senders.get_mut(&sender) else {
+            return;
+        };
+        queue.first_missing = queue.first_missing.max(queue.next);
+        while let Some(waiting) = queue.waiting.get_mut(&queue.first_missing) {
+            let (slot, size) = (
+                Slot::Nonce(queue.first_missing),
+                waiting.recovered.transaction.raw().len(),
+            );
+            waiting.sequence = Some(self.next_sequence);
+            self.scheduler
+                .insert(queue.origin, self.next_sequence, sender, slot, weight(size));
+            self.queued.remove(queue.origin, waiting.arrival);
+            self.carried.insert(waiting.carrier, waiting.arrival, (), 1);
+            self.next_sequence += 1;
+            queue.first_missing += 1;
+        }
+    }
+
+    /// The executable transactions, including those of throttled clients.
+    pub fn pending(&self) -> impl Iterator<Item = &RecoveredTransaction> {
+        let places = self.scheduler.all();
+        places.filter_map(|place| self.waiting(&place).map(|waiting| &waiting.recovered))
+    }
+
+    /// The transactions for the next block, in order.
+    pub fn executable(&self) -> impl Iterator<Item = &RecoveredTransaction> {
+        self.in_schedule_order(usize::MAX)
+    }
+
+    fn in_schedule_order(&self, of_node: usize) -> impl Iterator<Item = &RecoveredTransaction> {
+        let places = self.scheduler.in_order(of_node);
+        places.filter_map(|place| self.waiting(&place).map(|waiting| &waiting.recovered))
+    }
+
+    /// The first `limit` transactions in scheduling order, with their clients' allowances.
+    pub fn offer(&self, limit: usize) -> Offer {
+        let with_client =
+            |recovered: &RecoveredTransaction| Some((self.senders.get(&recovered.sender)?.origin, recovered.clone()));
+        let waiting = self
+            .in_schedule_order(self.scheduler.limit_of_node(limit))
+            .take(limit)
+            .filter_map(with_client);
+        Offer::new(waiting.collect(), self.scheduler.allowances()).with_slow(self.scheduler.slow_clients())
+    }
+
+    /// Transactions that wait for an earlier nonce.
+    pub fn queued(&self) -> impl Iterator<Item = &RecoveredTransaction> {
+        self.senders
+            .values()
+            .flat_map(|queue| queue.waiting.values())
+            .filter(|waiting| waiting.sequence.is_none())
+            .map(|waiting| &waiting.recovered)
+    }
+
+    /// Removes the transactions whose slot the block at `height` used, and those whose nonce or block limit has passed.
+    pub fn included(&mut self, height: u64, taken: impl Iterator<Item = (Address, Slot)>) {
+        for (sender, slot) in taken {
+            match slot {
+                Slot::Nonce(nonce) => self.advance(sender, nonce + 1, Some(nonce)),
+                Slot::RandomId(id) => self.remove_by_random_id(sender, id),
+            }
+        }
+        let open = (height.saturating_add(1), Address::ZERO, U256::ZERO);
+        let open = self.block_limits.split_off(&open);
+        for (_, sender, id) in std::mem::replace(&mut self.block_limits, open) {
+            self.remove_by_random_id(sender, id);
+        }
+    }
+
+    /// Follows an account that a block has changed; to be called after [`Self::included`]. Only its next transaction is held to the balance,
+    /// since that one may bring what the others spend.
+    pub fn follow(&mut self, sender: Address, nonce: u64, balance: U256) {
+        self.advance(sender, nonce, None);
+        let next = self
+            .waiting(&(sender, Slot::Nonce(nonce)))
+            .map(|next| &next.recovered.transaction);
+        if let Some(hash) = next.filter(|next| next.value() > balance).map(|next| next.hash()) {
+            self.drop_unusable(&hash);
+        }
+    }
+
+    /// Sets the account nonce to `next`, drops lower nonces and schedules the transactions that have become executable. `signed` is the
+    /// nonce that a transaction used. Its loser gets no error, because clients look for their replacements while there is no receipt.
+    fn advance(&mut self, sender: Address, next: u64, signed: Option<u64>) {
+        let Some(queue) = self.senders.get_mut(&sender) else {
+            return;
+        };
+        if next <= queue.next {
+            return;
+        }
+        let kept = queue.waiting.split_off(&next);
+        let gone = std::mem::replace(&mut queue.waiting, kept);
+        queue.next = next;
+        let origin = queue.origin;
+        self.promote(sender);
+        self.forget_if_empty(sender);
+        for (nonce, waiting) in gone {
+            self.forget(origin, &waiting);
+            if Some(nonce) != signed {
+                self.dropped
+                    .put(waiting.recovered.transaction.hash(), Dropped::NonceUsed);
+            }
+        }
+    }
+
+    /// Drops the transaction with this randomid. No other transaction depends on it.
+    fn remove_by_random_id(&mut self, sender: Address, id: U256) {
+        let Some(queue) = self.senders.get_mut(&sender) else {
+            return;
+        };
+        let (gone, origin) = (queue.unordered.remove(&id), queue.origin);
+        self.forget_if_empty(sender);
+        if let Some(waiting) = gone {
+            self.forget(origin, &waiting);
+        }
+    }
+
+    fn forget_if_empty(&mut self, sender: Address) {
+        if let Some(queue) = self.senders.get(&sender).filter(|queue| queue.is_empty()) {
+            self.accounts.remove(queue.origin, queue.arrival);
+            self.senders.remove(&sender);
+        }
+    }
+
+    fn forget(&mut self, origin: Origin, waiting: &PooledTransaction) {
+        self.bytes -= waiting.recovered.transaction.raw().len();
+        self.by_hash.remove(&waiting.recovered.transaction.hash());
+        self.queued.remove(origin, waiting.arrival);
+        self.carried.remove(waiting.carrier, waiting.arrival);
+        if let Some(sequence) = waiting.sequence {
+            self.scheduler.remove(origin, sequence);
+        }
+        if let Some(fisco) = waiting.recovered.transaction.fisco() {
+            let request = &fisco.request;
+            let limit = (request.block_limit, waiting.recovered.sender, request.random_id);
+            self.block_limits.remove(&limit);
+        }
+    }
+
+    /// Drops a transaction that can never be included, and its sender's higher nonces.
+    pub fn remove(&mut self, hash: &B256) {
+        if let Some((sender, slot)) = self.by_hash.get(hash).copied() {
+            self.remove_at(sender, slot);
+        }
+    }
+
+    /// The same, and remembers them for their clients.
+    pub fn drop_unusable(&mut self, hash: &B256) {
+        let Some((sender, slot)) = self.by_hash.get(hash).copied() else {
+            return;
+        };
+        if let (Slot::Nonce(nonce), Some(queue)) = (slot, self.senders.get(&sender)) {
+            for (_, later) in queue.waiting.range(nonce..) {
+                self.dropped.put(later.recovered.transaction.hash(), Dropped::Unusable);
+            }
+        }
+        self.dropped.put(*hash, Dropped::Unusable);
+        self.remove_at(sender, slot);
+    }
+
+    /// Records that a transaction timed out alone in a block, and returns whether it was dropped. The first timeouts are tolerated, because
+    /// the machine may have been overloaded.
+    pub fn was_too_long(&mut self, hash: B256) -> bool {
+        let tries = self.too_long.get_or_insert_mut(hash, u8::default);
+        *tries = tries.saturating_add(1).min(TRIES);
+        let is_over = *tries == TRIES;
+        if is_over {
+            self.remove(&hash);
+        }
+        is_over
+    }
+
+    fn remove_at(&mut self, sender: Address, slot: Slot) {
+        match slot {
+            Slot::Nonce(nonce) => self.truncate(sender, nonce),
+            Slot::RandomId(id) => self.remove_by_random_id(sender, id),
+        }
+    }
+
+    /// Drops expired transactions and their senders' higher nonces, and returns the count. The expiry time restarts during a
+    /// [`Standstill`], so that an outage of the sealers loses no transaction.
+    pub fn expire(&mut self, now_ms: u64, height: u64, has_quorum: bool) -> usize {
+        self.standstill
+            .update(now_ms, height, self.scheduler.len() > 0, has_quorum);
+        let deadline = now_ms.saturating_sub(self.limits.expiration_ms);
+        let is_old = |waiting: &&PooledTransaction| waiting.since_ms.max(self.standstill.last_seen_ms()) < deadline;
+        let expired = self.senders.values().flat_map(|queue| {
+            let ordered = queue.waiting.values().skip_while(|waiting| !is_old(waiting));
+            ordered.chain(queue.unordered.values().filter(is_old))
+        });
+        let expired: Vec<B256> = expired.map(|waiting| waiting.recovered.transaction.hash()).collect();
+        for hash in &expired {
+            self.remove(hash);
+            self.dropped.put(*hash, Dropped::Expired);
+        }
+        expired.len()
+    }
+
+    /// As of the last call of [`Self::expire`].
+    pub const fn standstill(&self) -> Standstill {
+        self.standstill
+    }
+
+    /// The reason, if a transaction was dropped recently and has not been resubmitted.
+    pub fn dropped(&self, hash: &B256) -> Option<Dropped> {
+        self.dropped.peek(hash).copied().filter(|_| !self.contains(hash))
+    }
+
+    /// Drops transactions whose gas limit exceeds `limit`, and their senders' higher nonces.
+    pub fn drop_above_gas(&mut self, limit: u64) {
+        let above = |waiting: &PooledTransaction| waiting.recovered.transaction.gas_limit() > Some(limit);
+        let first = self.senders.iter().filter_map(|(sender, queue)| {
+            let first = queue.waiting.iter().find(|(_, waiting)| above(waiting));
+            first.map(|(nonce, _)| (*sender, *nonce))
+        });
+        let first: Vec<(Address, u64)> = first.collect();
+        for (sender, nonce) in first {
+            self.truncate(sender, nonce);
+        }
+    }
+
+    fn truncate(&mut self, sender: Address, nonce: u64) {
+        let Some(queue) = self.senders.get_mut(&sender) else {
+            return;
+        };
+        let (gone, origin) = (queue.truncate(nonce), queue.origin);
+        self.forget_if_empty(sender);
+        for waiting in gone.into_values() {
+            self.forget(origin, &waiting);
+        }
+    }
+
+    /// The executable transactions, including those of throttled clients. `is_wanted` filters by origin and arrival time.
+    pub fn to_gossip(&self, is_wanted: impl Fn(Origin, u64) -> bool) -> impl Iterator<Item = B256> {
+        self.scheduler.all().filter_map(move |(sender, slot)| {
+            let queue = self.senders.get(&sender)?;
+            let waiting = queue.get(&slot)?;
+            is_wanted(queue.origin, waiting.since_ms).then(|| waiting.recovered.transaction.hash())
+        })
+    }
+
+    /// All transactions by the arrival of their accounts, each with the client that delivered it. Each account's are in the order of their nonces, because only a
+    /// share of the pool may wait for an earlier nonce.
+    pub(super) fn by_arrival(&self) -> Vec<(Origin, &RecoveredTransaction)> {
+        let mut queues: Vec<&SenderQueue> = self.senders.values().collect();
+        queues.sort_unstable_by_key(|queue| queue.arrival);
+        let all = queues
+            .into_iter()
+            .flat_map(|queue| queue.waiting.values().chain(queue.unordered.values()));
+        all.map(|waiting| (waiting.carrier, &waiting.recovered)).collect()
+    }
+
+    /// Those of these transactions that wait here, up to `bytes`.
+    pub fn requested(&self, hashes: &[B256], bytes: usize) -> Vec<(Origin, RecoveredTransaction)> {
+        let found = hashes.iter().filter_map(|hash| {
+            let recovered = self.get(hash)?;
+            Some((self.senders.get(&recovered.sender)?.origin, recovered))
+        });
+        let mut left = bytes;
+        found
+            .map_while(|(origin, recovered)| {
+                left = left.checked_sub(recovered.transaction.raw().len())?;
+                Some((origin, recovered.clone()))
+            })
+            .collect()
+    }
+
+    /// Charges costs to the senders' clients. Must be called before [`Self::included`] removes the senders.
+    pub fn charge(&mut self, taken: impl Iterator<Item = (Address, Cost)>) {
+        for (sender, cost) in taken {
+            if let Some(queue) = self.senders.get(&sender) {
+                self.scheduler.charge(queue.origin, cost);
+            }
+        }
+    }
+}
+
+/// A transaction's weight for comparing clients. Even the smallest takes about a KiB of memory.
+const fn weight(bytes: usize) -> usize {
+    bytes + 1024
+}
+
+/// The offer above the base fee of 0. It is never charged, but a higher offer replaces a lower one (spec/ledger.md 5).
+fn tip(recovered: &RecoveredTransaction) -> Option<u128> {
+    recovered.transaction.ethereum().map(|envelope| {
+        envelope
+            .max_priority_fee_per_gas()
+            .unwrap_or_else(|| envelope.max_fee_per_gas())
+    })
+}

@@ -1,0 +1,104 @@
+//! Connects a replica to the node's peer network.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use althing_network::NetworkHandle;
+use althing_replica::env::{Inbox, Listener, Module, Network};
+use althing_types::{Bytes, GroupId, Lane, NodeId, SealerSet};
+
+/// The node's connections, as one group sees them.
+#[derive(Debug)]
+pub(super) struct GroupNetwork {
+    pub(super) network: NetworkHandle,
+    pub(super) group: GroupId,
+}
+
+impl Network for GroupNetwork {
+    fn listen(&self, module: Module, listener: Box<dyn Listener>) -> Box<dyn Inbox> {
+        let inbox = self
+            .network
+            .register(self.group, module as u16, GroupListener(listener));
+        Box::new(GroupInbox(inbox))
+    }
+
+    fn send(&self, peer: &NodeId, lane: Lane, module: Module, message: Bytes) {
+        let _ = self.network.send(peer, lane, self.group, module as u16, message.0);
+    }
+
+    fn broadcast(&self, lane: Lane, module: Module, message: Bytes, is_recipient: &dyn Fn(&NodeId) -> bool) {
+        let _ = self
+            .network
+            .broadcast(self.group, lane, module as u16, &message.0, is_recipient);
+    }
+
+    fn punish(&self, peer: &NodeId) {
+        self.network.punish(peer);
+    }
+
+    fn reserve_connections(&self, members: &BTreeSet<NodeId>, sealers: &SealerSet) {
+        self.network.set_members(self.group, members, sealers);
+    }
+
+    fn peers(&self) -> Vec<NodeId> {
+        self.network.peers_of(self.group)
+    }
+
+    fn is_of_own_agency(&self, peer: &NodeId) -> bool {
+        // Names prove nothing, because an agency writes its name itself.
+        let key = self.network.identity_of(peer).and_then(|it| it.agency_key);
+        key.is_some() && key == self.network.identity().agency_key
+    }
+
+    fn describe(&self, peer: &NodeId) -> String {
+        match self.network.identity_of(peer) {
+            Some(identity) => format!("node {} ({:?} of {:?})", peer.short(), identity.name, identity.agency),
+            None => format!("node {}", peer.short()),
+        }
+    }
+
+    fn received_bytes(&self, peer: &NodeId) -> u64 {
+        self.network.received_bytes(peer, Lane::Bulk)
+    }
+
+    fn queued_bytes(&self, peer: &NodeId) -> usize {
+        self.network.queued_bytes(peer, Lane::Bulk)
+    }
+
+    fn bandwidth_debt(&self) -> Duration {
+        self.network.bandwidth_debt(self.group)
+    }
+}
+
+struct GroupListener(Box<dyn Listener>);
+
+impl althing_network::Listener for GroupListener {
+    fn accepts(&self, peer: &NodeId) -> bool {
+        self.0.accepts(peer)
+    }
+
+    fn wake(&self) {
+        self.0.wake();
+    }
+}
+
+struct GroupInbox(althing_network::Inbox);
+
+impl Inbox for GroupInbox {
+    fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    fn serve(&self, handle: &mut dyn FnMut(&NodeId, &Bytes)) -> bool {
+        self.0.serve(|inbound| handle(&inbound.peer, &inbound.payload.into()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn rules_and_network_agree_on_the_longest_message() {
+        let carried = althing_network::Limits::default().payload_bytes;
+        assert_eq!(althing_replication::MESSAGE_LIMIT_BYTES, carried);
+    }
+}
