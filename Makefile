@@ -72,10 +72,9 @@ chart: ## Run the benchmark `peers`, and draw the chart in bench/README.md from 
 dist: ## Build release binaries, images, charts, checksums and SBOM, in dist/
 	@scripts/dist.sh
 
-sim: ## Run the consensus simulator over many seeds; SEEDS=20000 PROTOCOL=pbft
+sim: ## Run the simulator with new seeds; MINUTES=10
 	@scripts/setup.sh build
-	@cargo build --workspace --bins
-	@$(BIN)/althing-sim --protocol $(or $(PROTOCOL),pbft) --seeds 0..$(or $(SEEDS),20000)
+	@cargo run --package althing-sim -- --seconds $$((60 * $(or $(MINUTES),10)))
 
 year: ## Run random mistakes, outages and restores on four machines; MINUTES=60, SEED=1
 	@ALTHING_YEAR_MINUTES=$(or $(MINUTES),60) ALTHING_YEAR_SEED=$(or $(SEED),1) ALTHING_PATIENCE=9000 scripts/e2e.sh cluster a_random_year

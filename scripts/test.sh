@@ -33,11 +33,9 @@ for name in sorted(names - set(left_out)):
   cargo test --no-fail-fast $selection -- "${@:2}"
 }
 
-# The simulator's own tests have run the seeds before these.
+# These seeds take about a minute on two cores. They are fixed, so that a commit always gives the same result.
 computing_tests() {
-  integration_tests computing "$@" && "$programs/althing-sim" --seeds 2000..2100 &&
-    "$programs/althing-sim" --protocol raft --seeds 2000..2100 &&
-    "$programs/althing-sim" --protocol aura --seeds 2000..2050
+  integration_tests computing "$@" && "$programs/althing-sim" --seeds 1000..1400
 }
 export -f integration_tests computing_tests
 export programs computing third_party_targets
@@ -48,6 +46,7 @@ check_sources() {
   "$1" 'formatting' cargo fmt --all --check
   "$1" 'references to pages' scripts/references.py
   "$1" 'unused settings' scripts/settings.py
+  "$1" "the simulator's mutants" scripts/mutants.py --check
   "$1" 'import cycles' scripts/cycles.py
   "$1" "the fuzzer's lock file" cargo tree --locked --depth 0 --manifest-path fuzz/Cargo.toml
   "$1" 'licences and sources of dependencies' scripts/supply_chain.sh deny
@@ -114,12 +113,13 @@ run_part() {
       ALTHING_PARALLEL_BLOCKS=20000 try_step 'integration tests' integration_tests others
       try_step 'integration tests of operator and simulator, and its seeds' computing_tests
       ;;
+    mutants) step 'planted bugs' scripts/mutants.py ;;
     editions)
       step 'install the programs that the tests start' scripts/setup.sh packages postgres clients
       compile
       # The tests that depend on the edition are in a module `suite`, except in the operator, where all do.
       try_step 'suites of the node in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --no-fail-fast --workspace --test it -- suite::
-      try_step 'block assembly in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --package althing-node --lib assemble_tests::
+      try_step 'block assembly in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --package althing-replica --lib assemble_tests::
       try_step 'the operator in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --package althing-operator --test it
       try_step 'execution with SM3 in the EVM' env ALTHING_TEST_EDITION=sm-evm cargo test --package althing-execution --test it -- suite::
       ;;

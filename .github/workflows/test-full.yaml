@@ -43,3 +43,11 @@ jobs:
           sudo ln -s "$RUNNER_TEMP/micromamba/bin/micromamba" /usr/local/bin/micromamba
       # The cluster of the end-to-end cases needs root.
       - run: sudo --preserve-env=ALTHING_FROM_SOURCE,CI,HOME,PATH make test-full PART="$PART"
+  simulator:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: sudo --preserve-env=CI,HOME,PATH make sim MINUTES=60

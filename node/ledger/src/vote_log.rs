@@ -33,7 +33,7 @@ const HEADER_BYTES: usize = 20;
 /// Bytes a record may have: a block of the largest size with its certificate.
 pub const RECORD_BYTES_MAX: usize = 64 << 20;
 /// Bytes of obsolete records that are worth writing the file anew.
-const COMPACT_BYTES: u64 = 16 << 20;
+pub(crate) const COMPACT_BYTES: u64 = 16 << 20;
 
 /// Why a vote log cannot be used. The node must not vote in this group before it is mended or declared lost.
 #[derive(Debug, thiserror::Error)]
@@ -107,6 +107,7 @@ pub struct VoteLog {
     /// The height and place of each record that is still needed, in order.
     live: Vec<(u64, Range<u64>)>,
     obsolete_bytes: u64,
+    compact_bytes: u64,
     failed: bool,
 }
 
@@ -175,6 +176,7 @@ impl VoteLog {
             end: bytes.len() as u64,
             live,
             obsolete_bytes: 0,
+            compact_bytes: COMPACT_BYTES,
             failed: false,
         };
         Ok(OpenedVoteLog {
@@ -182,6 +184,11 @@ impl VoteLog {
             records: read.records,
             torn_bytes,
         })
+    }
+
+    /// Sets how many bytes of obsolete records cause the file to be rewritten.
+    pub const fn set_compact_bytes(&mut self, bytes: u64) {
+        self.compact_bytes = bytes;
     }
 
     /// Appends a record of a height. It is durable after the next [`VoteLog::sync`].
@@ -218,7 +225,7 @@ impl VoteLog {
     pub fn reset_below(&mut self, height: u64) -> Result<(), VoteLogError> {
         self.check_usable()?;
         self.forget(|of| of < height);
-        if self.obsolete_bytes < COMPACT_BYTES {
+        if self.obsolete_bytes < self.compact_bytes {
             return Ok(());
         }
         let compacted = self.compact();

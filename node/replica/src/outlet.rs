@@ -102,8 +102,9 @@ impl Outlet {
         self.to_member(peer, Lane::Bulk, Module::Transactions, message);
     }
 
+    /// To any peer. The caller decides what a peer that is no member may learn.
     pub(crate) fn fork_to(&self, peer: &NodeId, message: Bytes) {
-        self.to_member(peer, Lane::Bulk, Module::Forks, message);
+        self.to(peer, Lane::Bulk, Module::Forks, message);
     }
 
     /// To any peer: a node that joins does not know the members yet.
@@ -142,8 +143,8 @@ struct ModuleListener {
 
 impl Listener for ModuleListener {
     fn accepts(&self, peer: &NodeId) -> bool {
-        // A node that is far behind does not know the current members, and must be able to fetch its ledger from them.
-        let is_open_to_all = matches!(self.module, Module::Sync | Module::SnapshotPages);
+        // A node that is far behind, or on a false branch, does not know the current members. It must still be able to hear them.
+        let is_open_to_all = matches!(self.module, Module::Sync | Module::Forks | Module::SnapshotPages);
         let is_accepted = is_open_to_all || self.audience.receives(peer);
         if !is_accepted {
             self.metrics.message_refused("no_member");

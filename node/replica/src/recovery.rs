@@ -32,6 +32,20 @@ pub enum RecoveryFile {
 }
 
 impl RecoveryFile {
+    /// Returns whether the ledger has blocks that this recovery, or an earlier one that it lists, has abandoned.
+    ///
+    /// # Errors
+    /// The ledger cannot be read.
+    pub fn has_abandoned(&self, ledger: &Ledger) -> Result<bool, HaltReason> {
+        let Ok(Some(document)) = self.document(ledger) else {
+            return Ok(false);
+        };
+        let newest = AdoptedRecovery::new(Arc::clone(document), &**ledger.suite()).recovered();
+        let recorded = recorded_recoveries(ledger)?;
+        let mut vouched = document.earlier.iter().chain([&newest]);
+        Ok(vouched.any(|it| it.height <= ledger.head().height && !recorded.contains(it)))
+    }
+
     /// The document, or the reason why it cannot concern this ledger.
     pub(crate) fn document(&self, ledger: &Ledger) -> Result<Option<&Arc<Recovery>>, String> {
         let (group, genesis) = (ledger.genesis().group_id, ledger.genesis_hash());
@@ -181,8 +195,13 @@ fn evaluate_past(found: &AdoptedRecovery, ledger: &Ledger) -> Result<RecoverySta
 /// The last recovery that the ledger has up to a height, which determines the signing domain there. The state lists it, also where its block
 /// is missing.
 pub(crate) fn recovery_in_force(ledger: &Ledger, height: u64) -> Result<Option<RecoveredHeight>, HaltReason> {
+    Ok(recorded_recoveries(ledger)?.into_iter().rfind(|it| it.height <= height))
+}
+
+/// All recoveries that the ledger has recorded, oldest first.
+pub(crate) fn recorded_recoveries(ledger: &Ledger) -> Result<Vec<RecoveredHeight>, HaltReason> {
     let state = governance(&ledger.state_latest()).map_err(HaltReason::storage)?;
-    Ok(state.and_then(|state| state.recoveries().iter().rfind(|it| it.height <= height).copied()))
+    Ok(state.map(|state| state.recoveries().to_vec()).unwrap_or_default())
 }
 
 /// A block's recovery, validated against the parent state.

@@ -1,99 +1,69 @@
-//! A deterministic, seeded simulator. It runs the node's consensus core and its rules for sync, abstention, gossip, compact messages and the pool's
-//! report, in a simulated environment.
+//! A deterministic simulator for one group. It runs the node's own [replicas](althing_replica), with the real ledger, governance and
+//! execution, on simulated disks, clocks and links.
 //!
-//! ```text
-//!  seed ─▶ plan ─▶ cluster: cores ◀─ inputs ── clock, network, disk, workload, adversity
-//!                      │    └── outputs ──▶ (dropped, delayed, torn, forged by liars)
-//!                      └─▶ oracle: invariants, one file each ─▶ first violation, with the seed
-//!          chaos ─▶ everything heals ─▶ liveness: progress, or a violation
-//! ```
+//! A seed selects a random subset of [features](Feature) and [faults](Fault), which is known as swarm testing. A run has three phases:
 //!
-//! Invariant: a run is a function of its seed. Nothing reads a clock, the environment, or a hash map's order.
+//! 1. **Setup.** The founders make blocks, and the committee admits further nodes by votes.
+//! 2. **Faults.** Clients and committee go on while the selected faults strike.
+//! 3. **Healing.** The faults end, and administrators follow the manual. Every honest member must then make progress.
+//!
+//! The last two may repeat. The safety invariants are checked all the time.
+//! A run is a function of its seed and its [`Options`]. A [`Scenario`] follows a script
+//! instead.
 
-mod abstention;
-mod adversity;
-mod aura;
-pub mod block;
 pub mod byzantine;
-mod clock;
 mod cluster;
-mod compact;
-pub mod counts;
-pub mod disk;
-mod event;
-mod gossip;
-mod host;
-pub mod invariants;
-mod lines;
-mod liveness;
-pub mod network;
-mod node;
-mod old_rules;
-mod options;
-pub mod oracle;
-mod outputs;
-pub mod plan;
-mod planted;
-mod pool;
-pub mod random;
+mod counts;
+mod env;
+mod invariants;
+mod plan;
+mod random;
 mod scenario;
-mod shell;
-pub mod suite;
-mod sync;
-mod takeover;
+mod swarm;
 mod trace;
-mod transaction;
-mod transport;
-mod workload;
 
 pub use counts::Counts;
+pub use env::disk::Disk;
+pub use env::lines::Line;
+pub use env::suite::Crypto;
 pub use invariants::Violation;
-pub use lines::Line;
-pub use options::{OldRules, Options, PlantedBug};
-pub use scenario::Scenario;
-pub use suite::Crypto;
-pub use takeover::Backup;
+pub use plan::Options;
+pub use random::Random;
+pub use scenario::{Scenario, Setup};
+pub use swarm::{Coverage, Fault, Feature, Selection};
+pub use trace::Verbosity;
 
 /// The result of running one seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Report {
     pub seed: u64,
-    /// The hash of everything that happened.
+    /// A hash of all events and messages, which is equal for two runs of one seed.
     pub trace_hash: u64,
-    pub events: u64,
-    /// The highest height an honest node reached.
-    pub height: u64,
-    /// Simulated milliseconds from healing to progress.
-    pub healed_ms: u64,
-    /// The faults that occurred.
+    /// The features and faults that the seed has selected.
+    pub selected: Selection,
+    /// Those that have really occurred. For example, a retention counts only if a node has pruned blocks.
+    pub reached: Selection,
     pub counts: Counts,
     /// The first violation of an invariant.
     pub violation: Option<Violation>,
-    /// Empty unless [`Options::trace`] is set.
+    /// The trace, as detailed as [`Options::verbosity`] says.
     pub lines: Vec<String>,
 }
 
+/// Runs one seed on the calling thread.
 pub fn run(seed: u64, options: &Options) -> Report {
-    let mut cluster = cluster::Cluster::new(seed, options);
+    let mut random = Random::new(seed);
+    let plan = plan::Plan::draw(&mut random, options);
+    let mut cluster = cluster::Cluster::new(plan, random, options.verbosity);
     cluster.run();
-    let height = cluster
-        .honest_heights()
-        .map(|(_, height)| height)
-        .max()
-        .unwrap_or_default();
-    let healed_ms = cluster.clock.now_ms().saturating_sub(cluster.plan.chaos_ms);
-    let (trace_hash, events) = (cluster.trace.hash(), cluster.trace.events());
-    let (violation, mut counts) = (cluster.oracle.violation.take(), cluster.oracle.counts);
-    counts.add(&cluster.network.counts);
-    cluster.plan.count(&mut counts);
+    cluster.counts.add(&cluster.network.counts);
     Report {
         seed,
-        trace_hash,
-        events,
-        height,
-        healed_ms,
-        counts,
-        violation,
+        trace_hash: cluster.trace.hash(),
+        selected: cluster.plan.selected,
+        reached: cluster.reached,
+        counts: cluster.counts,
+        violation: cluster.violation,
         lines: cluster.trace.into_lines(),
     }
 }

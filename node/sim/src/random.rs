@@ -41,6 +41,19 @@ impl Random {
         self.below(1_000) < cases
     }
 
+    /// A random element; `None` if there is none.
+    pub fn choose<T>(&mut self, elements: impl IntoIterator<Item = T>) -> Option<T> {
+        let mut elements = Vec::from_iter(elements);
+        (!elements.is_empty()).then(|| elements.swap_remove(self.index(elements.len())))
+    }
+
+    /// Inverts one random bit, unless there are no bytes.
+    pub fn flip_bit(&mut self, bytes: &mut [u8]) {
+        if let Some(byte) = bytes.get_mut(self.index(bytes.len())) {
+            *byte ^= 1 << self.below(8);
+        }
+    }
+
     /// A random subset.
     pub fn subset(&mut self, length: usize) -> Vec<bool> {
         (0..length).map(|_| self.per_mille(500)).collect()

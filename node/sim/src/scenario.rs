@@ -1,125 +1,271 @@
-//! A run that follows a script instead of a seed: nothing fails unless the script says so. Nodes are numbered in the order of their
-//! nodeIDs, so node `h mod n` leads height `h`.
+//! A run that follows a script instead of a seed. Nothing fails unless the script says so.
 
-use alloy_primitives::{B256, Bytes};
-use althing_consensus::{ConsensusStatus, Protocol};
-use althing_replication::gossip::{ClientBatch, Frame, Wanted};
+use std::path::Path;
+use std::sync::Arc;
+
+use althing_consensus::{ConsensusStatus, Record};
+use althing_governance::{ChangeRequest, Role};
+use althing_ledger::VoteLog;
+use althing_ledger::vote_log::VoteLogError;
+use althing_replica::Replica;
+use althing_replica::env::{Clock, Module};
+use althing_replica::folder::VOTES_FILE;
+use althing_replica::task::TaskKind;
+use althing_replica::txpool::Origin;
 use althing_replication::sync::live;
-use althing_types::{NodeId, SealerSet};
+use althing_types::genesis::{ConsensusKind, SNAPSHOT_INTERVAL_DEFAULT};
+use althing_types::{B256, Bytes, NodeId, Recovery};
 
 use crate::byzantine::Liar;
 use crate::cluster::Cluster;
-use crate::lines::Line;
-use crate::network::LinkQuality;
-use crate::plan::{LostFiles, NodeFault, Plan};
+use crate::cluster::faults::LostFiles;
+use crate::counts::Counts;
+use crate::env::disk::{Disk, FOLDER};
+use crate::env::lines::Line;
+use crate::env::suite::Crypto;
+use crate::invariants::Violation;
+use crate::plan::{Plan, use_store_marks};
 use crate::random::Random;
-use crate::workload::REPLACE_MS;
-use crate::{Counts, OldRules, Options, Violation, transaction};
+use crate::trace::Verbosity;
 
-#[derive(Debug)]
-pub struct Scenario(pub(crate) Cluster);
+/// The group of a [`Scenario`].
+#[derive(Clone, Debug)]
+pub struct Setup {
+    pub protocol: ConsensusKind,
+    /// The number of sealers in the genesis. They are the first nodes.
+    pub sealers: usize,
+    /// The number of further nodes. They follow the group through `sync.allow_free_node`, so that a script needs no blocks to admit them.
+    pub observers: usize,
+    /// The number of nodes after those, which are no members until a script votes for them.
+    pub applicants: usize,
+    /// The duration of a step of Aura.
+    pub step_ms: u64,
+    pub snapshot_interval: u64,
+    /// Pairs of nodes that do not reach each other.
+    pub apart: Vec<(usize, usize)>,
+    /// Whether the nodes start without vote logs. Otherwise their logs already allow them to vote.
+    pub is_new: bool,
+    /// Whether the nodes behave like those with a store.
+    pub has_stores: bool,
+}
+
+impl Setup {
+    /// A group that has only sealers, with default settings.
+    pub const fn new(protocol: ConsensusKind, sealers: usize) -> Self {
+        Self {
+            protocol,
+            sealers,
+            observers: 0,
+            applicants: 0,
+            step_ms: 1_000,
+            snapshot_interval: SNAPSHOT_INTERVAL_DEFAULT,
+            apart: Vec::new(),
+            is_new: false,
+            has_stores: false,
+        }
+    }
+
+    /// Starts and connects all nodes.
+    pub fn start(self) -> Scenario {
+        let nodes = self.sealers + self.observers + self.applicants;
+        let mut plan = Plan::new(Crypto::default(), nodes, 0..self.sealers);
+        plan.genesis.consensus.kind = self.protocol;
+        plan.genesis.consensus.step_ms = (self.protocol == ConsensusKind::Aura).then_some(self.step_ms);
+        plan.genesis.snapshot_interval = self.snapshot_interval;
+        for config in &mut plan.configs {
+            config.sync.allow_free_node = self.observers > 0;
+            if self.has_stores {
+                use_store_marks(config);
+            }
+        }
+        let mut cluster = Cluster::new(plan, Random::new(0), Verbosity::Short);
+        for (a, b) in self.apart {
+            cluster.network.hide(a, b);
+        }
+        for node in 0..nodes {
+            if !self.is_new {
+                allow_votes(&cluster.nodes[node].disk).expect("a new disk has no fault");
+            }
+            cluster.start(node);
+        }
+        cluster.update_links();
+        Scenario(cluster)
+    }
+}
+
+fn allow_votes(disk: &Disk) -> Result<(), VoteLogError> {
+    let mut log = VoteLog::open_in(Arc::new(disk.clone()), &Path::new(FOLDER).join(VOTES_FILE), None)?.log;
+    let record = Record::Abstain { through: 0 };
+    log.append(record.height(), &record.encode())?;
+    log.sync()
+}
+
+/// A running group that a test controls. Nodes are numbered in the order of their IDs, so node `h mod n` leads height `h` in PBFT.
+///
+/// The methods that read the state of a process panic if its node is down.
+pub struct Scenario(Cluster);
 
 impl Scenario {
-    /// Starts a group that has begun, with a node for each fault. The first `sealers` seal, and the others observe. The pairs in `apart`
-    /// do not reach each other.
-    pub fn new(faults: &[NodeFault], sealers: usize, apart: &[(usize, usize)], old_rules: OldRules) -> Self {
-        Self::of(Plan::scripted(&Options::toy(), faults, sealers, apart), old_rules)
-    }
-
-    /// The same with sealers only, none of which has a vote log yet.
-    pub fn new_group(faults: &[NodeFault], apart: &[(usize, usize)], old_rules: OldRules) -> Self {
-        let plan = Plan::scripted(&Options::toy(), faults, faults.len(), apart);
-        Self::of(Plan { begins: true, ..plan }, old_rules)
-    }
-
-    /// Starts a group of honest nodes with another consensus than PBFT.
-    pub fn with_protocol(protocol: &'static dyn Protocol, nodes: usize, sealers: usize) -> Self {
-        let options = Options {
-            protocol,
-            ..Options::toy()
-        };
-        Self::of(
-            Plan::scripted(&options, &vec![NodeFault::Honest; nodes], sealers, &[]),
-            OldRules::default(),
-        )
-    }
-
-    pub(crate) fn of(plan: Plan, old_rules: OldRules) -> Self {
-        let options = Options::toy();
-        let mut cluster = Cluster::with_plan(plan, Random::new(0), &options);
-        (cluster.old_rules, cluster.is_healed) = (old_rules, true);
-        cluster.network.quality = LinkQuality::reliable();
-        cluster.begin();
-        Self(cluster)
-    }
-
-    /// Goes on after a violation, so that a script can show its consequences.
+    /// Lets this many milliseconds pass. It goes on after a violation, so that a script can show the consequences.
     pub fn run(&mut self, ms: u64) {
         let until_ms = self.0.clock.now_ms() + ms;
         while let Some(event) = self.0.clock.next(until_ms) {
             self.0.handle(event);
         }
+        self.0.reopen_groups();
     }
 
+    /// Gives `group.N.begun` to each node that starts from now on, as the operator does after the first block.
+    pub const fn write_begun_file(&mut self) {
+        self.0.has_begun_file = true;
+    }
+
+    /// Kills a node.
     pub fn stop(&mut self, node: usize) {
         self.0.kill(node);
     }
 
-    /// Stops a node and takes its vote log and its ledger.
-    pub fn wipe(&mut self, node: usize) {
-        self.0.kill(node);
-        self.0.nodes[node].lose(LostFiles::Both);
-    }
-
-    pub const fn set_old_rules(&mut self, old_rules: OldRules) {
-        self.0.old_rules = old_rules;
-    }
-
-    /// Stops a node and takes its ledger alone.
-    pub fn lose_ledger(&mut self, node: usize) {
-        self.0.kill(node);
-        self.0.nodes[node].lose(LostFiles::Ledger);
-    }
-
+    /// Starts a node that is down.
     pub fn start(&mut self, node: usize) {
-        self.0.restart(node);
+        self.0.start(node);
     }
 
-    /// Loses all packets between two nodes. Their connection seems to stay.
+    /// Kills a node and empties its disk.
+    pub fn wipe(&mut self, node: usize) {
+        self.0.lose_files(node, LostFiles::Everything);
+    }
+
+    /// Kills a node and deletes its ledger. It keeps its vote log.
+    pub fn lose_ledger(&mut self, node: usize) {
+        self.0.lose_files(node, LostFiles::Ledger);
+    }
+
+    /// Kills a node and deletes its vote log. It keeps its ledger.
+    pub fn lose_vote_log(&mut self, node: usize) {
+        self.0.lose_files(node, LostFiles::VoteLog);
+    }
+
+    /// Copies a node's disk.
+    pub fn back_up(&self, node: usize) -> Disk {
+        self.0.nodes[node].disk.copy()
+    }
+
+    /// Kills a node and replaces its disk with a copy of an earlier one.
+    pub fn restore(&mut self, node: usize, backup: &Disk) {
+        self.wipe(node);
+        self.0.nodes[node].disk = backup.copy();
+    }
+
+    /// Drops all messages between two nodes. Their connection seems to stay.
     pub fn cut(&mut self, a: usize, b: usize) {
         self.0.network.hide(a, b);
     }
 
-    /// Lets a node's executor answer nothing for so long. One executor hangs at a time.
-    pub fn stall(&mut self, node: usize, ms: u64) {
-        let now_ms = self.0.clock.now_ms();
-        self.0.plan.stall = Some((node, now_ms..now_ms + ms));
+    /// Makes two partitions: these nodes and all others.
+    pub fn split(&mut self, side: &[usize]) {
+        self.0.network.reveal();
+        for other in (0..self.0.nodes.len()).filter(|node| !side.contains(node)) {
+            side.iter().for_each(|node| self.cut(*node, other));
+        }
+        self.0.update_links();
     }
 
+    /// Connects all running nodes.
+    pub fn mend_links(&mut self) {
+        self.split(&[]);
+    }
+
+    /// Lets every message take up to twice this long.
+    pub fn set_delay(&mut self, delay_ms: u64) {
+        self.0.network.quality.delay_ms = delay_ms;
+    }
+
+    /// Sets a node's bandwidth and delay.
+    pub fn set_line(&mut self, node: usize, line: Line) {
+        self.0.lines.lock().set(node, line);
+    }
+
+    /// Keeps one of a node's tasks from running for this many milliseconds.
+    pub fn stall(&mut self, node: usize, task: TaskKind, ms: u64) {
+        self.0.stall(node, task, ms);
+    }
+
+    /// Sets how many milliseconds a node's wall clock is ahead.
     pub fn set_clock_off(&mut self, node: usize, ms: i64) {
-        self.0.plan.skews_ms[node] = ms;
+        self.0.nodes[node].clock_offset_ms = ms;
+        self.0.update_clocks();
     }
 
-    /// The milliseconds by which a node's clock is ahead of the time of its last block.
-    pub fn head_age_ms(&self, node: usize) -> i64 {
-        self.0.unix_ms(node).cast_signed() - self.0.nodes[node].ledger.head().unix_ms.cast_signed()
+    /// Makes a node Byzantine.
+    pub fn set_liar(&mut self, node: usize, liar: impl Liar + 'static) {
+        self.0.nodes[node].liar = Some(Box::new(liar));
     }
 
-    /// Takes a sealer out with the next block that changes the members (see [`Plan::epoch_after`]), and returns its nodeID.
-    pub fn vote_out(&mut self, node: usize) -> NodeId {
-        let (id, sealers) = (self.0.id(node), self.status(node).sealers);
-        let others = sealers.as_slice().iter().copied().filter(|it| *it != id);
-        self.0.plan.sets.push(SealerSet::new(others.collect()));
-        id
+    /// Starts a second node with a copy of this one's key and disk, and returns its number.
+    pub fn clone_node(&mut self, node: usize) -> usize {
+        self.0.make_twin(node)
     }
 
-    /// Hands a node a consensus message that no core has made.
-    pub fn tell(&mut self, node: usize, message: &Bytes) {
-        self.0.consensus_message(node, message);
+    /// Submits the committee's votes for a role. They are forced, so the change needs no proofs of life.
+    pub fn vote(&mut self, node: usize, role: Role) {
+        self.0.vote(ChangeRequest::Role(self.id(node), role), true);
     }
 
-    pub fn status(&self, node: usize) -> ConsensusStatus {
-        self.0.nodes[node].core.status()
+    /// Signs a recovery whose sealers are the running, honest members with the newest block. Returns `None` if there are none.
+    pub fn sign_recovery(&mut self) -> Option<Arc<Recovery>> {
+        self.0.sign_recovery()
+    }
+
+    /// Installs a recovery on one node.
+    pub fn install(&mut self, node: usize, recovery: &Arc<Recovery>) {
+        self.0.install(node, Some(Arc::clone(recovery)));
+    }
+
+    /// Hands a node a consensus message as if a peer had sent it.
+    pub fn tell_from(&mut self, peer: usize, node: usize, message: &Bytes) {
+        self.0.deliver(peer, node, Module::Consensus, message.clone());
+    }
+
+    /// Submits transactions with inputs of these sizes together.
+    pub fn submit(&mut self, node: usize, sizes: &[usize]) {
+        let transactions = self.invent(node, sizes);
+        self.0.submit(node, transactions);
+    }
+
+    /// Signs transactions that are valid at this node, for [`Self::gossip`].
+    pub fn invent(&mut self, node: usize, sizes: &[usize]) -> Vec<Bytes> {
+        sizes.iter().map(|bytes| self.0.document(node, *bytes)).collect()
+    }
+
+    /// Lets a member give transactions to one peer alone, as no honest one does.
+    pub fn gossip(&mut self, from: usize, to: usize, transactions: &[Bytes]) {
+        let replica = self.replica(to);
+        replica.pool().submit(
+            transactions.to_vec(),
+            Origin::of_peer(self.id(from), 2),
+            replica.ledger(),
+        );
+        self.0.apply_effects(to);
+    }
+
+    /// Submits transactions, and keeps replacing them while they wait, for up to `ms`.
+    pub fn keep_replacing(&mut self, node: usize, ms: u64) {
+        self.0.keep_replacing(node, ms);
+    }
+
+    /// A node's ID.
+    pub fn id(&self, node: usize) -> NodeId {
+        self.0.id(node)
+    }
+
+    /// The replica of a running node.
+    pub fn replica(&self, node: usize) -> &Replica {
+        self.0.nodes[node].replica().expect("the node runs")
+    }
+
+    /// The state of a node's consensus.
+    pub fn status(&self, node: usize) -> Arc<ConsensusStatus> {
+        self.replica(node).consensus()
     }
 
     /// The leader according to a node.
@@ -127,86 +273,57 @@ impl Scenario {
         self.0.plan.identity(&self.status(node).leader?)
     }
 
-    /// Connects the pairs that were apart.
-    pub fn mend_links(&mut self) {
-        self.0.network.reveal();
-        self.0.links();
+    /// The node through which an observer reaches the sealers.
+    pub fn uplink(&self, node: usize) -> Option<usize> {
+        self.0.plan.identity(&self.replica(node).sync().uplink?)
     }
 
-    /// The sealers that a node takes for live, apart from itself.
+    /// The other sealers that a node takes for live.
     pub fn live_peers(&self, node: usize) -> Vec<usize> {
-        let (cluster, status) = (&self.0, self.0.nodes[node].core.status());
-        let view = cluster.machines[node]
-            .as_ref()
-            .map(|it| it.sync.view())
-            .unwrap_or_default();
+        let status = self.status(node);
         let ids = live(
-            cluster.id(node),
+            self.id(node),
             false,
             status.head.height,
             &status,
-            &view,
-            cluster.clock.now_ms(),
+            &self.replica(node).sync(),
+            self.clock(node).monotonic_ms(),
         );
-        ids.iter().filter_map(|id| cluster.plan.identity(id)).collect()
+        ids.iter().filter_map(|id| self.0.plan.identity(id)).collect()
     }
 
-    /// Replaces the behaviour that was drawn for a liar.
-    pub fn set_liar(&mut self, node: usize, liar: impl Liar + 'static) {
-        self.0.nodes[node].liar = Some(Box::new(liar));
+    /// A node's clocks.
+    pub fn clock(&self, node: usize) -> &dyn Clock {
+        &*self.0.nodes[node].process.as_ref().expect("the node runs").host
     }
 
-    pub fn set_line(&mut self, node: usize, line: Line) {
-        self.0.lines.set(node, line);
+    /// The milliseconds by which a node's clock is ahead of the time of its last block.
+    pub fn head_age_ms(&self, node: usize) -> i64 {
+        self.clock(node).unix_ms().cast_signed() - self.replica(node).ledger().head().unix_ms().cast_signed()
     }
 
-    /// Submits transactions of these sizes together.
-    pub fn submit(&mut self, node: usize, sizes: &[usize]) {
-        self.0.submit(node, sizes);
-    }
-
-    /// Valid transactions of these sizes, for [`Self::gossip`].
-    pub fn invent(&mut self, sizes: &[usize]) -> Vec<u64> {
-        self.0.invent(sizes)
-    }
-
-    /// Lets a member give transactions to one peer alone, as no honest one does.
-    pub fn gossip(&mut self, from: usize, to: usize, transactions: &[u64]) {
-        let transactions = transactions.iter().copied().map(transaction::encode).collect();
-        let (wanted, batches) = (
-            Wanted::NONE,
-            vec![ClientBatch {
-                client: 2,
-                transactions,
-            }],
-        );
-        self.0.admit(to, self.0.id(from), Frame { wanted, batches });
-    }
-
-    /// Keeps replacing the first transactions of a node while they wait, for up to `ms`.
-    pub fn keep_replacing(&mut self, node: usize, ms: u64) {
-        self.0.replace(node, ms / REPLACE_MS);
-    }
-
+    /// The height of each node's ledger, also of those that are down.
     pub fn heights(&self) -> Vec<u64> {
-        self.0.nodes.iter().map(|node| node.ledger.head().height).collect()
+        self.0.nodes.iter().map(|node| node.height()).collect()
     }
 
+    /// The hash of a block in a node's ledger, also if the node is down.
     pub fn hash(&self, node: usize, height: u64) -> Option<B256> {
-        self.0.nodes[node].ledger.block(height).map(|stored| stored.hash)
+        let head = self.0.nodes[node].record.head.as_ref()?;
+        self.0
+            .history
+            .branch(&head.hash)
+            .find(|block| block.height() == height)
+            .map(|block| block.hash)
     }
 
-    /// The node through which an observer reaches the sealers.
-    pub fn uplink(&self, node: usize) -> Option<usize> {
-        self.0.plan.identity(&self.0.machines[node].as_ref()?.sync.uplink()?)
-    }
-
-    pub const fn counts(&self) -> &Counts {
-        &self.0.oracle.counts
+    /// The events so far.
+    pub fn counts(&self) -> &Counts {
+        &self.0.counts
     }
 
     /// The first violation of an invariant.
-    pub const fn violation(&self) -> Option<&Violation> {
-        self.0.oracle.violation.as_ref()
+    pub fn violation(&self) -> Option<&Violation> {
+        self.0.violation.as_ref()
     }
 }

@@ -16,7 +16,8 @@ const ASKING: [&str; 8] = [
 ];
 
 /// Where an edition is what a file is about, and why.
-const ABOUT_EDITIONS: [(&str, &str); 12] = [
+const ABOUT_EDITIONS: [(&str, &str); 13] = [
+    ("sim/src/", "draws one for each run, and is in no node's path"),
     ("src/app.rs", "chooses"),
     ("src/rpc_tls.rs", "TLS of clients is of the standard kind in both"),
     ("src/channel_tls.rs", "reads a key on secp256k1 in both"),

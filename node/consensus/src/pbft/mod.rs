@@ -46,7 +46,7 @@ pub use protocol::PbftProtocol;
 pub use reasons::{TIMEOUTS_MAX, WAITING_MAX};
 pub use record::{RecordError, SignedRecord};
 pub use tag::{Phase, Tag};
-pub use verify::{VerifyError, message_in, verify_message};
+pub use verify::{VerifyError, verify_message};
 pub use wire::{WireError, decode_message, encode_message, message_bytes_max};
 
 const FAULT_MODEL: althing_types::FaultModel = althing_types::genesis::ConsensusKind::Pbft.fault_model();

@@ -67,11 +67,6 @@ pub fn verify_message(
     Ok(Verified::new(message))
 }
 
-/// A copy of a verified message; `None` for one of another protocol.
-pub fn message_in(verified: &Verified) -> Option<Message> {
-    verified.clone().open()
-}
-
 struct Verifier<'a> {
     suite: &'a dyn Suite,
     domains: Domains,

@@ -243,8 +243,3 @@ impl Unverified for Wire {
 pub fn decode_message(bytes: &[u8], limits: Limits, blocks: &dyn BlockDecoder) -> Result<Message, MessageRefusal> {
     Wire::read(bytes, limits)?.describe(blocks)
 }
-
-/// A copy of a verified message; `None` for one of another protocol.
-pub fn message_in(verified: &Verified) -> Option<Message> {
-    verified.clone().open()
-}

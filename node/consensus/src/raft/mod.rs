@@ -21,7 +21,7 @@ mod record;
 mod replication;
 mod timers;
 
-pub use message::{Body, Message, decode_message, message_in};
+pub use message::{Body, Message, decode_message};
 pub use protocol::RaftProtocol;
 
 const FAULT_MODEL: althing_types::FaultModel = althing_types::genesis::ConsensusKind::Raft.fault_model();

@@ -45,6 +45,8 @@ pub struct OpenOptions {
     pub topic_salt: Option<[u8; 16]>,
     /// Whether a thread hashes the state of each snapshot ahead of time. Otherwise the block that needs the hash computes it.
     pub hashes_in_background: bool,
+    /// How many bytes of obsolete records cause the group's vote log to be rewritten.
+    pub vote_log_compact_bytes: u64,
 }
 
 impl Default for OpenOptions {
@@ -53,6 +55,7 @@ impl Default for OpenOptions {
             state_cache_bytes: 16 << 20,
             topic_salt: None,
             hashes_in_background: true,
+            vote_log_compact_bytes: crate::vote_log::COMPACT_BYTES,
         }
     }
 }

@@ -124,7 +124,8 @@ impl OpenReplica {
         let (vote_log, records, keeper) = match copy {
             Some(copy) => (copy.votes, copy.records, Some(copy.keeper)),
             None => {
-                let votes = VoteLog::open_in(engine.files(), &file, engines.cipher())?;
+                let mut votes = VoteLog::open_in(engine.files(), &file, engines.cipher())?;
+                votes.log.set_compact_bytes(env.ledger_options.vote_log_compact_bytes);
                 if votes.torn_bytes > 0 {
                     warn!(group = %spec.genesis.group_id, bytes = votes.torn_bytes, "the torn end of the vote log was cut off");
                 }

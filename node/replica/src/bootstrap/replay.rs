@@ -12,7 +12,7 @@ use rayon::prelude::*;
 use crate::block::assemble::{Assembler, Parent};
 use crate::bootstrap::certificates::check_certificate;
 use crate::env::Clock;
-use crate::recovery::{RecoveryFile, RecoveryStatus, evaluate, facts};
+use crate::recovery::{RecoveryFile, facts};
 
 /// Verifies and commits the blocks of a backup, one after another.
 pub struct Replay<'a> {
@@ -29,10 +29,7 @@ impl<'a> Replay<'a> {
         versions: Versions,
         clock: Arc<dyn Clock>,
     ) -> anyhow::Result<Option<Self>> {
-        let is_past = facts(installed, None, ledger)?
-            .installed
-            .is_some_and(|recovery| recovery.height < ledger.head().height);
-        if is_past && evaluate(installed, None, ledger, &**ledger.suite())? != RecoveryStatus::Done {
+        if installed.has_abandoned(ledger)? {
             return Ok(None);
         }
         Ok(Some(Self {

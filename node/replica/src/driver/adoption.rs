@@ -4,14 +4,16 @@
 //! The executor answers jobs in order, so all results for the old sealers arrive before its confirmation and none reaches the new
 //! consensus.
 
-use althing_consensus::{Record, RecoveredHeight};
+use althing_consensus::{Domains, Record, RecoveredHeight};
 use althing_types::NodeId;
 use tracing::{error, info};
 
 use super::Driver;
 use crate::halt_reason::HaltReason;
 use crate::job::Job;
-use crate::recovery::{AdoptedRecovery, RecoveryFile, RecoveryStatus, evaluate, recovery_in_force};
+use crate::recovery::{
+    AdoptedRecovery, RecoveryFile, RecoveryStatus, evaluate, recorded_recoveries, recovery_in_force,
+};
 
 /// The recovery state of the consensus task.
 #[derive(Debug, Default)]
@@ -88,6 +90,20 @@ impl Driver {
             return Ok(Some(adopted.recovered()));
         }
         recovery_in_force(&self.context.ledger, u64::MAX)
+    }
+
+    /// Sets the signing domains for the messages of peers, and for this node's marks.
+    pub(super) fn set_domains(&mut self, domains: Domains) -> Result<(), HaltReason> {
+        if std::mem::replace(&mut self.domains, domains) != domains
+            && let Some(current) = domains.recovered()
+        {
+            let earlier = recorded_recoveries(&self.context.ledger)?
+                .into_iter()
+                .filter(|it| it.height < current.height);
+            self.takeover
+                .set_recoveries(earlier.chain([current]).map(|it| it.digest));
+        }
+        Ok(())
     }
 
     /// Called after each change of the recovery file and after each block.

@@ -31,7 +31,7 @@ impl Driver {
         context
             .pool
             .with(|pool| enclosed.keep_shared(|hash| pool.contains(hash)));
-        let compact = self.offers.compact(to, message, &enclosed, &context.suite.hash_fn());
+        let compact = self.offers.compact(to, message, &enclosed, context.suite.hash_fn());
         context.metrics.stage("compact", cpu.seconds());
         compact
     }
@@ -98,7 +98,7 @@ impl Driver {
         let (cpu, now_ms) = (self.context.clock.cpu_timer(), self.context.clock.monotonic_ms());
         let awaited = self
             .rebuilds
-            .answered(peer, answer, now_ms, &self.context.suite.hash_fn());
+            .answered(peer, answer, now_ms, self.context.suite.hash_fn());
         if let Some(source) = awaited.map_err(malformed)? {
             self.charge_rebuild(source, &cpu);
         }
@@ -119,7 +119,7 @@ impl Driver {
         });
         loop {
             let cpu = self.context.clock.cpu_timer();
-            let Some((source, step)) = self.rebuilds.step(now_ms, &self.context.suite.hash_fn()) else {
+            let Some((source, step)) = self.rebuilds.step(now_ms, self.context.suite.hash_fn()) else {
                 return Ok(());
             };
             self.charge_rebuild(source, &cpu);

@@ -218,7 +218,7 @@ impl Driver {
             ),
         }
         let recovered = self.recovered()?;
-        self.domains = self.domains.with(recovered);
+        self.set_domains(self.domains.with(recovered))?;
         self.has_voted = false;
         let certificate = self.context.ledger.certificate(head.height)?;
         let start = Start {
@@ -311,7 +311,7 @@ impl Driver {
                     next_sealers,
                     recovery,
                 })?;
-                self.domains = self.domains.imported(height, recovery);
+                self.set_domains(self.domains.imported(height, recovery))?;
                 self.check_recovery()?;
                 self.pool_changed()
             }

@@ -30,12 +30,20 @@ impl EvidenceFolder {
 
     /// The lowest height with evidence that is not settled. The names suffice, so a damaged file still raises the alarm.
     pub(super) fn unsettled(&self) -> io::Result<Option<u64>> {
-        let entries = self.files.list(&self.path)?;
-        let heights = entries.into_iter().filter_map(|entry| {
+        Ok(self.heights(".json")?.filter(|height| !self.is_settled(*height)).min())
+    }
+
+    pub(super) fn has_settled_below(&self, height: u64) -> bool {
+        self.heights(".settled")
+            .is_ok_and(|mut settled| settled.any(|settled| settled < height))
+    }
+
+    /// The heights in the names of the files with this extension.
+    fn heights(&self, extension: &str) -> io::Result<impl Iterator<Item = u64>> {
+        Ok(self.files.list(&self.path)?.into_iter().filter_map(move |entry| {
             let name = entry.file_name()?.to_str()?;
-            name.strip_prefix("fork-")?.strip_suffix(".json")?.parse().ok()
-        });
-        Ok(heights.filter(|height| !self.is_settled(*height)).min())
+            name.strip_prefix("fork-")?.strip_suffix(extension)?.parse().ok()
+        }))
     }
 
     /// The first evidence of a height stays.

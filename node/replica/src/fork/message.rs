@@ -16,6 +16,13 @@ pub struct Mark {
     pub(super) hash: B256,
 }
 
+/// The heights from `first` to `last`, both included.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
+pub struct HeightRange {
+    pub(super) first: u64,
+    pub(super) last: u64,
+}
+
 /// A block without its transactions: the header binds the certified hash to a parent.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Certified {
@@ -32,6 +39,9 @@ pub enum ForkMessage {
     Claim(Box<Certified>),
     /// The same, after a claim that was true. It ends the exchange.
     Answer(Box<Certified>),
+    /// Asks for the marks of a range, or for the claim if the range is short. It shows nothing of the sender's blocks, so a node sends it
+    /// to peers that its own branch does not list as members.
+    Request(HeightRange),
 }
 
 impl ForkMessage {
@@ -41,6 +51,7 @@ impl ForkMessage {
             Self::Marks(marks) => (0, alloy_rlp::encode(marks)),
             Self::Claim(block) => (1, alloy_rlp::encode(block)),
             Self::Answer(block) => (2, alloy_rlp::encode(block)),
+            Self::Request(range) => (3, alloy_rlp::encode(range)),
         };
         [vec![kind], body].concat().into()
     }
@@ -53,6 +64,7 @@ impl ForkMessage {
             Some((0, body)) => alloy_rlp::decode_exact(body).map(Self::Marks),
             Some((1, body)) => alloy_rlp::decode_exact(body).map(Self::Claim),
             Some((2, body)) => alloy_rlp::decode_exact(body).map(Self::Answer),
+            Some((3, body)) => alloy_rlp::decode_exact(body).map(Self::Request),
             _ => Err(alloy_rlp::Error::Custom("its kind is unknown")),
         };
         // Each mark costs a read of the ledger.

@@ -6,6 +6,9 @@
 //! ```
 //!
 //! The node that is not lower begins, because only it can compare. The exchange ends with both knowing.
+//!
+//! On a false branch, the real members may be strangers. A node shows a stranger nothing before that has proved a fork, so it sends
+//! requests instead of its own marks and claims.
 
 mod evidence;
 mod message;
@@ -18,8 +21,8 @@ use std::time::Duration;
 use althing_types::{B256, Bytes, NodeId};
 use tracing::{info, warn};
 
-use self::message::Certified;
 pub use self::message::ForkMessage;
+use self::message::{Certified, HeightRange};
 use self::rules::{Decided, Step};
 use crate::context::Context;
 use crate::halt_reason::HaltReason;
@@ -46,17 +49,16 @@ pub(crate) fn tick(context: &Context) {
 
     let (head, now_ms) = (context.ledger.head(), context.clock.monotonic_ms());
     for (peer, status) in &context.view.load().peers {
-        let may_differ = status.hash != head.hash && status.height <= head.height;
-        let is_due =
-            may_differ && context.outlet.audience().receives(peer) && forks.compared.lock().admits(*peer, now_ms);
-        if is_due && hash_at(context, status.height).is_some_and(|own| own != status.hash) {
-            // A ledger that began with a snapshot lacks the headers before it.
-            let first = context.ledger.oldest().header.max(status.holdings.oldest.header);
-            advance(
-                context,
-                peer,
-                rules::step(first, status.height, |at| hash_at(context, at)),
-            );
+        let is_member = context.outlet.audience().receives(peer);
+        // A ledger that began with a snapshot lacks the headers before it.
+        let first = context.ledger.oldest().header.max(status.holdings.oldest.header);
+        let last = status.height.min(head.height);
+        // A member that is ahead compares by itself. A stranger cannot, because it is not told this node's head.
+        let is_ahead = status.height > head.height;
+        let may_differ = status.hash != head.hash && last > 0 && !(is_member && is_ahead);
+        let is_due = may_differ && forks.compared.lock().admits(*peer, now_ms);
+        if is_due && (is_ahead || hash_at(context, last).is_some_and(|own| own != status.hash)) {
+            advance(context, peer, rules::step(first, last, |at| hash_at(context, at)));
         }
     }
 }
@@ -70,6 +72,12 @@ fn receive(context: &Context, peer: &NodeId, payload: &[u8]) {
             }
         }
         Ok(ForkMessage::Answer(other)) => drop(judge(context, peer, &other)),
+        Ok(ForkMessage::Request(range)) if context.outlet.audience().receives(peer) => advance(
+            context,
+            peer,
+            rules::step(range.first, range.last, |at| hash_at(context, at)),
+        ),
+        Ok(ForkMessage::Request(_)) => context.metrics.message_refused("no_member"),
         Err(error) => {
             context.metrics.message_refused("malformed");
             warn!(peer = %peer.short(), "{error}");
@@ -79,7 +87,11 @@ fn receive(context: &Context, peer: &NodeId, payload: &[u8]) {
 }
 
 fn advance(context: &Context, peer: &NodeId, step: Option<Step>) {
+    let is_member = context.outlet.audience().receives(peer);
+    let request = |first, last| Some(ForkMessage::Request(HeightRange { first, last }));
     let message = step.and_then(|step| match step {
+        Step::Narrow(marks) if !is_member => request(marks.first()?.height, marks.last()?.height),
+        Step::Parted(height) if !is_member => request(height, height),
         Step::Narrow(marks) => Some(ForkMessage::Marks(marks)),
         Step::Parted(height) => Some(ForkMessage::Claim(certified(context, height)?.into())),
     });
@@ -98,7 +110,11 @@ fn judge(context: &Context, peer: &NodeId, other: &Certified) -> Option<Certifie
         sealers: readable(ledger.sealers(height))??,
         recovery: readable(recovery_in_force(ledger, height))?.map(|it| it.digest),
     };
-    if !own.conflicts_with(other, context.protocol, &*context.suite) {
+    // Every later block of a settled fork would prove that fork again.
+    let has_other_parent = other.header.parent_hash != own.block.header.parent_hash;
+    if !own.conflicts_with(other, context.protocol, &*context.suite)
+        || (has_other_parent && context.forks.folder.has_settled_below(height))
+    {
         context.metrics.message_refused("no_fork");
         return None;
     }

@@ -1,7 +1,7 @@
 //! Finds the height at which two ledgers part, and decides whether two blocks prove a fork. Pure.
 //!
-//! Only the first height that differs can be judged: there both blocks have one parent, which determines their sealers. Above it each branch
-//! has sealers of its own.
+//! The best place to judge is the first height that differs: there both blocks have one parent, which determines their sealers. Above it,
+//! each branch may have sealers of its own. A ledger that began with a snapshot may lack that height, and its oldest one is judged instead.
 
 use althing_consensus::{Domains, Protocol, RecoveredHeight};
 use althing_crypto::Suite;
@@ -15,15 +15,14 @@ use super::message::{Certified, Mark, PARTS};
 pub(super) enum Step {
     /// The ledgers part within these marks.
     Narrow(Vec<Mark>),
-    /// They agree below this height, and differ at it.
+    /// This is the lowest height at which both have a block, and the blocks differ.
     Parted(u64),
 }
 
 /// The step for ledgers that agree at `agreed` and differ at `differs`. `hash_at` reads this node's ledger.
 pub(super) fn step(agreed: u64, differs: u64, hash_at: impl Fn(u64) -> Option<B256>) -> Option<Step> {
     let stride = match differs.checked_sub(agreed)? {
-        0 => return None,
-        1 => return Some(Step::Parted(differs)),
+        0 | 1 => return (differs > 0).then_some(Step::Parted(differs)),
         distance => usize::try_from(distance.div_ceil(PARTS)).ok()?,
     };
     let heights = (agreed..differs).step_by(stride).chain([differs]);
@@ -31,12 +30,12 @@ pub(super) fn step(agreed: u64, differs: u64, hash_at: impl Fn(u64) -> Option<B2
     marks.collect::<Option<_>>().map(Step::Narrow)
 }
 
-/// The step after a peer's marks; none unless one that agrees is followed by one that differs.
+/// The step after a peer's marks; none unless one of them differs.
 pub(super) fn compare(marks: &[Mark], hash_at: impl Fn(u64) -> Option<B256>) -> Option<Step> {
     let mut agreed = None;
     for mark in marks {
         if hash_at(mark.height)? != mark.hash {
-            return step(agreed?, mark.height, hash_at);
+            return step(agreed.unwrap_or(mark.height), mark.height, hash_at);
         }
         agreed = Some(mark.height);
     }
@@ -58,7 +57,7 @@ impl Decided {
         self.block.header.number
     }
 
-    /// Whether the same sealers have certified another block on the same parent. The two sides of a recovery sign in different domains,
+    /// Whether the same sealers have certified another block at this height. The two sides of a recovery sign in different domains,
     /// so a block of one is no proof on the other.
     pub(super) fn conflicts_with(&self, other: &Certified, protocol: &dyn Protocol, suite: &dyn Suite) -> bool {
         let (Certified { header, certificate }, height) = (other, self.height());
@@ -67,7 +66,6 @@ impl Decided {
         certificate.height == height
             && certificate.block != self.block.certificate.block
             && certificate.block == header_hash(header, suite.hash_fn())
-            && header.parent_hash == self.block.header.parent_hash
             && (protocol.verify_certificate(certificate, suite, domains, &self.sealers)).is_ok()
     }
 }
@@ -114,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn marks_lead_nowhere_unless_they_agree_and_then_differ() {
+    fn marks_lead_nowhere_unless_one_differs() {
         let own = ledger(1, 5, 9);
         let marks = |heights: &[u64], of: &dyn Fn(u64) -> Option<B256>| -> Vec<Mark> {
             let mark = |&height| Mark {
@@ -124,15 +122,12 @@ mod tests {
             heights.iter().map(mark).collect()
         };
         let other = ledger(2, 5, u64::MAX);
-        for marks in [
-            vec![],
-            marks(&[0, 9], &own),
-            marks(&[5, 9], &other),
-            marks(&[0, u64::MAX], &other),
-        ] {
+        for marks in [vec![], marks(&[0, 9], &own), marks(&[0, u64::MAX], &other)] {
             assert_eq!(compare(&marks, own), None, "{marks:?}");
         }
         assert_eq!(step(0, 0, own), None);
+        // A ledger from a snapshot may have no block on which the two agree.
+        assert_eq!(compare(&marks(&[7, 9], &other), own), Some(Step::Parted(7)));
     }
 
     /// Four keys, in the order of their nodeIDs.
@@ -184,18 +179,19 @@ mod tests {
     }
 
     #[test]
-    fn only_a_quorum_s_other_block_on_the_parent_is_a_fork() {
+    fn only_a_quorum_s_other_block_is_a_fork() {
         let other = certified(2, PARENT, None, &keys(1));
         assert!(is_fork(None, &other));
         let own = certified(1, PARENT, None, &keys(1));
         let elsewhere = certified(2, B256::ZERO, None, &keys(1));
+        assert!(is_fork(None, &elsewhere), "the branches have parted earlier");
         let mut relabelled = other.clone();
         relabelled
             .certificate
             .signatures
             .clone_from(&own.certificate.signatures);
         let with_false_header = Certified {
-            certificate: elsewhere.certificate.clone(),
+            certificate: elsewhere.certificate,
             ..other
         };
         for (name, claim) in [
@@ -203,7 +199,6 @@ mod tests {
             ("too few", certified(2, PARENT, None, &keys(1)[..2])),
             ("strangers", certified(2, PARENT, None, &keys(11))),
             ("signatures of the own block", relabelled),
-            ("another parent", elsewhere),
             ("a header that is not the certified one", with_false_header),
         ] {
             assert!(!is_fork(None, &claim), "{name}");

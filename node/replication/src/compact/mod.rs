@@ -11,14 +11,14 @@
 //! Invariant: a rebuilt message is the one that its sender meant, so a fault in it is the sender's. A digest of the full hashes exposes a
 //! short id that led to another transaction.
 
-mod host;
+mod named;
 mod offers;
 mod rebuilds;
 #[cfg(test)]
 mod tests;
 mod wire;
 
-pub use host::{CompactHost, Named};
+pub use named::Named;
 pub use offers::{Enclosed, Offers, SAVING_MIN};
 pub use rebuilds::{Rebuilds, Source, Step};
 pub use wire::{Answer, Compact, Message, Request, ShortId};

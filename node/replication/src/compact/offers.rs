@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, VecDeque};
 
 use alloy_rlp::Encodable;
 use althing_consensus::{BlockRole, MessageRefusal, To};
-use althing_types::{B256, Bytes, NodeId};
+use althing_types::{B256, Bytes, HashFn, NodeId};
 
-use super::host::{CompactHost, Named};
+use super::named::Named;
 use super::wire::{Answer, Compact, ID_BYTES, Message, Request, digest};
 use crate::CONGESTED_BYTES;
 
@@ -54,7 +54,7 @@ struct Offer {
 
 impl Offers {
     /// The compact form of `message`, if that is worth it.
-    pub fn compact(&mut self, to: To, message: &[u8], block: &Enclosed<'_>, host: &dyn CompactHost) -> Option<Bytes> {
+    pub fn compact(&mut self, to: To, message: &[u8], block: &Enclosed<'_>, hash_fn: HashFn) -> Option<Bytes> {
         let named = &block.named;
         let bytes: usize = named.iter().map(|it| it.bytes).sum();
         if bytes < SAVING_MIN + ID_BYTES * named.len() {
@@ -69,7 +69,7 @@ impl Offers {
             is_handover: block.role == BlockRole::Handover,
             height: block.height,
             block: block.hash,
-            digest: digest(hashes(), host),
+            digest: digest(hashes(), hash_fn),
             bytes,
             before: Bytes::copy_from_slice(&message[..start]),
             ids: hashes().flat_map(|hash| hash.0.into_iter().take(ID_BYTES)).collect(),

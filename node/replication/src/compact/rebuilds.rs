@@ -12,9 +12,9 @@ use std::collections::BTreeMap;
 use alloy_rlp::{Encodable, Header};
 use althing_consensus::BlockRole;
 use althing_types::codec::SEALERS_MAX;
-use althing_types::{B256, Bytes, DecodeError, NodeId};
+use althing_types::{B256, Bytes, DecodeError, HashFn, NodeId};
 
-use super::host::{CompactHost, Named};
+use super::named::Named;
 use super::wire::{Answer, Compact, Message, Request, ShortId, WHAT, digest};
 
 /// The least wait: the signatures of a frame of gossip take about as long.
@@ -152,7 +152,7 @@ impl Rebuilds {
         peer: &NodeId,
         answer: &Answer,
         now_ms: u64,
-        host: &dyn CompactHost,
+        hash_fn: HashFn,
     ) -> Result<Option<Source>, DecodeError> {
         let Answer { request, transactions } = answer;
         let awaits =
@@ -164,7 +164,7 @@ impl Rebuilds {
         let (mut rest, mut bytes) = (&transactions[..], 0);
         for position in request.positions(rebuild.parts.len()) {
             let raw = Header::decode_bytes(&mut rest, false).map_err(|error| DecodeError::malformed(WHAT, error))?;
-            let named = host.named(raw);
+            let named = Named::new(raw, hash_fn);
             bytes += named.bytes as u64;
             rebuild.put(position, Some(Part { named, is_answer: true }));
         }
@@ -182,11 +182,11 @@ impl Rebuilds {
     }
 
     /// The next thing to do. The caller repeats this until it is `None`, after every other call.
-    pub fn step(&mut self, now_ms: u64, host: &dyn CompactHost) -> Option<(Source, Step)> {
+    pub fn step(&mut self, now_ms: u64, hash_fn: HashFn) -> Option<(Source, Step)> {
         let is_due = |it: &Rebuild| it.is_full() || it.state == State::ToAsk;
         let index = self.waiting.iter().position(is_due)?;
         let rebuild = &mut self.waiting[index];
-        let (source, step) = (rebuild.source, rebuild.step(now_ms, host));
+        let (source, step) = (rebuild.source, rebuild.step(now_ms, hash_fn));
         if !matches!(step, Step::Ask { .. }) {
             self.waiting.remove(index);
         }
@@ -265,10 +265,10 @@ impl Rebuild {
         self.missing == 0 || self.held > self.compact.bytes
     }
 
-    fn step(&mut self, now_ms: u64, host: &dyn CompactHost) -> Step {
+    fn step(&mut self, now_ms: u64, hash_fn: HashFn) -> Step {
         if self.is_full() {
             let hashes = self.parts.iter().flatten().map(|part| part.named.hash);
-            if self.held == self.compact.bytes && digest(hashes, host) == self.compact.digest {
+            if self.held == self.compact.bytes && digest(hashes, hash_fn) == self.compact.digest {
                 let (message, hits) = (self.message(), self.parts.len().saturating_sub(self.requested));
                 return Step::Rebuilt { message, hits };
             }

@@ -89,7 +89,7 @@ impl Pair {
         };
         let pool = &transactions[transactions.len() - shared..];
         enclosed.keep_shared(|hash| pool.iter().any(|it| it.hash() == *hash));
-        match Message::decode(&self.offers.compact(To::All, &self.message, &enclosed, &HASH)?) {
+        match Message::decode(&self.offers.compact(To::All, &self.message, &enclosed, HASH)?) {
             Ok(Some(Message::Compact(compact))) => Some(compact),
             other => panic!("{other:?}"),
         }
@@ -104,7 +104,7 @@ impl Pair {
 
     fn at(&mut self, now_ms: u64, pool: &[Arc<Transaction>]) -> Option<Step> {
         self.rebuilds.look(now_ms, &find(pool));
-        self.rebuilds.step(now_ms, &HASH).map(|(_, step)| step)
+        self.rebuilds.step(now_ms, HASH).map(|(_, step)| step)
     }
 
     /// The answer to a step that must ask for so many transactions.
@@ -124,7 +124,7 @@ impl Pair {
 
     fn take(&mut self, answer: &Answer, now_ms: u64) -> Option<Step> {
         assert_eq!(
-            self.rebuilds.answered(&node(1), answer, now_ms, &HASH),
+            self.rebuilds.answered(&node(1), answer, now_ms, HASH),
             Ok(Some(sealer(1)))
         );
         self.at(now_ms, &[])
@@ -174,7 +174,7 @@ fn only_missing_transactions_are_requested_after_a_wait() {
     let step = pair.at(due_ms, &pool);
     let answer = pair.answer(step, 2);
     assert_eq!((pair.at(9_000, &pool), pair.rebuilds.wake_ms()), (None, None));
-    assert_eq!(pair.rebuilds.answered(&node(3), &answer, 9_000, &HASH), Ok(None));
+    assert_eq!(pair.rebuilds.answered(&node(3), &answer, 9_000, HASH), Ok(None));
     assert_eq!(pair.take(&answer, 9_000), pair.rebuilt(98));
 }
 
@@ -226,7 +226,7 @@ fn wait_is_short_once_the_sender_has_answered_fast() {
     let step = pair.at(1_010, &[]);
     let answer = pair.answer(step, 1);
     assert_eq!(
-        pair.rebuilds.answered(&node(3), &answer, 1_900, &HASH),
+        pair.rebuilds.answered(&node(3), &answer, 1_900, HASH),
         Ok(Some(sealer(3)))
     );
     assert_eq!(pair.at(1_900, &[]), pair.rebuilt(0));

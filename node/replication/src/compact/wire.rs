@@ -3,9 +3,7 @@
 use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable};
 use althing_consensus::{BlockRole, FUTURE_HEIGHTS};
 use althing_types::codec::{BLOCK_TRANSACTIONS_MAX, bounded};
-use althing_types::{B256, Bytes, DecodeError};
-
-use super::host::CompactHost;
+use althing_types::{B256, Bytes, DecodeError, HashFn};
 
 const COMPACT: u8 = 0x11;
 const REQUEST: u8 = 0x12;
@@ -126,6 +124,6 @@ impl Request {
 }
 
 /// The hash of the transactions' hashes, which the receiver has at hand.
-pub(super) fn digest(hashes: impl Iterator<Item = B256>, host: &dyn CompactHost) -> B256 {
-    host.hash(hashes.map(|hash| hash.0).collect::<Vec<_>>().as_flattened())
+pub(super) fn digest(hashes: impl Iterator<Item = B256>, hash_fn: HashFn) -> B256 {
+    hash_fn(hashes.map(|hash| hash.0).collect::<Vec<_>>().as_flattened())
 }

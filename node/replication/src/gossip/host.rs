@@ -32,9 +32,4 @@ pub trait GossipHost {
 
     /// Those that the pool has, up to `bytes`.
     fn requested(&self, hashes: &[B256], bytes: usize) -> Vec<Carried>;
-
-    /// The bytes that a transaction takes on a line. The simulator's transactions stand for larger ones.
-    fn transaction_bytes(&self, raw: &[u8]) -> usize {
-        raw.len()
-    }
 }

@@ -138,7 +138,7 @@ impl Gossip {
                     } else {
                         Wanted::NONE
                     };
-                    self.send_frames(host, &[To::One(peer)], wanted, &host.requested(&hashes, ANSWER_BYTES));
+                    self.send_frames(&[To::One(peer)], wanted, &host.requested(&hashes, ANSWER_BYTES));
                 }
             }
         }
@@ -147,11 +147,11 @@ impl Gossip {
 
     fn push(&mut self, host: &dyn GossipHost, transactions: &[Carried]) {
         match host.uplink() {
-            None => self.send_frames(host, &[To::All], Wanted::NONE, transactions),
+            None => self.send_frames(&[To::All], Wanted::NONE, transactions),
             Some(uplink) => {
                 let members = host.members();
                 let rest = self.unreached(host, &members, Wanted::ALL);
-                self.spread(host, &members, Some((uplink, rest)), transactions);
+                self.spread(&members, Some((uplink, rest)), transactions);
             }
         }
     }
@@ -170,7 +170,7 @@ impl Gossip {
         // A sealer that was not asked for has the transactions already.
         let lacks = |uplink: &NodeId| members.contains(uplink) || (!sealers.contains(uplink) && rest != Wanted::NONE);
         let uplink = host.uplink().filter(|uplink| uplink != peer && lacks(uplink));
-        self.spread(host, &members, uplink.map(|uplink| (uplink, rest)), &transactions);
+        self.spread(&members, uplink.map(|uplink| (uplink, rest)), &transactions);
     }
 
     /// Those of the wanted sealers that this node is not connected to.
@@ -181,23 +181,17 @@ impl Gossip {
     }
 
     /// Sends one copy to each peer and to the uplink. Only the uplink's asks to be passed on.
-    fn spread(
-        &mut self,
-        host: &dyn GossipHost,
-        peers: &[NodeId],
-        uplink: Option<(NodeId, Wanted)>,
-        transactions: &[Carried],
-    ) {
+    fn spread(&mut self, peers: &[NodeId], uplink: Option<(NodeId, Wanted)>, transactions: &[Carried]) {
         if let Some((uplink, rest)) = uplink {
-            self.send_frames(host, &[To::One(uplink)], rest, transactions);
+            self.send_frames(&[To::One(uplink)], rest, transactions);
         }
         let others = peers.iter().filter(|peer| uplink.is_none_or(|(it, _)| it != **peer));
         let others: Vec<To> = others.map(|peer| To::One(*peer)).collect();
-        self.send_frames(host, &others, Wanted::NONE, transactions);
+        self.send_frames(&others, Wanted::NONE, transactions);
     }
 
-    fn send_frames(&mut self, host: &dyn GossipHost, recipients: &[To], wanted: Wanted, transactions: &[Carried]) {
-        for frame in frames(transactions, |raw| host.transaction_bytes(raw)) {
+    fn send_frames(&mut self, recipients: &[To], wanted: Wanted, transactions: &[Carried]) {
+        for frame in frames(transactions) {
             let message = encode(frame, wanted);
             recipients.iter().for_each(|to| self.send(*to, message.clone()));
         }

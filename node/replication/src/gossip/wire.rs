@@ -142,10 +142,10 @@ fn check_count(mut payload: &[u8]) -> alloy_rlp::Result<()> {
 }
 
 /// Splits by encoded bytes and by number: peers cut off the sender of a frame that is too long.
-pub(super) fn frames(transactions: &[Carried], size: impl Fn(&[u8]) -> usize) -> impl Iterator<Item = &[Carried]> {
+pub(super) fn frames(transactions: &[Carried]) -> impl Iterator<Item = &[Carried]> {
     let (mut bytes, mut count) = (0, 0);
     transactions.chunk_by(move |last, _| {
-        (bytes, count) = (bytes + size(&last.raw) + WRAPPING_BYTES, count + 1);
+        (bytes, count) = (bytes + last.raw.len() + WRAPPING_BYTES, count + 1);
         let has_room = bytes < FRAME_BYTES && count < FRAME_TRANSACTIONS_MAX;
         if !has_room {
             (bytes, count) = (0, 0);
@@ -184,7 +184,7 @@ mod tests {
         ] {
             let small = (0..count).map(|number| carried(u64::MAX - number, bytes));
             let all: Vec<Carried> = small.chain([carried(0, TRANSACTION_BYTES_MAX)]).collect();
-            let decoded = frames(&all, <[u8]>::len).map(|frame| decode(&encode(frame, Wanted::ALL)).unwrap());
+            let decoded = frames(&all).map(|frame| decode(&encode(frame, Wanted::ALL)).unwrap());
             let batches = decoded.inspect(|frame| assert_eq!(frame.wanted, Wanted::ALL));
             assert_eq!(batches.flat_map(|frame| frame.batches).count(), all.len());
         }

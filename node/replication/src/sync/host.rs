@@ -91,9 +91,4 @@ pub trait SyncHost {
     fn awaits_snapshot(&self, _highest: u64) -> bool {
         false
     }
-
-    /// The bytes that an encoded block takes on a line. The simulator's blocks stand for larger ones.
-    fn block_bytes(&self, block: &[u8]) -> usize {
-        block.len()
-    }
 }

@@ -55,13 +55,10 @@ pub struct SyncedBlock {
 
 /// Takes the blocks of one answer: the first, and then as many as fit. The one that does not fit must be left out, or two large
 /// blocks would exceed the frame and could never be fetched.
-pub(super) fn one_answer(
-    blocks: impl Iterator<Item = SyncedBlock>,
-    size: impl Fn(&SyncedBlock) -> usize,
-) -> Vec<SyncedBlock> {
+pub(super) fn one_answer(blocks: impl Iterator<Item = SyncedBlock>) -> Vec<SyncedBlock> {
     let (mut answer, mut bytes) = (Vec::new(), 0);
     for synced in blocks {
-        bytes += size(&synced);
+        bytes += synced.length();
         if bytes <= ANSWER_BYTES || answer.is_empty() {
             answer.push(synced);
         }
@@ -183,7 +180,7 @@ mod tests {
             (&[1_000, BLOCK_BYTES_MAX, 1_000], 1),
             (&[1_000; 32], 32),
         ] {
-            let answer = one_answer(sizes.iter().map(block), Encodable::length);
+            let answer = one_answer(sizes.iter().map(block));
             assert_eq!(answer.len(), taken, "{sizes:?}");
             let message = SyncMessage::Blocks(answer);
             assert!(message.encode().len() <= crate::MESSAGE_LIMIT_BYTES);

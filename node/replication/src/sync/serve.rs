@@ -23,8 +23,7 @@ pub(super) fn answer(host: &dyn SyncHost, peer: &NodeId, request: Request) -> Op
     if heights.peek().is_none() && !host.is_member(peer) {
         return None;
     }
-    let size = |synced: &SyncedBlock| synced.length() - synced.block.len() + host.block_bytes(&synced.block);
-    let blocks = one_answer(heights.map_while(|height| host.block(height)), size);
-    let bytes = blocks.iter().map(size).sum();
+    let blocks = one_answer(heights.map_while(|height| host.block(height)));
+    let bytes = blocks.iter().map(Encodable::length).sum();
     Some((blocks, bytes))
 }

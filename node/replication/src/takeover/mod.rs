@@ -61,6 +61,10 @@ pub struct Takeover {
     signer: Signer,
     own: NodeId,
     has_store: bool,
+    /// The digest of the recovery under which this node votes; zero before the first.
+    recovery: B256,
+    /// The earlier values of that digest. Votes that were cast under them bind nobody any more.
+    superseded: Vec<B256>,
     /// The newest mark in the vote log.
     mark: Mark,
     /// Its record, unless it is from before this consensus started.
@@ -82,6 +86,8 @@ impl Takeover {
             own: NodeId::new(signer.key.public_key()),
             signer,
             has_store,
+            recovery: B256::ZERO,
+            superseded: Vec::new(),
             mark: Record::mark(log),
             mark_id: None,
             is_announced: true,
@@ -98,6 +104,12 @@ impl Takeover {
 
     pub const fn is_comparing(&self) -> bool {
         self.comparison.is_some()
+    }
+
+    /// Sets the digests of all recoveries that this node has crossed or adopted, oldest first.
+    pub fn set_recoveries(&mut self, digests: impl IntoIterator<Item = B256>) {
+        self.superseded = std::iter::once(B256::ZERO).chain(digests).collect();
+        self.recovery = self.superseded.pop().unwrap_or_default();
     }
 
     /// Called before each start of the consensus, with [`althing_consensus::Start::abstain_through`].
@@ -162,7 +174,12 @@ impl Takeover {
     fn announcement(&self, to: To) -> Output {
         let signed = SignedMark {
             mark: self.mark,
-            signature: self.signer.key.sign(&digest(&self.signer, self.mark)).into(),
+            recovery: self.recovery,
+            signature: self
+                .signer
+                .key
+                .sign(&digest(&self.signer, self.recovery, self.mark))
+                .into(),
         };
         Output::Send {
             to,
@@ -194,7 +211,12 @@ impl Takeover {
             Message::Seen(shown) => {
                 // Only a peer's first answer costs a verification.
                 let is_first = self.answered.as_mut().is_some_and(|it| it.insert(peer));
-                let is_missing = |it: &SignedMark| it.mark > self.mark && it.mark.height > self.abstains_through;
+                // A mark under an unknown recovery counts, because the store may have been restored to a time before that recovery.
+                let is_missing = |it: &SignedMark| {
+                    it.mark > self.mark
+                        && it.mark.height > self.abstains_through
+                        && !self.superseded.contains(&it.recovery)
+                };
                 match shown.filter(|it| is_first && is_missing(it)) {
                     Some(missing) => self.judge(&missing),
                     None => Reaction::Outputs(self.wake(core, now_ms)),
@@ -203,8 +225,13 @@ impl Takeover {
         }
     }
 
-    fn judge(&self, SignedMark { mark, signature }: &SignedMark) -> Reaction {
-        let (suite, digest) = (&self.signer.suite, digest(&self.signer, *mark));
+    fn judge(&self, signed: &SignedMark) -> Reaction {
+        let SignedMark {
+            mark,
+            recovery,
+            signature,
+        } = signed;
+        let (suite, digest) = (&self.signer.suite, digest(&self.signer, *recovery, *mark));
         match suite.verify_node(self.own.as_bytes(), &digest, signature.as_slice()) {
             Ok(()) => Reaction::Lost(LostVotes {
                 height: mark.height,

@@ -16,6 +16,8 @@ const DOMAIN: &[u8] = b"althing/mark/v1";
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct SignedMark {
     pub mark: Mark,
+    /// The digest of the recovery under which the node votes; zero before the first.
+    pub recovery: B256,
     pub signature: B512,
 }
 
@@ -54,9 +56,9 @@ impl Message {
     }
 }
 
-pub(super) fn digest(signer: &Signer, Mark { height, count }: Mark) -> B256 {
+pub(super) fn digest(signer: &Signer, recovery: B256, Mark { height, count }: Mark) -> B256 {
     let (height, count) = (height.to_be_bytes(), count.to_be_bytes());
-    (signer.suite.hash_fn())(&[DOMAIN, signer.genesis.as_slice(), &height, &count].concat())
+    (signer.suite.hash_fn())(&[DOMAIN, signer.genesis.as_slice(), recovery.as_slice(), &height, &count].concat())
 }
 
 #[cfg(test)]
@@ -67,6 +69,7 @@ mod tests {
     fn messages_read_back_and_refuse_trailing_bytes() {
         let mark = SignedMark {
             mark: Mark { height: 7, count: 19 },
+            recovery: B256::repeat_byte(2),
             signature: B512::repeat_byte(3),
         };
         for message in [

@@ -1,255 +1,220 @@
-//! Runs seeds of the simulator: `althing-sim --seeds 0..20000`, or one with its trace: `althing-sim --replay 4711`.
+//! The simulator's command line. docs/simulator.md explains how to use it.
 
-use std::collections::BTreeSet;
-use std::io::Write;
+use std::io::{self, Write};
+use std::ops::Range;
 use std::process::ExitCode;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant, SystemTime};
 
-use althing_consensus::{PROTOCOLS, Protocol};
-use althing_sim::{Counts, Options, PlantedBug, Report, run};
-use clap::error::ErrorKind;
-use clap::{CommandFactory, Parser, ValueEnum};
+use althing_sim::{Counts, Coverage, Fault, Feature, Options, Report, Verbosity, run};
+use clap::{Parser, ValueEnum};
+use parking_lot::Mutex;
 
-/// Runs the consensus with seeded faults and Byzantine nodes, and checks its invariants.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+/// The lines of a failed run's trace that are printed without a replay.
+const LAST_LINES: usize = 30;
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(30);
+
+/// Runs groups of Althing nodes under random faults, and checks their invariants. Exits with 1 if one is violated.
 #[derive(Debug, Parser)]
 struct Arguments {
-    /// The seeds to run, the last excluded.
-    #[arg(long, value_parser = range, default_value = "0..1000")]
-    seeds: std::ops::Range<u64>,
-    /// Run one seed and print its trace.
-    #[arg(long)]
+    /// The seeds to run, as FROM..TO without the last [default: new ones, counted from the present time]
+    #[arg(long, value_parser = parse_range)]
+    seeds: Option<Range<u64>>,
+    /// Start no further seed after this many seconds [default: 60, or no limit with --seeds]
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
+    seconds: Option<u64>,
+    /// Run one seed and print its trace
+    #[arg(long, value_name = "SEED", conflicts_with_all = ["seeds", "seconds"])]
     replay: Option<u64>,
-    /// The consensus, such as pbft or raft.
-    #[arg(long, value_parser = protocol, default_value = "pbft")]
-    protocol: &'static dyn Protocol,
-    /// Inject a bug, to check that the simulator detects it.
-    #[arg(long, value_enum)]
-    planted: Option<BugName>,
-    /// Threads to run on; by default one for each processor.
+    /// How much the trace of a replay shows
+    #[arg(long, value_enum, default_value_t, requires = "replay")]
+    trace: Verbosity,
+    /// Give every run these features, in addition to its random ones
+    #[arg(long, value_enum, value_delimiter = ',')]
+    features: Vec<Feature>,
+    /// Give every run exactly these faults
+    #[arg(long, value_enum, value_delimiter = ',')]
+    faults: Vec<Fault>,
+    /// Go on after a violation, and print one line for each
     #[arg(long)]
-    threads: Option<usize>,
+    keep_going: bool,
+    /// The number of threads [default: one for each processor]
+    #[arg(long)]
+    threads: Option<std::num::NonZeroUsize>,
 }
 
-#[derive(Clone, Copy, Debug, ValueEnum)]
-enum BugName {
-    QuorumTooSmall,
-    LockNotPersisted,
-    SignatureUnchecked,
-    StaleView,
-    SecondProposal,
-    UnjustifiedView,
-    BodyUnchecked,
-    SecondVoteInTerm,
-}
-
-impl From<BugName> for PlantedBug {
-    fn from(bug: BugName) -> Self {
-        match bug {
-            BugName::QuorumTooSmall => Self::QuorumTooSmall,
-            BugName::LockNotPersisted => Self::LockNotPersisted,
-            BugName::SignatureUnchecked => Self::SignatureUnchecked,
-            BugName::StaleView => Self::StaleView,
-            BugName::SecondProposal => Self::SecondProposal,
-            BugName::UnjustifiedView => Self::UnjustifiedView,
-            BugName::BodyUnchecked => Self::BodyUnchecked,
-            BugName::SecondVoteInTerm => Self::SecondVoteInTerm,
-        }
-    }
-}
-
-fn name_of(protocol: &dyn Protocol) -> String {
-    format!("{:?}", protocol.kind()).to_lowercase()
-}
-
-fn protocol(text: &str) -> Result<&'static dyn Protocol, String> {
-    let names: Vec<String> = PROTOCOLS.iter().copied().map(name_of).collect();
-    let index = names.iter().position(|name| name.eq_ignore_ascii_case(text));
-    index
-        .map(|index| PROTOCOLS[index])
-        .ok_or_else(|| format!("accepted are {}", names.join(", ")))
-}
-
-fn range(text: &str) -> Result<std::ops::Range<u64>, String> {
-    let parts = text
+fn parse_range(text: &str) -> Result<Range<u64>, String> {
+    let range = text
         .split_once("..")
         .and_then(|(from, to)| Some(from.parse().ok()?..to.parse().ok()?));
-    parts
-        .filter(|range: &std::ops::Range<u64>| !range.is_empty())
-        .ok_or_else(|| format!("a range of seeds is FROM..TO with FROM below TO, as in 0..20000; found {text:?}"))
-}
-
-/// A bug without an effect would end in "no violation", as if the simulator had missed it.
-fn check_planted(arguments: &Arguments) -> Result<(), String> {
-    let fits = |bug: &BugName| PlantedBug::from(*bug).fits(arguments.protocol.kind());
-    if arguments.planted.as_ref().is_none_or(fits) {
-        return Ok(());
-    }
-    let fitting = BugName::value_variants().iter().filter(|bug| fits(bug));
-    let names: Vec<String> = fitting
-        .filter_map(|bug| Some(bug.to_possible_value()?.get_name().to_owned()))
-        .collect();
-    let (protocol, names) = (name_of(arguments.protocol), names.join(", "));
-    Err(format!(
-        "this --planted has no effect in {protocol}; accepted are {names}"
-    ))
+    range
+        .filter(|range: &Range<u64>| !range.is_empty())
+        .ok_or_else(|| "a range of seeds is FROM..TO with FROM below TO, as in 0..1000".to_owned())
 }
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    if let Err(why) = check_planted(&arguments) {
-        Arguments::command().error(ErrorKind::ArgumentConflict, why).exit();
-    }
     let options = Options {
-        protocol: arguments.protocol,
-        planted: arguments.planted.map(Into::into),
-        ..Options::toy()
+        features: arguments.features.clone(),
+        faults: arguments.faults.clone(),
+        verbosity: arguments.trace,
     };
-    let outcome = match arguments.replay {
-        Some(seed) => replay(seed, &arguments, &Options { trace: true, ..options }),
+    let is_clean = match arguments.replay {
+        Some(seed) => {
+            let report = run(seed, &options);
+            print_report(&report, usize::MAX).map(|()| report.violation.is_none())
+        }
         None => run_all(&arguments, &options),
     };
-    outcome.unwrap_or_else(|error| {
-        eprintln!("althing-sim: cannot write its report: {error}");
-        ExitCode::FAILURE
-    })
-}
-
-fn replay(seed: u64, arguments: &Arguments, options: &Options) -> std::io::Result<ExitCode> {
-    let report = run(seed, options);
-    let mut out = std::io::stdout().lock();
-    for line in &report.lines {
-        writeln!(out, "{line}")?;
+    match is_clean {
+        Ok(true) => return ExitCode::SUCCESS,
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
+            eprintln!("althing-sim: cannot write the report: {error}")
+        }
+        Ok(false) | Err(_) => {}
     }
-    print(&mut out, &report, arguments)?;
-    Ok(if report.violation.is_some() {
-        ExitCode::FAILURE
-    } else {
-        ExitCode::SUCCESS
-    })
+    ExitCode::FAILURE
 }
 
-fn print(out: &mut impl Write, report: &Report, arguments: &Arguments) -> std::io::Result<()> {
+/// Joins values as the command line takes them.
+fn names<'a, T: ValueEnum + 'a>(values: impl IntoIterator<Item = &'a T>) -> String {
+    let names: Vec<String> = values
+        .into_iter()
+        .filter_map(|it| Some(it.to_possible_value()?.get_name().to_owned()))
+        .collect();
+    names.join(",")
+}
+
+fn print_report(report: &Report, last_lines: usize) -> io::Result<()> {
+    let mut out = io::stdout().lock();
     let Report {
-        seed,
-        trace_hash,
-        events,
-        height,
-        healed_ms,
-        ..
+        seed, selected, lines, ..
     } = report;
-    writeln!(
-        out,
-        "seed {seed}: trace {trace_hash:016x}, {events} events, height {height}, healed in {healed_ms} ms"
-    )?;
-    if let Some(violation) = &report.violation {
+    if last_lines > 0 {
         writeln!(
             out,
-            "seed {seed}: VIOLATION of {}: {}",
-            violation.invariant, violation.what
+            "features: {}\nfaults: {}",
+            names(&selected.features),
+            names(&selected.faults)
         )?;
-        let planted = arguments.planted.and_then(|bug| bug.to_possible_value());
-        let planted = planted.map_or_else(String::new, |value| format!(" --planted {}", value.get_name()));
-        let protocol = name_of(arguments.protocol);
-        writeln!(
-            out,
-            "seed {seed}: to see it: althing-sim --protocol {protocol} --replay {seed}{planted}"
-        )?;
+        writeln!(out, "{}", lines[lines.len().saturating_sub(last_lines)..].join("\n"))?;
+        writeln!(out, "trace hash: {:016x}", report.trace_hash)?;
     }
-    Ok(())
+    match &report.violation {
+        Some(violation) => writeln!(out, "seed {seed}: VIOLATION of {violation}"),
+        None => writeln!(out, "seed {seed}: no violation"),
+    }
 }
 
-/// Totals across all threads.
+/// The state that the threads share.
 #[derive(Default)]
 struct Totals {
+    remaining: Range<u64>,
     runs: u64,
-    events: u64,
-    blocks: u64,
     counts: Counts,
-    /// The longest time from healing to progress, and its seed.
-    slowest: (u64, u64),
-    /// The wrapping sum of the trace hashes, which a refactoring must leave equal.
-    traces: u64,
-    /// The seeds that violated an invariant.
-    violations: BTreeSet<u64>,
+    coverage: Coverage,
+    failed: Vec<u64>,
+    last_progress: Duration,
 }
 
-fn run_all(arguments: &Arguments, options: &Options) -> std::io::Result<ExitCode> {
+/// Runs the seeds, prints the summary, and returns whether all were clean.
+fn run_all(arguments: &Arguments, options: &Options) -> io::Result<bool> {
+    let now_ms = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64;
+    let seeds = arguments.seeds.clone().unwrap_or(now_ms..u64::MAX);
+    let limit_seconds = arguments
+        .seconds
+        .unwrap_or_else(|| if arguments.seeds.is_some() { u64::MAX } else { 60 });
+    let threads = arguments
+        .threads
+        .or_else(|| std::thread::available_parallelism().ok())
+        .map_or(1, usize::from);
+    let totals = Mutex::new(Totals {
+        remaining: seeds.clone(),
+        ..Totals::default()
+    });
     let began = Instant::now();
-    let next = AtomicU64::new(arguments.seeds.start);
-    let sum = Mutex::new(Totals::default());
-    let available = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
-    let threads = arguments.threads.unwrap_or(available).max(1);
+    let next_seed = || {
+        let mut totals = totals.lock();
+        let goes_on = began.elapsed().as_secs() < limit_seconds && (arguments.keep_going || totals.failed.is_empty());
+        goes_on.then(|| totals.remaining.next()).flatten()
+    };
     std::thread::scope(|scope| {
         for _ in 0..threads {
             scope.spawn(|| {
-                loop {
-                    let seed = next.fetch_add(1, Ordering::Relaxed);
-                    if seed >= arguments.seeds.end {
-                        break;
+                while let Some(seed) = next_seed() {
+                    match std::panic::catch_unwind(|| run(seed, options)) {
+                        Ok(report) => totals.lock().add(&report, began.elapsed(), arguments),
+                        Err(_) => totals.lock().failed.push(seed),
                     }
-                    add(&sum, &run(seed, options), arguments);
                 }
             });
         }
     });
-    let sum = sum.into_inner().unwrap_or_else(PoisonError::into_inner);
-    summary(
-        &mut std::io::stdout().lock(),
-        &sum,
-        threads,
-        began.elapsed().as_secs_f64(),
+    let totals = totals.into_inner();
+    let mut out = io::stdout().lock();
+    if totals.failed.is_empty() || arguments.keep_going {
+        totals.print_statistics(&mut out)?;
+    }
+    write!(
+        out,
+        "{} seeds from {} on, in {:.1} s on {threads} threads: ",
+        totals.runs,
+        seeds.start,
+        began.elapsed().as_secs_f64()
     )?;
-    Ok(if sum.violations.is_empty() {
-        ExitCode::SUCCESS
-    } else {
-        ExitCode::FAILURE
-    })
+    let Some(first) = totals.failed.iter().min() else {
+        return writeln!(out, "no violation").map(|()| true);
+    };
+    write!(
+        out,
+        "{} FAILED\nTo see the first: cargo run -p althing-sim -- --replay {first}",
+        totals.failed.len()
+    )?;
+    for (option, values) in [
+        ("features", names(&options.features)),
+        ("faults", names(&options.faults)),
+    ] {
+        if !values.is_empty() {
+            write!(out, " --{option} {values}")?;
+        }
+    }
+    writeln!(out).map(|()| false)
 }
 
-fn summary(out: &mut impl Write, sum: &Totals, threads: usize, seconds: f64) -> std::io::Result<()> {
-    let Totals {
-        runs, events, blocks, ..
-    } = *sum;
-    let (rate, slowest) = (runs as f64 / seconds, sum.slowest.0 as f64 / 1_000.0);
-    writeln!(
-        out,
-        "{runs} seeds of up to 7 sealers on {threads} threads in {seconds:.1} s ({rate:.0} a second)"
-    )?;
-    for (what, count) in [("events", events), ("heights decided", blocks)]
-        .into_iter()
-        .chain(sum.counts.rows())
-    {
-        writeln!(out, "{count:>12}  {what}")?;
+impl Totals {
+    fn add(&mut self, report: &Report, elapsed: Duration, arguments: &Arguments) {
+        self.runs += 1;
+        self.counts.add(&report.counts);
+        self.coverage.add(&report.reached);
+        if report.violation.is_some() {
+            self.failed.push(report.seed);
+            // An error of the output shows again at the summary.
+            let _ = print_report(report, if arguments.keep_going { 0 } else { LAST_LINES });
+        }
+        if elapsed >= self.last_progress + PROGRESS_INTERVAL {
+            self.last_progress = elapsed;
+            eprintln!(
+                "{} seeds after {} s, {} failed",
+                self.runs,
+                elapsed.as_secs(),
+                self.failed.len()
+            );
+        }
     }
-    writeln!(out, "sum of trace hashes: {:016x}", sum.traces)?;
-    writeln!(
-        out,
-        "slowest healing: {slowest:.1} s of simulated time, seed {}",
-        sum.slowest.1
-    )?;
-    match sum.violations.first() {
-        None => writeln!(out, "no violation"),
-        Some(first) => writeln!(
-            out,
-            "{} seeds with a violation, the first {first}",
-            sum.violations.len()
-        ),
-    }
-}
 
-fn add(sum: &Mutex<Totals>, report: &Report, arguments: &Arguments) {
-    let mut sum = sum.lock().unwrap_or_else(PoisonError::into_inner);
-    sum.runs += 1;
-    sum.traces = sum.traces.wrapping_add(report.trace_hash);
-    sum.events += report.events;
-    sum.blocks += report.height;
-    sum.counts.add(&report.counts);
-    sum.slowest = sum.slowest.max((report.healed_ms, report.seed));
-    if report.violation.is_some() {
-        sum.violations.insert(report.seed);
-        // Printed at once, because a run can be long. A closed pipe does not stop the run.
-        let _ = print(&mut std::io::stdout().lock(), report, arguments);
+    fn print_statistics(&self, out: &mut impl Write) -> io::Result<()> {
+        for (what, count) in self.counts.rows() {
+            writeln!(out, "{count:>12}  {what}")?;
+        }
+        writeln!(out, "Pairs of a feature and a fault that no seed has reached:")?;
+        for feature in Feature::value_variants() {
+            let missing = self.coverage.missing(*feature);
+            if !missing.is_empty() {
+                writeln!(out, "  {}: {}", names([feature]), names(&missing))?;
+            }
+        }
+        Ok(())
     }
 }

@@ -34,7 +34,9 @@ impl Liar for Amnesiac {
                 // Omits the round changes that have a claim, and proposes a new block.
                 let mut changes = proposal.round_changes.clone();
                 changes.retain(|change| change.claim.is_none());
-                let fresh = context.block().candidate(context.hash);
+                let Some(fresh) = context.block() else {
+                    return vec![(to, bytes)];
+                };
                 vec![(to, context.proposal(proposal.view, fresh, changes, None)), (to, bytes)]
             }
             _ => vec![(to, bytes)],

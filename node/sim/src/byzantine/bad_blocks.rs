@@ -2,9 +2,9 @@
 
 use alloy_primitives::{B256, Bytes};
 use althing_consensus::pbft::Message;
+use althing_types::Block;
 
 use super::{Liar, LiarContext, Outbox, Recipient};
-use crate::block::Block;
 
 /// Corrupts most of its proposals.
 #[derive(Debug)]
@@ -15,34 +15,23 @@ impl Liar for BadBlocks {
         let Message::Proposal(proposal) = message else {
             return vec![(to, bytes)];
         };
-        let Some(block) = Block::decode(&proposal.candidate.bytes) else {
+        let Ok(mut block) = Block::decode(&proposal.candidate.bytes, context.hash) else {
             return vec![(to, bytes)];
         };
-        let bad = match context.random.below(6) {
-            0 => Block { corrupt: true, ..block },
-            1 => Block {
-                unix_ms: block.unix_ms + 60_000,
-                ..block
-            },
-            2 => Block {
-                parent: B256::repeat_byte(7),
-                ..block
-            },
-            3 => Block {
-                height: block.height + 1,
-                ..block
-            },
-            4 => Block {
-                transactions: vec![u64::MAX],
-                ..block
-            },
+        match context.random.below(7) {
+            0 => block.header.state_root = B256::repeat_byte(7),
+            1 => block.section.unix_ms += 60_000,
+            2 => block.header.parent_hash = B256::repeat_byte(7),
+            3 => block.header.number += 1,
+            4 => block.section.next_sealers = B256::repeat_byte(7),
+            5 => block.transactions.extend(block.transactions.first().cloned()),
             _ => return vec![(to, bytes)],
-        };
+        }
         let certificate = proposal.certificate.clone();
         let changes = proposal.round_changes.clone();
         vec![(
             to,
-            context.proposal(proposal.view, bad.candidate(context.hash), changes, certificate),
+            context.proposal(proposal.view, context.reseal(block), changes, certificate),
         )]
     }
 }

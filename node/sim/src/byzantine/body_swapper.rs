@@ -2,9 +2,9 @@
 
 use alloy_primitives::Bytes;
 use althing_consensus::pbft::{Message, encode_message};
+use althing_types::Block;
 
 use super::{Liar, LiarContext, Outbox, Recipient};
-use crate::block::Block;
 
 #[derive(Debug)]
 pub struct BodySwapper;
@@ -20,10 +20,13 @@ impl Liar for BodySwapper {
         let Some(candidate) = candidate else {
             return vec![(to, bytes)];
         };
-        let Some(block) = Block::decode(&candidate.bytes) else {
+        let Ok(mut block) = Block::decode(&candidate.bytes, context.hash) else {
             return vec![(to, bytes)];
         };
-        candidate.bytes = block.encode_with(vec![u64::MAX]);
+        if block.transactions.pop().is_none() {
+            return vec![(to, bytes)];
+        }
+        candidate.bytes = block.encode().into();
         let lie = encode_message(&lie);
         context.counts.swapped_bodies += 1;
         let victim = context.random.index(context.plan.ids.len());

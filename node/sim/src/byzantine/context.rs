@@ -7,29 +7,30 @@ use althing_consensus::pbft::{
     Message, Phase, PreparedClaim, Proposal, RoundChange, RoundChangeMessage, SignedBy, Tag, Vote, VoteCertificate,
     encode_message,
 };
-use althing_consensus::{Candidate, Head, Slot};
+use althing_consensus::{Candidate, Domains, Head, Slot};
 use althing_crypto::{HashFn, NodeKey};
+use althing_execution::beneficiary;
+use althing_replica::txpool::Offer;
+use althing_replica::{Parent, Replica};
+use althing_types::Block;
 use althing_types::{NodeId, SealerSet};
 
-use crate::block::Block;
 use crate::counts::Counts;
 use crate::plan::Plan;
 use crate::random::Random;
 
 /// A liar's view of the run.
-#[derive(Debug)]
 pub struct LiarContext<'a> {
     pub random: &'a mut Random,
     /// Counters of Byzantine actions.
     pub counts: &'a mut Counts,
-    pub plan: &'a Plan,
-    /// This node's identity.
-    pub me: usize,
+    pub(crate) plan: &'a Plan,
+    /// The honest replica whose messages the liar alters.
+    pub replica: &'a Replica,
     pub key: &'a dyn NodeKey,
     /// The hash of the edition.
     pub hash: HashFn,
-    /// The genesis hash.
-    pub genesis: B256,
+    pub domains: Domains,
     /// Its ledger's head.
     pub head: Head,
     /// The sealers of the height in flight.
@@ -53,14 +54,14 @@ impl LiarContext<'_> {
 
     /// Whether this node leads a view of the current height.
     pub fn leads(&self, view: u64) -> bool {
-        self.sealers.leader(self.plan.first_turn(&self.head), view) == Some(&self.id())
+        self.sealers.leader(self.first_turn(), view) == Some(&self.id())
     }
 
     /// A valid signature with this node's key.
     pub fn sign(&self, slot: Slot, phase: Phase, subject: B256) -> SignedBy {
         let Slot { height, view } = slot;
         let digest = Tag {
-            genesis: self.genesis,
+            genesis: self.domains.at(height, self.hash),
             height,
             view,
             phase,
@@ -139,16 +140,43 @@ impl LiarContext<'_> {
         encode_message(&Message::Proposal(Box::new(proposal)))
     }
 
-    /// A new, valid, empty block.
-    pub fn block(&mut self) -> Block {
-        Block {
-            height: self.head.height + 1,
-            parent: self.head.hash,
-            unix_ms: self.plan.block_ms(&self.head, self.unix_ms, self.me, &self.sealers),
-            proposer: u8::try_from(self.me).unwrap_or_default(),
-            salt: self.random.any(),
-            corrupt: false,
-            transactions: Vec::new(),
+    /// The position in the rotation of the sealer that leads view 0.
+    pub fn first_turn(&self) -> u64 {
+        let steps = self.plan.genesis.consensus.steps();
+        steps.map_or(self.head.height + 1, |steps| steps.after(self.head.unix_ms))
+    }
+
+    /// Builds a valid, empty block on the ledger's head. Returns `None` if the replica cannot.
+    pub fn block(&mut self) -> Option<Candidate> {
+        let ledger = self.replica.ledger();
+        let head = ledger.head();
+        let parent = Parent {
+            height: head.height,
+            hash: head.hash,
+            unix_ms: head.unix_ms(),
+        };
+        let unix_ms = self.unix_ms + self.random.below(50);
+        let (sealed, ..) = self
+            .replica
+            .assembler()
+            .build(ledger, &parent, None, Offer::default(), &self.id(), unix_ms)
+            .ok()?;
+        Some(self.reseal(Block::clone(&sealed.block)))
+    }
+
+    /// Makes the header of an altered block match its section and its transactions.
+    pub fn reseal(&self, mut block: Block) -> Candidate {
+        let transactions: Vec<_> = block.transactions.iter().map(|it| it.raw().to_vec()).collect();
+        block.header.transactions_root = self.plan.crypto.suite.ordered_root(&transactions);
+        block.header.timestamp = block.section.unix_ms / 1_000;
+        block.header.beneficiary = beneficiary(block.section.proposer().as_ref(), self.hash);
+        block.header.extra_data = block.section.hash(self.hash).into();
+        Candidate {
+            height: block.height(),
+            parent: block.header.parent_hash,
+            hash: block.hash(self.hash),
+            unix_ms: block.section.unix_ms,
+            bytes: block.encode().into(),
         }
     }
 }

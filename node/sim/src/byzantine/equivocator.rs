@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use alloy_primitives::{B256, Bytes};
 use althing_consensus::Slot;
 use althing_consensus::pbft::{Message, Phase};
+use althing_types::Block;
 
 use super::{Liar, LiarContext, Outbox, Recipient};
-use crate::block::Block;
 
 /// Tracks the blocks seen in each round.
 #[derive(Debug, Default)]
@@ -33,14 +33,11 @@ impl Liar for Equivocator {
             Message::Proposal(proposal) => {
                 let slot = proposal.slot();
                 self.remember(slot, proposal.candidate.hash);
-                let Some(block) = Block::decode(&proposal.candidate.bytes) else {
+                let Ok(mut block) = Block::decode(&proposal.candidate.bytes, context.hash) else {
                     return vec![(to, bytes)];
                 };
-                let other = Block {
-                    salt: context.random.any(),
-                    ..block
-                }
-                .candidate(context.hash);
+                block.section.unix_ms += 1;
+                let other = context.reseal(block);
                 self.remember(slot, other.hash);
                 let changes = proposal.round_changes.clone();
                 context.counts.equivocations += 1;

@@ -51,7 +51,7 @@ impl Forger {
                 others.as_slice().iter().map(|id| forged(context, *id)).collect()
             }
         };
-        let block = context.block().candidate(context.hash);
+        let block = context.block()?;
         Some(context.proposal(view, block, changes, None))
     }
 
@@ -121,7 +121,7 @@ impl Forger {
     fn stale_proposal(context: &mut LiarContext<'_>) -> Option<Bytes> {
         let Slot { height, view } = context.slot;
         let led = (0..view).rev().find(|view| context.leads(*view))?;
-        let block = context.block().candidate(context.hash);
+        let block = context.block()?;
         let changes = if led == 0 {
             Vec::new()
         } else {
@@ -163,7 +163,9 @@ impl Liar for Forger {
                 .collect(),
             6 => Self::stale_proposal(context).into_iter().collect(),
             _ => {
-                let block = context.block().candidate(context.hash);
+                let Some(block) = context.block() else {
+                    return Vec::new();
+                };
                 let slot = Slot { height, view };
                 let mut lies = Self::votes_of_others(context, block.hash, slot);
                 let changes = Vec::new();

@@ -2,22 +2,18 @@
 
 use std::sync::Arc;
 
-use alloy_primitives::{B256, Bytes};
+use alloy_primitives::B256;
 use althing_consensus::Slot;
 use althing_consensus::pbft::{Committed, Message, Phase, VoteCertificate, encode_message};
 use althing_replication::sync::{Status, SyncedBlock};
+use althing_types::Block;
 
 use super::{Liar, LiarContext, Outbox, Recipient};
-use crate::block::Block;
 
 #[derive(Debug)]
 pub struct LyingSync;
 
 impl Liar for LyingSync {
-    fn outgoing(&mut self, _: &mut LiarContext<'_>, to: Recipient, _: &Message, bytes: Bytes) -> Outbox {
-        vec![(to, bytes)]
-    }
-
     fn incoming(&mut self, context: &mut LiarContext<'_>, message: &Message) -> Outbox {
         if !context.random.per_mille(60) {
             return Vec::new();
@@ -78,11 +74,12 @@ impl Liar for LyingSync {
             3 => {
                 context.counts.sync_lies += 1;
                 if let Some(stored) = blocks.first_mut()
-                    && let Some(mut block) = Block::decode(&stored.block)
+                    && let Ok(mut block) = Block::decode(&stored.block, context.hash)
                 {
-                    block.salt ^= 1;
-                    stored.block = block.encode();
-                    stored.certificate.block = block.hash(context.hash);
+                    block.section.unix_ms += 1;
+                    let forged = context.reseal(block);
+                    stored.block = forged.bytes;
+                    stored.certificate.block = forged.hash;
                 }
                 blocks
             }

@@ -1,12 +1,12 @@
-//! Byzantine behaviours, one per file. Each runs the real core to track the protocol, and alters its outgoing messages.
+//! Byzantine behaviours, one per file. Each runs a real replica to track the protocol, and alters its outgoing messages.
 
 mod amnesiac;
 mod bad_blocks;
 mod body_swapper;
 mod context;
+mod denier;
 mod equivocator;
 mod forger;
-mod kind;
 mod liar;
 mod lying_sync;
 mod out_of_turn;
@@ -18,9 +18,9 @@ pub use amnesiac::Amnesiac;
 pub use bad_blocks::BadBlocks;
 pub use body_swapper::BodySwapper;
 pub use context::LiarContext;
+pub use denier::Denier;
 pub use equivocator::Equivocator;
 pub use forger::Forger;
-pub use kind::LiarKind;
 pub use liar::{Liar, Outbox, Recipient};
 pub use lying_sync::LyingSync;
 pub use out_of_turn::OutOfTurn;
@@ -31,23 +31,27 @@ pub use withholder::Withholder;
 use crate::plan::Plan;
 use crate::random::Random;
 
-impl LiarKind {
-    /// `None` for twins, which are two honest nodes with one key.
-    pub fn liar(self, random: &mut Random, plan: &Plan) -> Option<Box<dyn Liar>> {
-        match self {
-            Self::Silent | Self::BadBlocks | Self::BodySwapper if plan.steps.is_some() && random.per_mille(500) => {
-                Some(Box::new(OutOfTurn))
-            }
-            Self::Silent => Some(Box::new(Silent::new(random, plan.ids.len()))),
-            Self::Equivocator => Some(Box::<Equivocator>::default()),
-            Self::Twins => None,
-            Self::Forger => Some(Box::<Forger>::default()),
-            Self::Usurper => Some(Box::<Usurper>::default()),
-            Self::Amnesiac => Some(Box::<Amnesiac>::default()),
-            Self::LyingSync => Some(Box::new(LyingSync)),
-            Self::Withholder => Some(Box::new(Withholder::new(random.per_mille(700)))),
-            Self::BadBlocks => Some(Box::new(BadBlocks)),
-            Self::BodySwapper => Some(Box::new(BodySwapper)),
-        }
+/// One of two nodes that have the same key. Each behaves honestly, and together they equivocate.
+#[derive(Debug)]
+pub(crate) struct Twin;
+
+impl Liar for Twin {}
+
+/// Draws a behaviour.
+pub(crate) fn draw(random: &mut Random, plan: &Plan) -> Box<dyn Liar> {
+    match random.below(16) {
+        0 | 1 => Box::<Equivocator>::default(),
+        2 | 3 => Box::<Forger>::default(),
+        4 | 5 => Box::<Usurper>::default(),
+        6 => Box::<Amnesiac>::default(),
+        7 | 8 => Box::new(LyingSync),
+        9 | 10 => Box::new(Withholder::new(random.per_mille(700))),
+        11 => Box::new(BadBlocks),
+        12 => Box::new(BodySwapper),
+        13 => Box::new(Denier {
+            height: random.below(3),
+        }),
+        14 if plan.genesis.consensus.step_ms.is_some() => Box::new(OutOfTurn),
+        _ => Box::new(Silent::new(random, plan.ids.len())),
     }
 }

@@ -2,36 +2,38 @@
 
 use alloy_primitives::Bytes;
 use althing_consensus::pbft::{Message, Phase};
+use althing_types::Block;
 use althing_types::Steps;
 
 use super::{Liar, LiarContext, Outbox, Recipient};
-use crate::block::Block;
 
 #[derive(Debug)]
 pub struct OutOfTurn;
 
 impl Liar for OutOfTurn {
     fn outgoing(&mut self, context: &mut LiarContext<'_>, to: Recipient, message: &Message, bytes: Bytes) -> Outbox {
-        let (Message::Proposal(proposal), Some(steps)) = (message, context.plan.steps) else {
+        let (Message::Proposal(proposal), Some(steps)) = (message, context.plan.genesis.consensus.steps()) else {
             return vec![(to, bytes)];
         };
-        let Some(mut block) = Block::decode(&proposal.candidate.bytes) else {
+        let Ok(mut block) = Block::decode(&proposal.candidate.bytes, context.hash) else {
             return vec![(to, bytes)];
         };
-        let (step, rotation) = (steps.at(block.unix_ms), context.sealers.len() as u64);
-        let next_primary = Steps::primary(step + 1, &context.sealers).and_then(|id| context.plan.identity(id));
-        let next_primary = next_primary.unwrap_or_default() as u8;
-        (block.unix_ms, block.proposer) = match context.random.below(5) {
+        let (step, rotation) = (steps.at(block.section.unix_ms), context.sealers.len() as u64);
+        let next_primary = Steps::primary(step + 1, &context.sealers);
+        let next_primary = next_primary
+            .map(|id| Bytes::copy_from_slice(id.as_bytes()))
+            .unwrap_or_default();
+        (block.section.unix_ms, block.section.proposer) = match context.random.below(5) {
             // Its own next step, which would take those of all others.
-            0 => (steps.start_ms(step + rotation), block.proposer),
+            0 => (steps.start_ms(step + rotation), block.section.proposer),
             // Its own last step, which the chain has usually passed.
-            1 => (steps.start_ms(step.saturating_sub(rotation)), block.proposer),
-            2 => (steps.start_ms(step + 1), block.proposer),
-            3 => (block.unix_ms, next_primary),
+            1 => (steps.start_ms(step.saturating_sub(rotation)), block.section.proposer),
+            2 => (steps.start_ms(step + 1), block.section.proposer),
+            3 => (block.section.unix_ms, next_primary),
             // A valid block, but not of its making.
             _ => (steps.start_ms(step + 1), next_primary),
         };
-        let (lie, changes) = (block.candidate(context.hash), proposal.round_changes.clone());
+        let (lie, changes) = (context.reseal(block), proposal.round_changes.clone());
         let votes = [Phase::Prepare, Phase::Commit].map(|phase| context.vote(proposal.slot(), phase, lie.hash));
         let lies = [context.proposal(proposal.view, lie, changes, None)];
         lies.into_iter().chain(votes).map(|lie| (to, lie)).collect()

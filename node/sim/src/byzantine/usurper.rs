@@ -56,7 +56,7 @@ impl Usurper {
     fn usurp(&self, context: &mut LiarContext<'_>, slot: Slot, not: B256) -> Option<Vec<Bytes>> {
         let view = context.view_it_leads(slot.view + 1)?;
         let slot = Slot { view, ..slot };
-        let block = context.block().candidate(context.hash);
+        let block = context.block()?;
         if block.hash == not || block.height != slot.height {
             return None;
         }

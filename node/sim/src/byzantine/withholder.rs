@@ -39,7 +39,7 @@ impl Withholder {
     fn record(&mut self, context: &LiarContext<'_>, message: &Message) {
         let sealers = || context.sealers.clone();
         self.sealers.entry(context.slot.height).or_insert_with(sealers);
-        let first_turn = context.plan.first_turn(&context.head);
+        let first_turn = context.first_turn();
         self.first_turns.insert(context.slot.height, first_turn);
         match message {
             Message::Proposal(proposal) => {
@@ -56,7 +56,7 @@ impl Withholder {
     /// The certificate of this phase in the last view that has one.
     fn certificate(&self, context: &LiarContext<'_>, height: u64, of: Phase) -> Option<Arc<VoteCertificate>> {
         let sealers = self.sealers.get(&height)?;
-        let quorum = context.plan.protocol.fault_model().quorum(sealers.len());
+        let quorum = context.plan.fault_model().quorum(sealers.len());
         let all = self.votes.iter().rev();
         let mut found = all.filter(|((slot, phase, _), _)| (slot.height, *phase) == (height, of));
         found.find_map(|(&(slot, phase, block), votes)| {

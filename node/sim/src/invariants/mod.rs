@@ -1,21 +1,13 @@
-//! Invariants of every run, one per file.
+//! The checks of blocks, ledgers and votes. They compute for themselves where they can, because the node's own rules are under test.
 
-mod agreement;
-mod certificate_quorum;
+pub(crate) mod blocks;
+pub(crate) mod history;
+pub(crate) mod ledgers;
 mod no_double_vote;
-mod no_false_accusation;
 mod one_vote_a_term;
-mod progress;
-mod schedule;
-mod validity;
 mod verdict;
 
-pub use agreement::Agreement;
-pub use certificate_quorum::CertificateQuorum;
-pub use no_double_vote::NoDoubleVote;
-pub use no_false_accusation::NoFalseAccusation;
-pub use one_vote_a_term::OneVoteATerm;
-pub use progress::Progress;
-pub use schedule::Schedule;
-pub use validity::Validity;
-pub use verdict::{Commitment, Verdict, Violation};
+pub(crate) use no_double_vote::NoDoubleVote;
+pub(crate) use one_vote_a_term::OneVoteATerm;
+pub use verdict::Violation;
+pub(crate) use verdict::{Verdict, require, stored};

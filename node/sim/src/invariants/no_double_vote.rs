@@ -20,21 +20,16 @@ struct SignedVotes {
 
 /// The messages signed by each node.
 #[derive(Debug, Default)]
-pub struct NoDoubleVote(BTreeMap<usize, SignedVotes>);
+pub(crate) struct NoDoubleVote(BTreeMap<usize, SignedVotes>);
 
 impl NoDoubleVote {
-    /// Records that this node lost its votes before its group began.
-    pub fn begins_anew(&mut self, node: usize) {
-        self.0.remove(&node);
-    }
-
     /// Checks a message that an honest node sent.
-    pub fn sent(&mut self, node: usize, message: &Message) -> Verdict {
+    pub(crate) fn sent(&mut self, node: usize, message: &Message) -> Verdict {
         let history = self.0.entry(node).or_default();
         let broken = |what: String| {
             Err(Violation {
                 invariant: "no double vote",
-                what: format!("node {node}: {what}"),
+                what,
             })
         };
         let slot = message.slot();

@@ -10,7 +10,7 @@ use althing_types::NodeId;
 use super::{Verdict, Violation};
 
 #[derive(Debug, Default)]
-pub struct OneVoteATerm {
+pub(crate) struct OneVoteATerm {
     /// The candidate, by voter and term.
     votes: BTreeMap<(usize, u64), NodeId>,
     /// By height and term.
@@ -21,12 +21,12 @@ pub struct OneVoteATerm {
 
 impl OneVoteATerm {
     /// Checks a message that a node sent.
-    pub fn sent(&mut self, node: usize, message: &Message) -> Verdict {
+    pub(crate) fn sent(&mut self, node: usize, message: &Message) -> Verdict {
         let Message {
             sender, height, term, ..
         } = *message;
         let broken = |what: String| {
-            let what = format!("node {node}, height {height}, term {term}: {what}");
+            let what = format!("height {height}, term {term}: {what}");
             Err(Violation {
                 invariant: "no double vote",
                 what,

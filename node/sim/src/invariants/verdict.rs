@@ -1,24 +1,44 @@
-//! The input and the result of a check.
+//! The result of a check.
 
-use alloy_primitives::B256;
-use althing_types::CommitCertificate;
+use std::fmt::{self, Display};
 
-use crate::block::Block;
-
+/// An invariant that a run has broken.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
+    /// The name of the invariant, as docs/simulator.md lists it.
     pub invariant: &'static str,
+    /// What has happened.
     pub what: String,
 }
 
-pub type Verdict = Result<(), Violation>;
+impl Display for Violation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.invariant, self.what)
+    }
+}
 
-/// A block that an honest node wrote to its ledger.
-#[derive(Clone, Copy, Debug)]
-pub struct Commitment<'a> {
-    pub node: usize,
-    pub block: &'a Block,
-    pub hash: B256,
-    /// The certificate stored beside it.
-    pub certificate: &'a CommitCertificate,
+pub(crate) type Verdict = Result<(), Violation>;
+
+/// Fails with the name of the invariant and the description `what`, unless the condition holds.
+pub(crate) fn require(holds: bool, invariant: &'static str, what: impl Display) -> Verdict {
+    if holds {
+        return Ok(());
+    }
+    Err(Violation {
+        invariant,
+        what: what.to_string(),
+    })
+}
+
+/// Unwraps something that a ledger must have.
+pub(crate) fn stored<T>(read: Result<Option<T>, impl Display>, name: &str) -> Result<T, Violation> {
+    let what = match read {
+        Ok(Some(value)) => return Ok(value),
+        Ok(None) => format!("{name} is missing"),
+        Err(error) => format!("{name} cannot be read: {error}"),
+    };
+    Err(Violation {
+        invariant: "durability",
+        what,
+    })
 }

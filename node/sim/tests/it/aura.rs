@@ -1,70 +1,47 @@
-//! Aura's schedule, by seeds and by scripts. The simulator's invariant checks the step and the author of every block.
+//! Scripted runs of Aura. The simulator's invariant checks the step and the author of every block.
 
-use althing_consensus::AuraProtocol;
-use althing_sim::byzantine::{LiarKind, OutOfTurn, Silent};
-use althing_sim::plan::NodeFault;
-use althing_sim::random::Random;
-use althing_sim::{Options, PlantedBug, Scenario, run};
-
-use super::first_violation;
+use althing_sim::byzantine::{OutOfTurn, Silent};
+use althing_sim::{Random, Scenario, Setup};
+use althing_types::genesis::ConsensusKind::Aura;
 
 const STEP_MS: u64 = 2_000;
-const HONEST: [NodeFault; 5] = [NodeFault::Honest; 5];
 
-fn aura() -> Options {
-    Options {
-        protocol: &AuraProtocol,
-        ..Options::toy()
+/// Five sealers whose clocks are ahead by these amounts.
+fn five_sealers(step_ms: u64, skews_ms: &[i64; 5]) -> Scenario {
+    let mut group = Setup {
+        step_ms,
+        ..Setup::new(Aura, 5)
     }
+    .start();
+    (0..5).for_each(|node| group.set_clock_off(node, skews_ms[node]));
+    group
 }
 
-/// Five authorities, of which the last has this fault.
-fn with_liar(kind: LiarKind) -> Scenario {
-    let mut faults = HONEST;
-    faults[4] = NodeFault::Liar(kind);
-    Scenario::aura(STEP_MS, &faults, &[0; 5])
+fn current_step(group: &Scenario) -> u64 {
+    group.clock(0).unix_ms() / STEP_MS
+}
+
+/// The steps of node 0's blocks above a height.
+fn steps_above(group: &Scenario, height: u64) -> Vec<u64> {
+    let headers = (height + 1..).map_while(|height| group.replica(0).ledger().header(height).unwrap());
+    headers.map(|header| header.section.unix_ms / STEP_MS).collect()
 }
 
 /// Runs for 30 steps, and returns those that node 0 has no block of, modulo 5.
 fn skipped(group: &mut Scenario) -> Vec<u64> {
-    let first = group.step(0).unwrap() + 1;
+    let first = current_step(group) + 1;
     group.run(33 * STEP_MS);
     assert_eq!(group.violation(), None);
-    let steps = group.steps(0, 0);
+    let steps = steps_above(group, 0);
     let skipped = (first..first + 30).filter(|step| !steps.contains(step));
     skipped.map(|step| step % 5).collect()
-}
-
-#[test]
-fn no_seed_of_aura_breaks_an_invariant() {
-    let violated = first_violation(0..150, &aura()).map(|report| (report.seed, report.violation));
-    assert_eq!(violated, None, "to see it: althing-sim --protocol aura --replay SEED");
-}
-
-#[test]
-fn planted_double_vote_is_found_in_aura() {
-    let planted = Options {
-        planted: Some(PlantedBug::SecondProposal),
-        ..aura()
-    };
-    let report = first_violation(0..100, &planted).unwrap();
-    assert_eq!(report.violation.unwrap().invariant, "no double vote");
-    assert_eq!(run(report.seed, &aura()).violation, None);
-}
-
-#[test]
-fn one_clock_that_is_five_minutes_off_stops_no_node() {
-    for clock_off_ms in [Some(300_000), Some(-300_000)] {
-        let violated = first_violation(0..15, &Options { clock_off_ms, ..aura() });
-        assert_eq!(violated.map(|report| (report.seed, report.violation)), None);
-    }
 }
 
 #[test]
 fn idle_group_has_a_block_in_every_step() {
     // The genesis is of 1970, and some clocks are a whole step apart.
     for skews_ms in [[0; 5], [0, 2_000, 0, 2_000, 1_000], [2_000, 2_000, 0, 2_000, 2_000]] {
-        let mut group = Scenario::aura(STEP_MS, &HONEST, &skews_ms);
+        let mut group = five_sealers(STEP_MS, &skews_ms);
         assert_eq!(skipped(&mut group), [0; 0], "{skews_ms:?}");
         assert_eq!(group.counts().later_views, 0, "{skews_ms:?}");
     }
@@ -72,9 +49,9 @@ fn idle_group_has_a_block_in_every_step() {
 
 #[test]
 fn primary_that_is_down_silent_or_lying_costs_only_its_step() {
-    let mut down = Scenario::aura(STEP_MS, &HONEST, &[0; 5]);
+    let mut down = five_sealers(STEP_MS, &[0; 5]);
     down.stop(4);
-    let (mut silent, mut lying) = (with_liar(LiarKind::Silent), with_liar(LiarKind::Silent));
+    let (mut silent, mut lying) = (five_sealers(STEP_MS, &[0; 5]), five_sealers(STEP_MS, &[0; 5]));
     silent.set_liar(4, Silent::new(&mut Random::new(0), 0));
     lying.set_liar(4, OutOfTurn);
     for mut group in [down, silent, lying] {
@@ -86,7 +63,7 @@ fn primary_that_is_down_silent_or_lying_costs_only_its_step() {
 
 #[test]
 fn group_reaches_the_present_at_once_after_an_hour() {
-    let mut group = Scenario::aura(STEP_MS, &HONEST, &[0; 5]);
+    let mut group = five_sealers(STEP_MS, &[0; 5]);
     group.run(5 * STEP_MS + 500);
     group.stop(3);
     group.stop(4);
@@ -96,8 +73,8 @@ fn group_reaches_the_present_at_once_after_an_hour() {
     group.start(3);
     group.start(4);
     group.run(3 * STEP_MS);
-    let steps = group.steps(0, height);
-    assert_eq!(steps.last().copied(), group.step(0));
+    let steps = steps_above(&group, height);
+    assert_eq!(steps.last().copied(), Some(current_step(&group)));
     assert!(steps.len() <= 8, "only one rotation is made up for: {steps:?}");
     assert_eq!(group.violation(), None);
 }
@@ -105,7 +82,7 @@ fn group_reaches_the_present_at_once_after_an_hour() {
 #[test]
 fn blocks_come_when_messages_take_many_steps() {
     for delay_ms in [300, 4_000] {
-        let mut group = Scenario::aura(100, &HONEST, &[0; 5]);
+        let mut group = five_sealers(100, &[0; 5]);
         group.set_delay(delay_ms);
         group.run(75 * delay_ms);
         assert!(group.heights()[0] >= 3, "{delay_ms} ms: {:?}", group.heights());
@@ -117,7 +94,8 @@ fn blocks_come_when_messages_take_many_steps() {
 fn cloned_key_in_two_partitions_makes_no_fork() {
     // Instance 5 is the clone of 4. With its own majority rule, Aura would finalise on both sides of the first split.
     for (side, goes_on) in [(&[0, 1, 4][..], false), (&[0, 1, 2, 4], true)] {
-        let mut group = with_liar(LiarKind::Twins);
+        let mut group = five_sealers(STEP_MS, &[0; 5]);
+        group.clone_node(4);
         group.split(side);
         group.run(20 * STEP_MS);
         assert_eq!((group.heights()[0] > 0, group.heights()[3]), (goes_on, 0));
@@ -131,7 +109,7 @@ fn cloned_key_in_two_partitions_makes_no_fork() {
 #[test]
 fn blocks_come_at_half_the_rate_until_the_clocks_have_caught_up_with_the_chain() {
     const JUMP_MS: u64 = 600_000;
-    let mut group = Scenario::aura(STEP_MS, &HONEST, &[JUMP_MS.cast_signed(); 5]);
+    let mut group = five_sealers(STEP_MS, &[JUMP_MS.cast_signed(); 5]);
     group.run(5 * STEP_MS);
     (0..5).for_each(|node| group.set_clock_off(node, 0));
     let before = group.heights()[0];

@@ -1,34 +1,36 @@
 //! Scripted runs of sealers that have no vote log yet.
 
-use althing_sim::plan::NodeFault::{Forgetful, Honest};
-use althing_sim::{OldRules, Scenario};
+use althing_sim::Setup;
+use althing_types::genesis::ConsensusKind::Pbft;
 
 #[test]
 fn new_group_begins_after_a_blocked_link_and_a_restart() {
-    let heights = |begins_alone| {
-        let old_rules = OldRules {
-            begins_alone,
-            ..OldRules::default()
-        };
-        // Only 0 and 1 hear all the others, and so learn that the group is new.
-        let mut scenario = Scenario::new_group(&[Honest; 4], &[(2, 3)], old_rules);
-        scenario.run(2_000);
-        scenario.submit(0, &[100]);
-        scenario.run(12_000);
-        (0..4).for_each(|node| scenario.stop(node));
-        scenario.mend_links();
-        (0..4).for_each(|node| scenario.start(node));
-        scenario.submit(0, &[100]);
-        scenario.run(60_000);
-        assert_eq!(scenario.violation(), None);
-        scenario.heights()
-    };
-    assert_eq!([heights(false), heights(true)], [[1; 4], [0; 4]]);
+    // Only 0 and 1 hear all the others, and so learn that the group is new.
+    let mut scenario = Setup {
+        is_new: true,
+        apart: vec![(2, 3)],
+        ..Setup::new(Pbft, 4)
+    }
+    .start();
+    scenario.run(2_000);
+    scenario.submit(0, &[100]);
+    scenario.run(12_000);
+    (0..4).for_each(|node| scenario.stop(node));
+    scenario.mend_links();
+    (0..4).for_each(|node| scenario.start(node));
+    scenario.submit(0, &[100]);
+    scenario.run(60_000);
+    assert_eq!(scenario.violation(), None);
+    assert_eq!(scenario.heights(), [1; 4]);
 }
 
 #[test]
 fn new_group_begins_at_once_when_a_quorum_knows_it_is_new() {
-    let mut scenario = Scenario::new_group(&[Honest; 4], &[], OldRules::default());
+    let mut scenario = Setup {
+        is_new: true,
+        ..Setup::new(Pbft, 4)
+    }
+    .start();
     scenario.submit(0, &[100]);
     // Less than the interval between statuses.
     scenario.run(300);
@@ -37,7 +39,7 @@ fn new_group_begins_at_once_when_a_quorum_knows_it_is_new() {
 
 #[test]
 fn sealer_is_not_live_while_its_abstention_is_undetermined() {
-    let mut scenario = Scenario::new(&[Honest, Honest, Forgetful, Honest], 4, &[], OldRules::default());
+    let mut scenario = Setup::new(Pbft, 4).start();
     scenario.stop(3);
     scenario.wipe(2);
     scenario.start(2);

@@ -1,16 +1,14 @@
 //! Scripted runs in which clocks are far ahead.
 
-use althing_consensus::Protocol;
-use althing_consensus::pbft::PbftProtocol;
-use althing_consensus::raft::RaftProtocol;
-use althing_sim::Scenario;
+use althing_sim::Setup;
+use althing_types::genesis::ConsensusKind::{self, Pbft, Raft};
 
 const MONTH_MS: i64 = 30 * 86_400_000;
 
 /// Restarts a group with corrected clocks at each millisecond of a round, so that some runs leave a block half decided.
-fn assert_goes_on_after_a_correction_within_a_round(protocol: &'static dyn Protocol, sealers: usize) {
+fn assert_goes_on_after_a_correction_within_a_round(protocol: ConsensusKind, sealers: usize) {
     for elapsed_ms in 0..60 {
-        let mut group = Scenario::with_protocol(protocol, sealers, sealers);
+        let mut group = Setup::new(protocol, sealers).start();
         group.submit(0, &[100]);
         group.run(5_000);
         (0..sealers).for_each(|node| group.set_clock_off(node, MONTH_MS));
@@ -34,21 +32,21 @@ fn assert_goes_on_after_a_correction_within_a_round(protocol: &'static dyn Proto
 #[test]
 fn pbft_finishes_a_block_that_was_prepared_while_the_clocks_were_ahead() {
     for sealers in 2..=4 {
-        assert_goes_on_after_a_correction_within_a_round(&PbftProtocol, sealers);
+        assert_goes_on_after_a_correction_within_a_round(Pbft, sealers);
     }
 }
 
 #[test]
 fn raft_goes_on_after_a_block_was_acknowledged_while_the_clocks_were_ahead() {
     for sealers in 2..=4 {
-        assert_goes_on_after_a_correction_within_a_round(&RaftProtocol, sealers);
+        assert_goes_on_after_a_correction_within_a_round(Raft, sealers);
     }
 }
 
 #[test]
 fn one_fast_clock_does_not_move_the_time_of_a_raft_group_that_needs_its_sealer() {
     for sealers in [2, 3] {
-        let mut group = Scenario::with_protocol(&RaftProtocol, sealers, sealers);
+        let mut group = Setup::new(Raft, sealers).start();
         (2..sealers).for_each(|node| group.stop(node));
         group.submit(0, &[100]);
         group.run(5_000);

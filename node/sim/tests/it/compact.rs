@@ -1,7 +1,7 @@
 //! Scripted runs with compact proposals.
 
-use althing_sim::plan::NodeFault::Honest;
-use althing_sim::{OldRules, Scenario};
+use althing_sim::Setup;
+use althing_types::genesis::ConsensusKind::Pbft;
 
 const LEADER: usize = 1;
 const VOTERS: [usize; 3] = [0, 2, 3];
@@ -9,18 +9,25 @@ const OBSERVER: usize = 4;
 
 #[test]
 fn observer_that_drips_transactions_costs_no_leader_its_turn() {
-    let mut scenario = Scenario::new(&[Honest; 5], 4, &[], OldRules::default());
+    let mut scenario = Setup {
+        observers: 1,
+        ..Setup::new(Pbft, 4)
+    }
+    .start();
     scenario.run(2_000);
     // Each sealer gets 3.5 MB that no other has, and small transactions, of which the voters get one now and then.
     let [.., small] = [0, 2, 3, LEADER].map(|sealer| {
-        let (small, large) = (scenario.invent(&[100; 9]), scenario.invent(&[500_000; 7]));
+        let (small, large) = (
+            scenario.invent(sealer, &[100; 9]),
+            scenario.invent(sealer, &[500_000; 7]),
+        );
         scenario.gossip(OBSERVER, sealer, &[&small[..], &large[..]].concat());
         small
     });
     for transaction in &small[..5] {
         scenario.run(300);
         for voter in VOTERS {
-            scenario.gossip(OBSERVER, voter, &[*transaction]);
+            scenario.gossip(OBSERVER, voter, std::slice::from_ref(transaction));
         }
     }
     assert_eq!(scenario.heights(), [1; 5]);

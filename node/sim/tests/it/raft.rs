@@ -1,79 +1,21 @@
-//! Raft under seeded faults, and in scripts.
+//! Scripted runs of Raft.
 
-use althing_consensus::raft::{Body, Message, RaftProtocol};
-use althing_sim::{Counts, Options, PlantedBug, Scenario, run};
-use althing_types::genesis::ConsensusKind;
+use althing_consensus::raft::{Body, Message};
+use althing_governance::Role;
+use althing_replica::task::TaskKind;
+use althing_sim::{Scenario, Setup};
+use althing_types::genesis::ConsensusKind::Raft;
 
-use crate::{CLOCK_OFF_MS, SEEDS, SEEDS_OF_CLOCKS, SEEDS_TO_FIND, first_violation};
-
-fn options() -> Options {
-    Options {
-        protocol: &RaftProtocol,
-        ..Options::toy()
-    }
-}
-
-#[test]
-fn no_seed_of_raft_breaks_an_invariant() {
-    let mut counts = Counts::default();
-    for seed in 0..SEEDS / 2 {
-        let report = run(seed, &options());
-        assert_eq!(
-            report.violation, None,
-            "to see it: althing-sim --protocol raft --replay {seed}"
-        );
-        counts.add(&report.counts);
-    }
-    let happened = [
-        counts.torn_logs,
-        counts.lost_ledgers,
-        counts.splits,
-        counts.membership_changes,
-        counts.compact_hits,
-    ];
-    assert!(happened.iter().all(|count| *count >= 10), "{counts:?}");
-    assert!(counts.failed_beginnings < 25, "few runs are excused: {counts:?}");
-}
-
-#[test]
-fn raft_goes_on_when_one_clock_is_five_minutes_off() {
-    for clock_off_ms in [CLOCK_OFF_MS, -CLOCK_OFF_MS] {
-        let options = Options {
-            clock_off_ms: Some(clock_off_ms),
-            ..options()
-        };
-        let violated = first_violation(0..SEEDS_OF_CLOCKS, &options).map(|report| (report.seed, report.violation));
-        assert_eq!(violated, None, "{clock_off_ms} ms");
-    }
-}
-
-#[test]
-fn every_bug_that_fits_raft_is_found() {
-    let fitting: Vec<_> = PlantedBug::ALL
-        .into_iter()
-        .filter(|bug| bug.fits(ConsensusKind::Raft))
-        .collect();
-    assert_eq!(fitting, [PlantedBug::LockNotPersisted, PlantedBug::SecondVoteInTerm]);
-    for bug in fitting {
-        let planted = Options {
-            planted: Some(bug),
-            ..options()
-        };
-        // A node may notice its forgotten acknowledgement first, which is a violation of another kind.
-        let is_found = |seed: &u64| {
-            let violation = run(*seed, &planted).violation;
-            violation.is_some_and(|it| ["agreement", "no double vote"].contains(&it.invariant))
-        };
-        let seed = (0..SEEDS_TO_FIND)
-            .find(is_found)
-            .unwrap_or_else(|| panic!("{bug:?} was not found"));
-        assert_eq!(run(seed, &options()).violation, None);
-    }
-}
+/// Five minutes: the drift of a machine without a time service after some weeks.
+const CLOCK_OFF_MS: i64 = 300_000;
 
 /// Three sealers and an observer at block 1; the leader, and its two followers.
 fn group() -> (Scenario, [usize; 3]) {
-    let mut group = Scenario::with_protocol(&RaftProtocol, 4, 3);
+    let mut group = Setup {
+        observers: 1,
+        ..Setup::new(Raft, 3)
+    }
+    .start();
     group.run(1_000);
     group.submit(3, &[100]);
     group.run(1_000);
@@ -150,6 +92,7 @@ fn term_outlives_a_restart() {
     let term = group.status(follower).view;
     group.stop(follower);
     group.start(follower);
+    group.run(1);
     assert!(term > 1 && group.status(follower).view == term);
 }
 
@@ -185,23 +128,25 @@ fn lost_disk_cannot_help_to_replace_a_decided_block() {
 
 #[test]
 fn former_sealer_cannot_use_up_the_terms_of_a_lagging_node() {
-    let mut group = Scenario::with_protocol(&RaftProtocol, 4, 4);
+    let mut group = Setup::new(Raft, 4).start();
     group.run(1_000);
     group.submit(0, &[100]);
     group.run(1_000);
     group.stop(2);
-    let sender = group.vote_out(3);
-    group.submit(0, &[100, 100]);
+    let sender = group.id(3);
+    group.vote(3, Role::Observer);
     group.run(3_000);
     assert_eq!((group.heights(), group.status(0).sealers.len()), (vec![2, 2, 1, 2], 3));
     group.stop(3);
 
     group.start(2);
+    group.split(&[2]);
     let (height, parent) = (2, group.hash(2, 1).unwrap());
     let terms = (0..64).flat_map(|bits| [1 << bits, (1 << bits) + 1]).chain([u64::MAX]);
     for term in terms {
         let body = Body::Heartbeat;
-        group.tell(
+        group.tell_from(
+            3,
             2,
             &Message {
                 sender,
@@ -213,6 +158,8 @@ fn former_sealer_cannot_use_up_the_terms_of_a_lagging_node() {
             .encode(),
         );
     }
+    group.run(100);
+    group.mend_links();
     assert!(
         group.status(2).view > group.status(0).view,
         "it is believed up to the bound"
@@ -229,31 +176,37 @@ fn former_sealer_cannot_use_up_the_terms_of_a_lagging_node() {
 #[test]
 fn leader_whose_executor_hangs_is_replaced() {
     let (mut group, [old, follower, _]) = group();
-    group.stall(old, 60_000);
-    for height in 2..6 {
+    group.stall(old, TaskKind::Executor, 60_000);
+    // Nodes whose transactions wait for 10 s add blocks of their own, to probe the group.
+    for _ in 0..4 {
+        let before = group.heights()[follower];
         group.submit(follower, &[100]);
         group.run(12_000);
-        assert_eq!((group.heights()[old], group.heights()[follower]), (1, height));
+        assert!(group.heights()[old] == 1 && group.heights()[follower] > before);
     }
     group.run(20_000);
-    assert_eq!((group.heights(), group.violation()), (vec![5; 4], None));
+    assert_eq!(
+        (group.heights()[old], group.violation()),
+        (group.heights()[follower], None)
+    );
 }
 
 #[test]
 fn slow_executor_keeps_the_lead_or_gets_it_back() {
     let (mut group, [leader, follower, other]) = group();
     let term = group.status(leader).view;
-    group.stall(leader, 5_000);
+    group.stall(leader, TaskKind::Executor, 5_000);
     group.submit(leader, &[100]);
     group.run(20_000);
     assert_eq!((group.heights(), group.status(leader).view), (vec![2; 4], term));
 
     // Without the third sealer, no block is made before the executor answers.
     group.stop(other);
-    group.stall(leader, 30_000);
+    group.stall(leader, TaskKind::Executor, 30_000);
     group.submit(leader, &[100]);
     group.run(40_000);
-    assert_eq!((group.heights()[follower], group.violation()), (3, None));
+    assert!(group.heights()[follower] >= 3);
+    assert_eq!(group.violation(), None);
 }
 
 #[test]

@@ -1,14 +1,13 @@
 //! The rules of Raft that seeds rarely depend on, shown on single cores.
 
-use alloy_primitives::B256;
+use alloy_primitives::{B256, Bytes};
 use althing_consensus::raft::{Body, Message, RaftProtocol, decode_message};
 use althing_consensus::{
-    Consensus, Head, Input, Limits, MessageRefusal, Now, Outcome, Output, Protocol, Record, RecoveredHeight, Settings,
-    Start, Timer, WorkReason, open_envelope,
+    BlockSummary, Candidate, Consensus, Head, Input, Limits, MessageRefusal, Now, Outcome, Output, Protocol, Record,
+    RecoveredHeight, Settings, Start, Timer, WorkReason, open_envelope,
 };
 use althing_replication::StartLog;
 use althing_sim::Crypto;
-use althing_sim::block::{Block, Reader};
 use althing_types::{NodeId, SealerSet};
 
 const LIMITS: Limits = Limits { block_bytes: 4_096 };
@@ -17,14 +16,21 @@ const HEAD: Head = Head {
     hash: B256::repeat_byte(9),
     unix_ms: 0,
 };
+const BLOCK: B256 = B256::repeat_byte(10);
 const HEAD_TERM: u64 = 4;
 
 fn id(node: usize) -> NodeId {
-    NodeId::new(Crypto::toy().keys[node].public_key())
+    NodeId::new(Crypto::default().keys[node].public_key())
 }
 
-fn reader() -> Reader {
-    Reader::new(Crypto::toy().suite.hash_fn())
+/// Takes any bytes for the next block, whose contents do not matter here.
+fn summarise(_: &Bytes) -> Option<BlockSummary> {
+    Some(BlockSummary {
+        height: HEAD.height + 1,
+        parent: HEAD.hash,
+        hash: BLOCK,
+        unix_ms: 0,
+    })
 }
 
 fn sealers() -> SealerSet {
@@ -43,7 +49,7 @@ fn message(sender: usize, term: u64, body: Body) -> Message {
 
 fn verified(message: &Message) -> Result<Input, MessageRefusal> {
     let read = RaftProtocol.read_message(&message.encode(), LIMITS)?;
-    read.verify(None, &reader(), Crypto::toy().suite.as_ref(), B256::ZERO.into())
+    read.verify(None, &summarise, Crypto::default().suite.as_ref(), B256::ZERO.into())
         .map(Input::Message)
 }
 
@@ -60,7 +66,7 @@ impl Node {
     }
 
     fn start_at(head: Head, node: usize, log: Vec<Record>) -> Self {
-        let Crypto { suite, keys } = Crypto::toy();
+        let Crypto { suite, keys } = Crypto::default();
         let mut started = Self {
             core: RaftProtocol.create(keys[node].clone(), suite.hash_fn(), B256::ZERO, Settings::default()),
             start_log: StartLog::new(log.clone()),
@@ -121,7 +127,7 @@ impl Node {
                     },
                 }),
                 Output::Send { message, .. } => {
-                    vec![decode_message(&open_envelope(&message).1, LIMITS, &reader()).unwrap()]
+                    vec![decode_message(&open_envelope(&message).1, LIMITS, &summarise).unwrap()]
                 }
                 _ => Vec::new(),
             });
@@ -142,13 +148,14 @@ impl Node {
     }
 
     fn acknowledges(&mut self, term: u64) -> Option<Message> {
-        let block = Block {
+        let block = Candidate {
             height: HEAD.height + 1,
             parent: HEAD.hash,
-            ..Block::genesis()
+            hash: BLOCK,
+            unix_ms: 0,
+            bytes: Bytes::from_static(b"block"),
         };
-        self.hears(&message(2, term, Body::Propose(block.candidate(reader().hash))))
-            .pop()
+        self.hears(&message(2, term, Body::Propose(block))).pop()
     }
 }
 

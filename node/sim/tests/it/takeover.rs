@@ -1,9 +1,10 @@
 //! Sealers with stores: a takeover costs no abstention, and a rewound store causes no second vote.
 
-use alloy_primitives::B512;
-use althing_consensus::{Mark, PROTOCOLS, raft};
+use alloy_primitives::{B256, B512};
+use althing_consensus::{Mark, raft};
 use althing_replication::takeover::{Message, SignedMark};
-use althing_sim::{OldRules, Options, Scenario, run};
+use althing_sim::byzantine::Silent;
+use althing_sim::{Random, Scenario, Setup};
 use althing_types::genesis::ConsensusKind::{self, Aura, Pbft, Raft};
 
 const KINDS: [ConsensusKind; 3] = [Pbft, Aura, Raft];
@@ -16,8 +17,16 @@ fn goes_on(scenario: &mut Scenario, node: usize, ms: u64) -> bool {
     scenario.heights()[node] > before
 }
 
+fn with_stores(kind: ConsensusKind, sealers: usize) -> Scenario {
+    Setup {
+        has_stores: true,
+        ..Setup::new(kind, sealers)
+    }
+    .start()
+}
+
 fn running(kind: ConsensusKind, sealers: usize) -> Scenario {
-    let mut scenario = Scenario::with_stores(kind, sealers, OldRules::default());
+    let mut scenario = with_stores(kind, sealers);
     assert!(goes_on(&mut scenario, 0, 5_000), "{kind:?}");
     scenario
 }
@@ -57,6 +66,7 @@ fn forged_mark_stops_no_node() {
     scenario.start(2);
     let forged = SignedMark {
         mark: Mark { height: 9, count: 99 },
+        recovery: B256::ZERO,
         signature: B512::repeat_byte(1),
     };
     scenario.tell_from(3, 2, &Message::Seen(Some(forged)).encode());
@@ -65,23 +75,23 @@ fn forged_mark_stops_no_node() {
 }
 
 /// A leader proposes, loses that in its store, and gets other work. No certificate has its signature, and only one peer saw it.
-fn rewound_leader(kind: ConsensusKind, old_rules: OldRules) -> Scenario {
-    let mut scenario = Scenario::with_stores(kind, 4, old_rules);
+fn rewound_leader(kind: ConsensusKind) -> Scenario {
+    let mut scenario = with_stores(kind, 4);
     scenario.run(100);
     let leader = scenario.leader(0).unwrap();
     let (backup, away) = (scenario.back_up(leader), [1, 2].map(|step| (leader + step) % 4));
     away.into_iter().for_each(|node| scenario.stop(node));
     scenario.submit(leader, &[100]);
     scenario.run(1_200);
-    scenario.restore(leader, backup);
+    scenario.restore(leader, &backup);
     away.into_iter().chain([leader]).for_each(|node| scenario.start(node));
     scenario.submit(leader, &[200]);
     scenario
 }
 
 /// A follower loses its vote, and a third sealer asks for one in the same term.
-fn rewound_voter(old_rules: OldRules) -> Scenario {
-    let mut scenario = Scenario::with_stores(Raft, 3, old_rules);
+fn rewound_voter() -> Scenario {
+    let mut scenario = with_stores(Raft, 3);
     let backups = [0, 1].map(|node| scenario.back_up(node));
     scenario.run(50);
     scenario.stop(2);
@@ -90,7 +100,7 @@ fn rewound_voter(old_rules: OldRules) -> Scenario {
         scenario.run(1);
     }
     let (voter, status) = (1 - scenario.leader(0).unwrap(), scenario.status(0));
-    scenario.restore(voter, backups[voter].clone());
+    scenario.restore(voter, &backups[voter]);
     [voter, 2].into_iter().for_each(|node| scenario.start(node));
     let stand = raft::Message {
         sender: status.sealers.as_slice()[2],
@@ -99,28 +109,19 @@ fn rewound_voter(old_rules: OldRules) -> Scenario {
         term: status.view,
         body: raft::Body::Stand { acknowledged: 0 },
     };
-    scenario.tell(voter, &stand.encode());
+    scenario.tell_from(2, voter, &stand.encode());
     scenario
 }
 
 #[test]
 fn store_that_lost_votes_within_a_height_votes_only_once() {
     for kind in KINDS {
-        let rewound = |trusts_store| {
-            let old_rules = OldRules {
-                trusts_store,
-                ..OldRules::default()
-            };
-            let mut scenario = match kind {
-                Raft => rewound_voter(old_rules),
-                Pbft | Aura => rewound_leader(kind, old_rules),
-            };
-            scenario.run(20_000);
-            scenario
+        let mut scenario = match kind {
+            Raft => rewound_voter(),
+            Pbft | Aura => rewound_leader(kind),
         };
-        let broken = rewound(true).violation().map(|it| it.invariant);
-        assert_eq!(broken, Some("no double vote"), "{kind:?} without the comparison");
-        let mut scenario = rewound(false);
+        scenario.run(20_000);
+        assert_eq!(scenario.violation(), None, "{kind:?}");
         assert_eq!(scenario.counts().lost_votes, 1, "{kind:?}");
         // The abstention ends, and is not repeated for the same mark.
         for _ in 0..5 {
@@ -137,15 +138,24 @@ fn store_that_lost_votes_within_a_height_votes_only_once() {
 }
 
 #[test]
-fn every_protocol_keeps_the_invariants_with_stores() {
-    for &protocol in PROTOCOLS {
-        let options = Options {
-            protocol,
-            has_stores: true,
-            ..Options::toy()
-        };
-        for seed in 0..50 {
-            assert_eq!(run(seed, &options).violation, None, "{protocol:?}, seed {seed}");
-        }
-    }
+fn mark_from_an_abandoned_branch_causes_no_abstention() {
+    let mut scenario = running(Pbft, 2);
+    let backup = scenario.back_up(0);
+    (0..5).for_each(|_| assert!(goes_on(&mut scenario, 0, 1_000)));
+    // Node 1 is given up. It keeps running, and remembers the last mark of node 0.
+    scenario.set_liar(1, Silent::new(&mut Random::new(0), 0));
+    scenario.split(&[0]);
+    scenario.restore(0, &backup);
+    scenario.lose_vote_log(0);
+    scenario.start(0);
+    let recovery = scenario.sign_recovery().unwrap();
+    scenario.install(0, &recovery);
+    assert!(goes_on(&mut scenario, 0, 1_000));
+
+    scenario.stop(0);
+    scenario.start(0);
+    scenario.mend_links();
+    scenario.run(1_000);
+    assert!(goes_on(&mut scenario, 0, 5_000));
+    assert_eq!((scenario.violation(), scenario.counts().lost_votes), (None, 0));
 }

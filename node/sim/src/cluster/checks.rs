@@ -1,0 +1,322 @@
+//! Applies the safety invariants to everything that a node does.
+
+use std::path::Path;
+use std::rc::Rc;
+
+use althing_consensus::{Settings, open_envelope, pbft, raft};
+use althing_ledger::Ledger;
+use althing_ledger::storage::Engine;
+use althing_replica::env::Module;
+use althing_replica::folder::LEDGER;
+use althing_replica::{ForkMessage, HaltReason};
+use althing_replication::sync::SyncMessage;
+use althing_replication::{MESSAGE_LIMIT_BYTES, compact};
+use althing_types::genesis::ConsensusKind;
+use althing_types::{HaltCause, NodeId};
+
+use super::transport::ConsensusMessage;
+use super::{Cluster, Phase};
+use crate::env::disk::FOLDER;
+use crate::env::host::{BEGINNING_UNIX_MS, Frame};
+use crate::invariants::history::Decided;
+use crate::invariants::{Verdict, blocks, ledgers, require, stored};
+use crate::swarm::{Fault, Feature};
+
+impl Cluster {
+    /// Runs a check on the ledger of a running node. A liar's ledger is checked too, because only its messages are false.
+    fn inspect(&mut self, n: usize, check: impl FnOnce(&mut Self, &Ledger) -> Verdict) {
+        let Some(ledger) = self.nodes[n].replica().map(|replica| replica.ledger().clone()) else {
+            return;
+        };
+        self.nodes[n].disk.state().is_inspected = true;
+        let verdict = check(self, &ledger);
+        self.nodes[n].disk.state().is_inspected = false;
+        let height = self.nodes[n].height();
+        self.judge(format_args!("node {n}, block {height}"), verdict);
+    }
+
+    /// Checks the ledger with which a node has started.
+    pub(super) fn check_opened(&mut self, n: usize) {
+        self.inspect(n, |cluster, ledger| {
+            let height = ledger.head().height;
+            require(
+                height >= cluster.nodes[n].height(),
+                "durability",
+                "the acknowledged block is gone after a restart",
+            )?;
+            cluster.nodes[n].record.oldest = ledger.oldest().body;
+            cluster.check_block(n, ledger, height)?;
+            cluster.check_state(n, ledger)
+        });
+    }
+
+    /// Checks a block that a node has acknowledged.
+    pub(super) fn check_committed(&mut self, n: usize, height: u64) {
+        self.inspect(n, |cluster, ledger| {
+            cluster.check_block(n, ledger, height)?;
+            // Reading the whole state is slow, and a difference stays. The states of snapshots are those that joining nodes begin with.
+            let is_sampled = ledger.genesis().snapshots().is_at(height)
+                || (cluster.phase == Phase::Healing && height.is_multiple_of(3));
+            let is_latest = ledger.head().height == height && !cluster.nodes[n].disk.state().has_no_power;
+            if is_sampled && is_latest {
+                cluster.check_state(n, ledger)?;
+            }
+            Ok(())
+        });
+    }
+
+    /// Checks all that a node holds at the end of a run.
+    pub(super) fn check_whole_ledger(&mut self, n: usize) {
+        let fork = self.nodes[n].replica().and_then(|replica| replica.forked_at());
+        self.inspect(n, |cluster, ledger| {
+            require(fork.is_none(), "no false accusation", "it reports a fork")?;
+            cluster.check_state(n, ledger)?;
+            ledgers::check_contents(&cluster.plan, &cluster.history, ledger)
+        });
+    }
+
+    fn check_state(&mut self, n: usize, ledger: &Ledger) -> Verdict {
+        let storage = self.nodes[n]
+            .process
+            .as_ref()
+            .map(|process| process.engines.open(&Path::new(FOLDER).join(LEDGER)));
+        let digest = ledgers::state_digest(ledger, &*stored(storage.transpose(), "the ledger")?)?;
+        self.history.compare_state(ledger.head().hash, digest)
+    }
+
+    fn check_block(&mut self, n: usize, ledger: &Ledger, height: u64) -> Verdict {
+        let known = self
+            .history
+            .get(&stored(ledger.header(height), "a header")?.hash)
+            .cloned();
+        let is_new = known.is_none();
+        let block = known.map_or_else(|| Decided::read(ledger, height).map(Rc::new), Ok)?;
+        let record = &mut self.nodes[n].record;
+        record.head = Some(Rc::clone(&block));
+        record.highest = record.highest.max(height);
+        if is_new {
+            self.history.insert(&block)?;
+        }
+        let Some(parent) = self.history.get(&block.block.header.parent_hash).cloned() else {
+            return require(height == 0, "validity", "its parent was never committed");
+        };
+        match block.carried_recovery() {
+            Some(digest) => {
+                require(
+                    self.signed_recoveries.contains_key(&digest),
+                    "governance",
+                    "no majority has signed its recovery",
+                )?;
+                require(
+                    record.vouched.contains(&digest),
+                    "recovery",
+                    "its recovery was never installed on this node",
+                )?;
+            }
+            None => require(
+                !record.adopted.contains(&height),
+                "recovery",
+                "it lacks the recovery under which this node has voted",
+            )?,
+        }
+        let certificate = stored(ledger.certificate(height), "a certificate")?;
+        blocks::check_certificate(&self.plan, &block, &parent, &certificate)?;
+        if is_new {
+            self.count_block(n, &block, &parent, certificate.view);
+            self.check_new_block(&block, &parent, certificate.view)?;
+        }
+        Ok(())
+    }
+
+    fn check_new_block(&self, block: &Decided, parent: &Decided, view: u64) -> Verdict {
+        blocks::check_succession(&self.plan, block, parent)?;
+        let latest_ms = (BEGINNING_UNIX_MS + self.clock.now_ms()).saturating_add_signed(self.greatest_clock_offset_ms);
+        blocks::check_schedule(&self.plan, block, parent, view, latest_ms)?;
+        if block.governance.protocol_version() > parent.governance.protocol_version() {
+            let is_upgraded = |id: &NodeId| {
+                self.nodes
+                    .iter()
+                    .any(|node| node.is_upgraded && self.plan.ids[node.identity] == *id)
+            };
+            require(
+                block.governance.sealers().as_slice().iter().all(is_upgraded),
+                "governance",
+                "it raises the protocol version above that of a sealer's program",
+            )?;
+        }
+
+        let author = block.block.section.proposer().and_then(|id| self.plan.identity(&id));
+        let Some(author) = author.filter(|author| self.nodes[*author].is_honest()) else {
+            return Ok(());
+        };
+        let consensus = self.plan.genesis.consensus;
+        if consensus.kind == ConsensusKind::Aura {
+            // A single sealer may decide the proposal in its vote log without ever sending it.
+            let is_alone = blocks::sealers_of(block, parent).len() == 1;
+            return require(
+                is_alone || self.proposals.contains(&(author, block.hash)),
+                "schedule",
+                "its author has never proposed it",
+            );
+        }
+        let may_be_empty = consensus.heartbeat_ms.is_some() || (view > 0 && consensus.kind == ConsensusKind::Pbft);
+        require(
+            may_be_empty || !block.block.transactions.is_empty(),
+            "validity",
+            "it is empty without need",
+        )
+    }
+
+    fn count_block(&mut self, n: usize, block: &Decided, parent: &Decided, view: u64) {
+        let (height, transactions) = (block.height(), block.receipts.len());
+        self.say(format_args!(
+            "node {n} is the first to commit block {height}: {:#}, view {view}, {transactions} transactions",
+            block.hash
+        ));
+        self.counts.blocks += 1;
+        self.counts.transactions += transactions as u64;
+        self.counts.later_views += u64::from(view > 0 && self.plan.genesis.consensus.kind != ConsensusKind::Raft);
+        self.contracts
+            .extend(block.receipts.iter().filter_map(|it| it.receipt.contract_address()));
+        if block.governance.members() != parent.governance.members() {
+            let roles: Vec<_> = self.plan.ids.iter().map(|id| block.governance.role(id)).collect();
+            self.say(format_args!("the roles are now {roles:?}"));
+        }
+        if block.carried_recovery().is_some() {
+            self.counts.recoveries += 1;
+            self.reached.features.insert(Feature::Recovery);
+        } else if block.governance.sealers() != parent.governance.sealers() && self.phase != Phase::Setup {
+            self.counts.membership_changes += 1;
+            self.reached.features.insert(Feature::MembershipChanges);
+        }
+        if block.block.section.protocol_version > parent.block.section.protocol_version {
+            self.reached.features.insert(Feature::ProtocolUpgrade);
+        }
+    }
+
+    /// Checks that a node has pruned only blocks that it may do without.
+    pub(super) fn check_oldest(&mut self, n: usize) {
+        self.inspect(n, |cluster, ledger| {
+            let oldest = ledger.oldest().body;
+            if oldest <= std::mem::replace(&mut cluster.nodes[n].record.oldest, oldest) {
+                return Ok(());
+            }
+            cluster.reached.features.insert(Feature::Retention);
+            let retention = |n: usize| cluster.plan.configs[cluster.nodes[n].identity].retention;
+            let claims_copy = |other: &usize| {
+                let node = &cluster.nodes[*other];
+                !node.is_honest() || (!retention(*other).is_set() && node.record.highest + 1 >= oldest)
+            };
+            let copies = (0..cluster.plan.ids.len()).filter(claims_copy).count();
+            require(
+                copies >= retention(n).copies as usize,
+                "retention",
+                format_args!("it has pruned blocks of which others keep only {copies} copies"),
+            )?;
+            ledgers::check_snapshot_is_kept(ledger)
+        });
+    }
+
+    /// Checks a message of an honest node.
+    pub(super) fn check_sent(&mut self, n: usize, to: &[usize], frame: &Frame) {
+        // A node that is not yet listed may ask any peer for the ledger.
+        let is_public = frame.module == Module::SnapshotRequests
+            || (frame.module == Module::Forks
+                && matches!(ForkMessage::decode(&frame.bytes), Ok(ForkMessage::Request(_))))
+            || (frame.module == Module::Sync && !SyncMessage::is_blocks(&frame.bytes));
+        let reaches_outsider = self.plan.outsider.is_some_and(|outsider| to.contains(&outsider));
+        let verdict = require(
+            is_public || !reaches_outsider,
+            "confidentiality",
+            "it sends the group's data to an outsider",
+        )
+        .and_then(|()| {
+            require(
+                frame.bytes.len() <= MESSAGE_LIMIT_BYTES,
+                "frame limit",
+                "it sends a message that no connection carries",
+            )
+        })
+        .and_then(|()| self.check_vote(n, frame));
+        self.judge(format_args!("node {n}"), verdict);
+    }
+
+    fn check_vote(&mut self, n: usize, frame: &Frame) -> Verdict {
+        let Some(message) = self.decode(frame) else {
+            if let (Module::Consensus, Ok(Some(compact::Message::Compact(compact)))) =
+                (frame.module, compact::Message::decode(&frame.bytes))
+            {
+                self.proposals.insert((n, compact.block));
+            }
+            return Ok(());
+        };
+        let (recovery, _) = open_envelope(&frame.bytes);
+        let next_height = self.nodes[n].height() + 1;
+        if recovery.and_then(|digest| self.signed_recoveries.get(&digest)) == Some(&next_height) {
+            self.nodes[n].record.adopted.insert(next_height);
+        }
+        let (pbft_votes, raft_votes) = self.votes.entry(recovery).or_default();
+        match message {
+            ConsensusMessage::Raft(message) => {
+                let node = &mut self.nodes[n];
+                if matches!(message.body, raft::Body::Ack { .. })
+                    && node.clock_offset_ms + self.clock_jump_ms > Settings::default().ahead_ms_max.cast_signed()
+                {
+                    node.record.future_block = Some(message.height);
+                }
+                raft_votes.sent(n, &message)
+            }
+            ConsensusMessage::Pbft(message) => {
+                if let pbft::Message::Proposal(proposal) = &message {
+                    self.proposals.insert((n, proposal.candidate.hash));
+                }
+                pbft_votes.sent(n, &message)
+            }
+        }
+    }
+
+    /// Checks that an honest node blames only a liar.
+    pub(super) fn check_accusation(&mut self, n: usize, accused: &NodeId, offence: &str) {
+        let Some(accused) = self.plan.identity(accused).filter(|_| self.nodes[n].is_honest()) else {
+            return;
+        };
+        let is_guilty = !self.nodes[accused].is_honest() || self.nodes[accused].falsifies_snapshots;
+        let verdict = require(
+            is_guilty,
+            "no false accusation",
+            format_args!("it accuses the honest node {accused} of {offence}"),
+        );
+        self.judge(format_args!("node {n}"), verdict);
+    }
+
+    /// Checks that a node which misses one of its votes has lost a vote log.
+    pub(super) fn check_lost_votes(&mut self, n: usize, height: u64) {
+        self.counts.lost_votes += 1;
+        let is_explained = self.nodes[n].record.has_lost_votes || !self.nodes[n].is_honest();
+        let verdict = require(
+            is_explained,
+            "durability",
+            format_args!("its vote at height {height} is missing from a vote log that it never lost"),
+        );
+        self.judge(format_args!("node {n}"), verdict);
+    }
+
+    /// Checks that a fault of this very node explains why it has halted or does not start.
+    pub(super) fn check_halt(&mut self, n: usize, reason: &HaltReason) {
+        self.say(format_args!("node {n} halts: {reason}"));
+        let node = &self.nodes[n];
+        let disk = node.disk.state();
+        let fault = match reason.cause {
+            HaltCause::DiskFull if disk.is_full => Some(Fault::FullDisk),
+            HaltCause::Storage | HaltCause::Internal if disk.damaged.is_some() => Some(Fault::CorruptLedger),
+            _ => None,
+        };
+        drop(disk);
+        let lacks_version = reason.cause == HaltCause::ProtocolVersion && !node.is_upgraded;
+        self.reached.faults.extend(fault);
+        self.judge(
+            format_args!("node {n} has halted"),
+            require(fault.is_some() || lacks_version, "containment", reason),
+        );
+    }
+}

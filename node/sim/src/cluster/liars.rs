@@ -1,0 +1,182 @@
+//! Chooses the Byzantine nodes, and lets their [behaviours](crate::byzantine) alter messages.
+
+use althing_consensus::{Domains, Slot, open_envelope};
+use althing_replica::env::{Clock, Module};
+use althing_replication::snapshot::Page;
+use althing_replication::sync::SyncMessage;
+use althing_types::{FaultModel, Lane, NodeId};
+
+use super::Cluster;
+use super::node::Node;
+use super::transport::ConsensusMessage;
+use crate::byzantine::{self, Liar, LiarContext, Outbox, Recipient, Twin};
+use crate::env::host::Frame;
+
+impl Cluster {
+    /// Whether a group with these sealers tolerates its liars, and `more` further ones.
+    pub(super) fn tolerates_liars(&self, sealers: &[NodeId], more: usize) -> bool {
+        let identities = sealers.iter().filter_map(|id| self.plan.identity(id));
+        let liars = identities.filter(|identity| !self.nodes[*identity].is_honest()).count();
+        liars + more <= self.plan.fault_model().faults_tolerated(sealers.len())
+    }
+
+    /// Gives a node a random Byzantine behaviour if the group tolerates that, and returns whether it does.
+    pub(super) fn make_liar(&mut self, n: usize) -> bool {
+        let Some(head) = self.best_head() else { return false };
+        let sealers = head.governance.sealers();
+        let is_tolerated = self.plan.fault_model() == FaultModel::Byzantine
+            && self.tolerates_liars(sealers.as_slice(), usize::from(sealers.contains(&self.id(n))));
+        if !is_tolerated || !self.nodes[n].is_honest() {
+            return false;
+        }
+        if self.random.per_mille(80) {
+            let twin = self.make_twin(n);
+            for peer in 0..twin {
+                // Each peer reaches one of the twins, or both.
+                if let Some(hidden) = [n, twin].get(self.random.index(3)) {
+                    self.network.hide(peer, *hidden);
+                }
+            }
+        } else {
+            let liar = byzantine::draw(&mut self.random, &self.plan);
+            self.say(format_args!("node {n} lies from now on: {liar:?}"));
+            self.nodes[n].liar = Some(liar);
+        }
+        true
+    }
+
+    /// Starts a second machine with a copy of a node's key and disk, and returns its number.
+    pub(crate) fn make_twin(&mut self, n: usize) -> usize {
+        let twin = self.nodes.len();
+        self.say(format_args!("node {twin} is a copy of node {n}"));
+        self.nodes[n].liar = Some(Box::new(Twin));
+        self.nodes.push(Node {
+            liar: Some(Box::new(Twin)),
+            ..Node::new(n, self.nodes[n].disk.copy())
+        });
+        self.start(twin);
+        twin
+    }
+
+    /// Returns whether the node has sent something else in place of its replica's message, or has withheld it.
+    pub(super) fn send_lies_instead(&mut self, n: usize, to: &[usize], is_broadcast: bool, frame: &Frame) -> bool {
+        let Some(first) = to.first().copied() else { return false };
+        if frame.module == Module::SnapshotPages
+            && self.nodes[n].falsifies_snapshots
+            && self.random.per_mille(300)
+            && let Ok(mut page) = Page::decode(&frame.bytes)
+        {
+            let mut contents = page.bytes.to_vec();
+            self.random.flip_bit(&mut contents);
+            page.bytes = contents.into();
+            self.counts.snapshot_lies += 1;
+            self.transmit(
+                n,
+                first,
+                &Frame {
+                    bytes: page.encode(),
+                    ..*frame
+                },
+            );
+            return true;
+        }
+        if self.nodes[n].is_honest() {
+            return false;
+        }
+        if let Some(ConsensusMessage::Pbft(message)) = self.decode(frame) {
+            let recipient = if is_broadcast {
+                Recipient::All
+            } else {
+                Recipient::One(self.nodes[first].identity)
+            };
+            let (_, bytes) = open_envelope(&frame.bytes);
+            self.send_consensus_lies(n, |liar, context| liar.outgoing(context, recipient, &message, bytes));
+            return true;
+        }
+        let (Module::Sync, Ok(message)) = (frame.module, SyncMessage::decode(&frame.bytes)) else {
+            return false;
+        };
+        for other in to {
+            let lie = self.ask_liar(n, |liar, context| match message.clone() {
+                SyncMessage::Status(status) => Some(SyncMessage::Status(liar.status(context, status))),
+                SyncMessage::Blocks(blocks) => liar.blocks(context, blocks).map(SyncMessage::Blocks),
+                request @ SyncMessage::Request(_) => Some(request),
+            });
+            if let Some(lie) = lie.flatten() {
+                self.transmit(
+                    n,
+                    *other,
+                    &Frame {
+                        bytes: lie.encode(),
+                        ..*frame
+                    },
+                );
+            }
+        }
+        true
+    }
+
+    /// Shows a liar the message of an honest node. Liars ignore each other, or two of them could exchange lies without end.
+    pub(super) fn let_liar_react(&mut self, from: usize, n: usize, frame: &Frame) {
+        if self.nodes[n].is_honest() || !self.nodes[from].is_honest() {
+            return;
+        }
+        if let Some(ConsensusMessage::Pbft(message)) = self.decode(frame) {
+            self.send_consensus_lies(n, |liar, context| liar.incoming(context, &message));
+        } else if let (Module::Sync, Ok(SyncMessage::Status(status))) =
+            (frame.module, SyncMessage::decode(&frame.bytes))
+        {
+            self.send_consensus_lies(n, |liar, context| liar.heard(context, from, status));
+        }
+    }
+
+    fn send_consensus_lies(&mut self, n: usize, ask: impl FnOnce(&mut dyn Liar, &mut LiarContext<'_>) -> Outbox) {
+        let Some((outbox, domains)) = self.ask_liar(n, |liar, context| (ask(liar, context), context.domains)) else {
+            return;
+        };
+        let peers = self.nodes[n]
+            .process
+            .as_ref()
+            .map(|it| it.host.connected(|_| true))
+            .unwrap_or_default();
+        for (recipient, bytes) in outbox {
+            let frame = Frame {
+                lane: Lane::Consensus,
+                module: Module::Consensus,
+                bytes: domains.wrap(u64::MAX, bytes),
+            };
+            for peer in &peers {
+                if [Recipient::All, Recipient::One(self.nodes[*peer].identity)].contains(&recipient) {
+                    self.transmit(n, *peer, &frame);
+                }
+            }
+        }
+    }
+
+    /// Calls the behaviour of a liar that runs.
+    fn ask_liar<T>(&mut self, n: usize, ask: impl FnOnce(&mut dyn Liar, &mut LiarContext<'_>) -> T) -> Option<T> {
+        let node = &mut self.nodes[n];
+        let process = node.process.as_ref()?;
+        let status = process.replica.consensus();
+        let mut context = LiarContext {
+            random: &mut self.random,
+            counts: &mut self.counts,
+            plan: &self.plan,
+            replica: &process.replica,
+            key: &*self.plan.crypto.keys[node.identity],
+            hash: process.replica.hash_fn(),
+            domains: Domains::new(
+                process.replica.ledger().genesis_hash(),
+                node.record.head.as_ref()?.recovery(),
+            ),
+            head: status.head,
+            sealers: status.sealers.clone(),
+            slot: Slot {
+                height: status.height,
+                view: status.view,
+            },
+            unix_ms: process.host.unix_ms(),
+        };
+        Some(ask(node.liar.as_deref_mut()?, &mut context))
+    }
+}

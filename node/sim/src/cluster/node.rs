@@ -1,0 +1,114 @@
+//! A simulated machine, and the process that runs on it.
+
+use std::collections::BTreeSet;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use althing_ledger::Engines;
+use althing_replica::task::{Task, TaskKind};
+use althing_replica::{RecoveryFile, Replica};
+use althing_types::B256;
+
+use crate::byzantine::Liar;
+use crate::env::disk::Disk;
+use crate::env::host::SimulatedHost;
+use crate::invariants::history::Decided;
+
+/// A machine with one node key. Its number is that of its identity, except for the second of two twins.
+pub(crate) struct Node {
+    pub(crate) identity: usize,
+    pub(crate) disk: Disk,
+    /// `None` while the node is down.
+    pub(crate) process: Option<Process>,
+    pub(crate) starts: u32,
+    /// How far its wall clock is ahead, apart from a jump of all clocks.
+    pub(crate) clock_offset_ms: i64,
+    /// Whether it has the program that supports the next protocol version.
+    pub(crate) is_upgraded: bool,
+    pub(crate) recovery_file: RecoveryFile,
+    /// The behaviour of a Byzantine node.
+    pub(crate) liar: Option<Box<dyn Liar>>,
+    /// Whether it sends false parts of snapshots. It may be honest otherwise.
+    pub(crate) falsifies_snapshots: bool,
+    pub(crate) record: NodeRecord,
+}
+
+/// What the simulator has observed of a node, or done to it. The node itself knows nothing of this.
+#[derive(Clone, Default)]
+pub(crate) struct NodeRecord {
+    /// The newest block on its disk; `None` without a ledger.
+    pub(crate) head: Option<Rc<Decided>>,
+    /// The oldest block on its disk.
+    pub(crate) oldest: u64,
+    /// The greatest height that it has ever had.
+    pub(crate) highest: u64,
+    /// The height of the last block that it has acknowledged in Raft while its clock was far ahead.
+    pub(crate) future_block: Option<u64>,
+    pub(crate) has_lost_votes: bool,
+    pub(crate) has_lost_ledger: bool,
+    pub(crate) has_corrupt_vote_log: bool,
+    /// The digests of the recoveries that its administrator has ever vouched for.
+    pub(crate) vouched: BTreeSet<B256>,
+    /// The heights of the recoveries under which it has voted with its present vote log.
+    pub(crate) adopted: BTreeSet<u64>,
+}
+
+pub(crate) struct Process {
+    pub(crate) replica: Replica,
+    pub(crate) host: Arc<SimulatedHost>,
+    pub(crate) engines: Engines,
+    pub(crate) tasks: [TaskSlot; TaskKind::ALL.len()],
+    pub(crate) is_halted: bool,
+}
+
+#[derive(Default)]
+pub(crate) struct TaskSlot {
+    pub(crate) task: Option<Box<dyn Task>>,
+    /// The time of its next poll.
+    pub(crate) due_ms: Option<u64>,
+    /// The time before which it is not scheduled.
+    pub(crate) stalled_until_ms: u64,
+}
+
+impl Node {
+    pub(crate) fn new(identity: usize, disk: Disk) -> Self {
+        Self {
+            identity,
+            disk,
+            process: None,
+            starts: 0,
+            clock_offset_ms: 0,
+            is_upgraded: false,
+            recovery_file: RecoveryFile::None,
+            liar: None,
+            falsifies_snapshots: false,
+            record: NodeRecord::default(),
+        }
+    }
+
+    pub(crate) fn replica(&self) -> Option<&Replica> {
+        self.process.as_ref().map(|process| &process.replica)
+    }
+
+    pub(crate) const fn is_honest(&self) -> bool {
+        self.liar.is_none()
+    }
+
+    pub(crate) fn height(&self) -> u64 {
+        self.record.head.as_ref().map_or(0, |head| head.height())
+    }
+
+    /// Whether it runs and may not vote on the block of this height.
+    pub(crate) fn abstains_at(&self, height: u64) -> bool {
+        self.replica()
+            .is_some_and(|replica| replica.consensus().abstaining_through >= Some(height))
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        // A task that was never started refers to the host that holds it. It is dropped outside the lock, because that emits effects.
+        let effects = std::mem::take(&mut self.host.state.lock().effects);
+        drop(effects);
+    }
+}

@@ -1,0 +1,251 @@
+//! The three phases of a run, and the check that the group makes progress when the faults have ended.
+
+use althing_governance::Role;
+
+use super::event::Event;
+use super::{Cluster, Phase};
+use crate::env::network::LinkQuality;
+use crate::invariants::history::Decided;
+use crate::invariants::require;
+use crate::swarm::{Fault, Feature};
+
+/// The time for each goal of the setup and for the healing: several rounds of the greatest length.
+const PATIENCE_MS: u64 = 400_000;
+/// The time without a block after which the administrators consider a recovery.
+const STALL_MS: u64 = 20_000;
+/// The blocks that each honest member must add after the healing.
+const NEW_BLOCKS: u64 = 3;
+/// The greatest distance between two clocks that are right.
+const CLOCK_SKEW_MS: u64 = 4_000;
+/// Detects loops of messages or polls. Normal runs stay far below it.
+const EVENTS_MAX: u64 = 5_000_000;
+
+impl Cluster {
+    /// Runs all phases, up to the first violation.
+    pub(crate) fn run(&mut self) {
+        self.set_up();
+        // A later round strikes a group that has been through repairs and recoveries.
+        for round in 0..[1, 1, 2, 3][self.random.index(4)] {
+            if self.violation.is_none() {
+                self.suffer_faults(round == 0);
+            }
+            if self.violation.is_none() {
+                self.heal();
+            }
+        }
+        for n in 0..self.nodes.len() {
+            self.check_whole_ledger(n);
+            self.describe_node(n);
+        }
+        // The other features are counted when they occur.
+        let is_setting = |feature: &&Feature| {
+            !matches!(
+                feature,
+                Feature::Snapshots
+                    | Feature::Retention
+                    | Feature::MembershipChanges
+                    | Feature::ProtocolUpgrade
+                    | Feature::Recovery
+                    | Feature::Documents
+                    | Feature::Replacements
+            )
+        };
+        self.reached
+            .features
+            .extend(self.plan.selected.features.iter().filter(is_setting));
+        self.reached
+            .faults
+            .extend((self.counts.snapshot_lies > 0).then_some(Fault::FalseSnapshot));
+    }
+
+    fn set_up(&mut self) {
+        let skew_ms = [100, CLOCK_SKEW_MS][self.random.index(2)];
+        for node in &mut self.nodes {
+            node.clock_offset_ms = self.random.below(skew_ms).cast_signed();
+        }
+        let founders: Vec<usize> = (0..self.nodes.len())
+            .filter(|n| self.plan.genesis.sealers.contains(&self.id(*n)))
+            .collect();
+        self.say(format_args!("the sealers of the genesis are {founders:?}"));
+        founders.iter().for_each(|n| self.start(*n));
+        let is_new_group = self.plan.has(Feature::NewGroup);
+        let interval_ms = self.plan.genesis.consensus.step_ms.unwrap_or(110);
+        for height in (1..=self.plan.history).filter(|_| !is_new_group) {
+            self.run_until("the founders make no block", interval_ms, |cluster| {
+                let is_reached = cluster.nodes[founders[0]].height() >= height;
+                if !is_reached {
+                    cluster.submit_any();
+                }
+                is_reached
+            });
+        }
+        (0..self.nodes.len()).for_each(|n| self.start(n));
+        self.clock.after(0, Event::Administer);
+        if !is_new_group {
+            self.run_until("the setup does not end", 200, Self::finish_setup);
+        }
+    }
+
+    /// Returns whether all nodes have their roles, and have the block that gave them the last one.
+    fn finish_setup(&mut self) -> bool {
+        let Some(head) = self.best_head() else { return false };
+        let state = &head.governance;
+        if !self.applicants(state).is_empty() || state.sealers().len() < self.plan.sealers {
+            return false;
+        }
+        if self.setup_height == 0 {
+            self.setup_height = head.height();
+        }
+        self.honest_members(&head)
+            .all(|n| self.nodes[n].height() >= self.setup_height && !self.nodes[n].abstains_at(u64::MAX))
+    }
+
+    fn suffer_faults(&mut self, is_first: bool) {
+        self.phase = Phase::Faults;
+        self.say(format_args!("--- the faults begin"));
+        let duration_ms = self.random.between(4_000, 30_000);
+        self.schedule_faults(duration_ms, is_first);
+        self.schedule_clients(duration_ms);
+        if is_first && self.plan.has(Feature::ProtocolUpgrade) {
+            for node in 0..self.nodes.len() {
+                self.clock.after(self.random.below(duration_ms), Event::Upgrade(node));
+            }
+        }
+        self.advance(duration_ms);
+    }
+
+    /// Ends all faults but the liars. Every honest member must then get new blocks with transactions, and be able to vote.
+    fn heal(&mut self) {
+        self.end_faults();
+        let transactions = self.counts.transactions;
+        // The height to reach, which starts anew with each recovery.
+        let mut goal = (usize::MAX, 0);
+        let mut last_block = (0, self.clock.now_ms());
+        self.run_until("the group has not recovered from its faults", 500, |cluster| {
+            let Some(head) = cluster.best_head() else { return false };
+            let now_ms = cluster.clock.now_ms();
+            if goal.0 != cluster.recoveries.len() {
+                goal = (cluster.recoveries.len(), head.height() + NEW_BLOCKS);
+            }
+            if last_block.0 != head.height() {
+                last_block = (head.height(), now_ms);
+            }
+            let stalled_ms = now_ms - last_block.1;
+            if stalled_ms >= STALL_MS && cluster.has_lost_quorum(&head) && cluster.sign_recovery().is_some() {
+                cluster.counts.lost_quorums += 1;
+                cluster.settle_recovery();
+                last_block.1 = now_ms;
+            }
+            // A backlog would only make the run longer.
+            if stalled_ms.is_multiple_of(2_000) {
+                cluster.submit_any();
+            }
+            let is_well = |n: usize| {
+                cluster
+                    .trusted_head(n)
+                    .is_some_and(|own| own.height() >= goal.1 && !cluster.nodes[n].abstains_at(own.height() + 1))
+            };
+            cluster.counts.transactions > transactions && cluster.honest_members(&head).all(is_well)
+        });
+    }
+
+    fn end_faults(&mut self) {
+        self.phase = Phase::Healing;
+        self.say(format_args!("--- the faults end"));
+        self.end_partition();
+        self.lines.lock().heal();
+        self.network.quality = LinkQuality::reliable();
+        // A wrong clock counts as one of the tolerated faults, so it can stay if there is no other.
+        let keeps_wrong_clock = self.plan.selected.faults.len() == 1;
+        for n in 0..self.nodes.len() {
+            let node = &mut self.nodes[n];
+            if node.clock_offset_ms.unsigned_abs() > CLOCK_SKEW_MS && !keeps_wrong_clock {
+                node.clock_offset_ms = 0;
+            }
+            node.disk.state().is_full = false;
+            node.disk.state().writes_left = None;
+            self.start(n);
+        }
+        self.jump_clocks(0);
+        self.settle_recovery();
+    }
+
+    fn honest_members(&self, head: &Decided) -> impl Iterator<Item = usize> {
+        (0..self.nodes.len()).filter(|n| self.nodes[*n].is_honest() && head.governance.role(&self.id(*n)) != Role::Free)
+    }
+
+    /// Whether the group has one of the stalls that spec/ledger.md 3 leaves to a recovery. Any other stall is a violation.
+    fn has_lost_quorum(&self, head: &Decided) -> bool {
+        let pending = self.recoveries.last().filter(|recovery| recovery.block == head.hash);
+        let sealers = pending.map_or_else(|| head.governance.sealers(), |recovery| recovery.sealers.clone());
+        let nodes = sealers
+            .as_slice()
+            .iter()
+            .filter_map(|id| self.plan.identity(id))
+            .map(|identity| &self.nodes[identity]);
+        let (mut faulty, mut late, mut bound) = (0, 0, 0);
+        for node in nodes {
+            let abstains = node.abstains_at(head.height() + 1);
+            if !node.is_honest() || (abstains && (node.record.has_lost_votes || node.record.has_lost_ledger)) {
+                faulty += 1;
+            } else if abstains && self.plan.has(Feature::NewGroup) {
+                // It has missed the beginning. That stops a group only together with a fault.
+                late += 1;
+            } else if node.record.future_block == Some(head.height() + 1) {
+                // It elects no leader without that block, and the others refuse its time.
+                bound += 1;
+            }
+        }
+        let tolerated = self.plan.fault_model().faults_tolerated(sealers.len());
+        (faulty > 0 && faulty + late > tolerated) || (faulty + late > 0 && faulty + late + bound > tolerated)
+    }
+
+    /// Calls `is_reached` every `interval_ms` until it returns true. If that takes too long, `failure` describes the violation.
+    fn run_until(&mut self, failure: &str, interval_ms: u64, mut is_reached: impl FnMut(&mut Self) -> bool) {
+        let deadline_ms = self.clock.now_ms() + PATIENCE_MS;
+        while self.violation.is_none() && !is_reached(self) {
+            self.judge(
+                format_args!("after {} s", PATIENCE_MS / 1_000),
+                require(self.clock.now_ms() < deadline_ms, "progress", failure),
+            );
+            self.advance(interval_ms);
+        }
+    }
+
+    /// Handles the events of the next `duration_ms`, up to the first violation.
+    fn advance(&mut self, duration_ms: u64) {
+        let until_ms = self.clock.now_ms() + duration_ms;
+        while self.violation.is_none()
+            && let Some(event) = self.clock.next(until_ms)
+        {
+            self.handle(event);
+            self.judge(
+                format_args!("after {EVENTS_MAX} events"),
+                require(self.counts.events < EVENTS_MAX, "progress", "the run does not end"),
+            );
+        }
+    }
+
+    fn describe_node(&mut self, n: usize) {
+        let node = &self.nodes[n];
+        let mut text = format!("node {n} ({}) ends at block {}", self.id(n).short(), node.height());
+        if let Some(replica) = node.replica() {
+            let status = replica.consensus();
+            let details = [
+                Some(format!("decides height {} in view {}", status.height, status.view)),
+                status.sealing.then(|| "seals".to_owned()),
+                (!replica.is_member()).then(|| "is no member".to_owned()),
+                (!node.is_honest()).then(|| "lies".to_owned()),
+                status.abstaining_through.map(|through| match through {
+                    u64::MAX => "abstains".to_owned(),
+                    _ => format!("abstains through block {through}"),
+                }),
+                replica.halted().map(|_| "has halted".to_owned()),
+                replica.join_progress(),
+                replica.join_failure(),
+            ];
+            text.extend(details.into_iter().flatten().map(|detail| format!(", {detail}")));
+        }
+        self.say(format_args!("{text}"));
+    }
+}

@@ -1,0 +1,164 @@
+//! Connections between nodes, and the messages on them.
+
+use althing_consensus::{BlockSummary, Limits, open_envelope, pbft, raft};
+use althing_replica::env::Module;
+use althing_replication::sync::SyncMessage;
+use althing_replication::{gossip, snapshot};
+use althing_types::codec::BLOCK_BYTES_MAX;
+use althing_types::{Block, Bytes, FaultModel, Lane, NodeId};
+
+use super::Cluster;
+use super::event::Event;
+use crate::env::host::Frame;
+use crate::trace::Verbosity;
+
+/// A consensus message, as the simulator reads it. Aura has the messages of PBFT.
+#[derive(Debug)]
+pub(super) enum ConsensusMessage {
+    Pbft(pbft::Message),
+    Raft(raft::Message),
+}
+
+impl Cluster {
+    /// Makes and breaks connections so that they match the network.
+    pub(crate) fn update_links(&mut self) {
+        for a in 0..self.nodes.len() {
+            for b in 0..self.nodes.len() {
+                self.connect(a, b, self.nodes[b].process.is_some() && self.network.connected(a, b));
+            }
+        }
+    }
+
+    /// Tells node `n` that `other` has connected or disconnected, if that is a change.
+    pub(super) fn connect(&mut self, n: usize, other: usize, up: bool) {
+        let id = self.id(other);
+        let Some(process) = self.nodes[n].process.as_ref().filter(|_| self.id(n) != id) else {
+            return;
+        };
+        let mut host = process.host.state.lock();
+        let has_changed = if up {
+            host.peers.insert(other, id).is_none()
+        } else {
+            host.peers.remove(&other).is_some()
+        };
+        drop(host);
+        if has_changed {
+            process.replica.peer(id, up);
+            self.apply_effects(n);
+        }
+    }
+
+    /// Closes the connections to a peer, which dials again.
+    pub(super) fn punish(&mut self, n: usize, peer: &NodeId) {
+        self.check_accusation(n, peer, "a false message");
+        for other in 0..self.nodes.len() {
+            if self.id(other) == *peer {
+                self.connect(n, other, false);
+                self.connect(other, n, false);
+            }
+        }
+        self.clock.after(self.random.between(100, 2_000), Event::UpdateLinks);
+    }
+
+    /// Sends a replica's message, or what a liar makes of it.
+    pub(super) fn send(&mut self, n: usize, to: &[usize], is_broadcast: bool, frame: &Frame) {
+        self.trace.record((n, to, &frame.bytes));
+        if self.nodes[n].is_honest() {
+            self.check_sent(n, to, frame);
+        }
+        if frame.module == Module::Transactions
+            && let Ok(gossip) = gossip::decode(&frame.bytes)
+        {
+            let transactions: usize = gossip.batches.iter().map(|batch| batch.transactions.len()).sum();
+            self.counts.gossiped += (transactions * to.len()) as u64;
+        }
+        if !self.send_lies_instead(n, to, is_broadcast, frame) {
+            for other in to {
+                self.transmit(n, *other, frame);
+            }
+        }
+    }
+
+    /// Puts a message on the line. A consensus message suffers more than a connection can do to it: it may be repeated or overtaken.
+    pub(super) fn transmit(&mut self, from: usize, to: usize, frame: &Frame) {
+        let now_ms = self.clock.now_ms();
+        let is_ordered = frame.module != Module::Consensus;
+        let delays = if is_ordered {
+            Vec::from_iter(self.network.send_on_connection(from, to, frame.lane == Lane::Bulk))
+        } else {
+            self.network.send(now_ms, from, to)
+        };
+        let mut lines = self.lines.lock();
+        for mut delay_ms in delays {
+            let Some(line_ms) = lines.carry(now_ms, from, to, frame.lane, frame.bytes.len()) else {
+                return;
+            };
+            delay_ms += line_ms;
+            if is_ordered {
+                delay_ms = lines.in_order(now_ms, from, to, frame.lane, delay_ms);
+            }
+            let (start, frame) = (self.nodes[to].starts, frame.clone());
+            self.clock.after(delay_ms, Event::Arrive { from, to, start, frame });
+        }
+    }
+
+    /// Delivers a message. Only a consensus message can outlast a restart of its receiver.
+    pub(super) fn arrive(&mut self, from: usize, to: usize, start: u32, frame: Frame) {
+        if start != self.nodes[to].starts && frame.module != Module::Consensus {
+            return;
+        }
+        if self.trace.verbosity == Verbosity::Messages {
+            let text = self.describe(&frame);
+            self.say(format_args!("    {from} -> {to} {text:.240}"));
+        }
+        self.let_liar_react(from, to, &frame);
+        self.deliver(from, to, frame.module, frame.bytes);
+    }
+
+    pub(crate) fn deliver(&mut self, from: usize, to: usize, module: Module, bytes: Bytes) {
+        if let Some(process) = &self.nodes[to].process {
+            process.host.deliver(self.id(from), module, bytes);
+            self.apply_effects(to);
+        }
+    }
+
+    /// Decodes a consensus message without verifying it. Returns `None` for any other frame, and for a compact message.
+    pub(super) fn decode(&self, frame: &Frame) -> Option<ConsensusMessage> {
+        if frame.module != Module::Consensus {
+            return None;
+        }
+        let hash_fn = self.plan.crypto.suite.hash_fn();
+        let summarise = |bytes: &Bytes| {
+            let block = Block::decode(bytes, hash_fn).ok()?;
+            Some(BlockSummary {
+                height: block.height(),
+                parent: block.header.parent_hash,
+                hash: block.hash(hash_fn),
+                unix_ms: block.section.unix_ms,
+            })
+        };
+        let (_, bytes) = open_envelope(&frame.bytes);
+        let limits = Limits {
+            block_bytes: BLOCK_BYTES_MAX,
+        };
+        Some(match self.plan.fault_model() {
+            FaultModel::Byzantine => ConsensusMessage::Pbft(pbft::decode_message(&bytes, limits, &summarise).ok()?),
+            FaultModel::Crash => ConsensusMessage::Raft(raft::decode_message(&bytes, limits, &summarise).ok()?),
+        })
+    }
+
+    fn describe(&self, frame: &Frame) -> String {
+        let text = match frame.module {
+            Module::Consensus => self.decode(frame).map(|message| match message {
+                ConsensusMessage::Pbft(message) => format!("{message:?}"),
+                ConsensusMessage::Raft(it) => format!("height {}, term {}: {:?}", it.height, it.term, it.body),
+            }),
+            Module::Sync => SyncMessage::decode(&frame.bytes)
+                .ok()
+                .map(|message| format!("{message:?}")),
+            Module::SnapshotRequests => snapshot::Ask::decode(&frame.bytes).ok().map(|ask| format!("{ask:?}")),
+            Module::Transactions | Module::Forks | Module::SnapshotPages => None,
+        };
+        text.unwrap_or_else(|| format!("{:?}, {} bytes", frame.module, frame.bytes.len()))
+    }
+}

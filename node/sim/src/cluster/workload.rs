@@ -1,0 +1,163 @@
+//! The clients: they deploy contracts, write and clear storage, send documents, and replace waiting transactions.
+
+use alloy_consensus::{SignableTransaction, TxEip1559, TxEnvelope};
+use alloy_eips::eip2718::Encodable2718;
+use alloy_primitives::{Signature, TxKind, hex};
+use althing_crypto::Signer;
+use althing_execution::fisco_signature;
+use althing_replica::txpool::Origin;
+use althing_replication::WAITING_REPORTED;
+use althing_types::{Address, Bytes, FiscoRequest, U256};
+
+use super::event::Event;
+use super::{Cluster, Phase};
+use crate::swarm::Feature;
+
+/// The number of the account that signs the transactions of clients.
+pub(super) const CLIENT: u64 = 10;
+/// The interval between replacements, which is shorter than the shortest round.
+const REPLACE_MS: u64 = 100;
+/// An address without code.
+const NOBODY: TxKind = TxKind::Call(Address::repeat_byte(0xee));
+/// EVM code that deploys the bytes that follow it.
+const CONSTRUCTOR: [u8; 13] = hex!("600d380380600d6000396000f3");
+/// EVM code that stores the second word of its input under the first, and logs the first.
+const CONTRACT: [u8; 16] = hex!("6020356000355560003560006000a100");
+
+impl Cluster {
+    /// Schedules single transactions and bursts within the next `duration_ms`, with idle times between them.
+    pub(super) fn schedule_clients(&mut self, duration_ms: u64) {
+        for _ in 0..self.random.between(2, 12) {
+            let at_ms = self.random.below(duration_ms);
+            for _ in 0..self.random.between(1, 4) {
+                self.clock.after(at_ms + self.random.below(1_500), Event::Submit);
+            }
+        }
+    }
+
+    /// Lets a client of a random member submit something.
+    pub(super) fn submit_any(&mut self) {
+        let serves = |n: &usize| self.nodes[*n].replica().is_some_and(|replica| replica.is_member());
+        let Some(n) = self.random.choose((0..self.nodes.len()).filter(serves)) else {
+            return;
+        };
+        let is_wanted = |feature| self.phase == Phase::Faults && self.plan.has(feature);
+        let transactions = if is_wanted(Feature::Replacements) && self.random.per_mille(100) {
+            let duration_ms = self.random.below(3_000);
+            return self.keep_replacing(n, duration_ms);
+        } else if is_wanted(Feature::Documents) && self.random.per_mille(200) {
+            self.reached.features.insert(Feature::Documents);
+            let bytes = 2_000 << self.random.below(6);
+            (0..self.random.between(1, 8))
+                .map(|_| self.document(n, bytes))
+                .collect()
+        } else if self.contracts.len() < 8 && self.random.per_mille(200) {
+            // The longer contracts exceed the limit of the next protocol version, so the version decides their result.
+            let padding = vec![0; self.random.index(96)];
+            vec![self.sign(
+                n,
+                CLIENT,
+                TxKind::Create,
+                [&CONSTRUCTOR[..], &CONTRACT, &padding].concat().into(),
+            )]
+        } else {
+            let contract = self
+                .random
+                .choose(&self.contracts)
+                .map_or(NOBODY, |contract| TxKind::Call(*contract));
+            let words = [self.random.below(4), self.random.below(3)].map(|word| U256::from(word).to_be_bytes::<32>());
+            vec![self.sign(n, CLIENT, contract, words.concat().into())]
+        };
+        self.submit(n, transactions);
+    }
+
+    /// A new transaction with this many bytes of input, for node `n`.
+    pub(crate) fn document(&mut self, n: usize, bytes: usize) -> Bytes {
+        self.sign(n, CLIENT, NOBODY, vec![0; bytes].into())
+    }
+
+    /// Signs a new transaction in FISCO's format, with a block limit that suits the height of node `n`.
+    pub(super) fn sign(&mut self, n: usize, account: u64, to: TxKind, input: Bytes) -> Bytes {
+        let request = FiscoRequest {
+            random_id: U256::from(self.random.any()),
+            block_limit: self.nodes[n].height() + 500,
+            to,
+            input,
+            chain_id: self.plan.genesis.chain_id,
+            group_id: self.plan.genesis.group_id.get().into(),
+            ..FiscoRequest::default()
+        };
+        let crypto = &self.plan.crypto;
+        let signature = crypto
+            .account(account)
+            .sign(&request.signing_hash(crypto.suite.hash_fn()));
+        request.signed(fisco_signature(&signature)).encode()
+    }
+
+    /// Submits transactions to a node, and returns whether it has accepted any.
+    pub(crate) fn submit(&mut self, n: usize, transactions: Vec<Bytes>) -> bool {
+        let Some(replica) = self.nodes[n].replica() else {
+            return false;
+        };
+        let answers = replica.pool().submit(transactions, Origin::client(1), replica.ledger());
+        self.apply_effects(n);
+        answers.iter().any(Result::is_ok)
+    }
+
+    /// Submits transactions from a new account, and replaces them for up to `duration_ms` while they wait.
+    pub(crate) fn keep_replacing(&mut self, n: usize, duration_ms: u64) {
+        let account = CLIENT + 1 + self.random.below(1 << 40);
+        self.replace(n, account, 0, duration_ms / REPLACE_MS);
+    }
+
+    /// Submits as many transactions as the pool reports to the consensus, so that none of those stays the same.
+    pub(super) fn replace(&mut self, node: usize, account: u64, tip: u64, last_tip: u64) {
+        let key = self.plan.crypto.account(account);
+        let sign = |nonce| {
+            let request = TxEip1559 {
+                chain_id: self.plan.genesis.evm_chain_id,
+                nonce,
+                gas_limit: 21_000,
+                max_fee_per_gas: tip.into(),
+                max_priority_fee_per_gas: tip.into(),
+                to: NOBODY,
+                ..TxEip1559::default()
+            };
+            let signed = key.sign(&request.signature_hash());
+            let signature = Signature::new(signed.r, signed.s, signed.signer == Signer::OddY(true));
+            TxEnvelope::from(request.into_signed(signature)).encoded_2718().into()
+        };
+        if !self.submit(node, (0..WAITING_REPORTED as u64).map(sign).collect()) {
+            return;
+        }
+        if tip > 0 {
+            self.reached.features.insert(Feature::Replacements);
+        }
+        if tip < last_tip {
+            self.clock.after(
+                REPLACE_MS,
+                Event::Replace {
+                    node,
+                    account,
+                    tip: tip + 1,
+                    last_tip,
+                },
+            );
+        }
+    }
+
+    /// Submits a transaction of a recent block again, and returns whether there is one.
+    pub(super) fn replay_transaction(&mut self, n: usize) -> bool {
+        let Some(head) = self.best_head() else { return false };
+        let recent = self
+            .history
+            .branch(&head.hash)
+            .take(30)
+            .flat_map(|it| &it.block.transactions);
+        let Some(transaction) = self.random.choose(recent) else {
+            return false;
+        };
+        self.submit(n, vec![transaction.raw().clone()]);
+        true
+    }
+}

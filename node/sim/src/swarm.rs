@@ -1,0 +1,123 @@
+//! The features and faults from which a seed selects, and the record of which have occurred together.
+
+use std::collections::BTreeSet;
+
+use clap::ValueEnum;
+
+/// A setting of the group, or something that its users do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
+pub enum Feature {
+    /// The consensus protocol PBFT.
+    Pbft,
+    /// The consensus protocol Raft.
+    Raft,
+    /// The consensus protocol Aura.
+    Aura,
+    /// The state is Ethereum's trie instead of a chain of digests.
+    Trie,
+    /// The hash and the cipher are those of the SM edition.
+    SmEdition,
+    /// Keys sign on the edition's curves, which is much slower than the substitute.
+    RealSignatures,
+    /// Ledgers and vote logs are encrypted.
+    Encryption,
+    /// The snapshot interval is short, and nodes join from snapshots.
+    Snapshots,
+    /// Some nodes prune old blocks. The setup makes over 1,000 blocks, because a node keeps that many.
+    Retention,
+    /// Sealers compare their vote logs with their peers at each start, as those with a database do.
+    StoreMarks,
+    /// An idle group makes empty blocks.
+    Heartbeat,
+    /// The setup is skipped, so the faults begin before the first block.
+    NewGroup,
+    /// The genesis has one sealer.
+    SoleFounder,
+    /// The committee adds and removes sealers during the faults.
+    MembershipChanges,
+    /// Nodes get a newer program, and the committee raises the protocol version.
+    ProtocolUpgrade,
+    /// The committee signs a recovery. Only faults cause this.
+    Recovery,
+    /// One connected node is never admitted.
+    Outsider,
+    /// Clients send large transactions.
+    Documents,
+    /// Clients send Ethereum transactions, and replace them while they wait.
+    Replacements,
+}
+
+/// Something that goes wrong.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
+pub enum Fault {
+    /// A node is stopped in an orderly way, and started later.
+    Restart,
+    /// A process is killed. Its unsynced writes survive.
+    Crash,
+    /// One machine, or all, lose power. Unsynced writes are lost or torn.
+    PowerFailure,
+    /// A machine loses power just before or after one of its next writes.
+    CrashInWrite,
+    /// A disk refuses new data for a while.
+    FullDisk,
+    /// A bit of a vote log changes.
+    CorruptVoteLog,
+    /// Reads of one column of a ledger fail their checksums.
+    CorruptLedger,
+    /// A node loses its ledger, its vote log, or both.
+    LostDisk,
+    /// Most nodes lose their disks at once.
+    LostSite,
+    /// Many nodes are down, the committee signs a recovery, and they return at any moment.
+    LostQuorum,
+    /// All clocks are wrong by a minute or a month for a while, in either direction.
+    ClockJump,
+    /// One clock is wrong by five minutes.
+    WrongClock,
+    /// The network splits.
+    Partition,
+    /// Messages are dropped, repeated, delayed and reordered.
+    LossyLinks,
+    /// Some nodes have little bandwidth.
+    SlowLines,
+    /// One task of a node is not scheduled for seconds, and a block exceeds its time budget.
+    SlowTask,
+    /// Up to f sealers, and any observers, lie in the consensus or in sync.
+    Liar,
+    /// The only sealer of the genesis lies after the group has grown.
+    LyingFounder,
+    /// A member sends false parts of snapshots.
+    FalseSnapshot,
+    /// A node is given a recovery with too few signatures.
+    ForgedRecovery,
+    /// A minority of the committee, and a stranger, vote for a new member.
+    UnauthorisedVote,
+    /// A client sends a committed transaction again.
+    Replay,
+}
+
+/// A set of features and a set of faults.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Selection {
+    pub features: BTreeSet<Feature>,
+    pub faults: BTreeSet<Fault>,
+}
+
+/// The pairs of a feature and a fault that have occurred in the same run.
+#[derive(Debug, Default)]
+pub struct Coverage(BTreeSet<(Feature, Fault)>);
+
+impl Coverage {
+    /// Adds what one run has reached.
+    pub fn add(&mut self, reached: &Selection) {
+        for feature in &reached.features {
+            self.0.extend(reached.faults.iter().map(|fault| (*feature, *fault)));
+        }
+    }
+
+    /// The faults that no run has combined with this feature.
+    pub fn missing(&self, feature: Feature) -> Vec<Fault> {
+        let faults = Fault::value_variants().iter().copied();
+        faults.filter(|fault| !self.0.contains(&(feature, *fault))).collect()
+    }
+}

@@ -1,0 +1,41 @@
+//! The fork alarm, after a group's only sealer has made two chains.
+
+use althing_governance::Role;
+use althing_sim::Setup;
+use althing_types::genesis::ConsensusKind::Pbft;
+
+#[test]
+fn alarm_is_raised_although_one_branch_does_not_list_the_other_node() {
+    let [founder, deceived, witness] = [0, 1, 2];
+    let mut group = Setup {
+        applicants: 2,
+        ..Setup::new(Pbft, 1)
+    }
+    .start();
+    let commit = |group: &mut althing_sim::Scenario, blocks| {
+        for _ in 0..blocks {
+            group.submit(founder, &[100]);
+            group.run(1_000);
+        }
+    };
+    commit(&mut group, 20);
+    let backup = group.back_up(founder);
+    group.vote(deceived, Role::Observer);
+    commit(&mut group, 20);
+    group.stop(deceived);
+
+    group.restore(founder, &backup);
+    group.start(founder);
+    commit(&mut group, 25);
+    group.vote(deceived, Role::Observer);
+    group.vote(witness, Role::Observer);
+    group.run(5_000);
+    group.stop(founder);
+
+    group.start(deceived);
+    group.run(20_000);
+    assert_eq!(
+        [deceived, witness].map(|node| group.replica(node).forked_at()),
+        [Some(21); 2]
+    );
+}

@@ -1,0 +1,96 @@
+//! Scripted recoveries. Seeds with the faults `lost-quorum` and `lost-site` vary the order of installations, restarts and returns.
+
+use althing_replica::RecoveryFile;
+use althing_sim::{Scenario, Setup};
+use althing_types::genesis::ConsensusKind::{Aura, Pbft, Raft};
+
+fn commit(group: &mut Scenario, node: usize, transactions: usize) {
+    for _ in 0..transactions {
+        group.submit(node, &[100]);
+        group.run(3_000);
+    }
+}
+
+#[test]
+fn group_that_returns_to_an_old_block_signs_no_height_twice() {
+    for protocol in [Pbft, Raft, Aura] {
+        for keeps_votes in [false, true] {
+            let mut group = Setup {
+                observers: 1,
+                ..Setup::new(protocol, 4)
+            }
+            .start();
+            commit(&mut group, 0, 2);
+            group.write_begun_file();
+            // The observer plays the part of a backup.
+            group.stop(4);
+            commit(&mut group, 0, 4);
+            let lost_height = group.heights()[0];
+            let lost_block = group.hash(0, lost_height).unwrap();
+            for node in 0..4 {
+                if keeps_votes {
+                    group.lose_ledger(node)
+                } else {
+                    group.wipe(node)
+                }
+            }
+            (0..5).for_each(|node| group.start(node));
+            commit(&mut group, 0, 3);
+            assert!(
+                group
+                    .heights()
+                    .iter()
+                    .all(|height| *height == group.heights()[4] && *height < lost_height),
+                "{protocol:?}"
+            );
+
+            let recovery = group.sign_recovery().unwrap();
+            (0..5).for_each(|node| group.install(node, &recovery));
+            commit(&mut group, 0, 6);
+            assert_ne!(group.hash(0, lost_height).unwrap(), lost_block);
+            assert_eq!(group.violation(), None, "{protocol:?}, {keeps_votes}");
+        }
+    }
+}
+
+/// Node 0 follows a recovery from block 2 alone, while the other three go on without it. All are down in the end.
+fn two_branches() -> Scenario {
+    let mut group = Setup::new(Pbft, 4).start();
+    commit(&mut group, 0, 2);
+    (1..4).for_each(|node| group.stop(node));
+    let recovery = group.sign_recovery().unwrap();
+    group.install(0, &recovery);
+    commit(&mut group, 0, 5);
+    group.stop(0);
+    (1..4).for_each(|node| group.start(node));
+    commit(&mut group, 1, 2);
+    (1..4).for_each(|node| group.stop(node));
+    assert!(group.heights()[0] > group.heights()[2] && group.heights()[2] > 2);
+    group
+}
+
+#[test]
+fn new_disk_does_not_follow_a_recovery_that_is_not_installed() {
+    let mut group = two_branches();
+    group.wipe(1);
+    (0..2).for_each(|node| group.start(node));
+    group.run(10_000);
+    assert_eq!(group.heights()[1], 2, "it takes only the common blocks");
+
+    // Node 0 still announces the greater height, which must not keep sync from the other branch.
+    group.start(2);
+    group.run(30_000);
+    assert_eq!(group.replica(1).ledger().head(), group.replica(2).ledger().head());
+    assert_eq!(group.violation(), None);
+}
+
+#[test]
+fn restore_refuses_a_branch_that_an_earlier_recovery_has_abandoned() {
+    let mut group = two_branches();
+    (0..2).for_each(|node| group.start(node));
+    let second = RecoveryFile::Document(group.sign_recovery().unwrap());
+    assert_eq!(
+        [0, 1].map(|node| second.has_abandoned(group.replica(node).ledger())),
+        [Ok(false), Ok(true)]
+    );
+}
