@@ -16,7 +16,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 TABLE = ROOT / "node/sim/mutants.toml"
-SWITCH = """({ static IS_ON: std::sync::LazyLock<bool> =
+SWITCH = """std::convert::identity({ static IS_ON: std::sync::LazyLock<bool> =
     std::sync::LazyLock::new(|| std::env::var("ALTHING_MUTANT").is_ok_and(|name| name == "%s")); *IS_ON })"""
 
 
@@ -82,7 +82,9 @@ def find_by_seeds(name, simulator, options):
 
 def find_by_test(name, tests, test):
     """Returns whether the test fails with the mutant and passes without it, and a description."""
-    return run(name, tests, test).returncode != 0 and run("", tests, test).returncode == 0, f"the test {test}"
+    if run("", tests, test).returncode != 0:
+        return False, f"the test {test} fails without the mutant too"
+    return run(name, tests, test).returncode != 0, f"the test {test}"
 
 
 def main():

@@ -46,7 +46,7 @@ counts! {
     forged_views: "new views forged",
     equivocations: "equivocations sent",
     sync_lies: "false blocks sent to sync",
-    snapshot_lies: "false parts of snapshots sent",
+    falsified: "blocks and parts of snapshots sent with a false bit",
     relayed_certificates: "old certificates relayed",
     evidence: "double signatures proven",
     refused: "correctly signed messages refused",

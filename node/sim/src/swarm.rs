@@ -88,6 +88,8 @@ pub enum Fault {
     LyingFounder,
     /// A member sends false parts of snapshots.
     FalseSnapshot,
+    /// A member sends false blocks and certificates to sync.
+    FalseBlocks,
     /// A node is given a recovery with too few signatures.
     ForgedRecovery,
     /// A minority of the committee, and a stranger, vote for a new member.

@@ -90,6 +90,12 @@ impl Ledger {
         Ok(storage)
     }
 
+    /// Returns the height of the ledger in a storage that is not open. Returns `None` if it has no ledger, or cannot be read.
+    pub fn stored_height(storage: &dyn Storage) -> Option<u64> {
+        let row = storage.get(Column::Meta, keys::HEAD).ok()??;
+        alloy_rlp::decode_exact(row).ok().map(|head: HeadRecord| head.height)
+    }
+
     /// The format that its writers must use, also for the vote log and backups. It changes only in [`Self::migrate`].
     pub fn format(&self) -> Result<u32, StorageError> {
         format::of(self.storage())

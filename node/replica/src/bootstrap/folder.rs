@@ -64,7 +64,7 @@ impl Folders {
     }
 }
 
-/// Opens the storage of a group: the one from a snapshot, if that was finished.
+/// Opens the storage of a group: the one from a snapshot, if that was finished and is not behind.
 pub(crate) fn open_ledger_folder(folder: &Path, engine: &dyn Engine) -> Result<Arc<dyn Storage>, OpenError> {
     let failed = |error: io::Error| OpenError::Folder {
         folder: folder.into(),
@@ -77,6 +77,13 @@ pub(crate) fn open_ledger_folder(folder: &Path, engine: &dyn Engine) -> Result<A
     clean(files, folder).map_err(failed)?;
     let finished = folder.with_file_name(JOINED);
     if !files.exists(&finished) {
+        return Ok(storage);
+    }
+    // The group has kept running during the download, and may have committed and acknowledged blocks beyond the snapshot.
+    let snapshot_height = Ledger::stored_height(&*Ledger::open_folder(&finished, engine)?);
+    if Ledger::stored_height(&*storage) > snapshot_height {
+        rename(files, &finished, &folder.with_file_name(SCRATCH)).map_err(failed)?;
+        clean(files, folder).map_err(failed)?;
         return Ok(storage);
     }
     drop(storage);

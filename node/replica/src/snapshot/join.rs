@@ -170,7 +170,10 @@ impl Join<'_> {
     async fn hashes(&self, fetch: &mut Fetch) -> Result<Vec<B256>, Break> {
         self.say("it waits for a member to list the chunks");
         let mut hashes = Vec::new();
-        fetch.downloads.want(Item::Hashes { height: self.height });
+        fetch.downloads.want(Item::Hashes {
+            height: self.height,
+            block: self.choice.mark.block,
+        });
         fetch
             .all(self.has_state(), |_, _, bytes| {
                 if (self.context.suite.hash_fn())(bytes) != self.choice.mark.state {
@@ -186,7 +189,11 @@ impl Join<'_> {
     async fn chunks(&self, fetch: &mut Fetch, hashes: &[B256]) -> Result<(), Break> {
         let (height, hash, mut done) = (self.height, self.context.suite.hash_fn(), 0);
         for first in (0..hashes.len() as u64).step_by(CHUNKS_MAX) {
-            fetch.downloads.want(Item::Chunks { height, first });
+            fetch.downloads.want(Item::Chunks {
+                height,
+                first,
+                block: self.choice.mark.block,
+            });
         }
         fetch
             .all(self.has_state(), |_, item, bytes| {
@@ -273,7 +280,11 @@ impl Join<'_> {
             is_urgent: true,
         };
         let (last, has_state) = (self.height, self.has_state());
-        fetch.downloads.want(Item::Blocks { first, last });
+        fetch.downloads.want(Item::Blocks {
+            first,
+            last,
+            block: descent.next.1,
+        });
         let suits = |status: &Status| has_state(status) && status.holdings.oldest.receipt <= first;
         fetch
             .all(suits, |downloads, _, bytes| {
@@ -286,7 +297,11 @@ impl Join<'_> {
                 let last = descent.next.0;
                 self.say(format_args!("it lacks {} of the last blocks", last + 1 - first));
                 if last >= first {
-                    downloads.want(Item::Blocks { first, last });
+                    downloads.want(Item::Blocks {
+                        first,
+                        last,
+                        block: descent.next.1,
+                    });
                 }
                 Ok(Ok(()))
             })

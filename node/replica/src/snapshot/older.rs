@@ -41,7 +41,11 @@ async fn descend(fetch: &mut Fetch) -> Result<(), Break> {
             is_urgent: false,
         };
         let mut worked_ms = 0;
-        fetch.downloads.want(Item::Blocks { first: 1, last });
+        fetch.downloads.want(Item::Blocks {
+            first: 1,
+            last,
+            block: hash,
+        });
         let fetched = fetch
             .all(has_it, |_, _, bytes| {
                 let began = context.clock.monotonic();

@@ -140,6 +140,11 @@ impl Server {
 
     fn read(&mut self, peer: NodeId, item: &Item, now_ms: u64) -> Read {
         let ledger = self.context.ledger.clone();
+        if let Some((height, hash)) = item.required_block()
+            && ledger.header(height)?.is_none_or(|own| own.hash != hash)
+        {
+            return Ok(None);
+        }
         match item {
             // A former member's snapshot is true but old, and the blocks after it may be pruned.
             Item::Offer if !self.context.outlet.audience().includes_own() => Ok(None),
@@ -151,16 +156,16 @@ impl Server {
                 None => Ok(None),
             },
             Item::Changes { after } => sources::changes(&ledger, *after),
-            Item::Hashes { height } => {
+            Item::Hashes { height, .. } => {
                 let joined = |index: &SnapshotIndex| index.hashes().iter().flat_map(|hash| hash.0).collect();
                 Ok(self.index(peer, *height, now_ms).map(joined))
             }
-            Item::Chunks { height, first } => match self.index(peer, *height, now_ms) {
+            Item::Chunks { height, first, .. } => match self.index(peer, *height, now_ms) {
                 Some(index) => sources::chunks(&ledger, index, *first),
                 None => Ok(None),
             },
             Item::Values(hashes) => sources::values(&ledger, hashes),
-            Item::Blocks { first, last } => sources::blocks(&ledger, *first, *last),
+            Item::Blocks { first, last, .. } => sources::blocks(&ledger, *first, *last),
         }
     }
 

@@ -167,15 +167,23 @@ impl Lineage {
     /// The same for a certificate alone. The caller compares the block that it names.
     pub fn check_certificate(&self, certificate: &CommitCertificate) -> Result<(), Unproven> {
         let height = certificate.height;
+        if let Some(missed) = self.missed_recovery(height) {
+            return Err(Unproven::Without(missed));
+        }
+        let recovered = self.vouched.iter().rfind(|it| it.height <= height).copied();
+        self.verify(certificate, self.sealers_at(height), recovered)
+    }
+
+    /// The first installed recovery up to this height that the peer has not proved.
+    fn missed_recovery(&self, height: u64) -> Option<RecoveredHeight> {
         let is_crossed = |it: &RecoveredHeight| {
             self.set_at(it.height)
                 .is_some_and(|set| set.recovery == Some(it.digest))
         };
-        if let Some(missed) = self.vouched.iter().find(|it| it.height <= height && !is_crossed(it)) {
-            return Err(Unproven::Without(*missed));
-        }
-        let recovered = self.vouched.iter().rfind(|it| it.height <= height).copied();
-        self.verify(certificate, self.sealers_at(height), recovered)
+        self.vouched
+            .iter()
+            .find(|it| it.height <= height && !is_crossed(it))
+            .copied()
     }
 
     fn sealers_at(&self, height: u64) -> &SealerSet {
@@ -265,8 +273,13 @@ pub fn choose(candidates: &[Candidate]) -> Result<(Option<Choice>, Failed), Box<
         return Err(Box::new([fullest.peer, other.peer]));
     }
     let (mut proven, mut failed) = (Vec::new(), Vec::new());
-    for Candidate { peer, offer, .. } in candidates {
+    for Candidate { peer, offer, lineage } in candidates {
         let Some(offer) = offer else { continue };
+        // A peer on an abandoned branch may be honest, although its offer fails under the recovery that the others prove.
+        if let Some(missed) = lineage.missed_recovery(offer.header.number) {
+            failed.push((*peer, Unproven::Without(missed)));
+            continue;
+        }
         let mark = offer.section.snapshot.ok_or_else(|| lie("its offer marks no snapshot"));
         match fullest.lineage.check(offer).and(mark) {
             Ok(mark) => proven.push((offer.header.number, mark, *peer)),

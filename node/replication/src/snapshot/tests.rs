@@ -204,7 +204,10 @@ fn only_the_installed_recovery_is_crossed_and_none_is_skipped() {
     assert_eq!(choice.unwrap().lineage.last_change(), 12);
 }
 
-const HASHES: Item = Item::Hashes { height: 100 };
+const HASHES: Item = Item::Hashes {
+    height: 100,
+    block: B256::repeat_byte(1),
+};
 
 #[test]
 fn an_item_of_several_pages_is_put_together() {
@@ -278,9 +281,17 @@ fn requests_read_back_and_lists_are_bounded() {
     for item in [
         Item::Offer,
         Item::Changes { after: 3 },
-        Item::Chunks { height, first },
+        Item::Chunks {
+            height,
+            first,
+            block: B256::repeat_byte(1),
+        },
         Item::Values(vec![B256::ZERO; VALUES_MAX]),
-        Item::Blocks { first, last },
+        Item::Blocks {
+            first,
+            last,
+            block: B256::repeat_byte(1),
+        },
     ] {
         let (id, page) = (u64::MAX, u64::MAX);
         let ask = Ask { id, page, item };

@@ -14,6 +14,7 @@ pub const CHANGES_MAX: usize = 256;
 /// The hashes of two million chunks, or a block of the largest size with its receipts.
 const ITEM_BYTES_MAX: usize = 64 << 20;
 
+/// Something that a joining node asks for. `block` is the hash of the block at `height` or `last`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Item {
     /// The newest block that marks a snapshot, as [`Certified`].
@@ -21,13 +22,13 @@ pub enum Item {
     /// A list of the next [`Change`]s whose sealers begin above this height. It is empty after the last.
     Changes { after: u64 },
     /// The hashes of all chunks of the snapshot of this height, joined.
-    Hashes { height: u64 },
+    Hashes { height: u64, block: B256 },
     /// A list of [`CHUNKS_MAX`] chunks, or of all that are left.
-    Chunks { height: u64, first: u64 },
+    Chunks { height: u64, first: u64, block: B256 },
     /// A list of the code or byte values of the first of these hashes.
     Values(Vec<B256>),
     /// A list of [`WholeBlock`]s, descending from `last` and not below `first`.
-    Blocks { first: u64, last: u64 },
+    Blocks { first: u64, last: u64, block: B256 },
 }
 
 /// A request for one page.
@@ -87,6 +88,16 @@ struct AskRecord {
 }
 
 impl Item {
+    /// The height and the hash of the block that a peer must have in order to answer. An honest peer may be on a branch that a recovery has
+    /// abandoned, and would be blamed for sending that branch's data.
+    pub const fn required_block(&self) -> Option<(u64, B256)> {
+        match *self {
+            Self::Hashes { height, block } | Self::Chunks { height, block, .. } => Some((height, block)),
+            Self::Blocks { last, block, .. } => Some((last, block)),
+            Self::Offer | Self::Changes { .. } | Self::Values(_) => None,
+        }
+    }
+
     /// The most bytes that an honest answer has.
     pub(super) const fn bytes_max(&self) -> usize {
         match self {
@@ -101,10 +112,10 @@ impl Ask {
         let (kind, numbers, hashes) = match &self.item {
             Item::Offer => (0, vec![], vec![]),
             Item::Changes { after } => (1, vec![*after], vec![]),
-            Item::Hashes { height } => (2, vec![*height], vec![]),
-            Item::Chunks { height, first } => (3, vec![*height, *first], vec![]),
+            Item::Hashes { height, block } => (2, vec![*height], vec![*block]),
+            Item::Chunks { height, first, block } => (3, vec![*height, *first], vec![*block]),
             Item::Values(hashes) => (4, vec![], hashes.clone()),
-            Item::Blocks { first, last } => (5, vec![*first, *last], vec![]),
+            Item::Blocks { first, last, block } => (5, vec![*first, *last], vec![*block]),
         };
         let record = AskRecord {
             id: self.id,
@@ -120,13 +131,13 @@ impl Ask {
         const WHAT: &str = "a request for a part of a snapshot";
         bounded(WHAT, bytes, 33 * VALUES_MAX + 32)?;
         let record: AskRecord = alloy_rlp::decode_exact(bytes).map_err(|e| DecodeError::malformed(WHAT, e))?;
-        let item = match (record.kind, record.numbers.as_slice(), record.hashes.len()) {
-            (0, [], 0) => Item::Offer,
-            (1, &[after], 0) => Item::Changes { after },
-            (2, &[height], 0) => Item::Hashes { height },
-            (3, &[height, first], 0) => Item::Chunks { height, first },
-            (4, [], 1..) => Item::Values(record.hashes),
-            (5, &[first, last], 0) => Item::Blocks { first, last },
+        let item = match (record.kind, record.numbers.as_slice(), record.hashes.as_slice()) {
+            (0, [], []) => Item::Offer,
+            (1, &[after], []) => Item::Changes { after },
+            (2, &[height], &[block]) => Item::Hashes { height, block },
+            (3, &[height, first], &[block]) => Item::Chunks { height, first, block },
+            (4, [], [_, ..]) => Item::Values(record.hashes),
+            (5, &[first, last], &[block]) => Item::Blocks { first, last, block },
             (kind, ..) => return Err(DecodeError::malformed(WHAT, format!("kind {kind}, or its fields"))),
         };
         let (id, page) = (record.id, record.page);

@@ -6,6 +6,7 @@ mod body_swapper;
 mod context;
 mod denier;
 mod equivocator;
+pub(crate) mod falsifier;
 mod forger;
 mod liar;
 mod lying_sync;

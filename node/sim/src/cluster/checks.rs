@@ -280,7 +280,7 @@ impl Cluster {
         let Some(accused) = self.plan.identity(accused).filter(|_| self.nodes[n].is_honest()) else {
             return;
         };
-        let is_guilty = !self.nodes[accused].is_honest() || self.nodes[accused].falsifies_snapshots;
+        let is_guilty = !self.nodes[accused].is_honest() || self.nodes[accused].falsifier.is_some();
         let verdict = require(
             is_guilty,
             "no false accusation",

@@ -7,6 +7,7 @@ use althing_replica::task::TaskKind;
 
 use super::event::Event;
 use super::{Cluster, Phase};
+use crate::byzantine::falsifier::{Falsifier, Target};
 use crate::env::lines::Line;
 use crate::env::network::LinkQuality;
 use crate::swarm::Fault;
@@ -29,10 +30,12 @@ impl Cluster {
         for fault in self.plan.selected.faults.clone().into_iter().rev() {
             // Liars are chosen at once, before the committee votes for sealers that would not tolerate them.
             let (most, within_ms) = match fault {
-                Fault::Liar | Fault::LyingFounder | Fault::FalseSnapshot | Fault::WrongClock if !is_first_round => {
+                Fault::Liar | Fault::LyingFounder | Fault::FalseSnapshot | Fault::FalseBlocks | Fault::WrongClock
+                    if !is_first_round =>
+                {
                     continue;
                 }
-                Fault::Liar | Fault::SlowLines | Fault::FalseSnapshot => (3, 0),
+                Fault::Liar | Fault::SlowLines | Fault::FalseSnapshot | Fault::FalseBlocks => (3, 0),
                 Fault::LyingFounder | Fault::LossyLinks => (1, 0),
                 Fault::LostSite
                 | Fault::LostQuorum
@@ -40,13 +43,21 @@ impl Cluster {
                 | Fault::WrongClock
                 | Fault::CorruptLedger
                 | Fault::CorruptVoteLog => (1, duration_ms),
-                Fault::CrashInWrite | Fault::PowerFailure => (10, duration_ms),
+                Fault::CrashInWrite | Fault::PowerFailure | Fault::Partition => (8, duration_ms),
                 _ => (4, duration_ms),
             };
             for _ in 0..self.random.between(1, most) {
                 match within_ms {
                     0 => self.strike(fault),
-                    _ => self.clock.after(self.random.below(within_ms), Event::Strike(fault)),
+                    _ => {
+                        let at_ms = self.random.below(within_ms);
+                        self.clock.after(at_ms, Event::Strike(fault));
+                        // A round takes milliseconds, so a fault would rarely strike within one by chance.
+                        if self.random.per_mille(600) {
+                            self.clock
+                                .after(at_ms.saturating_sub(self.random.below(50)), Event::Submit);
+                        }
+                    }
                 }
             }
         }
@@ -151,9 +162,20 @@ impl Cluster {
                     .identity(founder)
                     .is_some_and(|founder| self.make_liar(founder));
             }
-            Fault::FalseSnapshot => {
-                self.say(format_args!("node {n} falsifies snapshots from now on"));
-                self.nodes[n].falsifies_snapshots = true;
+            Fault::FalseSnapshot | Fault::FalseBlocks => {
+                let parts = [
+                    Target::SnapshotProofs,
+                    Target::Chunks,
+                    Target::Code,
+                    Target::SnapshotBlocks,
+                ];
+                let target = if fault == Fault::FalseBlocks {
+                    Target::SyncedBlocks
+                } else {
+                    parts[self.random.index(parts.len())]
+                };
+                self.say(format_args!("node {n} falsifies {target:?} from now on"));
+                self.nodes[n].falsifier = Some(Falsifier::new(target));
                 return false;
             }
             Fault::ForgedRecovery => return self.forge_recovery(n),
@@ -224,7 +246,7 @@ impl Cluster {
                 && is_member
                 && self.nodes[other].height() >= needed
                 && self.nodes[other].record.oldest <= 1
-                && !self.nodes[other].falsifies_snapshots
+                && self.nodes[other].falsifier.is_none()
         };
         self.has_begun_file
             && self.nodes[n].is_honest()

@@ -2,7 +2,6 @@
 
 use althing_consensus::{Domains, Slot, open_envelope};
 use althing_replica::env::{Clock, Module};
-use althing_replication::snapshot::Page;
 use althing_replication::sync::SyncMessage;
 use althing_types::{FaultModel, Lane, NodeId};
 
@@ -11,6 +10,7 @@ use super::node::Node;
 use super::transport::ConsensusMessage;
 use crate::byzantine::{self, Liar, LiarContext, Outbox, Recipient, Twin};
 use crate::env::host::Frame;
+use crate::swarm::Fault;
 
 impl Cluster {
     /// Whether a group with these sealers tolerates its liars, and `more` further ones.
@@ -61,23 +61,16 @@ impl Cluster {
     /// Returns whether the node has sent something else in place of its replica's message, or has withheld it.
     pub(super) fn send_lies_instead(&mut self, n: usize, to: &[usize], is_broadcast: bool, frame: &Frame) -> bool {
         let Some(first) = to.first().copied() else { return false };
-        if frame.module == Module::SnapshotPages
-            && self.nodes[n].falsifies_snapshots
-            && self.random.per_mille(300)
-            && let Ok(mut page) = Page::decode(&frame.bytes)
+        if let Some(falsifier) = &self.nodes[n].falsifier
+            && let Some(bytes) = falsifier.outgoing(&mut self.random, frame)
         {
-            let mut contents = page.bytes.to_vec();
-            self.random.flip_bit(&mut contents);
-            page.bytes = contents.into();
-            self.counts.snapshot_lies += 1;
-            self.transmit(
-                n,
-                first,
-                &Frame {
-                    bytes: page.encode(),
-                    ..*frame
-                },
-            );
+            self.reached.faults.insert(if frame.module == Module::Sync {
+                Fault::FalseBlocks
+            } else {
+                Fault::FalseSnapshot
+            });
+            self.counts.falsified += 1;
+            self.transmit(n, first, &Frame { bytes, ..*frame });
             return true;
         }
         if self.nodes[n].is_honest() {
@@ -118,6 +111,9 @@ impl Cluster {
 
     /// Shows a liar the message of an honest node. Liars ignore each other, or two of them could exchange lies without end.
     pub(super) fn let_liar_react(&mut self, from: usize, n: usize, frame: &Frame) {
+        if let Some(falsifier) = &mut self.nodes[n].falsifier {
+            falsifier.incoming(frame);
+        }
         if self.nodes[n].is_honest() || !self.nodes[from].is_honest() {
             return;
         }

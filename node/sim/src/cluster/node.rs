@@ -10,6 +10,7 @@ use althing_replica::{RecoveryFile, Replica};
 use althing_types::B256;
 
 use crate::byzantine::Liar;
+use crate::byzantine::falsifier::Falsifier;
 use crate::env::disk::Disk;
 use crate::env::host::SimulatedHost;
 use crate::invariants::history::Decided;
@@ -28,8 +29,8 @@ pub(crate) struct Node {
     pub(crate) recovery_file: RecoveryFile,
     /// The behaviour of a Byzantine node.
     pub(crate) liar: Option<Box<dyn Liar>>,
-    /// Whether it sends false parts of snapshots. It may be honest otherwise.
-    pub(crate) falsifies_snapshots: bool,
+    /// Its way of sending false data. It may be honest otherwise.
+    pub(crate) falsifier: Option<Falsifier>,
     pub(crate) record: NodeRecord,
 }
 
@@ -81,7 +82,7 @@ impl Node {
             is_upgraded: false,
             recovery_file: RecoveryFile::None,
             liar: None,
-            falsifies_snapshots: false,
+            falsifier: None,
             record: NodeRecord::default(),
         }
     }

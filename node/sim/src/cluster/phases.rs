@@ -7,7 +7,7 @@ use super::{Cluster, Phase};
 use crate::env::network::LinkQuality;
 use crate::invariants::history::Decided;
 use crate::invariants::require;
-use crate::swarm::{Fault, Feature};
+use crate::swarm::Feature;
 
 /// The time for each goal of the setup and for the healing: several rounds of the greatest length.
 const PATIENCE_MS: u64 = 400_000;
@@ -53,9 +53,6 @@ impl Cluster {
         self.reached
             .features
             .extend(self.plan.selected.features.iter().filter(is_setting));
-        self.reached
-            .faults
-            .extend((self.counts.snapshot_lies > 0).then_some(Fault::FalseSnapshot));
     }
 
     fn set_up(&mut self) {

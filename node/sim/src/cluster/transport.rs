@@ -7,8 +7,8 @@ use althing_replication::{gossip, snapshot};
 use althing_types::codec::BLOCK_BYTES_MAX;
 use althing_types::{Block, Bytes, FaultModel, Lane, NodeId};
 
-use super::Cluster;
 use super::event::Event;
+use super::{Cluster, Phase};
 use crate::env::host::Frame;
 use crate::trace::Verbosity;
 
@@ -105,6 +105,11 @@ impl Cluster {
     /// Delivers a message. Only a consensus message can outlast a restart of its receiver.
     pub(super) fn arrive(&mut self, from: usize, to: usize, start: u32, frame: Frame) {
         if start != self.nodes[to].starts && frame.module != Module::Consensus {
+            return;
+        }
+        // A failure also takes some of the messages that are under way, so that a broadcast reaches only some of its recipients.
+        let is_cut = self.nodes[from].process.is_none() || !self.network.reaches(from, to);
+        if is_cut && self.phase == Phase::Faults && self.random.per_mille(500) {
             return;
         }
         if self.trace.verbosity == Verbosity::Messages {

@@ -1,5 +1,6 @@
 //! Scripted recoveries. Seeds with the faults `lost-quorum` and `lost-site` vary the order of installations, restarts and returns.
 
+use althing_governance::Role;
 use althing_replica::RecoveryFile;
 use althing_sim::{Scenario, Setup};
 use althing_types::genesis::ConsensusKind::{Aura, Pbft, Raft};
@@ -93,4 +94,31 @@ fn restore_refuses_a_branch_that_an_earlier_recovery_has_abandoned() {
         [0, 1].map(|node| second.has_abandoned(group.replica(node).ledger())),
         [Ok(false), Ok(true)]
     );
+}
+
+#[test]
+fn joining_node_does_not_blame_peers_on_an_abandoned_branch() {
+    let [joiner, survivor] = [3, 4];
+    let mut group = Setup {
+        snapshot_interval: 10,
+        observers: 1,
+        ..Setup::new(Pbft, 4)
+    }
+    .start();
+    group.vote(survivor, Role::Observer);
+    group.run(1_000);
+    group.write_begun_file();
+    (0..4).for_each(|node| group.stop(node));
+    let recovery = group.sign_recovery().unwrap();
+    group.install(survivor, &recovery);
+    commit(&mut group, survivor, 12);
+    (0..3).for_each(|node| group.start(node));
+    commit(&mut group, 0, 12);
+
+    group.wipe(joiner);
+    group.install(joiner, &recovery);
+    group.start(joiner);
+    commit(&mut group, survivor, 10);
+    assert_eq!((group.counts().snapshot_joins, group.violation()), (1, None));
+    assert_eq!(group.hash(joiner, 12), group.hash(survivor, 12));
 }

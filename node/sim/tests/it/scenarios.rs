@@ -1,5 +1,6 @@
 //! Scripted runs with lost disks, large blocks and observers. scripts/mutants.py shows that those of a former bug fail with that bug.
 
+use althing_replica::task::TaskKind;
 use althing_sim::byzantine::Withholder;
 use althing_sim::{Line, Scenario, Setup};
 use althing_types::genesis::ConsensusKind::{Aura, Pbft, Raft};
@@ -201,4 +202,26 @@ fn observers_do_not_vouch_for_each_other_when_cut_off() {
         scenario.run(5_000);
         assert_eq!([4, 5].map(|node| scenario.uplink(node)), [None; 2], "{stopped:?}");
     }
+}
+
+#[test]
+fn snapshot_does_not_replace_a_ledger_that_has_passed_it() {
+    let mut scenario = Setup {
+        snapshot_interval: 10,
+        ..Setup::new(Pbft, 4)
+    }
+    .start();
+    scenario.set_liar(3, Withholder::new(true));
+    (1..=14).for_each(|_| commit(&mut scenario, TRUTHFUL, &[SMALL]));
+    scenario.lose_ledger(WIPED);
+    scenario.start(WIPED);
+    // While the download has begun and hangs, the liar hands over all blocks through the consensus.
+    scenario.split(&[WIPED, TRUTHFUL, LATE]);
+    scenario.run(1_000);
+    scenario.stall(WIPED, TaskKind::Join, 10_000);
+    scenario.mend_links();
+    scenario.run(30_000);
+    assert_eq!(scenario.counts().snapshot_joins, 1);
+    assert!(scenario.replica(WIPED).ledger().head().height > 10);
+    assert_eq!(scenario.violation(), None);
 }

@@ -77,7 +77,8 @@ fn forged_mark_stops_no_node() {
 /// A leader proposes, loses that in its store, and gets other work. No certificate has its signature, and only one peer saw it.
 fn rewound_leader(kind: ConsensusKind) -> Scenario {
     let mut scenario = with_stores(kind, 4);
-    scenario.run(100);
+    // In Aura, this is in the middle of a step, with no round under way.
+    scenario.run(1_500);
     let leader = scenario.leader(0).unwrap();
     let (backup, away) = (scenario.back_up(leader), [1, 2].map(|step| (leader + step) % 4));
     away.into_iter().for_each(|node| scenario.stop(node));

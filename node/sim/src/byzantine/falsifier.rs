@@ -1,0 +1,70 @@
+//! Sends false parts of a ledger. A group must tolerate any number of such members, under any consensus protocol.
+
+use althing_replica::env::Module;
+use althing_replication::snapshot::{Ask, Item, Page};
+use althing_replication::sync::SyncMessage;
+use althing_types::Bytes;
+
+use crate::env::host::Frame;
+use crate::random::Random;
+
+/// The kind of answer that a [`Falsifier`] alters. It keeps to one, because a joining node asks it nothing more after a lie.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Target {
+    SyncedBlocks,
+    SnapshotProofs,
+    Chunks,
+    Code,
+    SnapshotBlocks,
+}
+
+/// Inverts one bit in most answers of one kind.
+#[derive(Debug)]
+pub(crate) struct Falsifier {
+    target: Target,
+    /// The ID of the last request for such a part of a snapshot.
+    request: Option<u64>,
+}
+
+impl Falsifier {
+    pub(crate) const fn new(target: Target) -> Self {
+        Self { target, request: None }
+    }
+
+    /// Notes a message that the node receives.
+    pub(crate) fn incoming(&mut self, frame: &Frame) {
+        if frame.module == Module::SnapshotRequests
+            && let Ok(ask) = Ask::decode(&frame.bytes)
+        {
+            let kind = match ask.item {
+                Item::Offer | Item::Changes { .. } | Item::Hashes { .. } => Target::SnapshotProofs,
+                Item::Chunks { .. } => Target::Chunks,
+                Item::Values(_) => Target::Code,
+                Item::Blocks { .. } => Target::SnapshotBlocks,
+            };
+            self.request = (kind == self.target).then_some(ask.id);
+        }
+    }
+
+    /// Returns the false form of a message that the node sends, or `None` to leave it as it is.
+    pub(crate) fn outgoing(&self, random: &mut Random, frame: &Frame) -> Option<Bytes> {
+        let mut alter = |bytes: &[u8]| {
+            let mut altered = bytes.to_vec();
+            random.flip_bit(&mut altered);
+            (!bytes.is_empty() && random.per_mille(700)).then(|| Bytes::from(altered))
+        };
+        match frame.module {
+            Module::Sync if self.target == Target::SyncedBlocks && SyncMessage::is_blocks(&frame.bytes) => {
+                alter(&frame.bytes)
+            }
+            Module::SnapshotPages => {
+                let mut page = Page::decode(&frame.bytes)
+                    .ok()
+                    .filter(|page| Some(page.id) == self.request)?;
+                page.bytes = alter(&page.bytes)?;
+                Some(page.encode())
+            }
+            _ => None,
+        }
+    }
+}
