@@ -26,9 +26,10 @@ const PROTOCOLS: [(Feature, ConsensusKind); 3] = [
 /// Restrictions on what a seed draws. By default there are none.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
-    /// Features that every run has in addition to its random ones, unless another feature excludes them.
+    /// Features that every run has in addition to its random ones, unless another feature excludes them. Of several protocols, a run
+    /// draws one.
     pub features: Vec<Feature>,
-    /// If not empty, every run has exactly these faults.
+    /// If not empty, every run has these faults and no others.
     pub faults: Vec<Fault>,
     pub verbosity: Verbosity,
 }
@@ -172,6 +173,14 @@ impl Plan {
         self.genesis.consensus.kind.fault_model()
     }
 
+    /// The quorum of this many sealers. The formulas repeat spec/ledger.md, so that a mistake in the node's own cannot hide itself.
+    pub(crate) const fn quorum(&self, sealers: usize) -> usize {
+        match self.fault_model() {
+            FaultModel::Byzantine => sealers - (sealers - 1) / 3,
+            FaultModel::Crash => sealers / 2 + 1,
+        }
+    }
+
     pub(crate) fn identity(&self, id: &NodeId) -> Option<usize> {
         self.ids.binary_search(id).ok()
     }
@@ -186,16 +195,16 @@ pub(crate) fn use_store_marks(config: &mut GroupConfig) {
 fn draw_selection(random: &mut Random, options: &Options) -> Selection {
     // Runs with few faults reach states that many faults would prevent, and the other way round.
     let density = [100, 250, 500][random.index(3)];
-    let faults: BTreeSet<Fault> = if options.faults.is_empty() {
-        let chance = |fault| if fault == Fault::Liar { 500 } else { density };
-        Fault::value_variants()
-            .iter()
-            .copied()
-            .filter(|fault| random.per_mille(chance(*fault)))
-            .collect()
-    } else {
-        options.faults.iter().copied().collect()
-    };
+    // The options change no draw, so that leaving out one fault changes nothing else of a seed's group.
+    let chance = |fault| if fault == Fault::Liar { 500 } else { density };
+    let mut faults: BTreeSet<Fault> = Fault::value_variants()
+        .iter()
+        .copied()
+        .filter(|fault| random.per_mille(chance(*fault)))
+        .collect();
+    if !options.faults.is_empty() {
+        faults = options.faults.iter().copied().collect();
+    }
 
     let mut features: BTreeSet<Feature> = options.features.iter().copied().collect();
     features.extend(
@@ -203,9 +212,12 @@ fn draw_selection(random: &mut Random, options: &Options) -> Selection {
             .iter()
             .filter(|feature| random.per_mille(chance_of(**feature))),
     );
-    if !PROTOCOLS.iter().any(|(protocol, _)| features.contains(protocol)) {
-        features.insert(PROTOCOLS[random.index(PROTOCOLS.len())].0);
-    }
+    let all_protocols = PROTOCOLS.map(|(protocol, _)| protocol);
+    let named: Vec<Feature> = all_protocols
+        .into_iter()
+        .filter(|protocol| features.remove(protocol))
+        .collect();
+    features.extend(random.choose(if named.is_empty() { all_protocols.into() } else { named }));
     if features.contains(&Feature::Retention) {
         features.insert(Feature::Snapshots);
     }
@@ -219,6 +231,7 @@ fn draw_selection(random: &mut Random, options: &Options) -> Selection {
             features.remove(&excluded);
         }
     }
+    faults.retain(|fault| features.iter().all(|feature| feature.allows(*fault)));
     Selection { features, faults }
 }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use althing_consensus::{ConsensusStatus, Record};
 use althing_governance::{ChangeRequest, Role};
 use althing_ledger::VoteLog;
+use althing_ledger::files::FileSystem;
 use althing_ledger::vote_log::VoteLogError;
 use althing_replica::Replica;
 use althing_replica::env::{Clock, Module};
@@ -214,6 +215,17 @@ impl Scenario {
     /// Signs a recovery whose sealers are the running, honest members with the newest block. Returns `None` if there are none.
     pub fn sign_recovery(&mut self) -> Option<Arc<Recovery>> {
         self.0.sign_recovery()
+    }
+
+    /// Marks the fork that a node reports as settled, and returns its height. Returns `None` if the node reports none.
+    pub fn settle_fork(&mut self, node: usize) -> Option<u64> {
+        let height = self.replica(node).forked_at()?;
+        let file = Path::new(FOLDER).join(format!("fork-{height}.settled"));
+        self.0.nodes[node]
+            .disk
+            .replace(&file, &[])
+            .expect("the disks of a script have no faults");
+        Some(height)
     }
 
     /// Installs a recovery on one node.

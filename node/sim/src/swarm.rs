@@ -98,6 +98,16 @@ pub enum Fault {
     Replay,
 }
 
+impl Feature {
+    /// Whether this feature can occur together with a fault. Raft tolerates no liar, and neither does a founder that is still alone.
+    pub(crate) const fn allows(self, fault: Fault) -> bool {
+        !matches!(
+            (self, fault),
+            (Self::Raft, Fault::Liar | Fault::LyingFounder) | (Self::NewGroup, Fault::LyingFounder)
+        )
+    }
+}
+
 /// A set of features and a set of faults.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Selection {
@@ -117,9 +127,11 @@ impl Coverage {
         }
     }
 
-    /// The faults that no run has combined with this feature.
+    /// The faults that no run has combined with this feature, apart from the impossible ones.
     pub fn missing(&self, feature: Feature) -> Vec<Fault> {
         let faults = Fault::value_variants().iter().copied();
-        faults.filter(|fault| !self.0.contains(&(feature, *fault))).collect()
+        faults
+            .filter(|fault| feature.allows(*fault) && !self.0.contains(&(feature, *fault)))
+            .collect()
     }
 }

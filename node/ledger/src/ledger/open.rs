@@ -90,10 +90,13 @@ impl Ledger {
         Ok(storage)
     }
 
-    /// Returns the height of the ledger in a storage that is not open. Returns `None` if it has no ledger, or cannot be read.
-    pub fn stored_height(storage: &dyn Storage) -> Option<u64> {
-        let row = storage.get(Column::Meta, keys::HEAD).ok()??;
-        alloy_rlp::decode_exact(row).ok().map(|head: HeadRecord| head.height)
+    /// Returns the height of the ledger in a storage that is not open, or `None` if it has no ledger.
+    pub fn stored_height(storage: &dyn Storage) -> Result<Option<u64>, LedgerError> {
+        let row = storage.get(Column::Meta, keys::HEAD).during("read the head")?;
+        let head = row
+            .map(|row| records::decode::<HeadRecord>(|| "head".into(), &row))
+            .transpose()?;
+        Ok(head.map(|head| head.height))
     }
 
     /// The format that its writers must use, also for the vote log and backups. It changes only in [`Self::migrate`].

@@ -80,8 +80,8 @@ pub(crate) fn open_ledger_folder(folder: &Path, engine: &dyn Engine) -> Result<A
         return Ok(storage);
     }
     // The group has kept running during the download, and may have committed and acknowledged blocks beyond the snapshot.
-    let snapshot_height = Ledger::stored_height(&*Ledger::open_folder(&finished, engine)?);
-    if Ledger::stored_height(&*storage) > snapshot_height {
+    let snapshot_height = height_in(&*Ledger::open_folder(&finished, engine)?, &finished)?;
+    if height_in(&*storage, folder)? > snapshot_height {
         rename(files, &finished, &folder.with_file_name(SCRATCH)).map_err(failed)?;
         clean(files, folder).map_err(failed)?;
         return Ok(storage);
@@ -91,6 +91,13 @@ pub(crate) fn open_ledger_folder(folder: &Path, engine: &dyn Engine) -> Result<A
     rename(files, &finished, folder).map_err(failed)?;
     clean(files, folder).map_err(failed)?;
     Ledger::open_folder(folder, engine)
+}
+
+fn height_in(storage: &dyn Storage, folder: &Path) -> Result<Option<u64>, OpenError> {
+    Ledger::stored_height(storage).map_err(|source| OpenError::Damaged {
+        folder: folder.into(),
+        source,
+    })
 }
 
 /// Moves the former files aside, and the restored ledger into their place. Returns the folder of the former ones.

@@ -33,9 +33,9 @@ impl EvidenceFolder {
         Ok(self.heights(".json")?.filter(|height| !self.is_settled(*height)).min())
     }
 
-    pub(super) fn has_settled_below(&self, height: u64) -> bool {
+    pub(super) fn has_settled_any(&self) -> bool {
         self.heights(".settled")
-            .is_ok_and(|mut settled| settled.any(|settled| settled < height))
+            .is_ok_and(|mut settled| settled.next().is_some())
     }
 
     /// The heights in the names of the files with this extension.

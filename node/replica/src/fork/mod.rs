@@ -7,7 +7,7 @@
 //!
 //! The node that is not lower begins, because only it can compare. The exchange ends with both knowing.
 //!
-//! On a false branch, the real members may be strangers. A node shows a stranger nothing before that has proved a fork, so it sends
+//! On a false branch, the real members may be strangers. A node shows a stranger no block before that has proved a fork, so it sends
 //! requests instead of its own marks and claims.
 
 mod evidence;
@@ -53,7 +53,7 @@ pub(crate) fn tick(context: &Context) {
         // A ledger that began with a snapshot lacks the headers before it.
         let first = context.ledger.oldest().header.max(status.holdings.oldest.header);
         let last = status.height.min(head.height);
-        // A member that is ahead compares by itself. A stranger cannot, because it is not told this node's head.
+        // A member that is ahead compares by itself. A stranger cannot, because it is not sent this node's status.
         let is_ahead = status.height > head.height;
         let may_differ = status.hash != head.hash && last > 0 && !(is_member && is_ahead);
         let is_due = may_differ && forks.compared.lock().admits(*peer, now_ms);
@@ -110,12 +110,15 @@ fn judge(context: &Context, peer: &NodeId, other: &Certified) -> Option<Certifie
         sealers: readable(ledger.sealers(height))??,
         recovery: readable(recovery_in_force(ledger, height))?.map(|it| it.digest),
     };
-    // Every later block of a settled fork would prove that fork again.
-    let has_other_parent = other.header.parent_hash != own.block.header.parent_hash;
-    if !own.conflicts_with(other, context.protocol, &*context.suite)
-        || (has_other_parent && context.forks.folder.has_settled_below(height))
-    {
+    if !own.conflicts_with(other, context.protocol, &*context.suite) {
         context.metrics.message_refused("no_fork");
+        return None;
+    }
+    // Otherwise each block of a settled fork would raise the alarm anew, and so would each block that an expelled sealer goes on to sign.
+    let is_direct =
+        other.header.parent_hash == own.block.header.parent_hash && context.outlet.audience().receives(peer);
+    if !is_direct && context.forks.folder.has_settled_any() {
+        context.metrics.message_refused("settled_fork");
         return None;
     }
     if let Err(error) = context.forks.record(&own, other, peer) {

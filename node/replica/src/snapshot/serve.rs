@@ -1,6 +1,7 @@
 //! The task that answers joining members. Each has one request at a time and a pause after it, as in sync.
 
 use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 use althing_ledger::{Hold, Ledger, SnapshotIndex};
@@ -196,7 +197,9 @@ impl Server {
             let context = Arc::clone(&self.context);
             let (sender, result) = bounded(1);
             let walk = move |_| async move {
-                let walked = context.ledger.index_snapshot(base, &context.stopping);
+                // A peer asks for this work, so not even a panic in it may halt the group.
+                let index = AssertUnwindSafe(|| context.ledger.index_snapshot(base, &context.stopping));
+                let walked = catch_unwind(index).unwrap_or(Ok(None));
                 let warn = |error: &_| warn!("the snapshot of block {base} is not served: {error}");
                 let _ = sender.send(walked.inspect_err(warn).ok().flatten());
             };

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::process::ExitCode;
 use std::time::{Duration, Instant, SystemTime};
 
-use althing_sim::{Counts, Coverage, Fault, Feature, Options, Report, Verbosity, run};
+use althing_sim::{Counts, Coverage, Fault, Feature, Options, Report, Selection, Verbosity, run};
 use clap::{Parser, ValueEnum};
 use parking_lot::Mutex;
 
@@ -29,12 +29,12 @@ struct Arguments {
     #[arg(long, value_name = "SEED", conflicts_with_all = ["seeds", "seconds"])]
     replay: Option<u64>,
     /// How much the trace of a replay shows
-    #[arg(long, value_enum, default_value_t, requires = "replay")]
+    #[arg(long, value_enum, default_value_t, requires = "replay", conflicts_with_all = ["seeds", "seconds"])]
     trace: Verbosity,
-    /// Give every run these features, in addition to its random ones
+    /// Give every run these features, in addition to its random ones; of several protocols, a run draws one
     #[arg(long, value_enum, value_delimiter = ',')]
     features: Vec<Feature>,
-    /// Give every run exactly these faults
+    /// Give every run these faults and no others
     #[arg(long, value_enum, value_delimiter = ',')]
     faults: Vec<Fault>,
     /// Go on after a violation, and print one line for each
@@ -49,9 +49,9 @@ fn parse_range(text: &str) -> Result<Range<u64>, String> {
     let range = text
         .split_once("..")
         .and_then(|(from, to)| Some(from.parse().ok()?..to.parse().ok()?));
-    range
-        .filter(|range: &Range<u64>| !range.is_empty())
-        .ok_or_else(|| "a range of seeds is FROM..TO with FROM below TO, as in 0..1000".to_owned())
+    range.filter(|range: &Range<u64>| !range.is_empty()).ok_or_else(|| {
+        "a range of seeds is FROM..TO with FROM below TO, as in 0..1000; for one seed, use --replay".to_owned()
+    })
 }
 
 fn main() -> ExitCode {
@@ -100,12 +100,24 @@ fn print_report(report: &Report, last_lines: usize) -> io::Result<()> {
             names(&selected.faults)
         )?;
         writeln!(out, "{}", lines[lines.len().saturating_sub(last_lines)..].join("\n"))?;
+        print_unreached(&mut out, selected, &report.reached)?;
         writeln!(out, "trace hash: {:016x}", report.trace_hash)?;
     }
     match &report.violation {
         Some(violation) => writeln!(out, "seed {seed}: VIOLATION of {violation}"),
         None => writeln!(out, "seed {seed}: no violation"),
     }
+}
+
+fn print_unreached(out: &mut impl Write, wanted: &Selection, reached: &Selection) -> io::Result<()> {
+    let features = names(wanted.features.difference(&reached.features));
+    let faults = names(wanted.faults.difference(&reached.faults));
+    for (kind, names) in [("features", features), ("faults", faults)] {
+        if !names.is_empty() {
+            writeln!(out, "{kind} that never occurred: {names}")?;
+        }
+    }
+    Ok(())
 }
 
 /// The state that the threads share.
@@ -115,6 +127,7 @@ struct Totals {
     runs: u64,
     counts: Counts,
     coverage: Coverage,
+    reached: Selection,
     failed: Vec<u64>,
     last_progress: Duration,
 }
@@ -134,6 +147,7 @@ fn run_all(arguments: &Arguments, options: &Options) -> io::Result<bool> {
         remaining: seeds.clone(),
         ..Totals::default()
     });
+    eprintln!("running the seeds from {} on", seeds.start);
     let began = Instant::now();
     let next_seed = || {
         let mut totals = totals.lock();
@@ -155,7 +169,7 @@ fn run_all(arguments: &Arguments, options: &Options) -> io::Result<bool> {
     let totals = totals.into_inner();
     let mut out = io::stdout().lock();
     if totals.failed.is_empty() || arguments.keep_going {
-        totals.print_statistics(&mut out)?;
+        totals.print_statistics(&mut out, options)?;
     }
     write!(
         out,
@@ -167,9 +181,14 @@ fn run_all(arguments: &Arguments, options: &Options) -> io::Result<bool> {
     let Some(first) = totals.failed.iter().min() else {
         return writeln!(out, "no violation").map(|()| true);
     };
+    let mut program = std::env::args().next().unwrap_or_default();
+    // scripts/mutants.py compiles this program with bugs, of which the variable selects one.
+    if let Ok(mutant) = std::env::var("ALTHING_MUTANT") {
+        program = format!("ALTHING_MUTANT={mutant} {program}");
+    }
     write!(
         out,
-        "{} FAILED\nTo see the first: cargo run -p althing-sim -- --replay {first}",
+        "{} FAILED\nTo see the first: {program} --replay {first}",
         totals.failed.len()
     )?;
     for (option, values) in [
@@ -188,6 +207,8 @@ impl Totals {
         self.runs += 1;
         self.counts.add(&report.counts);
         self.coverage.add(&report.reached);
+        self.reached.features.extend(&report.reached.features);
+        self.reached.faults.extend(&report.reached.faults);
         if report.violation.is_some() {
             self.failed.push(report.seed);
             // An error of the output shows again at the summary.
@@ -204,17 +225,37 @@ impl Totals {
         }
     }
 
-    fn print_statistics(&self, out: &mut impl Write) -> io::Result<()> {
+    fn print_statistics(&self, out: &mut impl Write, options: &Options) -> io::Result<()> {
         for (what, count) in self.counts.rows() {
             writeln!(out, "{count:>12}  {what}")?;
         }
-        writeln!(out, "Pairs of a feature and a fault that no seed has reached:")?;
-        for feature in Feature::value_variants() {
-            let missing = self.coverage.missing(*feature);
+        let faults = if options.faults.is_empty() {
+            Fault::value_variants()
+        } else {
+            &options.faults
+        };
+        let wanted = Selection {
+            features: Feature::value_variants().iter().copied().collect(),
+            faults: faults.iter().copied().collect(),
+        };
+        print_unreached(out, &wanted, &self.reached)?;
+        let mut pairs = 0;
+        for feature in &self.reached.features {
+            let mut missing = self.coverage.missing(*feature);
+            missing.retain(|fault| self.reached.faults.contains(fault));
+            pairs += missing.len();
             if !missing.is_empty() {
-                writeln!(out, "  {}: {}", names([feature]), names(&missing))?;
+                writeln!(
+                    out,
+                    "{} never occurred together with: {}",
+                    names([feature]),
+                    names(&missing)
+                )?;
             }
         }
-        Ok(())
+        writeln!(
+            out,
+            "of the features and faults that occurred, {pairs} possible pairs were not reached"
+        )
     }
 }

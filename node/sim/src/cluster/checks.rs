@@ -16,11 +16,14 @@ use althing_types::{HaltCause, NodeId};
 
 use super::transport::ConsensusMessage;
 use super::{Cluster, Phase};
-use crate::env::disk::FOLDER;
+use crate::env::disk::{DAMAGE, FOLDER};
 use crate::env::host::{BEGINNING_UNIX_MS, Frame};
 use crate::invariants::history::Decided;
 use crate::invariants::{Verdict, blocks, ledgers, require, stored};
 use crate::swarm::{Fault, Feature};
+
+/// For how long a node may rely on a peer's outdated status, including a stall of its own sync task.
+const STALE_STATUS_MS: u64 = 20_000;
 
 impl Cluster {
     /// Runs a check on the ledger of a running node. A liar's ledger is checked too, because only its messages are false.
@@ -198,14 +201,22 @@ impl Cluster {
     pub(super) fn check_oldest(&mut self, n: usize) {
         self.inspect(n, |cluster, ledger| {
             let oldest = ledger.oldest().body;
-            if oldest <= std::mem::replace(&mut cluster.nodes[n].record.oldest, oldest) {
+            let first_pruned = std::mem::replace(&mut cluster.nodes[n].record.oldest, oldest).max(1);
+            if oldest <= first_pruned {
                 return Ok(());
             }
             cluster.reached.features.insert(Feature::Retention);
             let retention = |n: usize| cluster.plan.configs[cluster.nodes[n].identity].retention;
             let claims_copy = |other: &usize| {
                 let node = &cluster.nodes[*other];
-                !node.is_honest() || (!retention(*other).is_set() && node.record.highest + 1 >= oldest)
+                let has_blocks = node.record.oldest <= first_pruned && node.height() + 1 >= oldest;
+                let has_just_lost = node
+                    .record
+                    .lost_ledger_ms
+                    .is_some_and(|at_ms| cluster.clock.now_ms() < at_ms + STALE_STATUS_MS);
+                *other != cluster.nodes[n].identity
+                    && !retention(*other).is_set()
+                    && (has_blocks || has_just_lost || !node.is_honest())
             };
             let copies = (0..cluster.plan.ids.len()).filter(claims_copy).count();
             require(
@@ -280,7 +291,7 @@ impl Cluster {
         let Some(accused) = self.plan.identity(accused).filter(|_| self.nodes[n].is_honest()) else {
             return;
         };
-        let is_guilty = !self.nodes[accused].is_honest() || self.nodes[accused].falsifier.is_some();
+        let is_guilty = !self.nodes[accused].is_honest();
         let verdict = require(
             is_guilty,
             "no false accusation",
@@ -292,7 +303,8 @@ impl Cluster {
     /// Checks that a node which misses one of its votes has lost a vote log.
     pub(super) fn check_lost_votes(&mut self, n: usize, height: u64) {
         self.counts.lost_votes += 1;
-        let is_explained = self.nodes[n].record.has_lost_votes || !self.nodes[n].is_honest();
+        self.nodes[n].record.is_recovering = true;
+        let is_explained = height <= self.nodes[n].record.lost_votes_through || !self.nodes[n].is_honest();
         let verdict = require(
             is_explained,
             "durability",
@@ -308,7 +320,7 @@ impl Cluster {
         let disk = node.disk.state();
         let fault = match reason.cause {
             HaltCause::DiskFull if disk.is_full => Some(Fault::FullDisk),
-            HaltCause::Storage | HaltCause::Internal if disk.damaged.is_some() => Some(Fault::CorruptLedger),
+            HaltCause::Storage | HaltCause::Internal if reason.message.contains(DAMAGE) => Some(Fault::CorruptLedger),
             _ => None,
         };
         drop(disk);

@@ -266,19 +266,22 @@ impl Cluster {
     pub(crate) fn lose_files(&mut self, n: usize, files: LostFiles) {
         self.say(format_args!("node {n} loses files: {files:?}"));
         self.kill(n);
+        // A node votes on the child of a decided block, which may not be written yet.
+        let highest_vote = self.nodes.iter().map(|node| node.record.highest + 2).max().unwrap_or(0);
         let node = &mut self.nodes[n];
+        node.record.is_recovering = true;
         node.disk.delete(match files {
             LostFiles::VoteLog => VOTES_FILE,
             LostFiles::Ledger => LEDGER,
             LostFiles::Everything => "",
         });
         if files != LostFiles::Ledger {
-            node.record.has_lost_votes = true;
+            node.record.lost_votes_through = highest_vote;
             node.record.has_corrupt_vote_log = false;
             node.record.adopted.clear();
         }
         if files != LostFiles::VoteLog {
-            node.record.has_lost_ledger = true;
+            node.record.lost_ledger_ms = Some(self.clock.now_ms());
             node.record.head = None;
             node.disk.state().damaged = None;
         }

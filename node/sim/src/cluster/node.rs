@@ -45,8 +45,14 @@ pub(crate) struct NodeRecord {
     pub(crate) highest: u64,
     /// The height of the last block that it has acknowledged in Raft while its clock was far ahead.
     pub(crate) future_block: Option<u64>,
-    pub(crate) has_lost_votes: bool,
-    pub(crate) has_lost_ledger: bool,
+    /// An upper bound on the heights of the votes that it has lost; 0 if it has lost none.
+    pub(crate) lost_votes_through: u64,
+    /// When it last lost its ledger.
+    pub(crate) lost_ledger_ms: Option<u64>,
+    /// Whether a loss since the last healing gives it a reason to abstain.
+    pub(crate) is_recovering: bool,
+    /// Whether it has been able to vote at the end of a healing.
+    pub(crate) was_ready: bool,
     pub(crate) has_corrupt_vote_log: bool,
     /// The digests of the recoveries that its administrator has ever vouched for.
     pub(crate) vouched: BTreeSet<B256>,

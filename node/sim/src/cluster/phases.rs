@@ -144,6 +144,11 @@ impl Cluster {
             };
             cluster.counts.transactions > transactions && cluster.honest_members(&head).all(is_well)
         });
+        let Some(head) = self.best_head() else { return };
+        for n in Vec::from_iter(self.honest_members(&head)) {
+            self.nodes[n].record.is_recovering = false;
+            self.nodes[n].record.was_ready = true;
+        }
     }
 
     fn end_faults(&mut self) {
@@ -183,9 +188,9 @@ impl Cluster {
         let (mut faulty, mut late, mut bound) = (0, 0, 0);
         for node in nodes {
             let abstains = node.abstains_at(head.height() + 1);
-            if !node.is_honest() || (abstains && (node.record.has_lost_votes || node.record.has_lost_ledger)) {
+            if !node.is_honest() || (abstains && node.record.is_recovering) {
                 faulty += 1;
-            } else if abstains && self.plan.has(Feature::NewGroup) {
+            } else if abstains && self.plan.has(Feature::NewGroup) && !node.record.was_ready {
                 // It has missed the beginning. That stops a group only together with a fault.
                 late += 1;
             } else if node.record.future_block == Some(head.height() + 1) {
@@ -193,8 +198,8 @@ impl Cluster {
                 bound += 1;
             }
         }
-        let tolerated = self.plan.fault_model().faults_tolerated(sealers.len());
-        (faulty > 0 && faulty + late > tolerated) || (faulty + late > 0 && faulty + late + bound > tolerated)
+        let has_cause = faulty > 0 || (late > 0 && bound > 0);
+        has_cause && sealers.len() - faulty - late - bound < self.plan.quorum(sealers.len())
     }
 
     /// Calls `is_reached` every `interval_ms` until it returns true. If that takes too long, `failure` describes the violation.

@@ -29,7 +29,7 @@ pub(super) const NEXT_RELEASE: Versions = Versions(&[
         ..Revision::FIRST
     },
 ]);
-/// The number of polls within which each task of a stopping replica must end.
+/// The number of polls within which all tasks of a stopping replica must end.
 const STOP_POLLS_MAX: usize = 10_000;
 
 impl Cluster {
@@ -137,12 +137,25 @@ impl Cluster {
     pub(crate) fn stop(&mut self, n: usize) {
         let Some(replica) = self.nodes[n].replica() else { return };
         replica.request_stop();
-        let has_ended = (0..STOP_POLLS_MAX).any(|_| {
-            TaskKind::ALL
-                .map(|kind| self.poll(n, kind))
-                .iter()
-                .all(|was_polled| !was_polled)
-        });
+        self.apply_effects(n);
+        // Only tasks that were woken or have a timer run, so that a missing wake-up shows.
+        for _ in 0..STOP_POLLS_MAX {
+            let Some(process) = &mut self.nodes[n].process else {
+                return;
+            };
+            let Some(kind) = TaskKind::ALL
+                .into_iter()
+                .find(|kind| process.tasks[*kind as usize].due_ms.take().is_some())
+            else {
+                break;
+            };
+            self.poll(n, kind);
+        }
+        let has_ended = self.nodes[n]
+            .process
+            .iter()
+            .flat_map(|process| &process.tasks)
+            .all(|slot| slot.task.is_none());
         self.judge(
             format_args!("node {n}"),
             require(has_ended, "progress", "it does not stop"),
@@ -200,13 +213,13 @@ impl Cluster {
         }
     }
 
-    /// Lets a task do one step, and returns whether it exists.
-    fn poll(&mut self, n: usize, kind: TaskKind) -> bool {
+    /// Lets a task do one step.
+    fn poll(&mut self, n: usize, kind: TaskKind) {
         let Some(process) = &mut self.nodes[n].process else {
-            return false;
+            return;
         };
         let slot = &mut process.tasks[kind as usize];
-        let Some(task) = &mut slot.task else { return false };
+        let Some(task) = &mut slot.task else { return };
         let now_ms = process.host.monotonic_ms();
         match task.poll() {
             NextPoll::Now => self.schedule(n, kind, 0),
@@ -218,7 +231,6 @@ impl Cluster {
             self.check_oldest(n);
         }
         self.apply_effects(n);
-        true
     }
 
     /// Carries out what a replica has done since the last call. It must follow every call into the replica.

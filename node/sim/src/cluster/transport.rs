@@ -2,6 +2,7 @@
 
 use althing_consensus::{BlockSummary, Limits, open_envelope, pbft, raft};
 use althing_replica::env::Module;
+use althing_replication::compact::{Message, Named, Rebuilds, Source, Step};
 use althing_replication::sync::SyncMessage;
 use althing_replication::{gossip, snapshot};
 use althing_types::codec::BLOCK_BYTES_MAX;
@@ -50,7 +51,13 @@ impl Cluster {
 
     /// Closes the connections to a peer, which dials again.
     pub(super) fn punish(&mut self, n: usize, peer: &NodeId) {
-        self.check_accusation(n, peer, "a false message");
+        let is_falsifier = self
+            .plan
+            .identity(peer)
+            .is_some_and(|identity| self.nodes[identity].falsifier.is_some());
+        if !is_falsifier {
+            self.check_accusation(n, peer, "a false message");
+        }
         for other in 0..self.nodes.len() {
             if self.id(other) == *peer {
                 self.connect(n, other, false);
@@ -63,8 +70,10 @@ impl Cluster {
     /// Sends a replica's message, or what a liar makes of it.
     pub(super) fn send(&mut self, n: usize, to: &[usize], is_broadcast: bool, frame: &Frame) {
         self.trace.record((n, to, &frame.bytes));
+        let expanded = self.expand(n, frame);
+        let whole = expanded.as_ref().unwrap_or(frame);
         if self.nodes[n].is_honest() {
-            self.check_sent(n, to, frame);
+            self.check_sent(n, to, whole);
         }
         if frame.module == Module::Transactions
             && let Ok(gossip) = gossip::decode(&frame.bytes)
@@ -72,10 +81,37 @@ impl Cluster {
             let transactions: usize = gossip.batches.iter().map(|batch| batch.transactions.len()).sum();
             self.counts.gossiped += (transactions * to.len()) as u64;
         }
-        if !self.send_lies_instead(n, to, is_broadcast, frame) {
+        if !self.send_lies_instead(n, to, is_broadcast, whole) {
             for other in to {
                 self.transmit(n, *other, frame);
             }
+        }
+    }
+
+    /// Restores a compact message from its sender's pool, so that the checks and the liars can read it.
+    fn expand(&self, n: usize, frame: &Frame) -> Option<Frame> {
+        let (Module::Consensus, Ok(Some(Message::Compact(compact)))) = (frame.module, Message::decode(&frame.bytes))
+        else {
+            return None;
+        };
+        let replica = self.nodes[n].replica()?;
+        let source = Source {
+            peer: self.id(n),
+            role: compact.role(),
+            is_sealer: true,
+        };
+        let mut rebuilds = Rebuilds::default();
+        replica.pool().with(|pool| {
+            rebuilds.begin(source, compact, Vec::new(), (0, 0), &|id| {
+                pool.only_with_prefix(&id).map(Named::from)
+            })
+        });
+        match rebuilds.step(0, replica.hash_fn())? {
+            (_, Step::Rebuilt { message, .. }) => Some(Frame {
+                bytes: message,
+                ..*frame
+            }),
+            _ => None,
         }
     }
 

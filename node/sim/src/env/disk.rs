@@ -16,6 +16,8 @@ use crate::random::Random;
 
 /// The path of the data folder.
 pub(crate) const FOLDER: &str = "group";
+/// The error of a read from a damaged column.
+pub(crate) const DAMAGE: &str = "block checksum mismatch";
 
 /// A node's disk. Clones refer to the same disk.
 #[derive(Clone, Debug)]
@@ -314,7 +316,7 @@ impl Database {
     fn readable(&self, column: Column) -> Result<&InMemory, StorageError> {
         let state = self.disk.state();
         if state.damaged == Some(column) && !state.is_inspected {
-            return Err(StorageError::Corrupt("block checksum mismatch".to_owned()));
+            return Err(StorageError::Corrupt(DAMAGE.to_owned()));
         }
         Ok(&self.rows)
     }

@@ -33,7 +33,7 @@ pub(crate) fn check_certificate(
     let sealers = sealers_of(block, parent);
     let signers: BTreeSet<u64> = certificate.signatures.iter().map(|it| it.sealer).collect();
     require(
-        signers.len() >= plan.fault_model().quorum(sealers.len()),
+        signers.len() >= plan.quorum(sealers.len()),
         NAME,
         "too few sealers have signed",
     )?;

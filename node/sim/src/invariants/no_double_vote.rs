@@ -44,7 +44,12 @@ impl NoDoubleVote {
         };
         match history.signed.get(&(slot, phase)) {
             Some(first) if *first != subject => {
-                return broken(format!("{phase:?} of {slot:?} for {first:?} and then {subject:?}"));
+                let [first, second] = [*first, subject]
+                    .map(|it| it.map_or_else(|| "no block".to_owned(), |(_, block)| format!("{block:#}")));
+                let (phase, Slot { height, view }) = (phase.name(), slot);
+                return broken(format!(
+                    "it signs {phase} twice at height {height} in view {view}: for {first} and for {second}"
+                ));
             }
             // Resending verbatim is always allowed.
             Some(_) => return Ok(()),

@@ -39,3 +39,34 @@ fn alarm_is_raised_although_one_branch_does_not_list_the_other_node() {
         [Some(21); 2]
     );
 }
+
+#[test]
+fn expelled_founder_cannot_raise_the_alarm_a_second_time() {
+    let [founder, member] = [0, 1];
+    let mut group = Setup {
+        applicants: 1,
+        ..Setup::new(Pbft, 1)
+    }
+    .start();
+    group.vote(member, Role::Observer);
+    let backups = [(); 2].map(|()| {
+        group.submit(founder, &[100]);
+        group.run(2_000);
+        group.back_up(founder)
+    });
+    for (node, role) in [(member, Role::Sealer), (founder, Role::Free)] {
+        group.vote(node, role);
+        group.run(2_000);
+    }
+    let alarms = backups.map(|backup| {
+        group.restore(founder, &backup);
+        group.split(&[founder]);
+        group.start(founder);
+        group.submit(founder, &[100]);
+        group.run(1_000);
+        group.mend_links();
+        group.run(20_000);
+        group.settle_fork(member)
+    });
+    assert_eq!(alarms, [Some(2), None]);
+}

@@ -52,14 +52,14 @@ fn every_feature_and_every_fault_is_reached() {
 #[test]
 fn pair_is_covered_only_if_one_run_reaches_both() {
     let mut coverage = Coverage::default();
-    for (feature, fault) in [(Feature::Raft, Fault::Crash), (Feature::Aura, Fault::Liar)] {
+    for (feature, fault) in [(Feature::Raft, Fault::Crash), (Feature::Aura, Fault::Partition)] {
         coverage.add(&Selection {
             features: [feature].into(),
             faults: [fault].into(),
         });
     }
     let missing = coverage.missing(Feature::Raft);
-    assert!(missing.contains(&Fault::Liar) && !missing.contains(&Fault::Crash));
+    assert!(missing.contains(&Fault::Partition) && !missing.contains(&Fault::Crash));
 }
 
 #[test]
@@ -71,4 +71,25 @@ fn group_goes_on_while_one_clock_is_five_minutes_off() {
     for seed in 0..30 {
         run_clean(seed, &options);
     }
+}
+
+#[test]
+fn naming_the_selection_of_a_seed_repeats_its_run() {
+    let first = run(7, &Options::default());
+    let options = Options {
+        features: first.selected.features.iter().copied().collect(),
+        faults: first.selected.faults.iter().copied().collect(),
+        ..Options::default()
+    };
+    assert_eq!(run(7, &options), first);
+}
+
+#[test]
+fn run_has_one_of_the_named_protocols() {
+    let options = Options {
+        features: vec![Feature::Pbft, Feature::Raft],
+        ..Options::default()
+    };
+    let features = run(7, &options).reached.features;
+    assert_ne!(features.contains(&Feature::Pbft), features.contains(&Feature::Raft));
 }
