@@ -202,6 +202,10 @@ fn draw_selection(random: &mut Random, options: &Options) -> Selection {
         .copied()
         .filter(|fault| random.per_mille(chance(*fault)))
         .collect();
+    // A false snapshot needs a node that downloads one.
+    if faults.contains(&Fault::FalseSnapshot) {
+        faults.insert(Fault::LostDisk);
+    }
     if !options.faults.is_empty() {
         faults = options.faults.iter().copied().collect();
     }

@@ -76,6 +76,8 @@ pub enum Fault {
     WrongClock,
     /// The network splits.
     Partition,
+    /// Only one node learns that a block is decided, and is then isolated.
+    LoneCommit,
     /// Messages are dropped, repeated, delayed and reordered.
     LossyLinks,
     /// Some nodes have little bandwidth.

@@ -1,7 +1,7 @@
 //! Sends false parts of a ledger. A group must tolerate any number of such members, under any consensus protocol.
 
 use althing_replica::env::Module;
-use althing_replication::snapshot::{Ask, Item, Page};
+use althing_replication::snapshot::{Ask, BLOCKS_MAX, Item, Page, WholeBlock, list};
 use althing_replication::sync::SyncMessage;
 use althing_types::Bytes;
 
@@ -48,6 +48,8 @@ impl Falsifier {
 
     /// Returns the false form of a message that the node sends, or `None` to leave it as it is.
     pub(crate) fn outgoing(&self, random: &mut Random, frame: &Frame) -> Option<Bytes> {
+        // Certificates are a small part of an answer, which a random bit would rarely hit.
+        let aims_at_certificate = self.target == Target::SnapshotBlocks && random.per_mille(600);
         let mut alter = |bytes: &[u8]| {
             let mut altered = bytes.to_vec();
             random.flip_bit(&mut altered);
@@ -61,7 +63,14 @@ impl Falsifier {
                 let mut page = Page::decode(&frame.bytes)
                     .ok()
                     .filter(|page| Some(page.id) == self.request)?;
-                page.bytes = alter(&page.bytes)?;
+                page.bytes = if aims_at_certificate {
+                    let mut blocks: Vec<WholeBlock> = list(&page.bytes, BLOCKS_MAX).ok()?;
+                    let block = blocks.first_mut()?;
+                    block.certificate = alter(&block.certificate)?;
+                    alloy_rlp::encode(blocks).into()
+                } else {
+                    alter(&page.bytes)?
+                };
                 Some(page.encode())
             }
             _ => None,

@@ -126,6 +126,7 @@ impl Cluster {
         blocks::check_certificate(&self.plan, &block, &parent, &certificate)?;
         if is_new {
             self.count_block(n, &block, &parent, certificate.view);
+            self.isolate_lone_committer(n);
             self.check_new_block(&block, &parent, certificate.view)?;
         }
         Ok(())

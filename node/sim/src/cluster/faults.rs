@@ -73,7 +73,7 @@ impl Cluster {
         }
     }
 
-    /// Returns whether the fault has taken effect. Some do so only when the node next uses its disk, and are counted then.
+    /// Returns whether the fault has taken effect. Some do so later, for example at the next write, and are counted then.
     fn inject(&mut self, fault: Fault, n: usize) -> bool {
         let duration_ms = self.random.between(200, 12_000);
         match fault {
@@ -133,6 +133,10 @@ impl Cluster {
                 self.network.split();
                 self.clock.after(self.random.below(800), Event::UpdateLinks);
                 self.clock.after(duration_ms, Event::EndPartition);
+            }
+            Fault::LoneCommit => {
+                self.begin_lone_commit(n);
+                return false;
             }
             Fault::LossyLinks => self.network.quality = LinkQuality::lossy(&mut self.random),
             Fault::SlowLines => self.lines.lock().set(n, Line::slow(&mut self.random)),

@@ -6,6 +6,7 @@ mod committee;
 pub(crate) mod event;
 pub(crate) mod faults;
 mod liars;
+mod lone_commit;
 mod node;
 mod phases;
 mod process;
@@ -54,6 +55,7 @@ pub(crate) struct Cluster {
     phase: Phase,
     /// The node that the last fault has struck.
     victim: usize,
+    lone_commit: Option<lone_commit::LoneCommit>,
     /// How far all wall clocks are ahead.
     clock_jump_ms: i64,
     /// The farthest that any wall clock has been ahead.
@@ -100,6 +102,7 @@ impl Cluster {
             random,
             phase: Phase::Setup,
             victim: 0,
+            lone_commit: None,
             clock_jump_ms: 0,
             greatest_clock_offset_ms: 0,
             has_begun_file: false,

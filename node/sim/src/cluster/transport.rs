@@ -117,6 +117,9 @@ impl Cluster {
 
     /// Puts a message on the line. A consensus message suffers more than a connection can do to it: it may be repeated or overtaken.
     pub(super) fn transmit(&mut self, from: usize, to: usize, frame: &Frame) {
+        if self.is_withheld(to, frame) {
+            return;
+        }
         let now_ms = self.clock.now_ms();
         let is_ordered = frame.module != Module::Consensus;
         let delays = if is_ordered {

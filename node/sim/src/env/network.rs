@@ -136,6 +136,12 @@ impl Network {
         }
     }
 
+    /// Cuts one instance off from all others, until [`Self::heal`].
+    pub(crate) fn isolate(&mut self, instance: usize) {
+        self.blocked[instance].fill(true);
+        self.blocked.iter_mut().for_each(|row| row[instance] = true);
+    }
+
     /// Heals every split.
     pub(crate) fn heal(&mut self) {
         self.blocked.iter_mut().flatten().for_each(|blocked| *blocked = false);

@@ -2,7 +2,7 @@
 
 use althing_governance::Role;
 use althing_replica::RecoveryFile;
-use althing_sim::{Scenario, Setup};
+use althing_sim::{Line, Scenario, Setup};
 use althing_types::genesis::ConsensusKind::{Aura, Pbft, Raft};
 
 fn commit(group: &mut Scenario, node: usize, transactions: usize) {
@@ -112,9 +112,14 @@ fn joining_node_does_not_blame_peers_on_an_abandoned_branch() {
     let recovery = group.sign_recovery().unwrap();
     group.install(survivor, &recovery);
     commit(&mut group, survivor, 12);
+    // Without the split, the survivor would commit these transactions too, and its snapshot would be at another height.
+    group.split(&[survivor]);
     (0..3).for_each(|node| group.start(node));
     commit(&mut group, 0, 12);
+    group.mend_links();
 
+    // The joiner prefers the peers that answer quickly, which are then those of the abandoned branch.
+    group.set_line(survivor, Line::of(1_000, 30));
     group.wipe(joiner);
     group.install(joiner, &recovery);
     group.start(joiner);
