@@ -2,11 +2,11 @@
 //!
 //! ```text
 //! file:   magic (8 bytes) ‖ record ‖ record ‖ …
-//! record: payload length u32 ‖ height u64 ‖ CRC-32C of those 12 bytes ‖ CRC-32C of the payload ‖ payload (big-endian)
+//! record: payload length u32 ‖ height u64 ‖ CRC-32C of those 12 bytes ‖ CRC-32C of the payload ‖ payload ‖ 0xFF (big-endian)
 //! ```
 //!
-//! Each sync is followed by a *sync marker*: a record of height 0 without a payload, which is never encrypted. A record that was synced,
-//! and whose vote may have been sent, is therefore not the last one, and damage to it is not mistaken for a torn write.
+//! The terminator 0xFF distinguishes a torn write from corruption. A power failure leaves a file that is too short or ends in zeros, so a
+//! torn record has no terminator. A record that has one may have been synced, and its vote may have been sent.
 //!
 //! An encrypted log has another magic, and each payload is sealed for its height. Its checksums are those of the sealed bytes.
 //!
@@ -30,6 +30,8 @@ const MAGIC: &[u8; 8] = b"althvot\x01";
 const SEALED_MAGIC: &[u8; 8] = b"althenc\x01";
 /// Bytes before a record's payload.
 const HEADER_BYTES: usize = 20;
+/// The last byte of every record.
+const TERMINATOR: u8 = 0xFF;
 /// Bytes a record may have: a block of the largest size with its certificate.
 pub const RECORD_BYTES_MAX: usize = 64 << 20;
 /// Bytes of obsolete records that are worth writing the file anew.
@@ -165,7 +167,6 @@ impl VoteLog {
             encode(cipher, *height, payload, &mut bytes);
             live.push((*height, start..bytes.len() as u64));
         }
-        bytes.extend(sync_marker());
         // After a failed sync the page cache may show records that are not on the disk, and another sync would not write them.
         let file = files.replace(path, &bytes).map_err(failed("write"))?;
         let log = Self {
@@ -197,7 +198,7 @@ impl VoteLog {
         if payload.len() > RECORD_BYTES_MAX {
             return Err(VoteLogError::TooLong { found: payload.len() });
         }
-        let mut record = Vec::with_capacity(HEADER_BYTES + payload.len());
+        let mut record = Vec::with_capacity(HEADER_BYTES + payload.len() + 1);
         encode(self.cipher.as_ref(), height, payload, &mut record);
         let written = self.file.append(&record);
         self.record_failure("append to", written)?;
@@ -211,13 +212,7 @@ impl VoteLog {
     pub fn sync(&mut self) -> Result<(), VoteLogError> {
         self.check_usable()?;
         let synced = self.file.sync();
-        self.record_failure("sync", synced)?;
-        // The marker needs no sync of its own: if a power failure tears it, it is cut off like any other torn record.
-        let written = self.file.append(&sync_marker());
-        self.record_failure("append to", written)?;
-        self.end += HEADER_BYTES as u64;
-        self.obsolete_bytes += HEADER_BYTES as u64;
-        Ok(())
+        self.record_failure("sync", synced)
     }
 
     /// Says that records below a height are no longer needed. They leave the file when enough of them are gone, by an
@@ -257,7 +252,6 @@ impl VoteLog {
             self.file.read_range(place.start, &mut bytes[start as usize..])?;
             live.push((*height, start..bytes.len() as u64));
         }
-        bytes.extend(sync_marker());
         self.file = self.files.replace(&self.path, &bytes)?;
         self.end = bytes.len() as u64;
         self.live = live;
@@ -314,13 +308,7 @@ fn encode(cipher: Option<&Cipher>, height: u64, payload: &[u8], out: &mut Vec<u8
     out.extend_from_slice(&crc32c::crc32c(&head).to_be_bytes());
     out.extend_from_slice(&crc32c::crc32c(payload).to_be_bytes());
     out.extend_from_slice(payload);
-}
-
-/// The encoded record which shows that everything before it was synced.
-fn sync_marker() -> Vec<u8> {
-    let mut marker = Vec::with_capacity(HEADER_BYTES);
-    encode(None, 0, &[], &mut marker);
-    marker
+    out.push(TERMINATOR);
 }
 
 #[derive(Default)]
@@ -342,10 +330,7 @@ fn parse(bytes: &[u8]) -> Result<ParsedLog, (u64, String)> {
         match next(rest) {
             NextRecord::Record { record, after } => {
                 let end = (bytes.len() - after.len()) as u64;
-                let is_sync_marker = record.height == 0 && record.payload.is_empty();
-                if !is_sync_marker {
-                    parsed.records.push(record);
-                }
+                parsed.records.push(record);
                 (parsed.end, rest) = (end, after);
             }
             NextRecord::Torn => break,
@@ -361,8 +346,7 @@ enum NextRecord<'a> {
     Damaged(&'static str),
 }
 
-/// The next record. A write that a power failure tore leaves a short record, a header and zeros, or a last record that
-/// is wrong; anything else was whole once.
+/// Decodes the next record. It is torn if the file ends, or has only zeros, where its terminator should be.
 fn next(bytes: &[u8]) -> NextRecord<'_> {
     let Some((header, rest)) = bytes.split_first_chunk::<HEADER_BYTES>() else {
         return NextRecord::Torn;
@@ -399,11 +383,11 @@ fn next(bytes: &[u8]) -> NextRecord<'_> {
         };
     }
     let length = u32::from_be_bytes([l0, l1, l2, l3]) as usize;
-    let Some((payload, after)) = rest.split_at_checked(length) else {
+    let Some((payload, [terminator, after @ ..])) = rest.split_at_checked(length) else {
         return NextRecord::Torn;
     };
     let height = u64::from_be_bytes([h0, h1, h2, h3, h4, h5, h6, h7]);
-    if crc32c::crc32c(payload) == u32::from_be_bytes([p0, p1, p2, p3]) {
+    if *terminator == TERMINATOR && crc32c::crc32c(payload) == u32::from_be_bytes([p0, p1, p2, p3]) {
         return NextRecord::Record {
             record: Record {
                 height,
@@ -412,7 +396,7 @@ fn next(bytes: &[u8]) -> NextRecord<'_> {
             after,
         };
     }
-    if after.iter().all(|byte| *byte == 0) {
+    if *terminator == 0 && after.iter().all(|byte| *byte == 0) {
         NextRecord::Torn
     } else {
         NextRecord::Damaged("a record does not match its checksum")
@@ -477,9 +461,8 @@ mod tests {
         let folder = folder();
         let path = folder.path().join("votes.log");
         written(&path);
-        let synced = std::fs::read(&path).unwrap();
-        let whole = synced.strip_suffix(&sync_marker()[..]).unwrap();
-        let last = whole.len() - HEADER_BYTES - b"commit".len();
+        let whole = std::fs::read(&path).unwrap();
+        let last = whole.len() - HEADER_BYTES - b"commit".len() - 1;
         for cut in last + 1..whole.len() {
             for zeros in [0, whole.len() - cut, 4096] {
                 let mut torn = whole[..cut].to_vec();
@@ -494,33 +477,16 @@ mod tests {
     }
 
     #[test]
-    fn torn_sync_marker_loses_no_record() {
+    fn open_fails_when_any_synced_byte_is_damaged_after_a_power_failure() {
         let folder = folder();
         let path = folder.path().join("votes.log");
-        written(&path);
+        let mut log = VoteLog::open(&path).unwrap().log;
+        log.append(1, b"prepare").unwrap();
+        log.append(2, b"ends like a torn write\0\0").unwrap();
+        // A power failure right after the sync leaves exactly these bytes.
         let whole = std::fs::read(&path).unwrap();
-        for missing in 1..=HEADER_BYTES {
-            for length in [whole.len() - missing, whole.len()] {
-                let mut torn = whole[..whole.len() - missing].to_vec();
-                torn.resize(length, 0);
-                std::fs::write(&path, &torn).unwrap();
-                assert_eq!(
-                    VoteLog::open(&path).unwrap().records.len(),
-                    2,
-                    "{missing} bytes are missing"
-                );
-            }
-        }
-    }
-
-    #[test]
-    fn open_fails_when_any_synced_record_is_damaged() {
-        let folder = folder();
-        let path = folder.path().join("votes.log");
-        written(&path);
-        let whole = std::fs::read(&path).unwrap();
-        let last_payload = whole.windows(6).position(|bytes| bytes == b"commit").unwrap();
-        for at in 0..last_payload + 6 {
+        log.sync().unwrap();
+        for at in 0..whole.len() {
             let mut damaged = whole.clone();
             damaged[at] ^= 0x10;
             std::fs::write(&path, &damaged).unwrap();
