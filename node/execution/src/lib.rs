@@ -72,8 +72,8 @@ pub use sender::{SenderError, fisco_signature, is_replay_protected, recover};
 pub use stubs::Stubbed;
 pub use system::{
     CHAIN_GOVERNANCE, CONSENSUS, CRYPTO, GOVERNANCE, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG, alive_call, alive_digest,
-    calls_recover, carried_recovery, changed_governance, check_recovery, governance, recover_call, recovery_signers,
-    system_addresses,
+    calls_recover, carried_recovery, changed_governance, check_recovery, governance, governance_from_slots,
+    recover_call, recovery_signers, system_addresses,
 };
 pub use transaction::{InvalidReason, check_stateless, intrinsic_gas};
 pub use values::VALUE_ACCOUNTS;

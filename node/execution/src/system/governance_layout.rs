@@ -54,7 +54,17 @@ pub(super) fn load<E: From<StateError>>(
 /// # Errors
 /// The state is unreadable or corrupt.
 pub fn governance(state: &dyn StateReader) -> Result<Option<Governance>, StateError> {
-    load(|slot| state.storage(&GOVERNANCE, &slot))
+    governance_from_slots(|address, slot| state.storage(address, slot))
+}
+
+/// Reads the governance state through a function that returns an account's storage slot.
+///
+/// # Errors
+/// Fails if a read fails, or the stored value is malformed.
+pub fn governance_from_slots(
+    read: impl Fn(&Address, &U256) -> Result<U256, StateError>,
+) -> Result<Option<Governance>, StateError> {
+    load(|slot| read(&GOVERNANCE, &slot))
 }
 
 /// As [`governance`], after the changes of a block; none when they do not touch it.

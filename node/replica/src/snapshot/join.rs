@@ -5,10 +5,10 @@ use std::fmt::Display;
 use std::sync::Arc;
 
 use alloy_primitives::keccak256;
-use althing_execution::VALUE_ACCOUNTS;
+use althing_execution::{VALUE_ACCOUNTS, governance_from_slots};
 use althing_ledger::{ProvenSealers, Staging};
 use althing_replication::snapshot::{CHUNKS_MAX, Choice, Item, VALUES_MAX, list};
-use althing_types::{B256, Block, Bytes, CommitCertificate, Snapshots};
+use althing_types::{B256, Block, Bytes, CommitCertificate, SealerSet, Snapshots};
 use tracing::{info, warn};
 
 use super::blocks::Descent;
@@ -120,23 +120,7 @@ async fn join(fetch: &mut Fetch, folders: &Folders, choice: &Choice) -> Result<(
             return Err(Break::Stopped);
         }
     }
-    let changes = choice
-        .lineage
-        .changes(height)
-        .map(|(first, sealers, proof)| ProvenSealers {
-            first,
-            sealers: sealers.clone(),
-            proof: proof.to_vec(),
-        });
-    let changes: Vec<_> = changes.collect();
-    let initial = &context.ledger.genesis().sealers;
-    let next = changes.last().map_or(initial, |it| &it.sealers);
-    // A peer may have left a change out, or a recovery has replaced the set before it decided a block.
-    if next.hash(context.suite.hash_fn()) != named {
-        return Err(Break::Stalled(format!(
-            "no member proves the sealers after block {height}"
-        )));
-    }
+    let changes = join.sealer_sets(named)?;
     join.staging.finish(choice.mark.state, &changes)?;
     folders.finish().map_err(on_disk)?;
     let (chunks, members, seconds) = (
@@ -165,6 +149,41 @@ impl Join<'_> {
     fn has_state(&self) -> impl Fn(&Status) -> bool + use<> {
         let (height, marked_at) = (self.height, self.choice.marked_at);
         move |status| status.height >= marked_at && status.holdings.oldest.state <= height
+    }
+
+    /// Returns the sets of sealers that the new ledger lists. `named` is the hash of the next sealers in the snapshot's block.
+    fn sealer_sets(&self, named: B256) -> Result<Vec<ProvenSealers>, Break> {
+        let (lineage, height) = (&self.choice.lineage, self.height);
+        let mut sets: Vec<_> = lineage
+            .changes(height)
+            .map(|(first, sealers, proof)| ProvenSealers {
+                first,
+                sealers: sealers.clone(),
+                proof: proof.to_vec(),
+            })
+            .collect();
+        let is_named = |sealers: &SealerSet| sealers.hash(self.context.suite.hash_fn()) == named;
+        let initial = &self.context.ledger.genesis().sealers;
+        if is_named(sets.last().map_or(initial, |set| &set.sealers)) {
+            return Ok(sets);
+        }
+        // No peer lists a set that a recovery has replaced before it decided a block, but the snapshot's state has it.
+        if lineage.has_recovery_at(height + 1) {
+            let governance =
+                governance_from_slots(|address, slot| Ok(self.staging.slot(address, slot)?)).map_err(on_disk)?;
+            if let Some(sealers) = governance.map(|governance| governance.sealers()).filter(is_named) {
+                sets.push(ProvenSealers {
+                    first: height + 1,
+                    sealers,
+                    proof: Vec::new(),
+                });
+                return Ok(sets);
+            }
+        }
+        // A peer has left a change out.
+        Err(Break::Stalled(format!(
+            "no member proves the sealers after block {height}"
+        )))
     }
 
     async fn hashes(&self, fetch: &mut Fetch) -> Result<Vec<B256>, Break> {

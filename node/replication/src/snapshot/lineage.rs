@@ -96,6 +96,11 @@ impl Lineage {
         known.map(|set| (set.first, &set.sealers, &set.proof[..]))
     }
 
+    /// Whether the block of this height carries a proven recovery.
+    pub fn has_recovery_at(&self, height: u64) -> bool {
+        self.set_at(height).is_some_and(|set| set.is_recovery_at(height))
+    }
+
     /// Adds the next change.
     pub fn follow(&mut self, change: &Change) -> Result<(), Unproven> {
         let set = if change.recovery.is_empty() {
@@ -123,8 +128,8 @@ impl Lineage {
             )));
         }
         // Every certified block names its next sealers. A ledger lists a set again only after the block of its recovery.
-        let is_recovery = self.set_at(height).is_some_and(|set| set.is_recovery_at(height));
-        if sealers == *self.sealers_at(height) && !is_recovery {
+
+        if sealers == *self.sealers_at(height) && !self.has_recovery_at(height) {
             return Err(lie(format!("its block {height} does not change the sealers")));
         }
         Ok(Set {

@@ -127,3 +127,31 @@ fn joining_node_does_not_blame_peers_on_an_abandoned_branch() {
     assert_eq!((group.counts().snapshot_joins, group.violation()), (1, None));
     assert_eq!(group.hash(joiner, 12), group.hash(survivor, 12));
 }
+
+#[test]
+fn node_joins_from_a_snapshot_whose_next_sealers_a_recovery_has_replaced() {
+    let [founder, joiner] = [0, 1];
+    let mut group = Setup {
+        snapshot_interval: 10,
+        observers: 1,
+        ..Setup::new(Pbft, 1)
+    }
+    .start();
+    group.vote(joiner, Role::Observer);
+    group.run(1_000);
+    let missing = 9 - group.heights()[founder];
+    commit(&mut group, founder, missing as usize);
+    group.wipe(joiner);
+    group.vote(joiner, Role::Sealer);
+    group.run(1_000);
+    let recovery = group.sign_recovery().unwrap();
+    assert_eq!(recovery.recovered_height(), 11);
+    group.install(founder, &recovery);
+    commit(&mut group, founder, 4);
+
+    group.install(joiner, &recovery);
+    group.start(joiner);
+    commit(&mut group, founder, 5);
+    assert_eq!((group.counts().snapshot_joins, group.violation()), (1, None));
+    assert_eq!(group.heights()[joiner], group.heights()[founder]);
+}

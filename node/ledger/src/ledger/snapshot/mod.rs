@@ -29,7 +29,7 @@ pub struct ProvenSealers {
     /// The first height that it decides.
     pub first: u64,
     pub sealers: SealerSet,
-    /// Kept for the next node that joins, because this ledger lacks the block.
+    /// Kept for the next node that joins, because this ledger lacks the block. It may be empty if that is the snapshot's block.
     pub proof: Vec<u8>,
 }
 

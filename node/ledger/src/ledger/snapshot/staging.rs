@@ -61,6 +61,15 @@ impl Staging {
         code.chain(words).filter(|named| *named != Ok(EMPTY_CODE_HASH))
     }
 
+    /// Reads a storage slot from the stored chunks. A slot that they lack is zero.
+    pub fn slot(&self, address: &Address, slot: &U256) -> Result<U256, LedgerError> {
+        let stored = self
+            .storage
+            .get(Column::Slots, &keys::slot(address, slot))
+            .during(DURING)?;
+        stored.map_or(Ok(U256::ZERO), |bytes| records::decode_slot(address, slot, &bytes))
+    }
+
     pub fn has_value(&self, hash: &B256) -> Result<bool, LedgerError> {
         let stored = self.storage.get(Column::Code, hash.as_slice());
         Ok(stored.during(DURING)?.is_some())
