@@ -24,11 +24,21 @@ pub(crate) struct Falsifier {
     target: Target,
     /// The ID of the last request for such a part of a snapshot.
     request: Option<u64>,
+    is_active: bool,
 }
 
 impl Falsifier {
     pub(crate) const fn new(target: Target) -> Self {
-        Self { target, request: None }
+        Self {
+            target,
+            request: None,
+            is_active: true,
+        }
+    }
+
+    /// Makes the node truthful, and returns whether that is a change. Its earlier lies may still be under way.
+    pub(crate) fn stop(&mut self) -> bool {
+        std::mem::take(&mut self.is_active)
     }
 
     /// Notes a message that the node receives.
@@ -48,6 +58,9 @@ impl Falsifier {
 
     /// Returns the false form of a message that the node sends, or `None` to leave it as it is.
     pub(crate) fn outgoing(&self, random: &mut Random, frame: &Frame) -> Option<Bytes> {
+        if !self.is_active {
+            return None;
+        }
         // Certificates are a small part of an answer, which a random bit would rarely hit.
         let aims_at_certificate = self.target == Target::SnapshotBlocks && random.per_mille(600);
         let mut alter = |bytes: &[u8]| {

@@ -20,6 +20,7 @@ impl Cluster {
             self.settle_recovery();
             (0..self.nodes.len()).for_each(|node| self.repair(node));
             self.give_up_snapshots_of_former_members();
+            self.keep_a_truthful_source();
         }
         if !self.has_pending_vote() {
             self.govern();
@@ -98,6 +99,35 @@ impl Cluster {
             {
                 self.say(format_args!("sync.from_snapshot of node {n} is set to false"));
                 self.plan.configs[n].sync.from_snapshot = false;
+                self.restart(n);
+            }
+        }
+    }
+
+    /// Stops the falsifiers if no other member has a ledger, which a recovery can cause. No protocol could fetch it from them.
+    fn keep_a_truthful_source(&mut self) {
+        let Some(best) = self.best_head() else { return };
+        let is_source = |n: usize| {
+            self.nodes[n].falsifier.is_none()
+                && best.governance.role(&self.id(n)) != Role::Free
+                && self.trusted_head(n).is_some_and(|head| head.height() > 0)
+        };
+        if (0..self.nodes.len()).any(is_source) {
+            return;
+        }
+        let mut has_stopped = false;
+        for falsifier in self.nodes.iter_mut().filter_map(|node| node.falsifier.as_mut()) {
+            has_stopped |= falsifier.stop();
+        }
+        if !has_stopped {
+            return;
+        }
+        self.say(format_args!(
+            "only falsifiers have the ledger, and they are truthful from now on"
+        ));
+        for n in 0..self.nodes.len() {
+            // A joining node does not ask a peer that has lied again until it restarts.
+            if self.nodes[n].height() == 0 {
                 self.restart(n);
             }
         }
