@@ -17,6 +17,10 @@ const SILENCE_MS_MAX: u64 = 15_000;
 /// The longest wait for any answer. It ends the request to a peer that sends other things without end.
 const ANSWER_MS_MAX: u64 = REQUEST_TIMEOUT_MS + MESSAGE_BYTES_MAX as u64 / BYTES_PER_MS_MIN;
 
+/// After this many failed requests for one height, the non-sealers have a turn. The sealers that a node knows may all have been
+/// removed since, and three that do not answer are never all in back-off.
+const FAILURES_PER_TURN: u64 = 3;
+
 /// A request under way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Pending {
@@ -44,6 +48,12 @@ pub(super) struct SyncPeers {
     requests: usize,
     /// The end of the back-off for each peer that timed out or sent a wrong response.
     backoff: BTreeMap<NodeId, u64>,
+    /// This node's height when it last looked for a peer to ask.
+    own_height: u64,
+    /// The failed requests at that height since the last turn of the non-sealers.
+    failures: u64,
+    /// Until then, non-sealers are asked in preference to sealers.
+    non_sealers_until_ms: u64,
 }
 
 impl SyncPeers {
@@ -97,9 +107,9 @@ impl SyncPeers {
         announced.get(self.fault_model.liars_tolerated(sealers.len())).copied()
     }
 
-    /// The peers that claim this node's next block and are not in back-off. Non-sealers are returned only if no sealer qualifies,
-    /// because the sealers may have changed. While the sealers confirm this node's height, one failed non-sealer excludes all of them,
-    /// because an agency can create identities at no cost.
+    /// The peers that claim this node's next block and are not in back-off. Non-sealers are returned only if no sealer qualifies
+    /// or several have failed, because the sealers may have changed. While the sealers confirm this node's height, one failed
+    /// non-sealer excludes all of them, because an agency can create identities at no cost.
     pub(super) fn ahead(&self, own_height: u64, sealers: &SealerSet, now_ms: u64) -> Vec<(NodeId, Status)> {
         let in_backoff = |peer: &NodeId| self.backoff.get(peer).is_some_and(|until| *until > now_ms);
         let ahead = self.statuses.iter().map(|(peer, status)| (*peer, *status));
@@ -111,7 +121,8 @@ impl SyncPeers {
                 .keys()
                 .any(|peer| in_backoff(peer) && !sealers.contains(peer))
         };
-        if !known.is_empty() || (is_confirmed && has_other_failed()) {
+        let prefers_others = known.is_empty() || (now_ms < self.non_sealers_until_ms && !others.is_empty());
+        if !prefers_others || (is_confirmed && has_other_failed()) {
             known
         } else {
             others
@@ -125,6 +136,9 @@ impl SyncPeers {
         sealers: &SealerSet,
         now_ms: u64,
     ) -> Option<(NodeId, Request)> {
+        if std::mem::replace(&mut self.own_height, own_height) != own_height {
+            self.failures = 0;
+        }
         let stalled = self.pending.iter().filter(|(_, pending)| pending.deadline_ms <= now_ms);
         for peer in stalled.map(|(peer, _)| *peer).collect::<Vec<_>>() {
             self.failed(&peer, now_ms);
@@ -201,6 +215,14 @@ impl SyncPeers {
     pub(super) fn failed(&mut self, peer: &NodeId, now_ms: u64) {
         self.pending.remove(peer);
         self.backoff.insert(*peer, now_ms + 2 * REQUEST_TIMEOUT_MS);
+        // The failures of the non-sealers must not prolong their own turn.
+        if now_ms >= self.non_sealers_until_ms + REQUEST_TIMEOUT_MS {
+            self.failures += 1;
+        }
+        if self.failures == FAILURES_PER_TURN {
+            self.failures = 0;
+            self.non_sealers_until_ms = now_ms + FAILURES_PER_TURN * REQUEST_TIMEOUT_MS;
+        }
     }
 }
 
@@ -279,6 +301,20 @@ mod tests {
             asked.is_some()
         };
         seconds.filter(asks).collect()
+    }
+
+    #[test]
+    fn silent_sealers_and_silent_non_sealers_do_not_starve_each_other() {
+        let mut peers = behind(&[2, 3, 4, 7, 8, 9]);
+        let asked: Vec<NodeId> = (0..240)
+            .filter_map(|second| Some(peers.next_request(0, &four(), second * 1_000)?.0))
+            .collect();
+        for peer in [2, 3, 4, 7, 8, 9] {
+            assert!(
+                asked[asked.len() / 2..].contains(&node(peer)),
+                "node {peer} is not asked"
+            );
+        }
     }
 
     #[test]
