@@ -9,6 +9,8 @@ use super::{Cluster, Phase};
 use crate::swarm::Feature;
 
 const INTERVAL_MS: u64 = 1_000;
+/// A node counts as a source of the ledger if it lacks fewer blocks than this.
+const RECENT_BLOCKS: u64 = 10;
 
 impl Cluster {
     /// Does the periodic work, and schedules its repetition.
@@ -104,13 +106,15 @@ impl Cluster {
         }
     }
 
-    /// Stops the falsifiers if no other member has a ledger, which a recovery can cause. No protocol could fetch it from them.
+    /// Stops the falsifiers if no other member has the recent blocks. No protocol can catch up without a truthful source.
     fn keep_a_truthful_source(&mut self) {
         let Some(best) = self.best_head() else { return };
         let is_source = |n: usize| {
             self.nodes[n].falsifier.is_none()
                 && best.governance.role(&self.id(n)) != Role::Free
-                && self.trusted_head(n).is_some_and(|head| head.height() > 0)
+                && self
+                    .trusted_head(n)
+                    .is_some_and(|head| head.height() > best.height().saturating_sub(RECENT_BLOCKS))
         };
         if (0..self.nodes.len()).any(is_source) {
             return;
@@ -123,7 +127,7 @@ impl Cluster {
             return;
         }
         self.say(format_args!(
-            "only falsifiers have the ledger, and they are truthful from now on"
+            "only falsifiers have the recent blocks, and they are truthful from now on"
         ));
         for n in 0..self.nodes.len() {
             // A joining node does not ask a peer that has lied again until it restarts.
