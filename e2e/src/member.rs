@@ -126,11 +126,11 @@ impl Member {
             .is_some_and(|pid| test_kill_process(pid).is_ok() && !self.is_zombie())
     }
 
-    /// A killed child that nobody has waited for yet is dead as well.
+    /// Whether the process has ended, and its parent has not waited for it yet. The main thread can become a zombie while other
+    /// threads still hold the process's ports and file locks, so those must have ended too.
     fn is_zombie(&self) -> bool {
-        let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.pid)).unwrap_or_default();
-        stat.rsplit_once(')')
-            .is_some_and(|(_, rest)| rest.trim_start().starts_with('Z'))
+        let status = std::fs::read_to_string(format!("/proc/{}/status", self.pid)).unwrap_or_default();
+        status.contains("State:\tZ") && status.contains("Threads:\t1\n")
     }
 
     fn raw_pid(&self) -> Option<Pid> {
