@@ -64,7 +64,8 @@ impl Group {
         network: &NetworkHandle,
         clock: Clock,
     ) -> std::io::Result<Arc<Self>> {
-        let (id, settings_digest) = (open.id(), open.spec().settings_digest);
+        let id = open.id();
+        let settings_digest = open.spec().settings_digest;
         let clients = ClientRules::new(&open.spec().config);
         network.set_bandwidth(id, open.spec().config.flow.outgoing_bytes_per_second());
         let store = open.spec().store.as_ref().map(|store| Arc::clone(&store.monitor));

@@ -55,7 +55,8 @@ mod tests {
     #[test]
     fn waste_is_charged_to_no_client_and_followed_by_a_rest() {
         let workers = Box::leak(Box::new(Workers::new(2, || Duration::ZERO).unwrap()));
-        let (parallelism, now) = (Parallelism::on(Some(workers)), Duration::ZERO);
+        let parallelism = Parallelism::on(Some(workers));
+        let now = Duration::ZERO;
         assert!(parallelism.workers(now).is_some() && Parallelism::on(None).workers(now).is_none());
         let report = ParallelReport {
             wasted: Duration::from_secs(1),

@@ -25,7 +25,8 @@ pub fn check_certificate_after(
         why,
     };
     let missing = || wrong("its block is missing".into());
-    let (suite, header) = (ledger.suite(), ledger.header(height)?.ok_or_else(missing)?);
+    let suite = ledger.suite();
+    let header = ledger.header(height)?.ok_or_else(missing)?;
     let parent = ledger.header(height.saturating_sub(1))?.ok_or_else(missing)?;
     let certificate = ledger.certificate(height)?.ok_or_else(missing)?;
     if (certificate.height, certificate.block, header.header.parent_hash) != (height, header.hash, parent.hash) {

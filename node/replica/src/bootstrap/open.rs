@@ -105,7 +105,8 @@ impl OpenReplica {
             refuse_conflicts(&spec, &spec.genesis)?;
         }
         let local = open_ledger_folder(&folder, engine)?;
-        let (genesis, own) = (&spec.genesis, spec.own);
+        let genesis = &spec.genesis;
+        let own = spec.own;
         let copy = open_store(&spec, &env, &local)?;
         let storage = copy.as_ref().map_or(local, |it| Arc::clone(&it.storage));
         let opened = Ledger::open_storage(
@@ -258,7 +259,8 @@ fn supported(spec: &GroupSpec, versions: Versions) -> Result<(), OpenGroupError>
         })
     };
     // Before block 0 is written: an upgraded node must not find one without the version's contracts.
-    let (found, newest) = (genesis.protocol_version, versions.newest());
+    let found = genesis.protocol_version;
+    let newest = versions.newest();
     if found > newest {
         return refuse(UnknownProtocolVersion { found, newest }.to_string());
     }

@@ -176,7 +176,8 @@ fn connect(
 
 /// The pool, with the transactions that were pending when the group last stopped.
 fn restored_pool(open: &OpenReplica, on_entered: OnEntered) -> Arc<TxPool> {
-    let (config, assembler) = (&open.spec.config.tx_pool, &open.assembler);
+    let config = &open.spec.config.tx_pool;
+    let assembler = &open.assembler;
     let bytes = (config.memory_mb as usize) << 20;
     let limits = PoolLimits {
         transactions: config.limit as usize,

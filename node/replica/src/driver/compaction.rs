@@ -16,7 +16,8 @@ impl Driver {
         if message.len() < SAVING_MIN {
             return None;
         }
-        let (cpu, context) = (self.context.clock.cpu_timer(), &self.context);
+        let cpu = self.context.clock.cpu_timer();
+        let context = &self.context;
         let (_, inner) = open_envelope(message);
         let parsed = context.protocol.read_message(&inner, self.limits()).ok()?;
         let (role, (hash, bytes)) = parsed.block_role().zip(parsed.block())?;
@@ -71,7 +72,8 @@ impl Driver {
             role,
             is_sealer: sealers.contains(&peer),
         };
-        let (cpu, times) = (self.context.clock.cpu_timer(), self.rebuild_times());
+        let cpu = self.context.clock.cpu_timer();
+        let times = self.rebuild_times();
         let decoded = self.context.blocks.cached(&compact.block);
         let decoded = decoded.as_deref().map(named).unwrap_or_default();
         self.context.pool.with(|pool| {
@@ -95,7 +97,8 @@ impl Driver {
     }
 
     fn take_answer(&mut self, peer: &NodeId, answer: &Answer) -> Result<(), MessageRefusal> {
-        let (cpu, now_ms) = (self.context.clock.cpu_timer(), self.context.clock.monotonic_ms());
+        let cpu = self.context.clock.cpu_timer();
+        let now_ms = self.context.clock.monotonic_ms();
         let awaited = self
             .rebuilds
             .answered(peer, answer, now_ms, self.context.suite.hash_fn());

@@ -300,7 +300,8 @@ impl Executor {
 
     /// Writes a block: durable when this returns true.
     fn write(&mut self, sealed: SealedBlock, certificate: CommitCertificate) -> bool {
-        let (started, cpu) = (self.context.clock.monotonic(), self.context.clock.cpu_timer());
+        let started = self.context.clock.monotonic();
+        let cpu = self.context.clock.cpu_timer();
         let SealedBlock {
             block,
             hash,

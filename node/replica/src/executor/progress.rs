@@ -40,7 +40,8 @@ mod tests {
 
     #[test]
     fn summary_is_logged_once_a_minute() {
-        let (mut progress, start) = (Progress::default(), Duration::ZERO);
+        let mut progress = Progress::default();
+        let start = Duration::ZERO;
         let mut at = |seconds, transactions| progress.committed(transactions, start + Duration::from_secs(seconds));
         let logged_at = |blocks, transactions| Some(CommitCounts { blocks, transactions });
         assert_eq!(at(0, 7), logged_at(1, 7));

@@ -38,7 +38,8 @@ pub(crate) fn tick(context: &Context) {
         info!(height, "the fork is settled");
         forks.read_folder();
     }
-    let (began, mut answered) = (context.clock.monotonic(), BTreeSet::new());
+    let began = context.clock.monotonic();
+    let mut answered = BTreeSet::new();
     let mut take = |peer: &NodeId, payload: &Bytes| {
         // Two nodes that are level both begin. One of the two searches is dropped here, and the other serves both.
         if answered.insert(*peer) {

@@ -51,7 +51,9 @@ async fn attempts(fetch: &mut Fetch, folders: &Folders) -> Result<Stage, Break> 
     let snapshots = context.ledger.genesis().snapshots();
     let has_one = |status: &Status| snapshots.newest(status.height).is_some();
     let is_young = |status: &Status| status.height > 0 && !has_one(status);
-    let (mut failures, mut is_proven, mut failure) = (0, false, None);
+    let mut failures = 0;
+    let mut is_proven = false;
+    let mut failure = None;
     while context.ledger.head().height == 0 {
         if fetch.peers(has_one).is_empty() {
             fetch.pause(LOOK_MS).await?;
@@ -97,7 +99,8 @@ fn on_disk(error: impl Display) -> Break {
 }
 
 async fn join(fetch: &mut Fetch, folders: &Folders, choice: &Choice) -> Result<(), Break> {
-    let (context, began) = (Arc::clone(&fetch.context), fetch.context.clock.monotonic());
+    let context = Arc::clone(&fetch.context);
+    let began = fetch.context.clock.monotonic();
     let height = choice
         .marked_at
         .saturating_sub(context.ledger.genesis().snapshots().delay());
@@ -123,11 +126,9 @@ async fn join(fetch: &mut Fetch, folders: &Folders, choice: &Choice) -> Result<(
     let changes = join.sealer_sets(named)?;
     join.staging.finish(choice.mark.state, &changes)?;
     folders.finish().map_err(on_disk)?;
-    let (chunks, members, seconds) = (
-        hashes.len(),
-        fetch.senders.len(),
-        context.clock.elapsed(began).as_secs(),
-    );
+    let chunks = hashes.len();
+    let members = fetch.senders.len();
+    let seconds = context.clock.elapsed(began).as_secs();
     info!(height, chunks, members, seconds, "the snapshot is checked and stored");
     Ok(())
 }
@@ -147,13 +148,15 @@ impl Join<'_> {
     }
 
     fn has_state(&self) -> impl Fn(&Status) -> bool + use<> {
-        let (height, marked_at) = (self.height, self.choice.marked_at);
+        let height = self.height;
+        let marked_at = self.choice.marked_at;
         move |status| status.height >= marked_at && status.holdings.oldest.state <= height
     }
 
     /// Returns the sets of sealers that the new ledger lists. `named` is the hash of the next sealers in the snapshot's block.
     fn sealer_sets(&self, named: B256) -> Result<Vec<ProvenSealers>, Break> {
-        let (lineage, height) = (&self.choice.lineage, self.height);
+        let lineage = &self.choice.lineage;
+        let height = self.height;
         let mut sets: Vec<_> = lineage
             .changes(height)
             .map(|(first, sealers, proof)| ProvenSealers {
@@ -206,7 +209,9 @@ impl Join<'_> {
     }
 
     async fn chunks(&self, fetch: &mut Fetch, hashes: &[B256]) -> Result<(), Break> {
-        let (height, hash, mut done) = (self.height, self.context.suite.hash_fn(), 0);
+        let height = self.height;
+        let hash = self.context.suite.hash_fn();
+        let mut done = 0;
         for first in (0..hashes.len() as u64).step_by(CHUNKS_MAX) {
             fetch.downloads.want(Item::Chunks {
                 height,
@@ -286,7 +291,8 @@ impl Join<'_> {
 
     /// Returns the hash of the sealers that the snapshot's block names.
     async fn blocks(&self, fetch: &mut Fetch) -> Result<B256, Break> {
-        let (first, mut named) = (Snapshots::first_block(self.height), None);
+        let first = Snapshots::first_block(self.height);
+        let mut named = None;
         let certified = |_: &Block, certificate: &CommitCertificate| {
             let checked = self.choice.lineage.check_certificate(certificate);
             checked.map_err(|error| error.to_string())
@@ -298,7 +304,8 @@ impl Join<'_> {
             certified: &certified,
             is_urgent: true,
         };
-        let (last, has_state) = (self.height, self.has_state());
+        let last = self.height;
+        let has_state = self.has_state();
         fetch.downloads.want(Item::Blocks {
             first,
             last,

@@ -152,7 +152,8 @@ impl SyncTask {
     }
 
     fn serve(&mut self) {
-        let (began, now_ms) = (self.context.clock.monotonic(), self.context.clock.monotonic_ms());
+        let began = self.context.clock.monotonic();
+        let now_ms = self.context.clock.monotonic_ms();
         if self.context.outlet.bandwidth_debt_ms() > 0 {
             self.sync.withhold(now_ms);
         } else if let Some(answer) = self

@@ -186,7 +186,8 @@ impl Rebuilds {
         let is_due = |it: &Rebuild| it.is_full() || it.state == State::ToAsk;
         let index = self.waiting.iter().position(is_due)?;
         let rebuild = &mut self.waiting[index];
-        let (source, step) = (rebuild.source, rebuild.step(now_ms, hash_fn));
+        let source = rebuild.source;
+        let step = rebuild.step(now_ms, hash_fn);
         if !matches!(step, Step::Ask { .. }) {
             self.waiting.remove(index);
         }

@@ -231,7 +231,8 @@ impl Takeover {
             recovery,
             signature,
         } = signed;
-        let (suite, digest) = (&self.signer.suite, digest(&self.signer, *recovery, *mark));
+        let suite = &self.signer.suite;
+        let digest = digest(&self.signer, *recovery, *mark);
         match suite.verify_node(self.own.as_bytes(), &digest, signature.as_slice()) {
             Ok(()) => Reaction::Lost(LostVotes {
                 height: mark.height,

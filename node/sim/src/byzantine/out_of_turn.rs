@@ -18,7 +18,8 @@ impl Liar for OutOfTurn {
         let Ok(mut block) = Block::decode(&proposal.candidate.bytes, context.hash) else {
             return vec![(to, bytes)];
         };
-        let (step, rotation) = (steps.at(block.section.unix_ms), context.sealers.len() as u64);
+        let step = steps.at(block.section.unix_ms);
+        let rotation = context.sealers.len() as u64;
         let next_primary = Steps::primary(step + 1, &context.sealers);
         let next_primary = next_primary
             .map(|id| Bytes::copy_from_slice(id.as_bytes()))
@@ -33,7 +34,8 @@ impl Liar for OutOfTurn {
             // A valid block, but not of its making.
             _ => (steps.start_ms(step + 1), next_primary),
         };
-        let (lie, changes) = (context.reseal(block), proposal.round_changes.clone());
+        let lie = context.reseal(block);
+        let changes = proposal.round_changes.clone();
         let votes = [Phase::Prepare, Phase::Commit].map(|phase| context.vote(proposal.slot(), phase, lie.hash));
         let lies = [context.proposal(proposal.view, lie, changes, None)];
         lies.into_iter().chain(votes).map(|lie| (to, lie)).collect()

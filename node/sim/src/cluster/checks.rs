@@ -172,7 +172,8 @@ impl Cluster {
     }
 
     fn count_block(&mut self, n: usize, block: &Decided, parent: &Decided, view: u64) {
-        let (height, transactions) = (block.height(), block.receipts.len());
+        let height = block.height();
+        let transactions = block.receipts.len();
         self.say(format_args!(
             "node {n} is the first to commit block {height}: {:#}, view {view}, {transactions} transactions",
             block.hash

@@ -185,7 +185,9 @@ impl Cluster {
             .iter()
             .filter_map(|id| self.plan.identity(id))
             .map(|identity| &self.nodes[identity]);
-        let (mut faulty, mut late, mut bound) = (0, 0, 0);
+        let mut faulty = 0;
+        let mut late = 0;
+        let mut bound = 0;
         for node in nodes {
             let abstains = node.abstains_at(head.height() + 1);
             if !node.is_honest() || (abstains && node.record.is_recovering) {

@@ -59,7 +59,8 @@ impl Cluster {
     }
 
     fn open(&mut self, n: usize) -> Result<Process, HaltReason> {
-        let (plan, node) = (&self.plan, &self.nodes[n]);
+        let plan = &self.plan;
+        let node = &self.nodes[n];
         let host = Arc::new(SimulatedHost::new(
             n,
             self.clock.time.clone(),

@@ -136,7 +136,8 @@ impl Cluster {
             if is_ordered {
                 delay_ms = lines.in_order(now_ms, from, to, frame.lane, delay_ms);
             }
-            let (start, frame) = (self.nodes[to].starts, frame.clone());
+            let start = self.nodes[to].starts;
+            let frame = frame.clone();
             self.clock.after(delay_ms, Event::Arrive { from, to, start, frame });
         }
     }

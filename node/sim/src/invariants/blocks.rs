@@ -58,7 +58,8 @@ pub(crate) fn check_succession(plan: &Plan, block: &Decided, parent: &Decided) -
         "it has the wrong protocol version",
     )?;
 
-    let (before, after) = (parent.governance.sealers(), block.governance.sealers());
+    let before = parent.governance.sealers();
+    let after = block.governance.sealers();
     let changes = plan
         .ids
         .iter()

@@ -46,7 +46,8 @@ impl NoDoubleVote {
             Some(first) if *first != subject => {
                 let [first, second] = [*first, subject]
                     .map(|it| it.map_or_else(|| "no block".to_owned(), |(_, block)| format!("{block:#}")));
-                let (phase, Slot { height, view }) = (phase.name(), slot);
+                let phase = phase.name();
+                let Slot { height, view } = slot;
                 return broken(format!(
                     "it signs {phase} twice at height {height} in view {view}: for {first} and for {second}"
                 ));

@@ -51,7 +51,8 @@ fn idle_group_has_a_block_in_every_step() {
 fn primary_that_is_down_silent_or_lying_costs_only_its_step() {
     let mut down = five_sealers(STEP_MS, &[0; 5]);
     down.stop(4);
-    let (mut silent, mut lying) = (five_sealers(STEP_MS, &[0; 5]), five_sealers(STEP_MS, &[0; 5]));
+    let mut silent = five_sealers(STEP_MS, &[0; 5]);
+    let mut lying = five_sealers(STEP_MS, &[0; 5]);
     silent.set_liar(4, Silent::new(&mut Random::new(0), 0));
     lying.set_liar(4, OutOfTurn);
     for mut group in [down, silent, lying] {

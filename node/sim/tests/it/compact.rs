@@ -17,10 +17,8 @@ fn observer_that_drips_transactions_costs_no_leader_its_turn() {
     scenario.run(2_000);
     // Each sealer gets 3.5 MB that no other has, and small transactions, of which the voters get one now and then.
     let [.., small] = [0, 2, 3, LEADER].map(|sealer| {
-        let (small, large) = (
-            scenario.invent(sealer, &[100; 9]),
-            scenario.invent(sealer, &[500_000; 7]),
-        );
+        let small = scenario.invent(sealer, &[100; 9]);
+        let large = scenario.invent(sealer, &[500_000; 7]);
         scenario.gossip(OBSERVER, sealer, &[&small[..], &large[..]].concat());
         small
     });

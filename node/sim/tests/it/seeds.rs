@@ -17,7 +17,8 @@ fn seed_replays_exactly_with_any_verbosity() {
     };
     let mut hashes = Vec::new();
     for seed in 0..20 {
-        let (first, second) = (run(seed, &Options::default()), run(seed, &verbose));
+        let first = run(seed, &Options::default());
+        let second = run(seed, &verbose);
         assert_eq!(
             (first.trace_hash, first.counts),
             (second.trace_hash, second.counts),
