@@ -105,10 +105,15 @@ impl Consortium {
 
     /// The same with other options.
     pub async fn up_with(&self, options: &[&str]) -> anyhow::Result<String> {
+        run(&mut self.up_command(options)?, UP).await
+    }
+
+    /// The command that [`Self::up_with`] runs.
+    pub fn up_command(&self, options: &[&str]) -> anyhow::Result<tokio::process::Command> {
         let mut command = self.althing()?;
         command.args(["up", "-f"]).arg(&self.manifests);
         command.args(["--port-offset", &self.offset.to_string()]).args(options);
-        run(&mut command, UP).await
+        Ok(command)
     }
 
     /// `althing down`.

@@ -81,8 +81,12 @@ impl Audit {
     /// is in anything that can be read, nobody is told that an older generation is ready.
     pub fn check(&self, user: &str, namespaces: &[&str]) -> anyhow::Result<usize> {
         let writes = self.writes_of(user)?;
+        let mut generations = std::collections::BTreeMap::new();
         for write in &writes {
-            write.check(namespaces).with_context(|| write.to_string())?;
+            write
+                .check(namespaces)
+                .and_then(|()| write.check_status(&mut generations))
+                .with_context(|| write.to_string())?;
         }
         Ok(writes.len())
     }
@@ -233,13 +237,12 @@ impl Write {
         for sign in ["PRIVATE KEY", "UFJJVkFURSBLRVk", "BSSVZBVEUgS0VZ", "QUklWQVRFIEtFW"] {
             ensure!(!body.contains(sign), "a private key is in it");
         }
-        if self.subresource() == "status" {
-            self.check_status()?;
-        }
         Ok(())
     }
 
-    fn check_status(&self) -> anyhow::Result<()> {
+    /// `generations` has the highest generation of each object so far, by its UID. Restoring etcd lowers a generation, and a write may be
+    /// under way at that moment.
+    fn check_status(&self, generations: &mut std::collections::BTreeMap<String, i64>) -> anyhow::Result<()> {
         let generation = self
             .0
             .pointer("/responseObject/metadata/generation")
@@ -255,9 +258,12 @@ impl Write {
         let (Some(ready), Some(generation)) = (ready, generation) else {
             return Ok(());
         };
+        let uid = self.0.pointer("/responseObject/metadata/uid").map(Value::to_string);
+        let highest = generations.entry(uid.unwrap_or_default()).or_default();
+        *highest = generation.max(*highest);
         let observed = ready["observedGeneration"].as_i64();
         ensure!(
-            ready["status"] != "True" || observed.is_some_and(|observed| observed <= generation),
+            ready["status"] != "True" || observed.is_some_and(|observed| observed <= *highest),
             "Ready=True for a generation that does not exist"
         );
         Ok(())

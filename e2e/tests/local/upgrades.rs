@@ -36,25 +36,29 @@ async fn new_program_stops_where_it_ends_and_else_reaches_all() -> anyhow::Resul
     let path = next.to_string_lossy();
     let options = |seconds| ["--node-binary", &path, "--trial-seconds", seconds];
 
-    let kill_first = async {
-        until("a node is ready with the new program", SOON, || async {
-            let first = running(&consortium, &next).pop();
-            let member = consortium
-                .members()
-                .unwrap_or_default()
-                .into_iter()
-                .find(|it| Some(&it.name) == first.as_ref());
-            match member {
-                Some(member) => member.page("/readyz").await.is_some() && member.kill().await.is_ok(),
-                None => false,
-            }
-        })
-        .await
-    };
-    let long = options("600");
-    let (stopped, killed) = tokio::join!(consortium.up_with(&long), kill_first);
-    killed?;
-    let said = stopped.unwrap_err().to_string();
+    let log = consortium.scratch().join("up.log");
+    let output = std::fs::File::create(&log)?;
+    let mut up = consortium.up_command(&options("600"))?;
+    let mut up = up
+        .stdout(output.try_clone()?)
+        .stderr(output)
+        .kill_on_drop(true)
+        .spawn()?;
+    // A node that ends before `up` has seen it start causes another error.
+    until("the trial begins", SOON, || async {
+        std::fs::read_to_string(&log).is_ok_and(|it| it.contains("is on trial"))
+    })
+    .await?;
+    let first = running(&consortium, &next);
+    for member in consortium.members()?.iter().filter(|it| first.contains(&it.name)) {
+        member.kill().await?;
+    }
+    assert!(
+        !tokio::time::timeout(althing_e2e::patience(SOON), up.wait())
+            .await??
+            .success()
+    );
+    let said = std::fs::read_to_string(&log)?;
     assert!(
         said.contains("has ended on") && said.contains("former program"),
         "{said}"
