@@ -1,7 +1,5 @@
 //! `backup` and `restore` of ledgers. The node's program does the work, as it does for `store verify`.
 
-use std::path::PathBuf;
-
 use althing_operator::name::NodeName;
 use althing_types::backup::BackupStatus;
 use anyhow::{Context, ensure};
@@ -11,7 +9,7 @@ use jiff::Timestamp;
 use crate::args::GlobalArgs;
 use crate::output::Format;
 use crate::paint::Style;
-use crate::store::{Machine, MachineArgs, StoreBackend, run_on_nodes};
+use crate::store::{Machine, MachineArgs, Scratch, StoreBackend, run_on_nodes};
 
 /// The ledgers that a command is about.
 #[derive(Debug, Default, Args)]
@@ -22,6 +20,20 @@ pub struct Ledgers {
     /// The group's number [default: each group of the node]
     #[arg(long, value_name = "NUMBER")]
     group: Option<u32>,
+}
+
+/// The option `--from` of the commands that read backups.
+#[derive(Debug, Args)]
+pub struct Source {
+    /// Read another node's backups in the same target: its nodeID, or the first 16 digits [default: the node's own]
+    #[arg(long, value_name = "NODEID")]
+    from: Option<String>,
+}
+
+impl Source {
+    fn argument(&self) -> Option<String> {
+        self.from.as_ref().map(|id| format!("--from={id}"))
+    }
 }
 
 #[derive(Debug, Subcommand)]
@@ -35,29 +47,38 @@ pub enum Command {
         full: bool,
     },
     /// List the backups of ledgers in the nodes' targets
-    List(Ledgers),
+    List {
+        #[command(flatten)]
+        ledgers: Ledgers,
+        #[command(flatten)]
+        source: Source,
+    },
     /// Restore the newest backup of each ledger into a scratch folder, and check it against its certified head
     Verify {
         #[command(flatten)]
         ledgers: Ledgers,
-        /// A folder of the node's machine with room for one ledger [default: that of the group's data]
-        #[arg(long, value_name = "FOLDER")]
-        scratch: Option<PathBuf>,
+        #[command(flatten)]
+        source: Source,
+        #[command(flatten)]
+        scratch: Scratch,
     },
 }
 
 /// Returns whether all went well.
 pub async fn run(backend: &impl StoreBackend, command: &Command, format: Format) -> anyhow::Result<bool> {
-    let (ledgers, doing, action, option) = match command {
-        Command::Now { ledgers, full } => (ledgers, "backing up", "now", full.then(|| "--full".to_owned())),
-        Command::List(ledgers) => (ledgers, "listing the backups of", "list", None),
-        Command::Verify { ledgers, scratch } => {
-            let scratch = scratch.as_ref().map(std::path::absolute).transpose()?;
-            let option = scratch.map(|folder| format!("--scratch={}", folder.display()));
-            (ledgers, "verifying the backups of", "verify", option)
+    let (ledgers, doing, action, options) = match command {
+        Command::Now { ledgers, full } => (ledgers, "backing up", "now", vec![full.then(|| "--full".to_owned())]),
+        Command::List { ledgers, source } => (ledgers, "listing the backups of", "list", vec![source.argument()]),
+        Command::Verify {
+            ledgers,
+            source,
+            scratch,
+        } => {
+            let options = vec![source.argument(), scratch.argument()?];
+            (ledgers, "verifying the backups of", "verify", options)
         }
     };
-    let arguments = ledgers.arguments(action, option);
+    let arguments = ledgers.arguments(action, options);
     run_on_nodes(backend, &ledgers.select(backend)?, arguments, doing, format).await
 }
 
@@ -79,10 +100,10 @@ impl Ledgers {
         self.nodes.iter().map(find).collect()
     }
 
-    fn arguments(&self, action: &str, option: Option<String>) -> Vec<String> {
+    fn arguments(&self, action: &str, options: Vec<Option<String>>) -> Vec<String> {
         let group = self.group.map(|group| format!("--group={group}"));
         let words = ["backup", action].map(String::from).into_iter();
-        words.chain(option).chain(group).collect()
+        words.chain(options.into_iter().flatten()).chain(group).collect()
     }
 }
 
@@ -115,6 +136,8 @@ pub(crate) struct RestoreOptions {
     #[arg(long, value_name = "NUMBER", requires = "group")]
     height: Option<u64>,
     #[command(flatten)]
+    source: Source,
+    #[command(flatten)]
     machine: MachineArgs,
 }
 
@@ -124,7 +147,8 @@ pub(crate) async fn restore(global: &GlobalArgs, options: &RestoreOptions) -> an
         nodes: options.nodes.clone(),
         group: options.group,
     };
-    let arguments = ledgers.arguments("restore", options.height.map(|height| format!("--height={height}")));
+    let height = options.height.map(|height| format!("--height={height}"));
+    let arguments = ledgers.arguments("restore", vec![options.source.argument(), height]);
     run_on_nodes(
         &machine,
         &ledgers.select(&machine)?,

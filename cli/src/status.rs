@@ -232,7 +232,20 @@ fn first_steps(scene: &Scene) -> impl Iterator<Item = (&NodeState, Style, String
     })
 }
 
-/// The sentences of both programs' status about disks, backups and old blocks.
+/// Says from which block a node has states, and which members have the older ones; `None` if the node has them all.
+fn states_note(scene: &Scene, member: &crate::scene::MemberState) -> Option<String> {
+    let first = member.states_from()?;
+    let others = match scene.nodes_with_all_states(member.group).as_slice() {
+        [] => "no connected member has all states".to_owned(),
+        names => format!("all states are on {}", names.join(", ")),
+    };
+    Some(format!(
+        "group {} has states from block {first}; {others}",
+        member.group
+    ))
+}
+
+/// The sentences of both programs' status about disks, backups, old blocks and old states.
 pub fn space_notes(scene: &Scene) -> Vec<(&NodeState, Style, String)> {
     let mut notes = Vec::new();
     for node in scene.own_nodes() {
@@ -248,6 +261,8 @@ pub fn space_notes(scene: &Scene) -> Vec<(&NodeState, Style, String)> {
             let (style, text) = crate::backup::note(backup);
             notes.push((node, style, format!("group {group} {text}")));
         }
+        let states = node.groups.iter().filter_map(|member| states_note(scene, member));
+        notes.extend(states.map(|text| (node, Style::Plain, text)));
         for (group, past) in node.groups.iter().filter_map(|it| Some((it.group, it.past.as_ref()?))) {
             if past.oldest.receipt > 1 {
                 let names: Vec<String> = past.kept_by.iter().map(|id| scene.node_label(id)).collect();
@@ -387,7 +402,7 @@ fn node_state(node: &NodeState, member: Option<&MemberState>) -> (&'static str, 
 pub(crate) fn group_tables(scenes: &[Scene], width: usize, paint: Painter) -> String {
     let mut table = Table::new(&["GROUP", "NAME", "PROTOCOL", "LEADER", "LIVE", "HEIGHT", "VERDICT"]);
     let mut endpoints = Table::new(&["GROUP", "ETHEREUM ENDPOINT"]);
-    let mut versions = String::new();
+    let mut notes = String::new();
     for (scene, group) in groups(scenes) {
         let id = qualified(scenes, &group.namespace, &group.id.to_string());
         let cells = vec![
@@ -401,17 +416,17 @@ pub(crate) fn group_tables(scenes: &[Scene], width: usize, paint: Painter) -> St
         ];
         table.painted_row(cells, 6, verdict_style(group.verdict));
         if let Some(raised) = group.raised {
-            versions += &format!("group {id}: {raised}\n");
+            notes += &format!("group {id}: {raised}\n");
+        }
+        let archives = scene.archive_nodes(group.id);
+        if !archives.is_empty() {
+            notes += &format!("group {id}: archive nodes: {}\n", archives.join(", "));
         }
         if let Some(endpoint) = &group.endpoint {
             endpoints.row(vec![id, endpoint.clone()]);
         }
     }
-    let all = [
-        table.fitted(width, paint),
-        versions,
-        endpoints.fitted(usize::MAX, paint),
-    ];
+    let all = [table.fitted(width, paint), notes, endpoints.fitted(usize::MAX, paint)];
     all.into_iter()
         .filter(|it| !it.is_empty())
         .collect::<Vec<_>>()
@@ -466,6 +481,23 @@ b: the disk lasts 2 days (10240 MiB free, 4120 MiB more a day)
 b: group 1 from block 801; no connected member has blocks 1 to 800
 ";
         assert!(text.contains(lines), "{text}");
+    }
+
+    #[test]
+    fn status_names_the_archive_nodes_and_tells_of_missing_states() {
+        let joined = node("a", Some(90), &["a", "b"]).with(|it| it.past.insert(Default::default()).oldest.state = 30);
+        let text = tables(&[scene(vec![joined.clone()])], false, Painter::OFF);
+        assert!(
+            text.contains("a: group 1 has states from block 30; no connected member has all states"),
+            "{text}"
+        );
+        let archive = node("b", Some(90), &["a", "b"]).with(|it| {
+            it.history.archive_nodes.extend(&it.live);
+            it.history.with_all_states.extend(&it.live);
+        });
+        let text = tables(&[scene(vec![joined, archive])], false, Painter::OFF);
+        assert!(text.contains("from block 30; all states are on b\n"), "{text}");
+        assert!(text.contains("group 1: archive nodes: b\n"), "{text}");
     }
 
     #[test]

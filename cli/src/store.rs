@@ -23,6 +23,24 @@ pub struct VerifyArgs {
     /// The group's number [default: each group of the node]
     #[arg(long, value_name = "NUMBER")]
     group: Option<u32>,
+    #[command(flatten)]
+    scratch: Scratch,
+}
+
+/// The option `--scratch` of the commands that verify a ledger by rebuilding it.
+#[derive(Debug, Args)]
+pub struct Scratch {
+    /// A folder of the node's machine with room for one ledger [default: that of the group's data]
+    #[arg(long, value_name = "FOLDER")]
+    scratch: Option<PathBuf>,
+}
+
+impl Scratch {
+    /// Returns the option for the node's program. The path is made absolute, because that program runs in another folder.
+    pub(crate) fn argument(&self) -> std::io::Result<Option<String>> {
+        let folder = self.scratch.as_ref().map(std::path::absolute).transpose()?;
+        Ok(folder.map(|folder| format!("--scratch={}", folder.display())))
+    }
 }
 
 /// Runs the node's program beside a node.
@@ -54,6 +72,7 @@ pub async fn verify(backend: &impl StoreBackend, args: &VerifyArgs, format: Form
     }
     let mut arguments = vec!["verify-store".to_owned()];
     arguments.extend(args.group.map(|group| format!("--group={group}")));
+    arguments.extend(args.scratch.argument()?);
     run_on_nodes(backend, &nodes, arguments, "verifying the store of", format).await
 }
 

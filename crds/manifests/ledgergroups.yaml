@@ -529,6 +529,14 @@ spec:
                 description: Settings of this namespace only; not exported in bundles.
                 nullable: true
                 properties:
+                  checkpoint:
+                    description: |-
+                      The contents of a `group.N.checkpoint` file that you trust. It replaces the checkpoint of every local node, even a newer one. Remove
+                      the field when the nodes are in sync, so that the operator refreshes their checkpoints again.
+                    maxLength: 65536
+                    minLength: 2
+                    nullable: true
+                    type: string
                   pauseUntil:
                     description: >-
                       Until this time, local nodes may be restarted even if the group produces no
@@ -621,7 +629,7 @@ spec:
                       maxLength: 40
                       type: string
                     attestation:
-                      description: The agency's signature over the genesis hash.
+                      description: The agency's signature over the genesis hash and the checkpoint.
                       properties:
                         sequence:
                           description: >-
@@ -641,6 +649,13 @@ spec:
                       - sequence
                       - signature
                       type: object
+                    checkpoint:
+                      description: >-
+                        The checkpoint that the agency offers to new members, in the JSON format of
+                        `group.N.checkpoint`.
+                      maxLength: 49152
+                      nullable: true
+                      type: string
                   required:
                   - agency
                   - attestation

@@ -127,6 +127,15 @@ spec:
                     nullable: true
                     pattern: ^[-a-z0-9]+$
                     type: string
+                  restoreFrom:
+                    description: |-
+                      The nodeID of another node, or its first 16 digits. A node with neither a ledger nor backups of its own restores that node's backups
+                      from the same target. Both nodes need the same `encryption-key`.
+                    maxLength: 128
+                    minLength: 16
+                    nullable: true
+                    pattern: ^([0-9a-f]{16}|[0-9a-f]{128})$
+                    type: string
                   secretName:
                     description: |-
                       The Secret with the key `encryption-key`, 32 or more random characters. For S3 it also has `access-key-id`, `secret-access-key` and,
@@ -507,6 +516,12 @@ spec:
                 description: "The place of the node's ledgers: a volume, or a database server."
                 nullable: true
                 properties:
+                  archive:
+                    description: |-
+                      Makes the node an archive node, which keeps all blocks, receipts and states, and rebuilds them on an empty disk. It cannot have a
+                      retention. Overrides `storage.archive` in the `spec.local.settings` of its groups.
+                    nullable: true
+                    type: boolean
                   connection:
                     description: >-
                       The store. With `RocksDB`, the ledgers move out of it; remove the field when

@@ -8,7 +8,9 @@ use althing_consensus::{BlockSummary, Limits, PROTOCOLS};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_operator::name::Namespace;
 use althing_operator::{manifest, pki, travel};
-use althing_types::{Block, Bytes, CommitCertificate, Recovery, Transaction, config, genesis, recovery};
+use althing_types::{
+    Block, Bytes, CheckpointFile, CommitCertificate, Recovery, Transaction, config, genesis, recovery,
+};
 use libfuzzer_sys::fuzz_target;
 
 type Decoder = fn(&[u8]);
@@ -101,6 +103,7 @@ fn ini(text: &str) {
 fn genesis_file(text: &str) {
     let _ = genesis::parse_genesis("group.1.genesis", text);
     let _ = recovery::parse_recovery("group.1.recovery", text);
+    let _ = CheckpointFile::parse(text);
 }
 
 /// Keys and certificates.

@@ -10,7 +10,7 @@ use althing_crypto::{NodeKey, Suite};
 use althing_key_files::{Error as FileError, Key, PASSPHRASE, certificates_pem, key_pem};
 use althing_network::{Blacklist, Lists, PeerAddress, PemText, Settings};
 use althing_replica::{GroupSpec, RecoveryFile};
-use althing_types::backup::begun_file;
+use althing_types::CheckpointFile;
 use althing_types::config::{
     ConfigError, GroupConfig, IdentityFiles, NodeConfig, NodesJsonError, Ports, parse_group_config, parse_node_config,
     parse_nodes_json, without_allowlist,
@@ -277,6 +277,11 @@ impl NodeFiles {
         (file("genesis"), file("ini"))
     }
 
+    /// The path of the optional `group.N.checkpoint`.
+    pub fn checkpoint_path(&self, config: &NodeConfig, group: GroupId) -> PathBuf {
+        self.group_folder(config).join(CheckpointFile::name(group))
+    }
+
     /// The path of the optional `group.N.recovery`.
     pub fn recovery_path(&self, config: &NodeConfig, group: GroupId) -> PathBuf {
         self.group_folder(config).join(format!("group.{group}.recovery"))
@@ -305,13 +310,16 @@ impl NodeFiles {
         suite: &dyn Suite,
     ) -> Result<GroupSpec, FilesError> {
         let read = self.group(config, group)?;
-        let (begun, text) = begun_file(group, genesis_hash(&read.genesis, suite.hash_fn()));
+        let checkpoint = read_checkpoint(
+            &self.checkpoint_path(config, group),
+            genesis_hash(&read.genesis, suite.hash_fn()),
+        )?;
         Ok(GroupSpec {
             genesis: read.genesis,
             config: read.config,
             settings_digest: read.settings_digest,
             installed: self.recovery(config, group),
-            had_blocks: std::fs::read_to_string(self.group_folder(config).join(begun)).is_ok_and(|it| it == text),
+            checkpoint,
             folder: self.group_data(config, group),
             store: None,
             node: config.clone(),
@@ -422,6 +430,18 @@ fn read(file: &Path, advice: &'static str) -> Result<String, FilesError> {
         source,
         advice,
     })
+}
+
+/// Reads a checkpoint file. Returns `None` if there is none for this genesis hash.
+pub(crate) fn read_checkpoint(file: &Path, genesis: B256) -> Result<Option<CheckpointFile>, FilesError> {
+    if !file.exists() {
+        return Ok(None);
+    }
+    let found = CheckpointFile::parse(&read(file, "make it readable")?).map_err(|error| FilesError::Value {
+        file: file.to_owned(),
+        what: format!("{error}; replace the file (docs/operations/checkpoints.md)"),
+    })?;
+    Ok(Some(found).filter(|found| found.genesis == genesis))
 }
 
 fn name(file: &Path) -> String {

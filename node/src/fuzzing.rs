@@ -7,7 +7,7 @@ use althing_execution::{SenderError, recover};
 use althing_replica::ForkMessage;
 use althing_replication::sync::SyncMessage;
 use althing_replication::{bundles, compact, gossip, snapshot, takeover};
-use althing_types::{NodeId, RecoveredTransaction, Transaction};
+use althing_types::{Header, NodeId, RecoveredTransaction, Transaction};
 
 /// Statuses, block requests, blocks, the search for a fork, and the parts of a snapshot.
 pub fn sync_message(data: &[u8]) {
@@ -16,6 +16,7 @@ pub fn sync_message(data: &[u8]) {
     let _ = (snapshot::Ask::decode(data), snapshot::Page::decode(data));
     let _ = snapshot::list::<snapshot::Change>(data, snapshot::CHANGES_MAX);
     let _ = snapshot::list::<snapshot::WholeBlock>(data, snapshot::BLOCKS_MAX);
+    let _ = snapshot::list::<Header>(data, snapshot::HEADERS_MAX);
 }
 
 /// Compact consensus messages, and the requests and answers for their transactions; marks.

@@ -41,6 +41,7 @@ pub mod release;
 pub mod reload;
 mod rpc_tls;
 pub mod sampler;
+mod scratch;
 mod secp256k1_tls;
 mod starter;
 mod store_metrics;

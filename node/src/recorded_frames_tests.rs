@@ -10,7 +10,7 @@ use althing_replication::sync::SyncMessage;
 use althing_replication::{bundles, compact, gossip, snapshot, takeover};
 use althing_types::genesis::ConsensusKind;
 use althing_types::recovery::parse_recovery;
-use althing_types::{B256, Block, Bytes, Transaction};
+use althing_types::{B256, Block, Bytes, Header, Transaction};
 use anyhow::{anyhow, bail, ensure};
 
 fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
@@ -82,6 +82,7 @@ fn read(folder: &Path, (module, kind): (&str, &str), payload: &[u8]) -> anyhow::
                 "01" => drop(snapshot::list::<snapshot::Change>(&item, snapshot::CHANGES_MAX)?),
                 "02" => ensure!(item.len().is_multiple_of(32)),
                 "05" => drop(snapshot::list::<snapshot::WholeBlock>(&item, snapshot::BLOCKS_MAX)?),
+                "06" => drop(snapshot::list::<Header>(&item, snapshot::HEADERS_MAX)?),
                 _ => drop(snapshot::list::<Bytes>(&item, snapshot::VALUES_MAX)?),
             }
         }
@@ -106,5 +107,5 @@ fn recorded_frames_of_every_peer_protocol_are_read() {
             }
         }
     }
-    assert!(count >= 54, "{count}");
+    assert!(count >= 56, "{count}");
 }

@@ -4,26 +4,29 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use althing_crypto::{NodeKey, Suite};
+use althing_ledger::copy::PATIENCE;
 use althing_network::NetworkHandle;
 use althing_replica::HaltReason;
+use althing_replica::env::Environment;
 use althing_replica::env::Metrics as _;
 use althing_replica::{GroupSpec, OpenGroupError, OpenReplica, StoreSpec, engine_name};
-use althing_types::config::NodeConfig;
+use althing_types::config::{LedgerSource, NodeConfig};
 use althing_types::{GroupId, HaltCause, NodeId};
 use anyhow::Context;
 use parking_lot::{Mutex, MutexGuard};
 use tracing::{error, info};
 
-use crate::backup::{Schedule, Source, is_ledger_missing, restore_missing};
+use crate::backup::{Location, Schedule, restore_missing};
 use crate::clock::Clock;
 use crate::encryption::DiskKey;
 use crate::files::NodeFiles;
-use crate::group::{Group, open_replica, wait_closed};
+use crate::group::{Group, StoreConnector, environment, wait_closed};
 use crate::groups::Groups;
 use crate::lifecycle::{RequestedState, StateFile};
 use crate::metrics::NodeMetrics;
 use crate::one_line::one_line;
 use crate::openings::Preparation;
+use crate::scratch::Scratch;
 
 /// Starts groups with the resources that they share.
 pub(crate) struct Starter {
@@ -160,7 +163,9 @@ impl Starter {
 
     fn run(&self, group: OpenReplica) -> anyhow::Result<()> {
         let id = group.id();
-        let source = Source::of(group.spec(), self.files.base(), &self.suite);
+        let location = Location::of(group.spec(), self.files.base(), &self.suite);
+        Scratch::remove_abandoned(group.spec());
+        let checkpoint_file = self.files.checkpoint_path(&self.config, id);
         let _entered = self.runtime.enter();
         let started = Group::start(
             group,
@@ -168,10 +173,11 @@ impl Starter {
             Arc::clone(&self.key),
             &self.network,
             self.clock,
+            checkpoint_file,
         );
         let group = started.with_context(|| format!("group {id}: its threads cannot be started"))?;
         if self.config.backup.is_set() {
-            let schedule = Schedule::start(source, group.ledger().clone(), self.data(id));
+            let schedule = Schedule::start(location, group.ledger().clone(), self.data(id));
             let schedule = schedule.inspect_err(|_| group.stop());
             group.set_backups(schedule.with_context(|| format!("group {id}: its threads cannot be started"))?);
         }
@@ -189,41 +195,66 @@ impl Starter {
 
     /// None for a group that opens in the background: with a store, from its backups, or with a migration.
     fn open(self: &Arc<Self>, id: GroupId) -> anyhow::Result<Option<OpenReplica>> {
-        let spec = self.files.group_spec(&self.config, id, self.own, &*self.suite)?;
-        // Here already, so that no store is reported as opening meanwhile.
-        self.disk_key.engines()?;
-        if spec.config.store.connection.is_empty() {
+        let mut spec = self.files.group_spec(&self.config, id, self.own, &*self.suite)?;
+        let env = Environment {
+            metrics: Arc::new(self.metrics.group(id)),
+            ..environment(&spec, &self.suite, self.disk_key.engines()?.clone(), self.clock)
+        };
+        let has_store = !spec.config.store.connection.is_empty();
+        if !has_store {
             self.groups.close(id);
-            if is_ledger_missing(&spec) {
-                return self.open_from_backups(spec).map(|()| None);
-            }
-            let group = self.open_spec(spec)?;
+        }
+        if !has_store && OpenReplica::ledger_source(&spec, &env)? != LedgerSource::Backup {
+            let group = OpenReplica::open(spec, env)?;
             return match group.due_format()? {
                 Some(format) => self.migrate(group, format).map(|()| None),
                 None => Ok(Some(group)),
             };
         }
-        anyhow::ensure!(
-            !self.config.backup.is_set(),
-            "group {id} has a store, which [backup] target does not cover; remove the target, and back up the database server"
-        );
-        self.open_with_store(spec)?;
-        Ok(None)
+        self.groups.activate(id);
+        spec.store = has_store.then(|| self.store_of(&spec));
+        let starter = Arc::clone(self);
+        let how_far = (!has_store).then(|| format!("group {id} looks for its backups"));
+        let opening = self.groups.openings.begin(id, how_far, move |preparation| {
+            let _span = tracing::error_span!("ledger", chain = starter.config.chain.id, group = %id).entered();
+            starter.finish_opening(id, starter.join_and_open(spec, env, preparation), preparation);
+        });
+        opening
+            .map(|()| None)
+            .with_context(|| format!("group {id}: its threads cannot be started"))
     }
 
-    fn open_from_backups(self: &Arc<Self>, spec: GroupSpec) -> anyhow::Result<()> {
-        let (id, starter) = (spec.genesis.group_id, Arc::clone(self));
-        let engines = self.disk_key.engines()?.clone();
-        self.groups.activate(id);
-        let how_far = format!("group {id} looks for its backups");
-        let opening = self.groups.openings.begin(id, Some(how_far), move |preparation| {
-            let _span = tracing::error_span!("ledger", chain = starter.config.chain.id, group = %id).entered();
-            let source = Source::of(&spec, starter.files.base(), &starter.suite);
-            if restore_missing(preparation, &source, &spec, &engines) {
-                starter.finish_opening(id, starter.open_spec(spec), preparation);
-            }
-        });
-        opening.with_context(|| format!("group {id}: its threads cannot be started"))
+    fn store_of(&self, spec: &GroupSpec) -> StoreSpec {
+        let group = spec.genesis.group_id;
+        let connection = self.files.base().join(&spec.config.store.connection);
+        let server = althing_store::engine_of(&connection).unwrap_or(spec.config.storage);
+        StoreSpec {
+            connector: Arc::new(StoreConnector {
+                connection,
+                engine: spec.config.storage,
+                node: self.own,
+                group,
+            }),
+            monitor: self.groups.stores.watch(group, engine_name(server)),
+            patience: PATIENCE,
+        }
+    }
+
+    /// Opens a group whose ledger may first have to come from its backups or its store.
+    fn join_and_open(
+        &self,
+        spec: GroupSpec,
+        env: Environment,
+        preparation: &Preparation,
+    ) -> anyhow::Result<OpenReplica> {
+        if self.config.backup.is_set() && OpenReplica::ledger_source(&spec, &env)? == LedgerSource::Backup {
+            let location = Location::of(&spec, self.files.base(), &self.suite);
+            anyhow::ensure!(
+                restore_missing(preparation, &location, &spec, &env),
+                "the group was stopped"
+            );
+        }
+        Ok(OpenReplica::open(spec, env)?)
     }
 
     /// A migration may take hours, in which the node must answer its probes and run its other groups.
@@ -253,31 +284,6 @@ impl Starter {
             Ok(()) => self.announce_groups(),
             Err(why) => self.fail(id, &why),
         }
-    }
-
-    fn open_with_store(self: &Arc<Self>, mut spec: GroupSpec) -> anyhow::Result<()> {
-        let (id, starter) = (spec.genesis.group_id, Arc::clone(self));
-        let connection = self.files.base().join(&spec.config.store.connection);
-        let engine = althing_store::engine_of(&connection).unwrap_or(spec.config.storage);
-        self.groups.activate(id);
-        let monitor = self.groups.stores.watch(id, engine_name(engine));
-        let opening = self.groups.openings.begin(id, None, move |preparation| {
-            let _span = tracing::error_span!("ledger", chain = starter.config.chain.id, group = %id).entered();
-            spec.store = Some(StoreSpec { connection, monitor });
-            starter.finish_opening(id, starter.open_spec(spec), preparation);
-        });
-        opening.with_context(|| format!("group {id}: its threads cannot be started"))
-    }
-
-    fn open_spec(&self, spec: GroupSpec) -> anyhow::Result<OpenReplica> {
-        let id = spec.genesis.group_id;
-        Ok(open_replica(
-            spec,
-            Arc::clone(&self.suite),
-            self.disk_key.engines()?,
-            self.metrics.group(id),
-            self.clock,
-        )?)
     }
 
     fn fail(&self, id: GroupId, why: &anyhow::Error) {

@@ -130,7 +130,7 @@ spec:
                       description: The genesis of one group as an agency computed it.
                       properties:
                         attestation:
-                          description: The agency's signature over name and hash.
+                          description: The agency's signature over name, hash and checkpoint.
                           properties:
                             sequence:
                               description: >-
@@ -150,6 +150,14 @@ spec:
                           - sequence
                           - signature
                           type: object
+                        checkpoint:
+                          description: >-
+                            A block that the agency's nodes have, in the JSON format of
+                            `group.N.checkpoint`. A new member takes its first checkpoint from it.
+                          maxLength: 49152
+                          minLength: 2
+                          nullable: true
+                          type: string
                         document:
                           description: The canonical genesis document, used to report which field differs.
                           maxLength: 65536

@@ -212,6 +212,7 @@ fn signed_genesis(
                 group: name.to_string(),
                 hash,
                 document: genesis.get(name).filter(|it| it.len() <= DOCUMENT_BYTES_MAX).cloned(),
+                checkpoint: signed.checkpoint.clone(),
                 attestation: signed.attestation.clone(),
             }),
             _ => notes.push(format!(

@@ -69,6 +69,12 @@ pub(super) fn external_node(
     Ok(external)
 }
 
+/// Returns the height and hash in the text of a signed checkpoint, for people to compare.
+pub(super) fn describe_checkpoint(text: &str) -> Option<String> {
+    let checkpoint = althing_types::CheckpointFile::parse(text).ok()?.checkpoint?;
+    Some(format!("block {} {}", checkpoint.height, checkpoint.hash))
+}
+
 /// Why a node has no address to give.
 pub(super) fn unknown_address(node: &Node) -> &'static str {
     match node.spec.p2p.as_ref().and_then(|p2p| p2p.service) {

@@ -111,6 +111,9 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
     }
     for signed in &external.genesis {
         report.add_fact("genesis", &format!("{} {}", signed.group, signed.hash));
+        if let Some(block) = signed.checkpoint.as_deref().and_then(super::facts::describe_checkpoint) {
+            report.add_fact("checkpoint", &block);
+        }
         if check_genesis(std::slice::from_ref(signed), key).is_ok() {
             let sequence = signed.attestation.sequence;
             report.add_fact("", &format!("attestation holds, sequence {sequence}"));

@@ -80,6 +80,7 @@ impl SignedManifests {
             let statement = Statement::genesis(name.as_str(), status.genesis_hash.as_deref().unwrap());
             status.attestations = vec![GenesisAttestation {
                 agency: "agency-a".to_owned(),
+                checkpoint: None,
                 attestation: sign(&statement),
             }];
         }

@@ -1,8 +1,19 @@
 //! Why a command has no answer.
 
+use serde_json::Value;
+
 use super::codes;
 use super::parse::ParseError;
 use crate::outcome::describe_error;
+
+/// The code of a node's error about old blocks that it lacks.
+const PRUNED: i64 = 4_444;
+
+/// Returns whether a JSON-RPC error object says that the node lacks a block or a state, which another member may have
+/// (docs/json-rpc.md, "History that a node lacks").
+pub fn is_missing_history(error: &Value) -> bool {
+    error["code"] == PRUNED || matches!(error["data"].as_str(), Some("NoState" | "Syncing"))
+}
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Refusal {
@@ -19,6 +30,9 @@ pub(super) enum Refusal {
         /// Its words.
         message: String,
     },
+    /// The node lacks the block or the state. Another node may have it.
+    #[error("{message}")]
+    MissingHistory { code: i64, message: String },
     /// The contract is not there, or has no such function.
     #[error(
         "{node} does not know {command}: the contract at {contract} has no such function on the chain of group {group}"
@@ -57,7 +71,7 @@ impl Refusal {
     pub(super) const fn code(&self) -> Option<i64> {
         match self {
             Self::Parse(parse_error) => parse_error.code(),
-            Self::Code(code) | Self::Node { code, .. } => Some(*code),
+            Self::Code(code) | Self::Node { code, .. } | Self::MissingHistory { code, .. } => Some(*code),
             Self::Unsupported { .. } | Self::Other(_) => None,
         }
     }

@@ -11,6 +11,7 @@ pub(crate) mod encryption;
 mod finding;
 mod genesis;
 mod group;
+pub(crate) mod history;
 mod local;
 pub(crate) mod log;
 mod manifests;

@@ -63,7 +63,7 @@ fn of_member(scene: &Scene, node: &NodeState, member: &MemberState) -> Option<Fi
     why.extend(store.message.as_ref().map(|message| format!(": {message}")));
     // A server chooses parts of the message, which could contain terminal escape sequences.
     let why = why.replace(char::is_control, " ");
-    let keep_both = "wait, and keep the node's data, the database and spec.storage.connection until it has ended";
+    let keep_both = "wait, and keep the node's data, the database and spec.storage.connection; the group starts when the ledger is copied";
     Some(match store.state {
         StoreState::Ready | StoreState::MovedOut => return None,
         StoreState::Unreachable => Finding::problem(place, Symptom::StoreUnavailable, why, UNAVAILABLE),

@@ -107,6 +107,16 @@ pub enum Symptom {
     #[error("its ledger is not backed up")]
     BackupFailed,
 
+    // Checkpoints and old states
+    #[error("sealers have left since its checkpoint")]
+    CheckpointOutdated,
+    #[error("no connected member has all old states")]
+    OldStatesMissing,
+    #[error("its last archive node is gone")]
+    NoArchiveNode,
+    #[error("it is declared as an archive node, but lacks old states")]
+    ArchiveIncomplete,
+
     // Stores
     #[error("its store is unavailable")]
     StoreUnavailable,

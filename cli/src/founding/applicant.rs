@@ -229,6 +229,7 @@ pub(super) fn application(view: &View, invitation: &Invitation) -> anyhow::Resul
             group: group.to_string(),
             hash,
             document: None,
+            checkpoint: signed.checkpoint,
             attestation: signed.attestation,
         }],
         wishes,

@@ -77,7 +77,7 @@ pub(super) struct Welcome {
     pub(super) to: AgencyName,
     pub(super) group: GroupName,
     pub(super) certificate: String,
-    /// The registrar's Agencies, with their signed genesis hashes, and their Nodes.
+    /// The registrar's Agencies, with their signed genesis hashes and checkpoints, and their Nodes.
     pub(super) objects: Vec<Value>,
 }
 

@@ -176,6 +176,14 @@ async fn check_preconditions(
          if it stands still all the same, add --force"
     );
     for (node, member) in scene.hosts(id) {
+        ensure!(
+            !(member.history.as_ref().is_some_and(|it| it.unconfirmed) && member.height == Some(document.height)),
+            "the sealers have changed between block {} of Node {} and its checkpoint, so former sealers could have forged that ledger. Confirm \
+             the hash {} with the other agencies, and then add --force",
+            document.height,
+            node.name,
+            document.block
+        );
         let saved = member.backup.as_ref().and_then(lacked_height);
         if let Some(saved) = saved.filter(|saved| *saved > document.height) {
             bail!(

@@ -256,6 +256,7 @@ impl Observation {
             stands_still: open.is_some_and(|open| open.stands_still),
             forked: open.is_some_and(|open| open.forked_at.is_some()),
             past: open.and_then(|open| open.past.clone()),
+            history: open.map(|open| open.history.clone()),
             store: report.and_then(|report| report.stores.get(&id)).cloned(),
             backup: report.and_then(|report| report.backups.get(&id)).cloned(),
             ticket: open.and_then(|open| open.ticket),
@@ -368,11 +369,9 @@ impl Observation {
 }
 
 fn declared_role(group: &Group, node: &NodeName) -> Role {
-    let mut agreed = group.spec.agreed.iter().flat_map(|agreed| &agreed.members);
-    match agreed.find(|member| member.node == node.as_str()).map(|it| it.role) {
+    match group.spec.declared_role(node.as_str()) {
         Some(MemberRole::Sealer) => Role::Sealer,
         Some(MemberRole::Observer) => Role::Observer,
-        None if group.spec.genesis.sealers.iter().any(|it| it == node.as_str()) => Role::Sealer,
         Some(MemberRole::Free) | None => Role::Free,
     }
 }

@@ -83,6 +83,7 @@ impl Lookout {
                 let mut findings = self.backend.diagnose(&observation, &scene).await?;
                 findings.extend(crate::doctor::store::examine(&scene));
                 findings.extend(crate::doctor::backup::examine(&scene));
+                findings.extend(crate::doctor::history::examine(&scene));
                 findings.extend(crate::doctor::encryption::examine(&scene));
                 // A scene has these as verdicts.
                 findings.retain(|finding| finding.symptom != Symptom::NoSpareSealer);

@@ -10,6 +10,7 @@ use althing_operator::governance::ChainView;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_types::genesis::{ConsensusKind, Cryptography};
+use althing_types::holdings::HistoryStatus;
 use althing_types::store::{StoreState, StoreStatus};
 use althing_types::{Address, Genesis, GroupId, NodeId};
 use jiff::Timestamp;
@@ -146,6 +147,9 @@ pub struct MemberState {
     /// The oldest blocks that it has, if it lacks some or has a retention.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub past: Option<althing_types::holdings::PastStatus>,
+    /// Its checkpoints, and the members that it knows to have all states; `None` unless it has opened the ledger.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub history: Option<HistoryStatus>,
     /// The node's own words, if the group is not ready there.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
@@ -308,6 +312,24 @@ impl Scene {
         self.nodes.iter().filter_map(move |node| Some((node, node.member(id)?)))
     }
 
+    /// Returns the names of a group's archive nodes that are running and connected to an own member.
+    pub fn archive_nodes(&self, id: GroupId) -> Vec<String> {
+        self.reported_members(id, |history| &history.archive_nodes)
+    }
+
+    /// Returns the names of the connected members that have all states of a group at present, including its archive nodes.
+    pub fn nodes_with_all_states(&self, id: GroupId) -> Vec<String> {
+        self.reported_members(id, |history| &history.with_all_states)
+    }
+
+    /// Merges one list of the own members' reports. A node that has left the group still lists itself, so its report is ignored.
+    fn reported_members(&self, id: GroupId, list: fn(&HistoryStatus) -> &Vec<NodeId>) -> Vec<String> {
+        let members = self.members(id).filter(|(_, member)| !member.is_outside());
+        let ids = members.filter_map(|(_, member)| member.history.as_ref()).flat_map(list);
+        let names: BTreeSet<_> = ids.map(|id| self.node_label(id)).collect();
+        names.into_iter().collect()
+    }
+
     /// The own nodes that run a group or should.
     pub fn hosts(&self, id: GroupId) -> impl Iterator<Item = (&NodeState, &MemberState)> {
         self.members(id).filter(|(_, member)| member.is_hosted())
@@ -326,16 +348,23 @@ impl MemberState {
         self.height.is_some() && !self.halted && !self.abstains && !self.lacks_store()
     }
 
-    /// Whether its votes cannot be written, which halts the group only after a while. A ledger that is being copied may not need the store yet.
+    /// Whether its votes cannot be written, which halts the group only after a while.
     pub const fn lacks_store(&self) -> bool {
         matches!(
             &self.store,
             Some(StoreStatus {
                 state: StoreState::Unreachable | StoreState::Refused | StoreState::Fenced,
-                percent: None,
                 ..
             })
         )
+    }
+
+    /// Returns the height of the node's oldest state, if it lacks earlier ones.
+    pub fn states_from(&self) -> Option<u64> {
+        self.past
+            .as_ref()
+            .map(|past| past.oldest.state)
+            .filter(|height| *height > 0)
     }
 
     /// Whether the chain is known not to list the node.

@@ -257,12 +257,11 @@ fn node_ids_in_the_words_of_a_node_get_their_names() {
 
 #[test]
 fn sealer_is_not_live_when_it_lacks_its_store() {
-    for (state, percent, verdict) in [
-        (StoreState::Slow, None, Verdict::AtRisk),
-        (StoreState::Unreachable, None, Verdict::StandsStill),
-        (StoreState::Refused, None, Verdict::StandsStill),
-        (StoreState::Fenced, None, Verdict::StandsStill),
-        (StoreState::Unreachable, Some(40), Verdict::AtRisk),
+    for (state, verdict) in [
+        (StoreState::Slow, Verdict::AtRisk),
+        (StoreState::Unreachable, Verdict::StandsStill),
+        (StoreState::Refused, Verdict::StandsStill),
+        (StoreState::Fenced, Verdict::StandsStill),
     ] {
         let mut observation = observation(vec![node("a", Some(7), &["a"])]);
         let store = StoreStatus {
@@ -270,7 +269,7 @@ fn sealer_is_not_live_when_it_lacks_its_store() {
             address: "db:5432".into(),
             server_id: None,
             state,
-            percent,
+            percent: None,
             message: None,
         };
         let report = observation.answers.get_mut("a").unwrap().report.as_mut().unwrap();

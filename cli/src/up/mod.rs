@@ -80,7 +80,7 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
         let has_agents = agents::wait(&view, timeout, &mut progress).await?;
         let until_agreed =
             declares_changes(&manifests) || !remaining.leases.is_empty() || !remaining.rollovers.is_empty();
-        if until_agreed || has_agents || has_recovered_group(&view, &manifests).await? {
+        if until_agreed || has_agents || has_partners(&manifests) || has_recovered_group(&view, &manifests).await? {
             let mut edge = LocalEdge::open(settings)?;
             converge::converge(
                 &mut edge,
@@ -162,6 +162,13 @@ async fn has_recovered_group(view: &LocalView, manifests: &Manifests) -> anyhow:
         }
     }
     Ok(false)
+}
+
+/// Returns whether any Agency is external. Bundles for it include checkpoints, which exist only after a group's first block.
+fn has_partners(manifests: &Manifests) -> bool {
+    let namespaces = manifests.namespaces.values();
+    let mut agencies = namespaces.flat_map(|namespace| namespace.agencies.values());
+    agencies.any(|agency| agency.spec.external.is_some())
 }
 
 /// Whether any Group has `spec.agreed`.

@@ -1,6 +1,7 @@
 //! The pages' access to nodes. The backend below may show an administrator's credentials, so only reading methods pass.
 
 use althing_cli::scene::{AbiFile, Lookout, Scene};
+use althing_operator::name::NodeName;
 use althing_types::GroupId;
 use anyhow::{Context, bail, ensure};
 use serde::de::DeserializeOwned;
@@ -50,6 +51,15 @@ impl Backend {
     pub async fn read(&self, scene: &Scene, group: GroupId, request: &Value) -> anyhow::Result<Value> {
         only_reads(request)?;
         self.lookout.read(scene, group, request).await
+    }
+
+    /// Like [`Self::read`], at a chosen node.
+    pub async fn read_at(&self, node: &NodeName, group: GroupId, request: &Value) -> anyhow::Result<Value> {
+        only_reads(request)?;
+        self.lookout
+            .backend()
+            .post(node, &format!("/group/{group}"), request)
+            .await
     }
 
     /// The results of a batch of methods with their parameters, in its order. One error fails all.

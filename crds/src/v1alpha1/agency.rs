@@ -185,7 +185,11 @@ pub struct SignedGenesis {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 2, max = 65536))]
     pub document: Option<String>,
-    /// The agency's signature over name and hash.
+    /// A block that the agency's nodes have, in the JSON format of `group.N.checkpoint`. A new member takes its first checkpoint from it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 2, max = 49152))]
+    pub checkpoint: Option<String>,
+    /// The agency's signature over name, hash and checkpoint.
     pub attestation: Attestation,
 }
 

@@ -40,4 +40,9 @@ pub struct NodeBackup {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1000))]
     pub keep: Option<i32>,
+    /// The nodeID of another node, or its first 16 digits. A node with neither a ledger nor backups of its own restores that node's backups
+    /// from the same target. Both nodes need the same `encryption-key`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 16, max = 128), regex(pattern = "^([0-9a-f]{16}|[0-9a-f]{128})$"))]
+    pub restore_from: Option<String>,
 }

@@ -99,6 +99,19 @@ pub struct GroupSpec {
 }
 
 impl GroupSpec {
+    /// Returns the role that `agreed.members` gives a Node.
+    pub fn agreed_role(&self, node: &str) -> Option<MemberRole> {
+        let mut members = self.agreed.iter().flat_map(|it| &it.members);
+        members.find(|it| it.node == node).map(|it| it.role)
+    }
+
+    /// Returns a Node's role according to `agreed.members`, or else the genesis; `None` if neither names the Node.
+    pub fn declared_role(&self, node: &str) -> Option<MemberRole> {
+        let is_founder = self.genesis.sealers.iter().any(|it| it == node);
+        self.agreed_role(node)
+            .or_else(|| is_founder.then_some(MemberRole::Sealer))
+    }
+
     /// The value of `local.service`.
     pub fn service(&self) -> Option<&GroupService> {
         self.local.as_ref()?.service.as_ref()
@@ -419,6 +432,11 @@ pub struct GroupLocal {
     /// One address for clients of JSON-RPC and of the channel: the Service `GROUP-rpc` over the nodes that serve the group. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<GroupService>,
+    /// The contents of a `group.N.checkpoint` file that you trust. It replaces the checkpoint of every local node, even a newer one. Remove
+    /// the field when the nodes are in sync, so that the operator refreshes their checkpoints again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 2, max = 65536))]
+    pub checkpoint: Option<String>,
 }
 
 /// The Service of a group. A client that it admits reaches every group of the nodes behind it, subject to their permissions.
@@ -535,7 +553,11 @@ pub struct GenesisAttestation {
     /// The name of the Agency in this namespace.
     #[schemars(length(max = 40))]
     pub agency: String,
-    /// The agency's signature over the genesis hash.
+    /// The checkpoint that the agency offers to new members, in the JSON format of `group.N.checkpoint`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 49152))]
+    pub checkpoint: Option<String>,
+    /// The agency's signature over the genesis hash and the checkpoint.
     pub attestation: Attestation,
 }
 

@@ -26,7 +26,8 @@ pub struct NodeStorage {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub storage_class_name: Option<String>,
-    /// The storage engine. Defaults to `RocksDB`. A change moves the ledgers, and restarts the node in its turn.
+    /// The storage engine. Defaults to `RocksDB`. A change causes a rolling restart, and each group is down on this node until its
+    /// ledger is copied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub engine: Option<StorageEngine>,
     /// The store. With `RocksDB`, the ledgers move out of it; remove the field when `status.store.phase` is `MovedOut`.
@@ -41,6 +42,10 @@ pub struct NodeStorage {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1_000_000))]
     pub restored: Option<i64>,
+    /// Makes the node an archive node, which keeps all blocks, receipts and states, and rebuilds them on an empty disk. It cannot have a
+    /// retention. Overrides `storage.archive` in the `spec.local.settings` of its groups.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archive: Option<bool>,
     /// How much of each ledger's past the node keeps. Defaults to everything. Overrides `retention.*` in the `spec.local.settings` of its groups.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retention: Option<Retention>,

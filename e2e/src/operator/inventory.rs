@@ -214,8 +214,8 @@ fn general(value: &Value, namespace: &str, is_secret: bool) -> Value {
                 "lastTransitionTime" | "observedGeneration" | "nodePort" => false,
                 "sequence" => !is_signed,
                 "bundle" => !map[key].is_number(),
-                // It comes with a group's first block, which no condition waits for.
-                _ => !key.ends_with(".begun"),
+                // A checkpoint comes with a group's first block, which no condition waits for.
+                _ => key != "checkpoint" && !key.contains(".checkpoint"),
             };
             map.iter()
                 .filter(|(key, _)| is_kept(key))

@@ -113,10 +113,10 @@ fn normal(object: &Value) -> Value {
             let record: Value = serde_json::from_str(record).unwrap_or_default();
             normal["data"] = json!({"attestations.json": keys(&record)});
         }
-        // The mark of a group's first block comes with the operator's next look, which no condition waits for.
+        // A group's first checkpoint comes with the operator's next look, which no condition waits for.
         "ConfigMap" => {
             if let Some(files) = normal["data"].as_object_mut() {
-                files.retain(|file, _| !file.ends_with(".begun"));
+                files.retain(|file, _| !file.contains(".checkpoint"));
             }
         }
         "PersistentVolumeClaim" => remove(&mut normal["spec"], &["volumeName"]),

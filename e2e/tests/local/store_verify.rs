@@ -1,4 +1,4 @@
-//! `althing store verify` names any one wrong row of a real chain's store (issue 57).
+//! `althing store verify` names any one wrong row, or its block, in a real chain's store (issue 57).
 
 use std::time::Duration;
 
@@ -60,30 +60,49 @@ async fn chain(server: &Server, edition: Edition, state: StateKind) -> Consortiu
         until("one sealer is left", BLOCK, is_alone).await.unwrap();
     }
     pay(2).await;
-    assert_eq!(findings(&consortium).await, [], "while the node runs");
+    assert_eq!(verify(&consortium).await["intact"], true, "while the node runs");
     consortium.down().await.unwrap();
     consortium
 }
 
-/// Columns and keys.
-async fn findings(consortium: &Consortium) -> Vec<(String, String)> {
+/// Returns the report about the group's store.
+async fn verify(consortium: &Consortium) -> Value {
     let mut command = consortium.althing().unwrap();
     let ended = command.args(["-o", "json", "store", "verify"]).output().await.unwrap();
     let report: Value = serde_json::from_slice(&ended.stdout).unwrap_or_else(|_| panic!("{ended:?}"));
     let report = &report["node-0"][0];
-    assert_eq!(report["error"], Value::Null);
-    let rows = report["findings"].as_array().unwrap_or_else(|| panic!("{ended:?}"));
-    assert_eq!(ended.status.success(), rows.is_empty());
-    let text = |value: &Value| value.as_str().unwrap().to_owned();
-    rows.iter()
-        .map(|row| (text(&row["column"]), text(&row["key"])))
-        .collect()
+    assert_eq!(report["intact"], ended.status.success(), "{ended:?}");
+    report.clone()
+}
+
+/// Returns whether the report names this row and no other, or refuses the block or the record that it holds.
+fn names(report: &Value, column: &str, key: &[u8]) -> bool {
+    // A store with another format, identity or genesis may be intact, and just not this node's.
+    let is_of_owner = matches!(key, b"format" | b"identity" | b"genesis");
+    if let Some(text) = report["refusal"]
+        .as_str()
+        .or_else(|| report["error"].as_str().filter(|_| is_of_owner))
+    {
+        return match (column, key) {
+            ("headers" | "bodies" | "receipts" | "certificates", _) => {
+                text.contains(&format!("block {}", u64::from_be_bytes(*key.first_chunk().unwrap())))
+            }
+            ("meta", b"identity") => text.contains("identity") || text.contains("belongs to"),
+            ("meta", b"topic-salt") => text.contains("salt of topics"),
+            ("meta", _) if key.starts_with(b"sealers/") => text.contains("sealer"),
+            ("meta", _) => text.contains(&*String::from_utf8_lossy(key)),
+            _ => false,
+        };
+    }
+    // A count does not tell which vote is missing, so a key may be incomplete.
+    matches!(&report["findings"].as_array().unwrap()[..], [row] if row["column"] == column && hex::encode(key).starts_with(row["key"].as_str().unwrap()))
 }
 
 async fn each_wrong_row_is_named(edition: Edition, state: StateKind) {
     let _room = room::enter().await;
     let server = Server::start(Engine::PostgreSql).unwrap();
     let consortium = chain(&server, edition, state).await;
+    let mut unnamed = Vec::new();
     for column in COLUMNS {
         let rows = server.rows(DATABASE, 1, column).unwrap();
         let rows: Vec<_> = rows.into_iter().filter(|(key, _)| !key.starts_with(b"own/")).collect();
@@ -102,7 +121,9 @@ async fn each_wrong_row_is_named(edition: Edition, state: StateKind) {
         };
         for (key, value) in chosen {
             let mut changed = if value.is_empty() { vec![0] } else { value.clone() };
-            *changed.last_mut().unwrap() ^= 1;
+            // Of the changes of a block, only the accounts and slots at the start are ever read from a store.
+            let at = if column == "changes" { 16 } else { changed.len() - 1 };
+            changed[at] ^= 1;
             let mut other = key.clone();
             *other.last_mut().unwrap() ^= 0x55;
             for (fault, key, wrong, right) in [
@@ -119,15 +140,16 @@ async fn each_wrong_row_is_named(edition: Edition, state: StateKind) {
                     server.sql(DATABASE, &statements).unwrap();
                 };
                 set(wrong);
-                let found = findings(&consortium).await;
-                // A root does not tell which receipt of a block is changed, and a count does not tell which vote is missing.
-                let is_named = matches!(&found[..], [(of, start)] if of == column && name.starts_with(start));
-                assert!(is_named, "{column} {name} is {fault}: {found:?}");
+                let report = verify(&consortium).await;
+                if !names(&report, column, key) {
+                    unnamed.push(format!("{column} {name} is {fault}: {report}"));
+                }
                 set(right);
             }
         }
     }
-    assert_eq!(findings(&consortium).await, []);
+    assert!(unnamed.is_empty(), "{}", unnamed.join("\n"));
+    assert_eq!(verify(&consortium).await["intact"], true);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -306,7 +306,7 @@ async fn sealer_abstains_when_peers_show_its_store_is_behind() {
     let scene = restored().await;
     let node = scene.node(3);
     let mut process = node.start_as_it_is().unwrap();
-    logs(&node, "votes_lost").await;
+    logs(&node, "peers hold a vote of this node").await;
     process.kill().await.unwrap();
     abstains_and_votes_again(scene).await;
 }

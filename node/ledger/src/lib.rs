@@ -26,15 +26,13 @@ pub mod vote_log;
 
 pub use cipher::Cipher;
 pub use error::{LedgerError, OpenError};
-pub use ledger::Dump;
 pub use ledger::{
     AccountProof, BlockCommit, Head, Ledger, LogEntry, LogFilter, LogPage, LogQuery, OpenOptions, OpenedLedger,
     PageEnd, PreparedState, SlotProof, StateAt, StoredBlock,
 };
-pub use ledger::{BlockRules, Finding, Progress, Verdict, Verification};
 pub use ledger::{Hold, Sweep, put_oldest, read_oldest};
 pub use ledger::{ListedTransaction, Position, TransactionPage, TransactionQuery};
-pub use ledger::{OldBlock, ProvenSealers, SnapshotIndex, Staging};
+pub use ledger::{OldBlock, ProvenSealers, SnapshotIndex, Staging, has_receipts};
 pub use records::{StoredHeader, StoredReceipt};
 pub use storage::{Engines, RocksDb};
 pub use vote_log::VoteLog;

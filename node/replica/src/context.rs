@@ -10,10 +10,12 @@ use althing_crypto::Suite;
 use althing_ledger::Ledger;
 use althing_replication::gossip::GossipEvent;
 use althing_types::NodeId;
+use parking_lot::Mutex;
 
 use crate::block::active_config::ActiveConfig;
 use crate::block::assemble::Assembler;
 use crate::block::blocks::BlockCache;
+use crate::checkpoint::Trusted;
 use crate::conflicts::LocalSettings;
 use crate::env::{Clock, Host, Metrics};
 use crate::event::DriverEvent;
@@ -50,6 +52,7 @@ pub(crate) struct Context {
     pub(crate) outlet: Outlet,
     pub(crate) forks: Forks,
     pub(crate) joining: Joining,
+    pub(crate) trusted: Mutex<Trusted>,
     pub(crate) pruning: Pruning,
 
     pub(crate) driver: Queue<DriverEvent>,

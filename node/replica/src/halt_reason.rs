@@ -4,6 +4,7 @@ use std::fmt::Display;
 
 use althing_execution::UnknownProtocolVersion;
 use althing_ledger::LedgerError;
+use althing_ledger::OpenError;
 use althing_ledger::storage::StorageError;
 use althing_ledger::vote_log::VoteLogError;
 use althing_types::HaltCause;
@@ -74,6 +75,20 @@ pub(crate) const fn cause_of(error: &StorageError) -> HaltCause {
         StorageError::Fenced(_) => HaltCause::Fenced,
         StorageError::Key(_) => HaltCause::Configuration,
         StorageError::Corrupt(_) | StorageError::Engine(_) => HaltCause::Storage,
+    }
+}
+
+impl From<OpenError> for HaltReason {
+    fn from(error: OpenError) -> Self {
+        match &error {
+            OpenError::Storage { source, .. }
+            | OpenError::Damaged {
+                source: LedgerError::Storage { source, .. },
+                ..
+            } => Self::of_storage(source, &error),
+            OpenError::Format { .. } => Self::new(HaltCause::Format, error),
+            _ => Self::storage(error),
+        }
     }
 }
 

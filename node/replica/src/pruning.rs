@@ -6,6 +6,7 @@ use std::time::Duration;
 use althing_ledger::LedgerError;
 use althing_replication::retention::{Member, keepers};
 use althing_types::config::{GroupConfig, Retention, StorageEngine};
+use althing_types::holdings::HistoryStatus;
 use althing_types::holdings::PastStatus;
 use althing_types::{Holdings, NodeId, Part};
 use tracing::{info, warn};
@@ -27,6 +28,7 @@ pub(crate) struct Pruning {
     /// Never set with a store, which keeps everything.
     retention: Retention,
     has_store: bool,
+    is_archive: bool,
     /// Why blocks beyond the retention are still there. Written by the prune task.
     waits: Latest<Option<String>>,
 }
@@ -41,6 +43,7 @@ impl Pruning {
                 Retention::default()
             },
             has_store: config.storage != StorageEngine::RocksDb,
+            is_archive: config.archive,
             waits: Latest::default(),
         }
     }
@@ -56,6 +59,7 @@ impl Context {
             oldest: self.ledger.oldest(),
             is_pruning: self.pruning.is_on(),
             has_store: self.pruning.has_store,
+            is_archive: self.pruning.is_archive && self.ledger.oldest().is_whole(),
         }
     }
 
@@ -69,9 +73,43 @@ impl Context {
         })
     }
 
-    /// The members that say that they have this part of a block.
+    /// The members that say that they have this part of a block. A node that is still joining does not know the members, and names any peers.
     pub(crate) fn holders(&self, part: Part, height: u64) -> Vec<NodeId> {
-        self.members_that(|status| has(status, part, height))
+        let members = self.members_that(|status| has(status, part, height));
+        if !members.is_empty() || (self.outlet.audience().includes_own() && self.awaited_checkpoint().is_none()) {
+            return members;
+        }
+        let view = self.view.load();
+        view.peers
+            .iter()
+            .filter(|(_, status)| has(status, part, height))
+            .map(|(peer, _)| *peer)
+            .collect()
+    }
+
+    pub(crate) fn history(&self) -> HistoryStatus {
+        // An empty ledger lacks nothing, but it does not have the states that this node lacks either.
+        let needed = self.ledger.oldest().state.max(self.ledger.head().height.min(1));
+        let nodes_that = |is_meant: fn(&Holdings) -> bool| {
+            let mut nodes = self.members_that(|status| status.height >= needed && is_meant(&status.holdings));
+            let counts = self.outlet.audience().includes_own() && self.awaited_checkpoint().is_none();
+            nodes.extend((counts && is_meant(&self.holdings())).then_some(self.own));
+            nodes.sort_unstable();
+            nodes
+        };
+        let head = self.ledger.head();
+        let trusted = self.trusted.lock();
+        let unconfirmed = trusted.ancestors.hash(head.height) != Some(head.hash)
+            && crate::is_unconfirmed(&self.ledger, &trusted.trust);
+        let trusted_checkpoint = trusted.checkpoint.clone();
+        drop(trusted);
+        HistoryStatus {
+            latest_checkpoint: self.latest_checkpoint(),
+            trusted_checkpoint,
+            unconfirmed,
+            archive_nodes: nodes_that(|holdings| holdings.is_archive),
+            with_all_states: nodes_that(|holdings| holdings.oldest.is_whole()),
+        }
     }
 
     fn members_that(&self, is_meant: impl Fn(&Status) -> bool) -> Vec<NodeId> {

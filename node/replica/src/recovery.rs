@@ -32,23 +32,13 @@ pub enum RecoveryFile {
 }
 
 impl RecoveryFile {
-    /// Returns whether the ledger has blocks that this recovery, or an earlier one that it lists, has abandoned.
-    ///
-    /// # Errors
-    /// The ledger cannot be read.
-    pub fn has_abandoned(&self, ledger: &Ledger) -> Result<bool, HaltReason> {
-        let Ok(Some(document)) = self.document(ledger) else {
-            return Ok(false);
-        };
-        let newest = AdoptedRecovery::new(Arc::clone(document), &**ledger.suite()).recovered();
-        let recorded = recorded_recoveries(ledger)?;
-        let mut vouched = document.earlier.iter().chain([&newest]);
-        Ok(vouched.any(|it| it.height <= ledger.head().height && !recorded.contains(it)))
-    }
-
     /// The document, or the reason why it cannot concern this ledger.
     pub(crate) fn document(&self, ledger: &Ledger) -> Result<Option<&Arc<Recovery>>, String> {
-        let (group, genesis) = (ledger.genesis().group_id, ledger.genesis_hash());
+        self.document_for(ledger.genesis().group_id, ledger.genesis_hash())
+    }
+
+    /// The same for the group with this number and genesis hash.
+    pub(crate) fn document_for(&self, group: types::GroupId, genesis: B256) -> Result<Option<&Arc<Recovery>>, String> {
         match self {
             Self::None => Ok(None),
             Self::Unusable(why) => Err(why.clone()),

@@ -6,6 +6,8 @@ use std::sync::atomic::Ordering;
 use althing_consensus::ConsensusStatus;
 use althing_ledger::Ledger;
 use althing_replication::gossip::GossipEvent;
+use althing_types::Checkpoint;
+use althing_types::holdings::HistoryStatus;
 use althing_types::holdings::PastStatus;
 use althing_types::{B256, HashFn, NodeId, Part};
 
@@ -37,10 +39,36 @@ impl Replica {
         }
     }
 
-    /// Reports the current contents of `group.N.recovery`.
-    pub fn install(&self, installed: RecoveryFile) {
-        self.context.joining.install(installed.clone());
-        self.context.driver.send(DriverEvent::Install(installed));
+    /// Reports the current contents of `group.N.checkpoint` and `group.N.recovery`. The group halts if its ledger contradicts the checkpoint.
+    pub fn install(&self, checkpoint: Option<Checkpoint>, installed: RecoveryFile) {
+        if self.context.trusted.lock().installed != installed {
+            self.context.driver.send(DriverEvent::Install(installed.clone()));
+        }
+        if let Err(reason) = self.context.set_trusted(checkpoint, installed) {
+            self.halt(reason);
+        }
+        self.context.host.wake(TaskKind::Join);
+    }
+
+    /// The height of the checkpoint, while the ledger ends below it. The node then takes no part in the consensus.
+    pub fn awaited_checkpoint(&self) -> Option<u64> {
+        self.context.awaited_checkpoint()
+    }
+
+    /// The newest block that can serve as a checkpoint; see [`HistoryStatus::latest_checkpoint`].
+    pub fn latest_checkpoint(&self) -> Option<Checkpoint> {
+        self.context.latest_checkpoint()
+    }
+
+    /// This node's checkpoints, and the members that have all old states.
+    pub fn history(&self) -> HistoryStatus {
+        self.context.history()
+    }
+
+    /// Whether this node lacks old blocks that it is to keep, and a connected member has the next of them.
+    pub fn fetches_old_blocks(&self) -> bool {
+        let missing = self.ledger().oldest().receipt.saturating_sub(1);
+        missing > 0 && !self.context.pruning.is_on() && !self.holders(Part::Receipt, missing).is_empty()
     }
 
     /// Halts the group on this node, for a fault that the host has found.
@@ -85,12 +113,20 @@ impl Replica {
         self.context.joining.is_done()
     }
 
-    /// Describes a running download of a snapshot, as the rest of a sentence that begins with the group's name.
+    /// Describes a running download of a snapshot, or the way to the checkpoint, as the rest of a sentence
+    /// that begins with the group's name.
     pub fn join_progress(&self) -> Option<String> {
-        self.context.joining.unreadiness()
+        self.context.joining.unreadiness().or_else(|| {
+            let checkpoint = self.awaited_checkpoint()?;
+            let height = self.ledger().head().height;
+            let failure = self.join_failure().map(|why| format!("; {why}")).unwrap_or_default();
+            Some(format!(
+                "catches up: it is at block {height}, below its checkpoint at block {checkpoint}{failure}"
+            ))
+        })
     }
 
-    /// Why the last search for a snapshot has failed. Any peer can cause such a failure.
+    /// Why the last search for a snapshot, or for the headers below the checkpoint, has failed. Any peer can cause such a failure.
     pub fn join_failure(&self) -> Option<String> {
         self.context.joining.failure()
     }

@@ -23,7 +23,7 @@ pub enum TaskKind {
     SnapshotService,
     /// Divides one snapshot into chunks, and ends.
     SnapshotIndex,
-    /// Fetches a snapshot, or the blocks before it.
+    /// Fetches a snapshot, the headers below the checkpoint, and old blocks.
     Join,
 }
 
@@ -105,6 +105,7 @@ impl Task for AsyncTask {
     fn poll(&mut self) -> NextPoll {
         match self.future.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Ready(()) => NextPoll::Never,
+            Poll::Pending if self.timer.deadline_ms.get() == u64::MAX => NextPoll::WhenWoken,
             Poll::Pending => NextPoll::At(self.timer.deadline_ms.get()),
         }
     }

@@ -114,6 +114,12 @@ impl Abstention {
         Record::abstention(log) == Some(0) && Self::reach(log) == 0
     }
 
+    /// Whether a disk with this log and a ledger of height `head` is older than the disk on which the node once had `seen_height`. Its log
+    /// then lacks votes. A log that has outlasted its ledger shows by itself how far that ledger had come.
+    pub fn is_old_copy(log: &[Record], head: u64, seen_height: u64) -> bool {
+        head.max(Record::forgotten(log)).max(Self::reach(log).saturating_sub(1)) < seen_height
+    }
+
     /// Notes a new record of this height, and returns whether it is a vote.
     pub fn persisted(&mut self, height: u64) -> bool {
         if height < Record::FORGOTTEN {

@@ -21,6 +21,7 @@ mod start_log;
 pub mod sync;
 pub mod takeover;
 pub mod throttle;
+pub mod trust;
 
 pub use abstention::{Abstention, AbstentionEnd, LostVotes};
 pub use pool_report::{PoolReport, PoolState, WAITING_REPORTED};

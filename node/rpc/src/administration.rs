@@ -56,6 +56,8 @@ struct GroupObject {
     ticket: Option<B256>,
     #[serde(skip_serializing_if = "Option::is_none")]
     past: Option<althing_types::holdings::PastStatus>,
+    /// The checkpoints of this node, and the members that have all old states.
+    history: althing_types::holdings::HistoryStatus,
     live: Vec<NodeId>,
     peers: u64,
 }
@@ -77,6 +79,7 @@ impl From<GroupStatus> for GroupObject {
             stands_still,
             ticket,
             past,
+            history,
             live,
             peers,
         } = status;
@@ -96,6 +99,7 @@ impl From<GroupStatus> for GroupObject {
             stands_still,
             ticket,
             past,
+            history,
             live,
             peers,
         }

@@ -1,5 +1,6 @@
 //! RPC errors, with the codes and texts that Ethereum's and FISCO's tools expect.
 
+use althing_types::Part;
 use althing_types::transaction::DUPLICATE;
 use jsonrpsee::types::ErrorObjectOwned;
 
@@ -35,6 +36,12 @@ pub(crate) const NOT_ON_ALLOWLIST: i32 = -40012;
 const PRUNED: i32 = 4444;
 /// `REVERT`, with the revert data.
 const REVERTED: i32 = 3;
+
+/// The data of the error about a state that the node lacks. It is shorter than a selector in hex, so that no client takes it for a
+/// contract's own error.
+const NO_STATE: &str = "NoState";
+/// The data of the error about a block that the node does not have yet.
+const SYNCING: &str = "Syncing";
 
 /// An error answer.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -99,19 +106,21 @@ impl From<RpcError> for ErrorObjectOwned {
 
 impl From<BackendError> for RpcError {
     fn from(error: BackendError) -> Self {
-        let code = match &error {
-            BackendError::Pruned { part, oldest, .. } if *part != althing_types::Part::State => {
-                return Self {
-                    data: Some(format!("{oldest:#x}")),
-                    ..Self::new(PRUNED, error.to_string())
-                };
+        let (code, data) = match &error {
+            BackendError::Pruned { part: Part::State, .. } => (SERVER, Some(NO_STATE.to_owned())),
+            BackendError::Pruned { oldest, .. } | BackendError::MaybeOlder { oldest, .. } => {
+                (PRUNED, Some(format!("{oldest:#x}")))
             }
-            BackendError::Pruned { .. } | BackendError::UnknownBlock(_) => SERVER,
-            BackendError::Unsupported(_) => UNSUPPORTED,
-            BackendError::Cancelled | BackendError::NotReady(_) => UNAVAILABLE,
-            BackendError::Internal(_) => INTERNAL,
+            BackendError::Syncing { .. } => (UNAVAILABLE, Some(SYNCING.to_owned())),
+            BackendError::UnknownBlock(_) => (SERVER, None),
+            BackendError::Unsupported(_) => (UNSUPPORTED, None),
+            BackendError::Cancelled | BackendError::NotReady(_) => (UNAVAILABLE, None),
+            BackendError::Internal(_) => (INTERNAL, None),
         };
-        Self::new(code, error.to_string())
+        Self {
+            data,
+            ..Self::new(code, error.to_string())
+        }
     }
 }
 

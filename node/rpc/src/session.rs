@@ -89,7 +89,8 @@ pub(crate) struct Session {
 impl Session {
     /// The group that Ethereum's methods mean. Looked up each time: groups start and stop.
     pub(crate) fn group(&self) -> Result<Arc<dyn GroupBackend>, RpcError> {
-        Ok(self.group_of(self.group_id()?)?)
+        self.group_of(self.group_id()?)
+            .map_err(|why| self.explain(why, RpcError::from))
     }
 
     /// A group that this client may ask. A node outside a group has old blocks only, which administrators may still read: an operator learns
@@ -102,6 +103,32 @@ impl Session {
         } else {
             Err(GroupUnavailable::NotMember(id))
         }
+    }
+
+    /// Like [`Self::group_of`], for questions about the progress of a sync. A new member answers them although its ledger does not list it yet.
+    pub(crate) fn group_even_if_joining(&self, id: GroupId) -> Result<Arc<dyn GroupBackend>, GroupUnavailable> {
+        self.group_of(id).or_else(|why| self.joining(why).ok_or(why))
+    }
+
+    /// Converts a refusal of [`Self::group_of`] to an error. A node that is still joining adds which nodes to ask.
+    pub(crate) fn explain(&self, why: GroupUnavailable, convert: fn(GroupUnavailable) -> RpcError) -> RpcError {
+        let mut error = convert(why);
+        if let Some(Err(syncing)) = self.joining(why).map(|group| group.require_caught_up()) {
+            error.message = format!("{why} ({syncing})");
+        }
+        error
+    }
+
+    /// Returns the refused group if it is syncing, and the only obstacle is that its ledger does not list this node.
+    fn joining(&self, why: GroupUnavailable) -> Option<Arc<dyn GroupBackend>> {
+        let GroupUnavailable::NotMember(id) = why else {
+            return None;
+        };
+        self.context
+            .node
+            .group(id)
+            .ok()
+            .filter(|group| group.sync_status().syncing)
     }
 
     /// The id of the group that Ethereum's methods mean.

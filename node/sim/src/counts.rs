@@ -32,6 +32,8 @@ counts! {
     lost_quorums: "stalls that the specification leaves to a recovery",
     removed_ledgers: "ledgers that an administrator had to remove",
     snapshot_joins: "joins from a snapshot",
+    restores: "joins from a backup",
+    takeovers: "joins from a database",
     lost_votes: "lost votes that a peer revealed",
     dropped: "messages dropped",
     duplicated: "messages duplicated",

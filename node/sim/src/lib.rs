@@ -22,8 +22,8 @@ mod scenario;
 mod swarm;
 mod trace;
 
+pub use cluster::node::OldCopy;
 pub use counts::Counts;
-pub use env::disk::Disk;
 pub use env::lines::Line;
 pub use env::suite::Crypto;
 pub use invariants::Violation;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use althing_consensus::{Protocol, protocol_of};
+use althing_types::config::StorageEngine;
 use althing_types::config::{GroupConfig, Retention};
 use althing_types::genesis::{Committee, ConsensusKind, Cryptography, Seat, StateKind};
 use althing_types::{BLOCK_LIMIT_BLOCKS, FaultModel, Genesis, GroupId, NodeId, SealerSet};
@@ -92,8 +93,17 @@ impl Plan {
         } else {
             [4, 4, 4, 4, 5, 6, SEALERS_MAX][random.index(7)]
         };
-        let nodes = (sealers + random.index(3) + usize::from(has(Feature::Outsider))).min(IDENTITIES_MAX);
-        let founders = if has(Feature::SoleFounder) {
+        // The founders of a false chain are replaced during the setup.
+        let retirees = if selected.faults.contains(&Fault::FalseChain) {
+            2 - usize::from(has(Feature::SoleFounder))
+        } else {
+            0
+        };
+        let sealers = if retirees > 0 { sealers.min(4) } else { sealers };
+        let nodes = (sealers + retirees + random.index(3) + usize::from(has(Feature::Outsider))).min(IDENTITIES_MAX);
+        let founders = if retirees > 0 {
+            retirees
+        } else if has(Feature::SoleFounder) {
             1
         } else if has(Feature::Retention) {
             // The time for the long history grows with the square of this number.
@@ -148,21 +158,27 @@ impl Plan {
             index_accounts: random.per_mille(300),
             ..GroupConfig::default()
         };
-        config.sync.from_snapshot = self.has(Feature::Retention) || random.per_mille(850);
+        config.archive = !self.has(Feature::Retention) && random.per_mille(150);
+        config.store.local_blocks = [16, 10_000][random.index(2)];
         if self.has(Feature::Retention) && random.per_mille(500) {
             config.retention = Retention {
                 blocks: Some(random.between(1, BLOCK_LIMIT_BLOCKS)),
                 days: None,
                 copies: random.between(1, 3) as u32,
             };
-        } else if self.has(Feature::StoreMarks) {
-            use_store_marks(&mut config);
+        } else if self.has(Feature::Databases) && random.per_mille(600) {
+            use_database(&mut config);
         }
         config
     }
 
     pub(crate) fn has(&self, feature: Feature) -> bool {
         self.selected.features.contains(&feature)
+    }
+
+    /// Whether this node is a founder that the setup votes out, so that it can offer a false chain.
+    pub(crate) fn retires(&self, id: &NodeId) -> bool {
+        self.selected.faults.contains(&Fault::FalseChain) && self.genesis.sealers.contains(id)
     }
 
     pub(crate) fn protocol(&self) -> &'static dyn Protocol {
@@ -186,10 +202,10 @@ impl Plan {
     }
 }
 
-/// Makes a node vote like one with a store. Its data stay on the simulated disk, which plays the part of the database.
-pub(crate) fn use_store_marks(config: &mut GroupConfig) {
+/// Makes a node keep its ledger in a database.
+pub(crate) fn use_database(config: &mut GroupConfig) {
+    config.storage = StorageEngine::PostgreSql;
     config.store.connection = "store".to_owned();
-    config.sync.from_snapshot = false;
 }
 
 fn draw_selection(random: &mut Random, options: &Options) -> Selection {
@@ -202,8 +218,8 @@ fn draw_selection(random: &mut Random, options: &Options) -> Selection {
         .copied()
         .filter(|fault| random.per_mille(chance(*fault)))
         .collect();
-    // A false snapshot needs a node that downloads one.
-    if faults.contains(&Fault::FalseSnapshot) {
+    // A false snapshot or chain needs a node that downloads one.
+    if faults.contains(&Fault::FalseSnapshot) || faults.contains(&Fault::FalseChain) {
         faults.insert(Fault::LostDisk);
     }
     if !options.faults.is_empty() {
@@ -224,6 +240,9 @@ fn draw_selection(random: &mut Random, options: &Options) -> Selection {
     features.extend(random.choose(if named.is_empty() { all_protocols.into() } else { named }));
     if features.contains(&Feature::Retention) {
         features.insert(Feature::Snapshots);
+    }
+    if faults.contains(&Fault::OldDisk) || faults.contains(&Fault::FalseChain) {
+        features.insert(Feature::Checkpoints);
     }
     for (feature, excluded) in [
         (Feature::Aura, Feature::Heartbeat),
@@ -246,12 +265,13 @@ const fn chance_of(feature: Feature) -> u64 {
         Feature::RealSignatures => 10,
         Feature::Retention => 25,
         Feature::Documents => 80,
-        Feature::SmEdition | Feature::StoreMarks | Feature::NewGroup | Feature::Outsider | Feature::Heartbeat => 200,
-        Feature::Trie
+        Feature::SmEdition | Feature::NewGroup | Feature::Outsider | Feature::Heartbeat => 200,
+        Feature::Databases
+        | Feature::Trie
         | Feature::Encryption
         | Feature::SoleFounder
         | Feature::ProtocolUpgrade
         | Feature::Replacements => 300,
-        Feature::Snapshots | Feature::MembershipChanges => 500,
+        Feature::Snapshots | Feature::MembershipChanges | Feature::Checkpoints => 500,
     }
 }

@@ -17,6 +17,7 @@ use althing_replication::sync::live;
 use althing_types::genesis::{ConsensusKind, SNAPSHOT_INTERVAL_DEFAULT};
 use althing_types::{B256, Bytes, NodeId, Recovery};
 
+use crate::OldCopy;
 use crate::byzantine::Liar;
 use crate::cluster::Cluster;
 use crate::cluster::faults::LostFiles;
@@ -25,7 +26,7 @@ use crate::env::disk::{Disk, FOLDER};
 use crate::env::lines::Line;
 use crate::env::suite::Crypto;
 use crate::invariants::Violation;
-use crate::plan::{Plan, use_store_marks};
+use crate::plan::{Plan, use_database};
 use crate::random::Random;
 use crate::trace::Verbosity;
 
@@ -46,7 +47,7 @@ pub struct Setup {
     pub apart: Vec<(usize, usize)>,
     /// Whether the nodes start without vote logs. Otherwise their logs already allow them to vote.
     pub is_new: bool,
-    /// Whether the nodes behave like those with a store.
+    /// Whether the nodes keep their ledgers in databases.
     pub has_stores: bool,
 }
 
@@ -76,7 +77,7 @@ impl Setup {
         for config in &mut plan.configs {
             config.sync.allow_free_node = self.observers > 0;
             if self.has_stores {
-                use_store_marks(config);
+                use_database(config);
             }
         }
         let mut cluster = Cluster::new(plan, Random::new(0), Verbosity::Short);
@@ -116,9 +117,21 @@ impl Scenario {
         self.0.reopen_groups();
     }
 
-    /// Gives `group.N.begun` to each node that starts from now on, as the operator does after the first block.
-    pub const fn write_begun_file(&mut self) {
-        self.0.has_begun_file = true;
+    /// Gives each node a checkpoint file that only says that the group has had blocks.
+    pub fn write_checkpoint_files(&mut self) {
+        (0..self.0.nodes.len()).for_each(|node| self.0.edit_checkpoint(node, |_| {}));
+    }
+
+    /// Changes a node's checkpoint file.
+    pub fn edit_checkpoint(&mut self, node: usize, edit: impl FnOnce(&mut althing_types::CheckpointFile)) {
+        self.0.edit_checkpoint(node, edit);
+    }
+
+    /// Replaces a node's ledger with one that it builds from the ledger of `writer`, as from a backup. Returns its height.
+    pub fn restore_from(&mut self, node: usize, writer: usize) -> Result<u64, althing_replica::join::JoinError> {
+        let backup = self.0.nodes[writer].disk.copy();
+        self.lose_ledger(node);
+        self.0.restore(node, writer, backup)
     }
 
     /// Kills a node.
@@ -143,18 +156,24 @@ impl Scenario {
 
     /// Kills a node and deletes its vote log. It keeps its ledger.
     pub fn lose_vote_log(&mut self, node: usize) {
-        self.0.lose_files(node, LostFiles::VoteLog);
+        if self.0.has_connection(node) {
+            self.0.kill(node);
+            self.0.plan.configs[node].store.restored += 1;
+        } else {
+            self.0.lose_files(node, LostFiles::VoteLog);
+        }
     }
 
-    /// Copies a node's disk.
-    pub fn back_up(&self, node: usize) -> Disk {
-        self.0.nodes[node].disk.copy()
+    /// Copies a node's disk and database.
+    pub fn back_up(&self, node: usize) -> OldCopy {
+        self.0.nodes[node].copy()
     }
 
     /// Kills a node and replaces its disk with a copy of an earlier one.
-    pub fn restore(&mut self, node: usize, backup: &Disk) {
+    pub fn restore(&mut self, node: usize, backup: &OldCopy) {
         self.wipe(node);
-        self.0.nodes[node].disk = backup.copy();
+        self.0.nodes[node].disk = backup.disk.copy();
+        self.0.nodes[node].database = Arc::new(backup.database.copy());
     }
 
     /// Drops all messages between two nodes. Their connection seems to stay.

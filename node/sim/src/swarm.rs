@@ -25,8 +25,10 @@ pub enum Feature {
     Snapshots,
     /// Some nodes prune old blocks. The setup makes over 1,000 blocks, because a node keeps that many.
     Retention,
-    /// Sealers compare their vote logs with their peers at each start, as those with a database do.
-    StoreMarks,
+    /// Some nodes keep their ledgers and vote logs in databases.
+    Databases,
+    /// The operator refreshes the nodes' checkpoints. Otherwise their files only say that the group has had blocks.
+    Checkpoints,
     /// An idle group makes empty blocks.
     Heartbeat,
     /// The setup is skipped, so the faults begin before the first block.
@@ -70,6 +72,18 @@ pub enum Fault {
     LostSite,
     /// Many nodes are down, the committee signs a recovery, and they return at any moment.
     LostQuorum,
+    /// A node's disk returns to a copy that is behind a height which its operator has seen.
+    OldDisk,
+    /// A node loses its ledger, and restores a backup of any age and of any node, also one of a false chain.
+    Restore,
+    /// A second process with an empty disk claims a node's database, while the first goes on for a while.
+    TwoOwners,
+    /// A node's database returns to an earlier copy.
+    DatabaseRollback,
+    /// A node moves from its disk into a database, or back.
+    EngineChange,
+    /// The founders have been voted out, and offer a second chain of any length from the genesis.
+    FalseChain,
     /// All clocks are wrong by a minute or a month for a while, in either direction.
     ClockJump,
     /// One clock is wrong by five minutes.
@@ -105,7 +119,7 @@ impl Feature {
     pub(crate) const fn allows(self, fault: Fault) -> bool {
         !matches!(
             (self, fault),
-            (Self::Raft, Fault::Liar | Fault::LyingFounder) | (Self::NewGroup, Fault::LyingFounder)
+            (Self::Raft, Fault::Liar | Fault::LyingFounder) | (Self::NewGroup, Fault::LyingFounder | Fault::FalseChain)
         )
     }
 }

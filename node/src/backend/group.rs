@@ -15,11 +15,12 @@ use althing_rpc::backend::{
 use althing_types::genesis::ConsensusKind;
 use althing_types::permissions::Grantees;
 use althing_types::{
-    Account, Address, B256, Bytes, CommitCertificate, HashFn, NodeId, Receipt, RecoveredTransaction, StateReader, U256,
+    Account, Address, B256, Bytes, CommitCertificate, HashFn, NodeId, Oldest, Part, Receipt, RecoveredTransaction,
+    StateReader, U256,
 };
 use tokio::sync::broadcast;
 
-use super::{calls, reads, simulation, submit, traces};
+use super::{calls, gaps, reads, simulation, submit, traces};
 use crate::group::Group;
 
 /// Members that one error names.
@@ -67,11 +68,65 @@ impl GroupRpc {
             part, height, holders, ..
         } = &mut error
         {
-            let name = |id: &NodeId| Some(format!("{} ({})", self.network.identity_of(id)?.name, id.short()));
-            let found = self.group.holders(*part, *height);
-            holders.extend(found.iter().filter_map(name).take(HOLDERS_MAX));
+            *holders = self.holder_names(*part, *height, *height);
         }
         error
+    }
+
+    /// Names connected nodes that have this part of block `first` or `last`. Those that have both come first.
+    fn holder_names(&self, part: Part, first: u64, last: u64) -> Vec<String> {
+        let with_first = self.group.holders(part, first);
+        let mut found = self.group.holders(part, last);
+        found.sort_by_key(|id| !with_first.contains(id));
+        if found.is_empty() {
+            found = with_first;
+        }
+        let name = |id: &NodeId| Some(format!("{} ({})", self.network.identity_of(id)?.name, id.short()));
+        found.iter().filter_map(name).take(HOLDERS_MAX).collect()
+    }
+
+    /// Returns whether the node is joining its group, or is far behind it.
+    fn lacks_new_blocks(&self) -> bool {
+        self.group.join_progress().is_some() || gaps::is_far_behind(self.head().height, &self.group.sync())
+    }
+
+    /// Returns the highest block that this node knows of: that of its peers, of its checkpoint or of its own ledger.
+    fn highest(&self) -> Head {
+        let announced = self.group.sync().highest.map(|it| Head {
+            height: it.height,
+            hash: it.hash,
+        });
+        let awaited = self
+            .group
+            .awaited_checkpoint()
+            .and_then(|_| self.group.history().trusted_checkpoint);
+        let awaited = awaited.map(|it| Head {
+            height: it.height,
+            hash: it.hash,
+        });
+        let higher = |best: Head, other: Head| if other.height > best.height { other } else { best };
+        announced.into_iter().chain(awaited).fold(self.head(), higher)
+    }
+
+    /// Fails if an unknown hash may belong to a block of which this node lacks `part`.
+    fn may_deny(&self, part: Part, hash: &B256) -> Result<(), BackendError> {
+        self.require_caught_up()?;
+        match self.oldest().of(part) {
+            0 | 1 => Ok(()),
+            oldest => Err(BackendError::MaybeOlder {
+                hash: *hash,
+                oldest,
+                is_fetching: self.group.fetches_old_blocks(),
+                holders: self.holder_names(part, 1, oldest - 1),
+            }),
+        }
+    }
+
+    /// Like [`Self::may_deny`], but never fails for a transaction that the pool knows: its sender is waiting for the receipt.
+    fn may_deny_transaction(&self, hash: &B256) -> Result<(), BackendError> {
+        let is_known_to_pool = || self.pending_transaction(hash).is_some() || self.dropped(hash).is_some();
+        self.may_deny(Part::Receipt, hash)
+            .or_else(|error| if is_known_to_pool() { Ok(()) } else { Err(error) })
     }
 
     fn ready(&self) -> Result<(), BackendError> {
@@ -132,12 +187,26 @@ impl GroupBackend for GroupRpc {
         }
     }
 
+    fn oldest(&self) -> Oldest {
+        self.group.ledger().oldest()
+    }
+
+    fn require_caught_up(&self) -> Result<(), BackendError> {
+        if !self.lacks_new_blocks() {
+            return Ok(());
+        }
+        let head = self.head().height;
+        let holders = self.holder_names(Part::Receipt, head + 1, self.highest().height.max(head + 1));
+        Err(BackendError::Syncing { head, holders })
+    }
+
     fn header(&self, height: u64) -> Result<Option<HeaderView>, BackendError> {
         self.with_holders(reads::header(self.group.ledger(), height))
     }
 
     fn height_of(&self, hash: &B256) -> Result<Option<u64>, BackendError> {
-        self.group.ledger().height_of(hash).map_err(reads::error)
+        let read = || self.group.ledger().height_of(hash).map_err(reads::error);
+        gaps::find(read, || self.may_deny(Part::Header, hash))
     }
 
     fn block(&self, height: u64) -> Result<Option<BlockView>, BackendError> {
@@ -163,15 +232,20 @@ impl GroupBackend for GroupRpc {
     }
 
     fn transaction(&self, hash: &B256) -> Result<Option<MinedTransaction>, BackendError> {
-        self.with_holders(reads::transaction(self.group.ledger(), hash))
+        let read = || self.with_holders(reads::transaction(self.group.ledger(), hash));
+        gaps::find(read, || self.may_deny_transaction(hash))
     }
 
     fn receipt(&self, hash: &B256) -> Result<Option<MinedReceipt>, BackendError> {
-        self.with_holders(reads::receipt(self.group.ledger(), hash))
+        let read = || self.with_holders(reads::receipt(self.group.ledger(), hash));
+        gaps::find(read, || self.may_deny_transaction(hash))
     }
 
     fn transactions(&self, search: &TransactionSearch, cancel: &Cancel) -> Result<TransactionPage, BackendError> {
-        reads::transactions(self.group.ledger(), search, cancel)
+        if search.before.0 > self.head().height {
+            self.require_caught_up()?;
+        }
+        self.with_holders(reads::transactions(self.group.ledger(), search, cancel))
     }
 
     fn logs(&self, search: &LogSearch<'_>, cancel: &Cancel) -> Result<LogPage, BackendError> {
@@ -311,11 +385,7 @@ impl GroupBackend for GroupRpc {
     }
 
     fn sync_status(&self) -> SyncStatus {
-        let (view, own) = (self.group.sync(), self.head());
-        let highest = view.highest.map(|status| Head {
-            height: status.height,
-            hash: status.hash,
-        });
+        let view = self.group.sync();
         let peer = |(node_id, status): &(NodeId, althing_replication::sync::Status)| PeerHead {
             node_id: *node_id,
             head: Head {
@@ -325,9 +395,13 @@ impl GroupBackend for GroupRpc {
             genesis_hash: self.info.genesis_hash,
         };
         SyncStatus {
-            syncing: view.syncing,
-            starting_height: if view.syncing { view.starting_height } else { own.height },
-            highest: highest.filter(|head| head.height > own.height).unwrap_or(own),
+            syncing: view.syncing || self.lacks_new_blocks() || self.group.fetches_old_blocks(),
+            starting_height: if view.syncing {
+                view.starting_height
+            } else {
+                self.head().height
+            },
+            highest: self.highest(),
             peers: view.peers.iter().map(peer).collect(),
         }
     }

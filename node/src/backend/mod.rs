@@ -1,6 +1,7 @@
 //! Implements the traits of `althing_rpc::backend` for the running groups.
 
 mod calls;
+mod gaps;
 mod group;
 mod node;
 mod reads;

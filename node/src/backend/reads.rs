@@ -9,7 +9,7 @@ use althing_rpc::backend::{
     TransactionSearch,
 };
 use althing_types::state::EMPTY_CODE_HASH;
-use althing_types::{Account, Address, B256, Bytes, Receipt, StateError, StateReader, U256};
+use althing_types::{Account, Address, B256, Bytes, Part, Receipt, StateError, StateReader, U256};
 
 pub(super) fn error(error: LedgerError) -> BackendError {
     match error {
@@ -89,6 +89,16 @@ pub(super) fn transactions(
     search: &TransactionSearch,
     cancel: &Cancel,
 ) -> Result<TransactionPage, BackendError> {
+    // A list ends with the oldest block. One that begins below it would be empty, as if there were no such transactions.
+    let (height, _) = search.before;
+    let oldest = ledger.oldest().receipt;
+    if (1..oldest).contains(&height) {
+        return Err(error(LedgerError::Pruned {
+            part: Part::Receipt,
+            height,
+            oldest,
+        }));
+    }
     let query = TransactionQuery {
         account: search.account,
         before: search.before,

@@ -2,22 +2,22 @@
 //!
 //! ```text
 //! NODE/groupN-GENESIS/index/SERIES-NUMBER         a backup; number 0 is the full one, and the others add blocks to it
-//! NODE/groupN-GENESIS/parts/SERIES/NUMBER-PART    its rows or blocks
+//! NODE/groupN-GENESIS/parts/SERIES/NUMBER-PART    its snapshot or blocks
 //! ```
 //!
 //! Each object is compressed, then sealed with its name, so that none can stand in for another.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use alloy_rlp::{RlpDecodable, RlpEncodable};
 use althing_crypto::Suite;
 use althing_ledger::{Cipher, format};
 use althing_replica::GroupSpec;
 use althing_types::backup::{BackupConfig, KEY_FILE};
 use althing_types::genesis::genesis_hash;
-use althing_types::{B256, Bytes, GroupId, NodeId};
+use althing_types::{B256, GroupId};
 use anyhow::{Context, anyhow, ensure};
 use futures::{StreamExt, TryStreamExt};
 use object_store::path::Path;
@@ -39,23 +39,24 @@ const LISTED_MAX: usize = 2_000_000;
 
 /// One ledger of one node, and where its backups are.
 #[derive(Clone, Debug)]
-pub(crate) struct Source {
+pub(crate) struct Location {
     pub(super) config: BackupConfig,
     /// The node's folder.
     pub(super) base: PathBuf,
     pub(super) suite: Arc<dyn Suite>,
-    pub(super) node: NodeId,
+    /// The ID of the node that writes them, or its first digits.
+    pub(super) node: String,
     pub(super) group: GroupId,
     pub(super) genesis: B256,
 }
 
-impl Source {
+impl Location {
     pub(crate) fn of(spec: &GroupSpec, base: &std::path::Path, suite: &Arc<dyn Suite>) -> Self {
         Self {
             config: spec.node.backup.clone(),
             base: base.to_owned(),
             suite: Arc::clone(suite),
-            node: spec.own,
+            node: spec.own.to_string(),
             group: spec.genesis.group_id,
             genesis: genesis_hash(&spec.genesis, suite.hash_fn()),
         }
@@ -105,13 +106,21 @@ pub(super) struct Index {
     pub(super) full_ms: u64,
     /// The first block of that backup, if it lacks older ones.
     pub(super) first: Option<u64>,
+    /// Of a full backup: its snapshot, unless the chain had none.
+    pub(super) snapshot: Option<SavedSnapshot>,
+    /// The height of the first block in each of the last parts, which are lists of blocks with their certificates and receipts.
+    pub(super) block_parts: Vec<u64>,
 }
 
-/// The parts of an increment are lists of these.
-#[derive(RlpEncodable, RlpDecodable)]
-pub(super) struct SavedBlock {
-    pub(super) block: Bytes,
-    pub(super) certificate: Bytes,
+/// The parts of a full backup that hold its snapshot. Each is a list of byte strings.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct SavedSnapshot {
+    pub(super) height: u64,
+    /// The encoded changes of sealers.
+    pub(super) changes: Range<u64>,
+    pub(super) chunks: Range<u64>,
+    /// Contract code and the rows of tables, each after its hash.
+    pub(super) values: Range<u64>,
 }
 
 /// The numbers in each series, ascending.
@@ -138,25 +147,61 @@ impl Drop for Archive {
 }
 
 impl Archive {
-    pub(super) fn open(source: &Source, stop: CancellationToken) -> anyhow::Result<Self> {
-        let Source { config, group, .. } = source;
-        let text = target::secret(&source.base.join(&config.secret_folder), KEY_FILE)?;
+    pub(super) fn open(location: &Location, stop: CancellationToken) -> anyhow::Result<Self> {
+        let Location {
+            config,
+            group,
+            node,
+            genesis,
+            ..
+        } = location;
+        let text = target::secret(&location.base.join(&config.secret_folder), KEY_FILE)?;
         ensure!(
             text.len() >= KEY_BYTES_MIN,
             "{KEY_FILE} has {} bytes; accepted are {KEY_BYTES_MIN} or more random ones, as from `openssl rand -hex 32`",
             text.len()
         );
-        let (node, genesis) = (source.node.as_bytes(), source.genesis.as_slice());
-        let material = Zeroizing::new([b"althing/backup/v1", &node[..], genesis, text.as_bytes()].concat());
-        let short = |bytes: &[u8]| alloy_primitives::hex::encode(bytes.get(..8).unwrap_or(bytes));
+        let material = Zeroizing::new([b"althing/backup/v1", genesis.as_slice(), text.as_bytes()].concat());
+        let digits = node
+            .trim_start_matches("0x")
+            .get(..16)
+            .filter(|it| it.bytes().all(|byte| byte.is_ascii_hexdigit()));
+        let node = digits
+            .with_context(|| format!("{node:?} is neither a node ID nor its first 16 hexadecimal digits"))?
+            .to_ascii_lowercase();
         Ok(Self {
-            store: target::connect(config, &source.base).with_context(|| format!("the target {}", config.target))?,
-            cipher: Cipher::new(&*source.suite, &source.suite.hash_fn()(&material).0)?,
-            folder: format!("{}/group{group}-{}", short(node), short(genesis)),
+            store: target::connect(config, &location.base).with_context(|| format!("the target {}", config.target))?,
+            cipher: Cipher::new(&*location.suite, &location.suite.hash_fn()(&material).0)?,
+            folder: format!("{node}/group{group}-{:.16}", alloy_primitives::hex::encode(genesis)),
             target: config.target.trim_end_matches('/').to_owned(),
             stop,
             runtime: Some(tokio::runtime::Builder::new_current_thread().enable_all().build()?),
         })
+    }
+
+    /// Opens the backups from which a node restores: its own, or if it has none, those of `[backup] restore_from`.
+    pub(super) fn to_restore(location: &Location, stop: &CancellationToken) -> anyhow::Result<Self> {
+        let own = Self::open(location, stop.clone())?;
+        let node = location.config.restore_from.clone();
+        if node.is_empty() || !own.list()?.is_empty() {
+            return Ok(own);
+        }
+        let other = Self::open(
+            &Location {
+                node,
+                ..location.clone()
+            },
+            stop.clone(),
+        )?;
+        // The other node need not have had this group, but a mistyped ID must not pass for that.
+        let folder = Path::from(other.folder.split('/').next().unwrap_or_default());
+        let found = other.wait(other.store.list(Some(&folder)).try_next())?;
+        ensure!(
+            found.is_some(),
+            "{}/{folder} has no backups; correct or remove spec.backup.restoreFrom",
+            other.target
+        );
+        Ok(other)
     }
 
     fn path(&self, object: &str) -> Path {
@@ -231,6 +276,8 @@ impl Archive {
                 "{shown} does not open: it is cut off, changed or another ledger's, or {KEY_FILE} is not the key that it was written with"
             ))
         })?;
+        let (size, _) = lz4_flex::block::uncompressed_size(&packed)?;
+        ensure!(size <= OBJECT_BYTES_MAX, Unusable(format!("{shown} is too large")));
         Ok(lz4_flex::block::decompress_size_prepended(&packed)?)
     }
 

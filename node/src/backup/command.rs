@@ -1,15 +1,12 @@
 //! `althing-node backup`, which the commands of `althing` and `kubectl althing` start beside a node.
 
-use std::cell::Cell;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use althing_crypto::Suite;
-use althing_ledger::copy::audit;
-use althing_replica::folder::LEDGER;
-use althing_replica::{GroupSpec, check_certificate};
+use althing_replica::GroupSpec;
+use althing_replica::join::Scope;
 use althing_types::config::NodeConfig;
 use althing_types::{GroupId, NodeId};
 use anyhow::{Context, ensure};
@@ -17,15 +14,14 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
-use super::archive::{Archive, Name, Source, Unusable};
-use super::lost::Lost;
+use super::archive::{Archive, Location, Name, Unusable};
 use super::restore::Restore;
-use super::{date, first_block, from_block, lock, schedule, scratch_in};
+use super::{date, first_block, from_block, schedule};
+use crate::clock::Clock;
 use crate::files::NodeFiles;
+use crate::group::environment;
 use crate::one_line::one_line;
-
-/// The interval of lines about progress.
-const PROGRESS: Duration = Duration::from_secs(5);
+use crate::scratch::{ProgressLines, Scratch, require_confirmed};
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
@@ -34,6 +30,9 @@ pub(crate) struct Options {
     /// The group's number [default: each group]
     #[arg(long, value_name = "NUMBER", global = true)]
     group: Option<u32>,
+    /// Read the backups of another node in the same target: its ID, or the first 16 digits
+    #[arg(long, value_name = "NODE", global = true)]
+    from: Option<String>,
     /// Print one JSON document
     #[arg(long, global = true)]
     json: bool,
@@ -48,7 +47,7 @@ enum Action {
     },
     /// List the backups in the target
     List,
-    /// Restore into a scratch folder, and check the result against its certified head
+    /// Restore into a scratch folder, which checks all blocks and the state against the node's checkpoint
     Verify {
         /// The folder in which the scratch folder is made [default: that of the group's data]
         #[arg(long, value_name = "FOLDER")]
@@ -72,8 +71,18 @@ pub(crate) fn run(files: &NodeFiles, options: &Options) -> anyhow::Result<bool> 
         "this node has no backups; spec.backup gives it a target"
     );
     let suite = crate::app::suite_of(config.chain.cryptography);
+    let own = match (files.key(&config, &*suite), &options.action) {
+        (Ok(key), _) => NodeId::new(key.public_key()),
+        // The ID is then only written into a scratch ledger.
+        (Err(_), Action::List | Action::Verify { .. }) if options.from.is_some() => NodeId::new([0; 64]),
+        (Err(error), Action::List | Action::Verify { .. }) => {
+            return Err(error).context("without a node key, --from must name the node");
+        }
+        (Err(error), _) => return Err(error.into()),
+    };
     let node = Node {
-        own: NodeId::new(files.key(&config, &*suite)?.public_key()),
+        own,
+        from: options.from.as_ref(),
         files,
         config,
         suite,
@@ -103,27 +112,25 @@ struct Node<'a> {
     config: NodeConfig,
     suite: Arc<dyn Suite>,
     own: NodeId,
+    from: Option<&'a String>,
 }
 
 impl Node<'_> {
     fn act(&self, group: GroupId, action: &Action) -> anyhow::Result<Report> {
         let spec = self.files.group_spec(&self.config, group, self.own, &*self.suite)?;
-        let source = Source::of(&spec, self.files.base(), &self.suite);
-        ensure!(
-            spec.config.store.connection.is_empty(),
-            "it has a store; back up the database server"
-        );
         match action {
             Action::Now { full } => {
+                ensure!(self.from.is_none(), "a node writes only its own backups; remove --from");
                 let good = schedule::request(&spec.folder, *full)?;
                 Ok((json!(good), vec![format!("backed up to block {}", good.height)]))
             }
-            Action::List => list(&Archive::open(&source, CancellationToken::new())?),
+            Action::List => list(&self.archive(&spec)?),
             Action::Verify { scratch } => {
-                let folder = scratch_in(scratch.as_ref().unwrap_or(&spec.folder), &source);
-                self.restore(&source, &spec, None, |restore| verify(restore, &folder))
+                let scratch = Scratch::create(&spec, scratch.as_ref())?;
+                self.restore(&spec, None, Some(&scratch), |restore| verify(restore, &scratch.path))
             }
-            Action::Restore { height } => self.restore(&source, &spec, *height, |restore| {
+            Action::Restore { height } => self.restore(&spec, *height, None, |restore| {
+                self.require_empty_store(&spec)?;
                 let restored = restore.install()?.with_context(|| none(restore.archive))?;
                 let (head, lost) = (&restored.head, restored.lost.count);
                 if height.is_some() {
@@ -138,32 +145,58 @@ impl Node<'_> {
         }
     }
 
+    fn archive(&self, spec: &GroupSpec) -> anyhow::Result<Archive> {
+        let own = Location::of(spec, self.files.base(), &self.suite);
+        match self.from.cloned() {
+            Some(node) => Archive::open(&Location { node, ..own }, CancellationToken::new()),
+            None => Archive::to_restore(&own, &CancellationToken::new()),
+        }
+    }
+
+    /// A restored ledger is uploaded at the next start, and the node never deletes a store's ledger for that.
+    fn require_empty_store(&self, spec: &GroupSpec) -> anyhow::Result<()> {
+        let connection = &spec.config.store.connection;
+        if !connection.is_empty() {
+            let store = althing_store::connect(&self.files.base().join(connection), self.own, spec.genesis.group_id)?;
+            ensure!(
+                !althing_ledger::copy::is_occupied(store)?,
+                "its store has a ledger; connect an empty database first"
+            );
+        }
+        Ok(())
+    }
+
     fn restore(
         &self,
-        source: &Source,
         spec: &GroupSpec,
         height: Option<u64>,
+        scratch: Option<&Scratch>,
         work: impl FnOnce(&Restore<'_>) -> anyhow::Result<Report>,
     ) -> anyhow::Result<Report> {
-        let (shown, stop) = (Cell::new(Instant::now()), CancellationToken::new());
-        let progress = |at, of| {
-            if shown.get().elapsed() < PROGRESS {
-                return;
-            }
-            shown.set(Instant::now());
-            // The reader is gone, and in a pod nothing else would end this process.
-            if writeln!(std::io::stderr(), "group {}: {at} of {of}", source.group).is_err() {
-                stop.cancel();
-            }
-        };
-        work(&Restore {
-            archive: &Archive::open(source, stop.clone())?,
-            engines: &crate::encryption::engines(self.files, &self.config, &self.suite)?,
-            source,
+        let engines = crate::encryption::engines(self.files, &self.config, &self.suite)?;
+        let lines = ProgressLines::new(spec.genesis.group_id, scratch);
+        let (mut value, mut text) = work(&Restore {
+            archive: &self.archive(spec)?,
+            env: &environment(spec, &self.suite, engines, Clock::start()),
             spec,
             height,
-            progress: &progress,
-        })
+            // Read before the listing, because the running node may add a backup meanwhile.
+            last_written: schedule::last_written(&spec.folder, &self.config.backup).filter(|_| self.from.is_none()),
+            progress: &|progress| lines.show(progress),
+            stopped: &lines.stopped,
+        })?;
+        let checkpoint = spec.trust(&self.suite).height();
+        if let Some(fields) = value
+            .as_object_mut()
+            .filter(|it| it.get("height").and_then(Value::as_u64) < Some(checkpoint))
+        {
+            fields.insert("belowCheckpoint".to_owned(), checkpoint.into());
+            text.push(format!(
+                "this ledger ends below the checkpoint at block {checkpoint}. A node with it neither votes nor is ready until its peers \
+                 have led it to that block, or a recovery has replaced it"
+            ));
+        }
+        Ok((value, text))
     }
 }
 
@@ -201,38 +234,13 @@ fn list(archive: &Archive) -> anyhow::Result<Report> {
     Ok((indexes.into(), lines))
 }
 
-/// A disk that the check fills would halt the running node. The copy is about as large as the ledger, and compaction needs more.
-fn require_room(ledger: &Path, scratch: &Path) -> anyhow::Result<()> {
-    let files = std::fs::read_dir(ledger).into_iter().flatten().flatten();
-    let bytes: u64 = files.filter_map(|file| Some(file.metadata().ok()?.len())).sum();
-    let disk = rustix::fs::statvfs(scratch)?;
-    let (free, needed) = (disk.f_bavail.saturating_mul(disk.f_frsize), bytes + bytes / 2);
-    ensure!(
-        free >= needed,
-        "the disk of {} has {} MiB free, and the check needs {}; raise spec.storage.size, or name another disk with --scratch",
-        scratch.display(),
-        free >> 20,
-        needed >> 20
-    );
-    Ok(())
-}
-
 fn verify(restore: &Restore<'_>, folder: &Path) -> anyhow::Result<Report> {
-    let _lock = lock(folder)?.context("another check of this backup runs")?;
-    let check = || {
-        require_room(&restore.spec.folder.join(LEDGER), folder)?;
-        let built = restore.build(&folder.join(LEDGER), &mut Lost::default())?;
-        let (ledger, _) = built.with_context(|| none(restore.archive))?;
-        let head = ledger.head();
-        if head.height > 0 {
-            check_certificate(&ledger, head.height)?;
-        }
-        audit(&ledger).context("the backup is not the certified ledger; make a full one on a node that is sound")?;
-        anyhow::Ok((head, first_block(&ledger)))
-    };
-    let checked = check();
-    let _ = std::fs::remove_dir_all(folder);
-    let (head, first) = checked?;
+    let (ledger, _) = restore
+        .build(folder, Scope::AllBlocks)?
+        .with_context(|| none(restore.archive))?;
+    require_confirmed(restore.spec, &ledger, &restore.archive.shown(""))?;
+    let head = ledger.head();
+    let first = first_block(&ledger);
     let (height, hash, time, count) = (head.height, head.hash, date(head.unix_ms()), head.transactions_total);
     let line = format!(
         "the backup is sound: it restores to certified block {height} {hash} of {time}, with {count} transactions{}",

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! schedule ─▶ take ─▶ archive (compressed, sealed) ─▶ target: a folder or S3
-//!                        └─▶ restore: rows of the full backup, then its increments' blocks, executed ─▶ block.restoring ─▶ block
+//!                        └─▶ series (a source for the joiner) ─▶ restore ─▶ block.restoring ─▶ block
 //! ```
 //!
 //! Invariants: a backup exists once its index does, which is written last. A ledger takes its place only whole, and never beside an old
@@ -14,22 +14,23 @@ mod lost;
 mod metrics;
 mod restore;
 mod schedule;
+mod series;
 mod take;
 mod target;
 
 use std::fs::{File, TryLockError};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use althing_ledger::Ledger;
 use anyhow::Context;
 
-pub(crate) use archive::Source;
+pub(crate) use archive::Location;
 pub(crate) use metrics::BackupMetrics;
-pub(crate) use restore::{is_ledger_missing, restore_missing};
+pub(crate) use restore::restore_missing;
 pub(crate) use schedule::Schedule;
 
 /// The lock of whoever backs up or restores in a group's data folder. None if it is taken.
-fn lock(folder: &Path) -> anyhow::Result<Option<File>> {
+pub(crate) fn lock(folder: &Path) -> anyhow::Result<Option<File>> {
     let path = folder.join("backup.lock");
     let file = std::fs::create_dir_all(folder).and_then(|()| File::create(&path));
     let file = file.with_context(|| format!("write {}", path.display()))?;
@@ -38,11 +39,6 @@ fn lock(folder: &Path) -> anyhow::Result<Option<File>> {
         Err(TryLockError::WouldBlock) => Ok(None),
         Err(TryLockError::Error(error)) => Err(error).with_context(|| format!("lock {}", path.display())),
     }
-}
-
-/// The folder in which `backup verify` restores a ledger.
-fn scratch_in(folder: &Path, source: &Source) -> PathBuf {
-    folder.join(format!("verify-{}-{}", source.node.short(), source.group))
 }
 
 /// The first block of a ledger that is pruned or began with a snapshot.

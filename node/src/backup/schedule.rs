@@ -15,9 +15,9 @@ use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 use tracing::error;
 
-use super::archive::{Archive, Source};
+use super::archive::{Archive, Location};
+use super::lock;
 use super::take::Backup;
-use super::{lock, scratch_in};
 use crate::clock::{Clock, unix_seconds};
 use crate::durable;
 use crate::one_line::one_line;
@@ -63,19 +63,19 @@ pub(crate) struct Schedule {
 
 impl Schedule {
     /// `folder` holds the group's data.
-    pub(crate) fn start(source: Source, ledger: Ledger, folder: PathBuf) -> io::Result<Self> {
-        let place = [&source.config.endpoint, &source.config.target].map(String::clone);
+    pub(crate) fn start(location: Location, ledger: Ledger, folder: PathBuf) -> io::Result<Self> {
+        let place = [&location.config.endpoint, &location.config.target].map(String::clone);
         let worker = Worker {
             record: Arc::new(Mutex::new(Record::resume(read_record(&folder), place, unix_seconds()))),
             stop: CancellationToken::new(),
-            source,
+            location,
             ledger,
             folder,
         };
-        let thread = std::thread::Builder::new().name(format!("backup-{}", worker.source.group));
+        let thread = std::thread::Builder::new().name(format!("backup-{}", worker.location.group));
         Ok(Self {
             record: Arc::clone(&worker.record),
-            interval_seconds: worker.source.config.interval_seconds,
+            interval_seconds: worker.location.config.interval_seconds,
             stop: worker.stop.clone(),
             thread: Mutex::new(Some(thread.spawn(move || worker.run())?)),
         })
@@ -100,7 +100,7 @@ impl Schedule {
 }
 
 struct Worker {
-    source: Source,
+    location: Location,
     ledger: Ledger,
     folder: PathBuf,
     record: Arc<Mutex<Record>>,
@@ -109,9 +109,9 @@ struct Worker {
 
 impl Worker {
     fn run(&self) {
-        let group = self.source.group;
+        let group = self.location.group;
         let _span = tracing::error_span!("ledger", chain = self.ledger.genesis().chain_id, %group).entered();
-        let interval = Duration::from_secs(self.source.config.interval_seconds);
+        let interval = Duration::from_secs(self.location.config.interval_seconds);
         let (mut held, mut due, mut retry) = (None, Instant::now(), RETRY);
         let begun = self.folder.join(BEGUN_FILE);
         // A restore that was killed has left it. None runs, because the group has the ledger open.
@@ -143,15 +143,10 @@ impl Worker {
     }
 
     fn take(&self, is_full: bool) -> anyhow::Result<GoodBackup> {
-        // A check that was killed has left a whole ledger.
-        let scratch = scratch_in(&self.folder, &self.source);
-        if let Some(Ok(Some(_lock))) = scratch.exists().then(|| lock(&scratch)) {
-            let _ = fs::remove_dir_all(&scratch);
-        }
         let backup = Backup {
-            archive: &Archive::open(&self.source, self.stop.clone())?,
+            archive: &Archive::open(&self.location, self.stop.clone())?,
             ledger: &self.ledger,
-            config: &self.source.config,
+            config: &self.location.config,
             now_ms: Clock::start().unix_ms(),
             is_full,
             chosen: fs::read(self.folder.join(CHOSEN_FILE))
@@ -167,7 +162,7 @@ impl Worker {
         if let (Err(why), None) = (&outcome, &status.error) {
             error!(
                 alarm = "backup_failed",
-                "group {} is not backed up: {why}", self.source.group
+                "group {} is not backed up: {why}", self.location.group
             );
         }
         status.last_good = outcome.as_ref().ok().copied().or(status.last_good);
@@ -180,6 +175,12 @@ impl Worker {
         }
         *self.record.lock() = record;
     }
+}
+
+/// Returns the height of the last backup that this node has written to its present target, if its disk still says so.
+pub(super) fn last_written(folder: &Path, config: &althing_types::backup::BackupConfig) -> Option<u64> {
+    let record = read_record(folder).filter(|it| it.place == [config.endpoint.as_str(), config.target.as_str()])?;
+    Some(record.status.last_good?.height)
 }
 
 fn read_record(folder: &Path) -> Option<Record> {

@@ -1,16 +1,19 @@
 //! One backup of a running ledger.
 
+use std::ops::Range;
 use std::time::Duration;
 
+use alloy_rlp::Encodable;
 use althing_execution::governance;
 use althing_ledger::{Head, Ledger, LedgerError};
 use althing_replica::env::CpuTimer;
+use althing_replica::join::{JoinError, Source, StoredLedger};
 use althing_types::B256;
 use althing_types::backup::{BackupConfig, GoodBackup};
-use anyhow::{Context, anyhow, bail, ensure};
+use anyhow::{Context, bail, ensure};
 use tracing::info;
 
-use super::archive::{Archive, Index, Listing, Name, SavedBlock, Unusable};
+use super::archive::{Archive, Index, Listing, Name, SavedSnapshot, Unusable};
 use super::first_block;
 use crate::cpu::thread_time;
 use crate::pause::pause;
@@ -118,7 +121,10 @@ impl Backup<'_> {
                     self.increment(&newest, &head)?;
                 }
                 let age_seconds = self.now_ms.saturating_sub(newest.full_ms) / 1_000;
-                age_seconds >= self.config.full_interval_seconds && head.height > newest.full_height
+                // An archive node can restore only a backup that begins at block 1.
+                let has_gained_old_blocks = newest.first.is_some() && first_block(self.ledger).is_none();
+                has_gained_old_blocks
+                    || (age_seconds >= self.config.full_interval_seconds && head.height > newest.full_height)
             }
             _ => true,
         };
@@ -197,7 +203,7 @@ impl Backup<'_> {
             block_ms: head.unix_ms(),
             hash_there: self.hash_at(newest.height, head)?,
             is_recovered: self.recoveries(head)?.iter().any(|it| !newest.recoveries.contains(it)),
-            oldest_body: self.ledger.oldest().body,
+            oldest_body: self.ledger.oldest().receipt,
         };
         Ok(next(newest, present))
     }
@@ -205,9 +211,16 @@ impl Backup<'_> {
     fn full(&self, series: u64) -> anyhow::Result<u64> {
         // The remains of a killed attempt may be what fills the target.
         self.archive.delete_parts(series)?;
-        let mut dump = self.ledger.dump()?;
-        let index = self.index(Name { series, number: 0 }, &dump.head)?;
-        self.write(index, || Ok(dump.page(PART_BYTES)?))
+        // Pruning must spare all that the ledger has now.
+        let _hold = self.ledger.hold(0);
+        let head = self.ledger.head();
+        let base = self.ledger.genesis().snapshots().newest(head.height);
+        ensure!(
+            base.unwrap_or(0) >= self.ledger.oldest().state,
+            "the ledger ends before the block that marks its snapshot; backups go on when the node has caught up"
+        );
+        let index = self.index(Name { series, number: 0 }, &head)?;
+        self.write(index.first.unwrap_or(1), base, index)
     }
 
     fn increment(&self, newest: &Index, head: &Head) -> anyhow::Result<u64> {
@@ -222,22 +235,7 @@ impl Backup<'_> {
             first: newest.first,
             ..self.index(name, head)?
         };
-        let mut heights = newest.height + 1..=head.height;
-        self.write(index, || {
-            let (mut blocks, mut bytes) = (Vec::new(), 0);
-            while bytes < PART_BYTES {
-                let Some(height) = heights.next() else { break };
-                let found = self.ledger.block(height)?.zip(self.ledger.certificate(height)?);
-                let (stored, certificate) = found.ok_or_else(|| anyhow!("block {height} is missing"))?;
-                let (block, certificate) = (stored.block.encode(), certificate.encode());
-                bytes += block.len() + certificate.len();
-                blocks.push(SavedBlock {
-                    block: block.into(),
-                    certificate: certificate.into(),
-                });
-            }
-            Ok((!blocks.is_empty()).then(|| alloy_rlp::encode(blocks)))
-        })
+        self.write(newest.height + 1, None, index)
     }
 
     /// The index of a full backup that has no parts yet.
@@ -259,31 +257,131 @@ impl Backup<'_> {
             full_height: head.height,
             full_ms: self.now_ms,
             first: first_block(self.ledger),
+            snapshot: None,
+            block_parts: Vec::new(),
         })
     }
 
-    fn write(
-        &self,
-        mut index: Index,
-        mut part: impl FnMut() -> anyhow::Result<Option<Vec<u8>>>,
-    ) -> anyhow::Result<u64> {
-        let mut seen = self.ledger.head().height;
-        let mut add_parts = || loop {
-            let cpu = CpuTimer::start(thread_time);
-            let Some(part) = part()? else { return anyhow::Ok(()) };
-            self.archive.add_part(&mut index, &part)?;
-            let before = std::mem::replace(&mut seen, self.ledger.head().height);
-            if seen > before {
-                let rest = Duration::from_secs_f64(cpu.seconds() * REST);
-                pause(rest, || self.archive.stop.is_cancelled());
-            }
+    /// Writes a backup with the blocks from `first` on, and with the snapshot at `base` if that is given.
+    fn write(&self, first: u64, base: Option<u64>, mut index: Index) -> anyhow::Result<u64> {
+        let source = StoredLedger {
+            ledger: self.ledger.clone(),
+            scratch: None,
         };
+        let mut parts = Parts {
+            archive: self.archive,
+            source: &source,
+            index: &mut index,
+            elements: Vec::new(),
+            cpu: CpuTimer::start(thread_time),
+            seen_height: self.ledger.head().height,
+        };
+        let written = base
+            .map_or(Ok(()), |base| parts.add_snapshot(base))
+            .and_then(|()| parts.add_blocks(first));
         // Other ledgers may need the room. Once the index is sent the parts must stay: it may arrive without an answer.
-        add_parts().inspect_err(|_| drop(self.archive.abandon(&index)))?;
+        written.inspect_err(|_| drop(self.archive.abandon(&index)))?;
         self.archive.finish(&index)?;
         let (height, bytes, full) = (index.height, index.bytes, index.name.number == 0);
         info!(height, bytes, full, "the ledger is backed up");
         Ok(height)
+    }
+}
+
+/// Writes the parts of one backup.
+struct Parts<'a> {
+    archive: &'a Archive,
+    source: &'a StoredLedger,
+    index: &'a mut Index,
+    /// The encoded elements of the next part.
+    elements: Vec<u8>,
+    /// The processor time since the last part.
+    cpu: CpuTimer,
+    /// The ledger's height at the last part.
+    seen_height: u64,
+}
+
+impl Parts<'_> {
+    fn add_snapshot(&mut self, height: u64) -> Result<(), JoinError> {
+        let source = self.source;
+        let ledger = &source.ledger;
+        let hash = ledger.suite().hash_fn();
+        let changes = self.section(|parts| source.changes()?.iter().try_for_each(|change| parts.add(change)))?;
+        let mut hashes = Vec::new();
+        let chunks = self.section(|parts| {
+            source.chunks(height, &mut |chunk| {
+                hashes.extend(hash(&chunk));
+                parts.add(&chunk)
+            })
+        })?;
+        let mark = ledger
+            .header(height + ledger.genesis().snapshots().delay())?
+            .and_then(|it| it.section.snapshot);
+        if mark.is_none_or(|mark| mark.state != hash(&hashes)) {
+            return Err(JoinError::refused(format!(
+                "the disk no longer has the certified state of block {height}"
+            )));
+        }
+        let values = self
+            .section(|parts| source.values(&mut |hash, value| parts.add(&[&hash[..], &value].concat().as_slice())))?;
+        self.index.snapshot = Some(SavedSnapshot {
+            height,
+            changes,
+            chunks,
+            values,
+        });
+        Ok(())
+    }
+
+    fn add_blocks(&mut self, first: u64) -> Result<(), JoinError> {
+        for height in first..=self.index.height {
+            if self.elements.is_empty() {
+                self.index.block_parts.push(height);
+            }
+            self.add(&self.source.block(height)?)?;
+        }
+        self.flush()
+    }
+
+    /// Returns the numbers of the parts that `fill` adds.
+    fn section(&mut self, fill: impl FnOnce(&mut Self) -> Result<(), JoinError>) -> Result<Range<u64>, JoinError> {
+        let first = self.index.parts;
+        fill(self)?;
+        self.flush()?;
+        Ok(first..self.index.parts)
+    }
+
+    fn add(&mut self, element: &impl Encodable) -> Result<(), JoinError> {
+        element.encode(&mut self.elements);
+        if self.elements.len() < PART_BYTES {
+            Ok(())
+        } else {
+            self.flush()
+        }
+    }
+
+    fn flush(&mut self) -> Result<(), JoinError> {
+        if self.elements.is_empty() {
+            return Ok(());
+        }
+        let mut part = Vec::new();
+        alloy_rlp::Header {
+            list: true,
+            payload_length: self.elements.len(),
+        }
+        .encode(&mut part);
+        part.append(&mut self.elements);
+        self.archive
+            .add_part(self.index, &part)
+            .map_err(JoinError::Unreadable)?;
+        let cpu = std::mem::replace(&mut self.cpu, CpuTimer::start(thread_time));
+        let height = self.source.ledger.head().height;
+        if std::mem::replace(&mut self.seen_height, height) < height {
+            pause(Duration::from_secs_f64(cpu.seconds() * REST), || {
+                self.archive.stop.is_cancelled()
+            });
+        }
+        Ok(())
     }
 }
 
@@ -309,6 +407,8 @@ mod tests {
             full_height: 10,
             full_ms: 0,
             first: None,
+            snapshot: None,
+            block_parts: Vec::new(),
         };
         for (height, block_ms, hash_there, oldest_body, is_recovered, expected) in [
             (10, 1_000, same, 0, false, Next::Nothing),

@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use tokio::sync::broadcast;
 use tracing::info;
 
+use super::checkpoint::CheckpointWriter;
 use super::clients::ClientRules;
 use super::network::GroupNetwork;
 use super::status::unreadiness;
@@ -39,6 +40,7 @@ pub struct Group {
     store: Option<Arc<Monitor>>,
     _keeper: Option<KeeperThread>,
     backups: OnceLock<Schedule>,
+    checkpoint: Mutex<CheckpointWriter>,
 }
 
 impl std::fmt::Debug for Group {
@@ -63,6 +65,7 @@ impl Group {
         key: Arc<dyn NodeKey>,
         network: &NetworkHandle,
         clock: Clock,
+        checkpoint_file: std::path::PathBuf,
     ) -> std::io::Result<Arc<Self>> {
         let id = open.id();
         let settings_digest = open.spec().settings_digest;
@@ -93,6 +96,7 @@ impl Group {
             store,
             _keeper: keeper,
             backups: OnceLock::new(),
+            checkpoint: Mutex::new(CheckpointWriter::new(checkpoint_file)),
         }))
     }
 
@@ -107,6 +111,11 @@ impl Group {
 
     pub(crate) fn set_backups(&self, schedule: Schedule) {
         let _ = self.backups.set(schedule);
+    }
+
+    /// Rewrites `group.N.checkpoint` if a newer checkpoint is due.
+    pub(crate) fn refresh_checkpoint(&self) {
+        self.checkpoint.lock().refresh(self, false);
     }
 
     /// The group as announced to peers.
@@ -178,6 +187,7 @@ impl Group {
         self.host.join();
         self.backups().iter().for_each(|schedule| schedule.stop());
         self.save_pool();
+        self.checkpoint.lock().refresh(self, true);
         self.notify_stopped();
         info!(group = %self.id, height = self.ledger().head().height, "group stopped");
     }

@@ -1,11 +1,12 @@
 //! Runs one group's [replica](althing_replica) with threads, sockets and files. Each group has threads of its own, so that a stuck group
 //! slows no other.
 
+mod checkpoint;
 mod clients;
 mod close;
+mod environment;
 mod handle;
 mod network;
-mod open;
 mod pulse;
 mod status;
 mod store;
@@ -15,5 +16,6 @@ mod testing;
 mod threads;
 
 pub(crate) use close::wait_closed;
+pub(crate) use environment::environment;
 pub use handle::Group;
-pub(crate) use open::open_replica;
+pub(crate) use store::StoreConnector;

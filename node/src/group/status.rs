@@ -120,6 +120,7 @@ impl Group {
             halted,
             forked_at: self.forked_at(),
             past: self.past(),
+            history: self.history(),
             stands_still: self.standstill_ms() >= STANDSTILL_MS,
             ticket: self.abstains().then(|| self.ticket()),
             live,

@@ -1,67 +1,34 @@
-//! Opens the storage and the vote log of a group, on its disk alone or with a store.
+//! Connects a group to its database server.
 
-use std::cell::Cell;
+use std::path::PathBuf;
 use std::sync::Arc;
 
-use althing_ledger::copy::{OpenedCopy, Opening, PATIENCE, refuse_copy};
-use althing_ledger::storage::{Storage, StoreError};
-use althing_ledger::{Ledger, OpenError};
-use althing_replica::env::Environment;
-use althing_replica::folder::{LEDGER, VOTES_FILE};
-use althing_replica::{GroupSpec, check_certificate_after, engine_name};
+use althing_ledger::storage::{Store, StoreError};
+use althing_replica::{Connector, engine_name};
 use althing_types::config::StorageEngine;
+use althing_types::{GroupId, NodeId};
 
-/// Claims the store and brings the local disk level with it. None if the group runs on that disk alone.
-pub(super) fn open_copy(
-    spec: &GroupSpec,
-    env: &Environment,
-    local: &Arc<dyn Storage>,
-) -> Result<Option<OpenedCopy>, OpenError> {
-    let GroupSpec {
-        config, genesis, own, ..
-    } = spec;
-    let folder = &spec.folder.join(LEDGER);
-    let Some(store) = &spec.store else {
-        return refuse_copy(&**local, folder).map(|()| None);
-    };
-    if althing_ledger::read_oldest(&**local).is_ok_and(|oldest| !oldest.is_whole()) {
-        let why = "a store needs the whole ledger, and this one is pruned or began with a snapshot; remove [storage] connection, or \
-                   move the folder away, and the node fetches all blocks from a member that has them";
-        return Err(OpenError::Storage {
-            folder: folder.into(),
-            source: StoreError::Refused(why.into()).into(),
-        });
-    }
-    let is_leaving = config.storage == StorageEngine::RocksDb;
-    let connect = || match althing_store::engine_of(&store.connection)? {
-        found if is_leaving || found == config.storage => {
-            althing_store::connect(&store.connection, *own, genesis.group_id)
+/// The store of one group of one node, as its settings describe it.
+#[derive(Debug)]
+pub(crate) struct StoreConnector {
+    /// The folder that `[storage] connection` names.
+    pub(crate) connection: PathBuf,
+    /// `[storage] type`. With RocksDB, the ledger leaves whichever server the connection names.
+    pub(crate) engine: StorageEngine,
+    pub(crate) node: NodeId,
+    pub(crate) group: GroupId,
+}
+
+impl Connector for StoreConnector {
+    fn connect(&self) -> Result<Arc<dyn Store>, StoreError> {
+        let found = althing_store::engine_of(&self.connection)?;
+        if self.engine != StorageEngine::RocksDb && self.engine != found {
+            return Err(StoreError::Refused(format!(
+                "[storage] type is {}, and the connection is one to {}; make them agree",
+                engine_name(self.engine),
+                engine_name(found)
+            )));
         }
-        found => Err(StoreError::Refused(format!(
-            "[storage] type is {}, and the connection is one to {}; make them agree",
-            engine_name(config.storage),
-            engine_name(found)
-        ))),
-    };
-    // The store's state is not proven yet, so the recoveries come from its blocks.
-    let crossed = Cell::new(None);
-    let certified =
-        |ledger: &Ledger, height| check_certificate_after(ledger, height, crossed.get()).map(|last| crossed.set(last));
-    let opening = Opening {
-        local: Arc::clone(local),
-        folder,
-        votes_file: &folder.with_file_name(VOTES_FILE),
-        cipher: env.engines.cipher(),
-        connect: &connect,
-        config: &config.store,
-        is_leaving,
-        genesis,
-        node: *own,
-        suite: Arc::clone(&env.suite),
-        certified: &certified,
-        monitor: Arc::clone(&store.monitor),
-        patience: PATIENCE,
-        unix_ms: env.clock.unix_ms(),
-    };
-    opening.open()
+        althing_store::connect(&self.connection, self.node, self.group)
+    }
 }

@@ -5,7 +5,7 @@
 //! | appear | unknown | it is opened and started, unless an administrator stopped or removed it |
 //! | change | failed to open | it is tried again |
 //! | stay | another process holds its ledger | it is tried again at each poll |
-//! | change | running | a changed genesis is an alarm, changed settings are logged and apply at the next restart; `[sdk_allowlist]` and a `group.N.recovery` apply at once |
+//! | change | running | a changed genesis is an alarm, changed settings are logged and apply at the next restart; `[sdk_allowlist]`, `group.N.checkpoint` and `group.N.recovery` apply at once |
 //! | disappear | running | one warning; a missing file is not a request to stop (spec/safety.md 11) |
 //! | disappear | failed to open | its failure is cleared |
 
@@ -14,14 +14,12 @@ use std::sync::Arc;
 
 use althing_replica::report_genesis_edits;
 use althing_types::GroupId;
-use althing_types::backup::begun_file;
 use althing_types::config::NodeConfig;
 use althing_types::genesis::differences;
 use tracing::{error, info, warn};
 
 use super::stamps::{Stamps, stamps};
-use crate::durable;
-use crate::files::NodeFiles;
+use crate::files::{NodeFiles, read_checkpoint};
 use crate::group::Group;
 use crate::starter::Starter;
 
@@ -31,8 +29,6 @@ pub(super) struct GroupWatcher {
     seen: BTreeMap<GroupId, Stamps>,
     /// Groups whose missing genesis has been logged.
     gone: BTreeSet<GroupId>,
-    /// Groups for which `group.N.begun` was written or tried.
-    begun: BTreeSet<GroupId>,
     /// The last logged error of reading the folder.
     unreadable: Option<String>,
 }
@@ -48,7 +44,11 @@ impl GroupWatcher {
     /// Handles the changes in the folder since the last poll.
     pub(super) fn poll(&mut self, starter: &Arc<Starter>) {
         let (files, config) = (&starter.files, &starter.config);
-        self.note_beginnings(starter);
+        starter
+            .groups
+            .running()
+            .iter()
+            .for_each(|group| group.refresh_checkpoint());
         let found = match files.group_ids(config) {
             Ok(found) => found,
             Err(error) => return self.report_unreadable(error.to_string()),
@@ -76,28 +76,6 @@ impl GroupWatcher {
         }
     }
 
-    /// Records beside the genesis, which outlasts the data, that a group has blocks. In a pod the folder is read-only, and the operator
-    /// writes the file.
-    fn note_beginnings(&mut self, starter: &Starter) {
-        for group in starter.groups.running() {
-            let ledger = group.ledger();
-            if ledger.head().height > 0 && self.begun.insert(group.id()) {
-                let (name, text) = begun_file(group.id(), ledger.genesis_hash());
-                let file = starter.files.group_folder(&starter.config).join(name);
-                if std::fs::read_to_string(&file).ok().as_ref() != Some(&text)
-                    && let Err(error) = durable::replace(&file, text.as_bytes())
-                    && error.kind() != std::io::ErrorKind::ReadOnlyFilesystem
-                {
-                    warn!(
-                        "{} cannot be written: {error}. Without it, this node may take its group for new after losing its data; make the \
-                         folder writable and restart the node",
-                        file.display()
-                    );
-                }
-            }
-        }
-    }
-
     fn report_unreadable(&mut self, why: String) {
         if self.unreadable.as_ref() != Some(&why) {
             error!(alarm = "reload_failed", "{why}; running groups go on");
@@ -119,12 +97,27 @@ impl GroupWatcher {
 
 fn of_group(files: &NodeFiles, config: &NodeConfig, id: GroupId) -> Stamps {
     let (genesis, settings) = files.group_paths(config, id);
-    stamps([genesis, settings, files.recovery_path(config, id)])
+    stamps([
+        genesis,
+        settings,
+        files.recovery_path(config, id),
+        files.checkpoint_path(config, id),
+    ])
 }
 
 fn reload_running(starter: &Starter, group: &Group) {
     let id = group.id();
-    group.install(starter.files.recovery(&starter.config, id));
+    let checkpoint = match read_checkpoint(
+        &starter.files.checkpoint_path(&starter.config, id),
+        group.ledger().genesis_hash(),
+    ) {
+        Ok(file) => file.and_then(|file| file.checkpoint),
+        Err(error) => {
+            error!(alarm = "reload_failed", group = %id, "{error}. Group {id} keeps its checkpoint, but would not start after a restart");
+            group.history().trusted_checkpoint
+        }
+    };
+    group.install(checkpoint, starter.files.recovery(&starter.config, id));
     match starter.files.group(&starter.config, id) {
         Ok(read) => {
             report_genesis_edits(

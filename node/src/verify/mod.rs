@@ -1,36 +1,36 @@
-//! `althing-node verify-store`: checks the stores of a node beside its running process. It claims nothing and writes nothing.
+//! `althing-node verify-store`: checks the stores of a node beside its running process. It claims nothing and writes only to a scratch folder.
 
 mod report;
-mod rules;
 
 use std::io::Write;
+use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Duration;
 
 use althing_crypto::Suite;
-use althing_ledger::copy::{StoreReader, is_whole};
-use althing_ledger::storage::{Column, Lane, StorageError};
-use althing_ledger::{Progress, Verdict, Verification};
+use althing_ledger::copy::{Comparison, StoreReader, Verdict, is_whole};
+use althing_ledger::storage::Lane;
+use althing_ledger::{Ledger, OpenError};
+use althing_replica::folder::{LEDGER, SCRATCH};
+use althing_replica::join::{JoinError, Joiner, Scope, StoredLedger};
 use althing_types::config::NodeConfig;
 use althing_types::{GroupId, NodeId};
 use anyhow::{Context, ensure};
 use clap::Args;
-use crossbeam_channel::{RecvTimeoutError, bounded};
-use parking_lot::Mutex;
 
 use self::report::Report;
-use self::rules::Rules;
+use crate::clock::Clock;
 use crate::files::NodeFiles;
-use crate::one_line::one_line;
-
-/// The interval of lines about progress. They also keep a connection of `kubectl althing` from looking dead.
-const PROGRESS: Duration = Duration::from_secs(5);
+use crate::group::environment;
+use crate::scratch::{ProgressLines, Scratch, require_confirmed};
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
     /// The group's number [default: each group that has a store]
     #[arg(long, value_name = "NUMBER")]
     group: Option<u32>,
+    /// The folder in which the scratch folder is made [default: that of the group's data]
+    #[arg(long, value_name = "FOLDER")]
+    scratch: Option<PathBuf>,
     /// Print one JSON document
     #[arg(long)]
     json: bool,
@@ -50,7 +50,7 @@ pub(crate) fn run(files: &NodeFiles, options: &Options) -> anyhow::Result<bool> 
     groups.retain(|group| options.group.is_none_or(|wanted| wanted == group.get()));
     let mut reports = Vec::new();
     for group in groups {
-        let verdict = node.verify(group).map_err(|error| one_line(&error));
+        let verdict = node.verify(group, options.scratch.as_ref());
         reports.extend(verdict.transpose().map(|verdict| Report::new(group, verdict)));
     }
     let which = options.group.map_or_else(String::new, |group| format!(" {group}"));
@@ -73,9 +73,9 @@ struct Node<'a> {
 
 impl Node<'_> {
     /// None for a group without a store.
-    fn verify(&self, group: GroupId) -> anyhow::Result<Option<Verdict>> {
-        let found = self.files.group(&self.config, group)?;
-        let connection = &found.config.store.connection;
+    fn verify(&self, group: GroupId, scratch: Option<&PathBuf>) -> anyhow::Result<Option<Verdict>> {
+        let spec = self.files.group_spec(&self.config, group, self.own, &*self.suite)?;
+        let connection = &spec.config.store.connection;
         if connection.is_empty() {
             return Ok(None);
         }
@@ -88,51 +88,33 @@ impl Node<'_> {
             is_whole,
             "the ledger is still moving into the store, or has moved out; `status` shows which"
         );
-        let rules = Rules {
-            suite: &*self.suite,
-            genesis: &found.genesis,
-            installed: self.files.recovery(&self.config, group),
-            crossed: None.into(),
+        let stored = match Ledger::open_reader(Arc::new(reader), &spec.genesis, self.own, Arc::clone(&self.suite)) {
+            Err(OpenError::Damaged { source, .. }) => return Err(JoinError::refused(source).into()),
+            opened => opened?,
         };
-        let verdict = with_progress(group, |progress| {
-            let verification = Verification {
-                store: &reader,
-                genesis: &found.genesis,
-                node: self.own,
-                hash: self.suite.hash_fn(),
-                rules: &rules,
-                progress,
-            };
-            verification.run()
-        });
-        Ok(Some(verdict?))
+        let engines = crate::encryption::engines(self.files, &self.config, &self.suite)?;
+        let env = environment(&spec, &self.suite, engines, Clock::start());
+        let scratch = Scratch::create(&spec, scratch)?;
+        let lines = ProgressLines::new(group, Some(&scratch));
+        let joiner = Joiner {
+            spec: &spec,
+            env: &env,
+            source: &StoredLedger {
+                ledger: stored.clone(),
+                scratch: None,
+            },
+            scope: Scope::Audit,
+            topic_salt: Some(stored.topic_salt()),
+            progress: &|progress| lines.show(progress),
+            stopped: &lines.stopped,
+        };
+        let open = |name| Ledger::open_folder(&scratch.path.join(name), env.engines.select(&spec.config));
+        let last = stored.head().height;
+        let comparison = Arc::new(Comparison::new(stored, open(LEDGER)?, joiner.first_state(last)?)?);
+        let built = joiner.run(last, comparison.clone(), &*open(SCRATCH)?)?;
+        require_confirmed(&spec, &built, "the store")?;
+        Ok(Some(comparison.finish(&built, &|rows| {
+            lines.show(format_args!("{rows} rows are compared"))
+        })?))
     }
-}
-
-/// Writes the latest progress of `check` to standard error at intervals.
-fn with_progress(
-    group: GroupId,
-    check: impl FnOnce(&dyn Fn(Progress)) -> Result<Verdict, StorageError>,
-) -> Result<Verdict, StorageError> {
-    let latest = Mutex::new(Progress::Rows {
-        column: Column::Meta,
-        done: 0,
-    });
-    let (running, ended) = bounded::<()>(0);
-    std::thread::scope(|scope| {
-        scope.spawn(|| {
-            while ended.recv_timeout(PROGRESS) == Err(RecvTimeoutError::Timeout) {
-                let line = match *latest.lock() {
-                    Progress::Block { height, head } => format!("block {height} of {head}"),
-                    Progress::Rows { column, done } => format!("{done} rows compared, now in {}", column.name()),
-                };
-                // The reader is gone, and in a pod nothing else would end this process.
-                if writeln!(std::io::stderr(), "group {group}: {line}").is_err() {
-                    std::process::exit(1);
-                }
-            }
-        });
-        let _running = running;
-        check(&|progress| *latest.lock() = progress)
-    })
 }

@@ -8,10 +8,11 @@ use std::time::Instant;
 
 use alloy_primitives::{Address, TxKind, address, keccak256};
 use alloy_sol_types::{SolCall, sol};
+use althing_servers::{Engine, Server};
 use serde_json::{Value, json};
 
 use crate::suite::account::Account;
-use crate::suite::folder::{Folder, genesis};
+use crate::suite::folder::{Folder, genesis, identity};
 use crate::suite::running::{PATIENCE, Running, names_in};
 use crate::suite::surroundings::program_on;
 use crate::suite::voted::{number, receipt};
@@ -89,7 +90,7 @@ fn load(account: &mut Account<'_>, blocks: u64, words: u64) -> u64 {
 }
 
 /// A node may delete some meanwhile.
-fn files(folder: &Path) -> Vec<PathBuf> {
+pub(crate) fn files(folder: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path());
     paths
         .flat_map(|it| if it.is_dir() { files(&it) } else { vec![it] })
@@ -186,7 +187,7 @@ fn restores_name_every_later_transaction_and_forget_none() {
     is_ready(&running);
     reaches(&folder, "now", 0);
     let mut account = Account::new(&running, 1);
-    // Block 2 is only in the rows of a full backup, and block 4 only in the ledger.
+    // Block 2 is only in a full backup, and block 4 only in the ledger.
     for words in ["now", "now --full", "now"] {
         reaches(&folder, words, load(&mut account, 1, 1));
     }
@@ -267,6 +268,162 @@ fn requests_at_the_same_time_are_all_carried_out() {
     assert_eq!(backup(&folder, "list").as_array().unwrap().len(), 3);
 }
 
+#[track_caller]
+fn refuses(folder: &Folder, words: &str, expected: &str) {
+    let report = backup(folder, words);
+    assert!(report["error"].to_string().contains(expected), "{words}: {report}");
+}
+
+/// Runs a sealer until it has a full backup of block 13, with the snapshot of block 10, and an increment up to block 15.
+fn write_snapshot_and_increment(folder: &Folder) {
+    folder.replace("conf/group.1.genesis", "snapshot_interval=50", "snapshot_interval=10");
+    let running = start(folder);
+    is_ready(&running);
+    let mut account = Account::new(&running, 1);
+    reaches(folder, "now --full", load(&mut account, 13, 1));
+    reaches(folder, "now", load(&mut account, 2, 1));
+    running.stop();
+}
+
+/// Creates a node with a new key that has the genesis, the checkpoint and the target of `predecessor`.
+fn successor_of(predecessor: &Folder, settings: &str) -> Folder {
+    let folder = backed_up(predecessor.beside(), None, settings);
+    folder.replace(
+        "config.ini",
+        "target=target",
+        &format!("target={}", predecessor.file("target").display()),
+    );
+    for name in ["conf/group.1.genesis", "conf/group.1.checkpoint"] {
+        fs::copy(predecessor.file(name), folder.file(name)).unwrap();
+    }
+    folder
+}
+
+fn start_at(folder: &Folder, height: u64) -> Running {
+    let running = start(folder);
+    running.until("it has its ledger", |it| status(it)["groups"]["1"]["height"] == height);
+    running
+}
+
+/// Returns the nonce of account 1 in the state of a block, or `None` if the node lacks that state.
+fn nonce_at(running: &Running, height: u64) -> Option<u64> {
+    let params = json!([Account::new(running, 1).address(), format!("{height:#x}")]);
+    running.ask("eth_getTransactionCount", params).get("result").map(number)
+}
+
+#[test]
+fn node_with_a_new_key_restores_the_backup_of_its_predecessor() {
+    let predecessor = backed_up(Folder::new(), None, "keep=1");
+    write_snapshot_and_increment(&predecessor);
+    let id = &predecessor.node_id;
+
+    let by_hand = successor_of(&predecessor, "");
+    refuses(&by_hand, "restore", "has no backup");
+    // Below the snapshot, between the snapshot and its mark, and inside the increment.
+    for height in [4, 11, 14] {
+        reaches(&by_hand, &format!("restore --from {id} --height {height}"), height);
+    }
+    assert_eq!(nonce_at(&start_at(&by_hand, 14), 14), Some(14));
+
+    let automatic = successor_of(&predecessor, "restore_from=0123456789abcdef");
+    assert!(
+        start(&automatic)
+            .until_said("restore_failed")
+            .contains("0123456789abcdef has no backups")
+    );
+    automatic.replace("config.ini", "0123456789abcdef", &id[..16]);
+    let running = start_at(&automatic, 15);
+    assert_eq!(
+        [3, 10, 15].map(|height| nonce_at(&running, height)),
+        [None, Some(10), Some(15)]
+    );
+    reaches(&automatic, "now", 15);
+    reaches(&automatic, &format!("verify --from {}", automatic.node_id), 15);
+
+    let auditor = successor_of(&predecessor, "");
+    auditor.remove(&identity("node.key"));
+    reaches(&auditor, &format!("verify --from {id}"), 15);
+    let unnamed = command(&auditor, "verify").output().unwrap();
+    assert!(
+        String::from_utf8_lossy(&unnamed.stderr).contains("--from must name the node"),
+        "{unnamed:?}"
+    );
+}
+
+#[test]
+fn archive_node_has_all_states_after_a_restore() {
+    let folder = backed_up(Folder::new(), None, "keep=1");
+    folder.write("conf/group.1.ini", format!("{FAST}[storage]\narchive=true\n"));
+    write_snapshot_and_increment(&folder);
+    fs::remove_dir_all(folder.file("data")).unwrap();
+    let running = start_at(&folder, 15);
+    for height in 0..=15 {
+        assert_eq!(nonce_at(&running, height), Some(height));
+    }
+}
+
+#[test]
+fn truncated_or_deleted_newest_objects_are_named_and_change_nothing() {
+    let folder = backed_up(Folder::new(), None, "keep=1");
+    write_snapshot_and_increment(&folder);
+    let mut objects = files(&folder.file("target"));
+    objects.sort();
+    let part = objects.last().unwrap();
+    let shown = part.strip_prefix(&folder.path).unwrap().display();
+    let data = folder.file("data/group1");
+    let before = names_in(&data);
+    let both_refuse = |expected: &str| {
+        refuses(&folder, "verify", expected);
+        refuses(&folder, "restore", expected);
+        assert_eq!(names_in(&data), before);
+    };
+    fs::write(part, fs::read(part).unwrap().split_last().unwrap().1).unwrap();
+    both_refuse(&format!("{shown} does not open"));
+    fs::remove_file(part).unwrap();
+    both_refuse(&format!("{shown} is missing. Put it back; or, to return to block 13 "));
+    let newest_index = objects.iter().rfind(|it| it.parent().unwrap().ends_with("index"));
+    fs::remove_file(newest_index.unwrap()).unwrap();
+    both_refuse("end at block 13, but this node has backed up block 15");
+    reaches(&folder, "restore --height 13", 13);
+}
+
+#[test]
+fn node_with_a_database_restores_its_backup_into_an_empty_one() {
+    let server = Server::start(Engine::PostgreSql).unwrap();
+    let folder = backed_up(Folder::new(), None, "keep=1");
+    folder.write(
+        "conf/group.1.ini",
+        format!("{FAST}[storage]\ntype=postgresql\nconnection=store\n"),
+    );
+    server.connection("lost", &folder.file("store")).unwrap();
+    write_snapshot_and_increment(&folder);
+    refuses(&folder, "restore", "connect an empty database first");
+
+    for database in ["by_hand", "automatic"] {
+        server.connection(database, &folder.file("store")).unwrap();
+        if database == "by_hand" {
+            reaches(&folder, "restore", 15);
+        } else {
+            fs::remove_dir_all(folder.file("data")).unwrap();
+        }
+        let running = start_at(&folder, 15);
+        assert_eq!(
+            [3, 10, 15].map(|height| nonce_at(&running, height)),
+            [None, Some(10), Some(15)]
+        );
+        assert_eq!(
+            server.rows(database, 1, "receipts").unwrap(),
+            server.rows("lost", 1, "receipts").unwrap()
+        );
+        running.until("it abstains, because its votes were in the lost database", |it| {
+            it.page("/readyz").contains("abstains")
+        });
+        let mut verify = Command::new(env!("CARGO_BIN_EXE_althing-node"));
+        let verified = verify.current_dir(&folder.path).arg("verify-store").output().unwrap();
+        assert!(verified.status.success(), "{verified:?}");
+    }
+}
+
 /// Without a pause: the steps of a small backup are less than a millisecond apart.
 fn watch(mut has_come: impl FnMut() -> bool) {
     let began = Instant::now();
@@ -312,6 +469,34 @@ fn kills_during_backups_and_restores_lose_no_saved_block() {
 
 mod long {
     use super::*;
+
+    #[test]
+    fn backups_under_load_include_the_blocks_that_only_the_database_has() {
+        let server = Server::start(Engine::PostgreSql).unwrap();
+        let folder = backed_up(Folder::new(), None, "keep=1");
+        folder.replace("conf/group.1.genesis", "snapshot_interval=50", "snapshot_interval=10");
+        folder.write(
+            "conf/group.1.ini",
+            format!("{FAST}[storage]\ntype=postgresql\nconnection=store\nlocal_blocks=16\n"),
+        );
+        server.connection("node", &folder.file("store")).unwrap();
+        // From the second round on, the node has taken the database over with an empty disk.
+        for round in 1..=3 {
+            let running = start(&folder);
+            is_ready(&running);
+            let mut account = Account::new(&running, round);
+            load(&mut account, 30, 1);
+            let request = command(&folder, "now --full").stdout(Stdio::piped()).spawn().unwrap();
+            let height = load(&mut account, 30, 1);
+            let ended = request.wait_with_output().unwrap();
+            assert!(ended.status.success(), "{ended:?}");
+            reaches(&folder, "now", height);
+            let report = backup(&folder, "verify");
+            assert!(report["height"] == height && report["firstBlock"].is_null(), "{report}");
+            running.stop();
+            fs::remove_dir_all(folder.file("data")).unwrap();
+        }
+    }
 
     #[test]
     fn pruned_and_joined_ledgers_return_from_their_backups() {

@@ -8,6 +8,8 @@ mod aura;
 mod backups;
 mod ethereum;
 mod flow_control;
+mod forgeries;
+mod missing_history;
 mod one_choice;
 mod ports;
 mod pruning;

@@ -18,17 +18,96 @@ sol! {
     function addObserver(string node) returns (int256);
 }
 
-const CONSENSUS: Address = address!("0000000000000000000000000000000000001003");
+pub(crate) const CONSENSUS: Address = address!("0000000000000000000000000000000000001003");
 const INTERVAL: u64 = 50;
 /// Of the input of a transaction, which no compression shrinks.
 const INPUT_BYTES: u64 = 4_096;
 
-fn start(folder: &Folder) -> Running {
+pub(crate) fn start(folder: &Folder) -> Running {
     Running::start(&folder.file("config.ini"), folder.ports)
 }
 
-fn status(running: &Running) -> Value {
+pub(crate) fn status(running: &Running) -> Value {
     running.ask("althing_status", json!([]))["result"]["groups"]["1"].clone()
+}
+
+/// Returns whether `eth_syncing` and `getSyncStatus` each say that the node is syncing.
+pub(crate) fn is_syncing(running: &Running) -> [bool; 2] {
+    [
+        running.ask("eth_syncing", json!([]))["result"] != false,
+        running.ask("getSyncStatus", json!([1]))["result"]["isSyncing"] != false,
+    ]
+}
+
+/// Returns the methods that look a transaction up by its hash, with their parameters.
+pub(crate) fn transaction_queries(hash: &Value) -> [(&'static str, Value); 8] {
+    [
+        ("eth_getTransactionByHash", json!([hash])),
+        ("eth_getRawTransactionByHash", json!([hash])),
+        ("eth_getTransactionReceipt", json!([hash])),
+        ("debug_traceTransaction", json!([hash])),
+        ("getTransactionByHash", json!([1, hash])),
+        ("getTransactionReceipt", json!([1, hash])),
+        ("getTransactionByHashWithProof", json!([1, hash])),
+        ("getTransactionReceiptByHashWithProof", json!([1, hash])),
+    ]
+}
+
+/// Asserts that a response is this error, and that it names the node `holder`.
+#[track_caller]
+pub(crate) fn assert_refers_to(response: &Value, code: i64, data: &str, holder: &Folder) {
+    let error = &response["error"];
+    let names_holder = error["message"].to_string().contains(&holder.node_id[..8]);
+    assert!(
+        error["code"] == code && error["data"] == data && names_holder,
+        "{response}"
+    );
+}
+
+/// Checks the answers of a node that has pruned the blocks before `first`, among them that of the transaction `old`.
+fn check_pruned_answers(pruned: &Running, first: u64, old: &Value, keeper: &Folder) {
+    let first = format!("{first:#x}");
+    let list = (
+        "althing_getTransactions",
+        json!([{"before": {"blockNumber": "0x2", "transactionIndex": "0x1"}}]),
+    );
+    for (method, params) in transaction_queries(old).into_iter().chain([list]) {
+        assert_refers_to(&pruned.ask(method, params), 4444, &first, keeper);
+    }
+    let offered = pruned.ask("eth_capabilities", json!([]));
+    for part in ["blocks", "tx", "receipts", "logs"] {
+        assert_eq!(offered["result"][part]["oldestBlock"], first, "{part}");
+    }
+    assert_eq!(is_syncing(pruned), [false; 2]);
+
+    // The gap in its nonces keeps this transaction in the pool.
+    let mut account = Account::new(pruned, 3);
+    account.nonce += 1;
+    let waiting = account.send(Address::ZERO, vec![], 21_000).unwrap();
+    assert!(pruned.ask("eth_getTransactionByHash", json!([waiting]))["result"].is_object());
+    for (method, params) in [
+        ("getTransactionReceipt", json!([1, waiting])),
+        ("eth_getBlockByNumber", json!(["0xffffff", false])),
+        // Pruning keeps all headers.
+        ("eth_getBlockByHash", json!([waiting, false])),
+    ] {
+        assert_eq!(pruned.ask(method, params).get("result"), Some(&Value::Null), "{method}");
+    }
+}
+
+/// Waits until a node has fetched its old blocks. Meanwhile it must say that it is syncing, and must not deny the transaction `old`.
+fn watch_fetching(node: &Running, old: &Value) {
+    node.until("without a retention it has all blocks again", |it| {
+        let has_source = status(it)["past"]["keptBy"][0].is_string();
+        let syncing = is_syncing(it);
+        let answer = it.ask("eth_getTransactionReceipt", json!([old]));
+        assert_ne!(answer.get("result"), Some(&Value::Null));
+        let is_done = status(it)["past"]["oldest"]["receipt"] == 1;
+        assert!(is_done || !has_source || syncing == [true; 2], "{answer}");
+        is_done
+    });
+    assert_eq!(is_syncing(node), [false; 2]);
+    receipt(node, old);
 }
 
 /// Makes a hundred blocks of one transaction each, and returns the height.
@@ -85,6 +164,7 @@ mod long {
         let (mut account, node) = (Account::new(&sealer, 1), keeper.node_id.clone());
         let admitted = account.send(CONSENSUS, addObserverCall { node }.abi_encode(), 5_000_000);
         receipt(&sealer, &admitted.unwrap());
+        let old = account.send(Address::ZERO, vec![], 21_000).unwrap();
         // With a block of its own it will fetch all others, and no snapshot.
         start(&keeper).until("it has a block", |it| status(it)["height"].as_u64() > Some(0));
 
@@ -123,6 +203,7 @@ mod long {
             let names_keeper = error["error"]["message"].to_string().contains(&keeper.node_id[..8]);
             assert!(error["error"]["code"] == code && names_keeper, "{error}");
         }
+        check_pruned_answers(&sealer, first, &old, &keeper);
         let header = |running: &Running| running.ask("eth_getHeaderByNumber", json!(["0x2"]));
         assert_eq!(header(&sealer), header(&observer));
         let hash = Account::new(&sealer, 2).send(Address::ZERO, vec![], 21_000);
@@ -136,9 +217,7 @@ mod long {
 
         pruner.write("conf/group.1.ini", "");
         let (sealer, observer) = (start(&pruner), start(&keeper));
-        sealer.until("without a retention it has all blocks again", |it| {
-            status(it)["past"]["oldest"]["receipt"] == 1
-        });
+        watch_fetching(&sealer, &old);
         assert_eq!(block(&sealer, 2), block(&observer, 2));
     }
 }

@@ -163,11 +163,11 @@ fn record(folder: &Path, consensus: &str) {
     // Only now, because its envelope hides the kinds of later messages.
     recover(&one, &folders.each_ref());
 
-    // A wiped node fetches a snapshot and blocks.
+    // A wiped node fetches the headers below its checkpoint, a snapshot and blocks.
     other.stop();
     fs::remove_dir_all(folders[1].file("data")).unwrap();
     let other = start(&folders[1]);
-    [(13, 5), (9, 2)].into_iter().for_each(sees);
+    [(13, 6), (13, 5), (9, 2)].into_iter().for_each(sees);
     waiting
         .iter()
         .for_each(|hash| drop(receipt(&other, hash.as_ref().unwrap())));

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use alloy_primitives::{Address, TxKind, address, hex};
 use alloy_sol_types::SolCall;
-use althing_governance::fisco_abi::Consensus::addObserverCall;
+use althing_governance::fisco_abi::Consensus::{addObserverCall, addSealerCall};
 use althing_servers::{Engine, PASSWORD, Server};
 use serde_json::{Value, json};
 
@@ -21,7 +21,7 @@ const STORED: &str = "type=postgresql\nconnection=store\nlocal_blocks=16";
 const LEAVING: &str = "type=rocksdb\nconnection=store";
 
 fn start(folder: &Folder, storage: &str) -> Running {
-    let settings = format!("[consensus]\nmin_block_generation_time=10\n[storage]\n{storage}\n");
+    let settings = format!("[consensus]\nmin_block_generation_time=0\n[storage]\n{storage}\n");
     folder.write("conf/group.1.ini", settings);
     Running::start(&folder.file("config.ini"), folder.ports)
 }
@@ -56,21 +56,53 @@ fn first_block(node: &Running, first: &Value) -> [Value; 5] {
     questions.map(|(method, params)| node.ask(method, params)["result"].take())
 }
 
+fn dials(from: &Folder, to: &Folder) {
+    from.write(
+        "nodes.json",
+        json!({"nodes": [format!("127.0.0.1:{}", to.ports.p2p)]}).to_string(),
+    );
+}
+
+/// Writes a genesis with a snapshot every ten blocks.
+fn write_genesis(folders: &[&Folder], sealers: &[&str], state: &str) {
+    let text = genesis(sealers, 1).replace("type=storage", &format!("type={state}\nsnapshot_interval=10"));
+    for folder in folders {
+        folder.write("conf/group.1.genesis", &text);
+    }
+}
+
+fn has_block_of(node: &Running, receipt: &Value) {
+    let height = number(&receipt["blockNumber"]);
+    node.until("it has the block", |it| {
+        status(it)["groups"]["1"]["height"].as_u64() >= Some(height)
+    });
+}
+
+fn lose_disk(folder: &Folder, node: Running) {
+    drop(node);
+    fs::remove_dir_all(folder.file("data")).unwrap();
+}
+
+#[track_caller]
+fn store_is_intact(folder: &Folder) {
+    let mut verify = Command::new(env!("CARGO_BIN_EXE_althing-node"));
+    let verified = verify.current_dir(&folder.path).arg("verify-store").output().unwrap();
+    assert!(verified.status.success(), "{verified:?}");
+}
+
 /// A group of two needs every vote of both, and would stop for good if a move or a takeover cost a vote log.
 #[test]
-fn sealer_moves_to_a_store_serves_old_blocks_and_moves_back() {
+fn archive_sealer_keeps_old_states_through_both_moves_and_a_takeover() {
+    let start = |folder: &Folder, storage: &str| start(folder, &format!("{storage}\narchive=true"));
     let server = Server::start(Engine::PostgreSql).unwrap();
     let moving = Folder::new();
-    let (other, newcomer) = (moving.beside(), moving.beside());
-    for folder in [&moving, &other, &newcomer] {
-        folder.write("conf/group.1.genesis", genesis(&[&moving.node_id, &other.node_id], 1));
-    }
-    let dials = |from: &Folder, to: &Folder| {
-        from.write(
-            "nodes.json",
-            json!({"nodes": [format!("127.0.0.1:{}", to.ports.p2p)]}).to_string(),
-        );
-    };
+    let other = moving.beside();
+    let newcomer = moving.beside();
+    write_genesis(
+        &[&moving, &other, &newcomer],
+        &[&moving.node_id, &other.node_id],
+        "storage",
+    );
     dials(&moving, &other);
     dials(&newcomer, &moving);
     server.connection("node", &moving.file("store")).unwrap();
@@ -112,8 +144,8 @@ fn sealer_moves_to_a_store_serves_old_blocks_and_moves_back() {
     server.set_row("node", 1, "receipts", &key, &row).unwrap();
     assert_eq!(first_block(&node, &first), expected);
 
-    drop(node);
-    fs::remove_dir_all(moving.file("data")).unwrap();
+    store_is_intact(&moving);
+    lose_disk(&moving, node);
     let node = start(&moving, STORED);
     blocks_until(&node, "ready");
     assert_eq!(first_block(&node, &first), expected);
@@ -121,11 +153,9 @@ fn sealer_moves_to_a_store_serves_old_blocks_and_moves_back() {
         node: newcomer.node_id.clone(),
     };
     let added = Account::new(&steady, 2).send(CONSENSUS, joining.abi_encode(), 5_000_000);
-    let height = number(&receipt(&steady, &added.unwrap())["blockNumber"]);
+    let added = receipt(&steady, &added.unwrap());
     let observer = start(&newcomer, ON_DISK);
-    observer.until("it has synced", |it| {
-        status(it)["groups"]["1"]["height"].as_u64() >= Some(height)
-    });
+    has_block_of(&observer, &added);
     assert_eq!(first_block(&observer, &first), expected);
 
     node.stop();
@@ -141,7 +171,137 @@ fn sealer_moves_to_a_store_serves_old_blocks_and_moves_back() {
     assert_eq!(first_block(&node, &first), expected);
 }
 
-/// Takeover, verification and joining each find the signing domain in a way of their own.
+/// A running sealer whose ledger has snapshots, and an admitted observer that has a database and has never run.
+struct Newcomer {
+    sealer: Running,
+    folder: Folder,
+    _founder: Folder,
+    server: Server,
+    /// The receipt in block 1.
+    first: Value,
+}
+
+impl Newcomer {
+    fn after(blocks: u64, state: &str) -> Self {
+        let server = Server::start(Engine::PostgreSql).unwrap();
+        let founder = Folder::new();
+        let folder = founder.beside();
+        write_genesis(&[&founder, &folder], &[&founder.node_id], state);
+        dials(&folder, &founder);
+        server.connection("node", &folder.file("store")).unwrap();
+        let sealer = start(&founder, ON_DISK);
+        is_ready(&sealer);
+        let mut account = Account::new(&sealer, 1);
+        let first = emit(&mut account);
+        let admission = addObserverCall {
+            node: folder.node_id.clone(),
+        };
+        receipt(
+            &sealer,
+            &account.send(CONSENSUS, admission.abi_encode(), 5_000_000).unwrap(),
+        );
+        (2..blocks).for_each(|_| drop(emit(&mut account)));
+        Self {
+            sealer,
+            folder,
+            _founder: founder,
+            server,
+            first,
+        }
+    }
+
+    /// Requires that the node has block 1, but not its state.
+    #[track_caller]
+    fn serves_first_block(&self, node: &Running) {
+        let mut expected = first_block(&self.sealer, &self.first);
+        assert!(!expected.contains(&Value::Null));
+        expected[4] = Value::Null;
+        assert_eq!(first_block(node, &self.first), expected);
+    }
+}
+
+#[test]
+fn sealer_from_a_snapshot_moves_to_a_store_and_back_and_votes_at_once() {
+    let newcomer = Newcomer::after(25, "mpt");
+    let Newcomer { sealer, folder, .. } = &newcomer;
+    let mut node = start(folder, ON_DISK);
+    node.until_said("the snapshot is checked and stored");
+    is_ready(&node);
+    let mut account = Account::new(sealer, 2);
+    let promotion = addSealerCall {
+        node: folder.node_id.clone(),
+    };
+    receipt(
+        sealer,
+        &account.send(CONSENSUS, promotion.abi_encode(), 5_000_000).unwrap(),
+    );
+    sealer.until("the group has two sealers", |it| {
+        emit(&mut account);
+        it.ask("getSealerList", json!([1]))["result"].as_array().unwrap().len() == 2
+    });
+    emit(&mut account);
+    for (storage, state) in [(STORED, "ready"), (LEAVING, "movedOut"), (STORED, "ready")] {
+        node.stop();
+        node = start(folder, storage);
+        store_is(&node, state);
+        // No block is made without its vote, so an abstention would never end.
+        (0..6).for_each(|_| has_block_of(&node, &emit(&mut account)));
+        newcomer.serves_first_block(&node);
+        if storage == STORED {
+            store_is_intact(folder);
+        }
+    }
+}
+
+fn joins_with_an_empty_database_and_is_taken_over(blocks: u64) {
+    let newcomer = Newcomer::after(blocks, "storage");
+    let Newcomer {
+        sealer, folder, server, ..
+    } = &newcomer;
+    let mut account = Account::new(sealer, 2);
+    let mut node = start(folder, STORED);
+    node.until_said("the snapshot is checked and stored");
+    has_block_of(&node, &emit(&mut account));
+    node.until("it has the old blocks", |it| {
+        !first_block(it, &newcomer.first)[0].is_null()
+    });
+    assert_eq!(
+        server.rows("node", 1, "certificates").unwrap()[0].0,
+        1_u64.to_be_bytes()
+    );
+    newcomer.serves_first_block(&node);
+    store_is_intact(folder);
+
+    lose_disk(folder, node);
+    let mut node = start(folder, STORED);
+    node.until_said("the store is taken over");
+    (0..12).for_each(|_| has_block_of(&node, &emit(&mut account)));
+    newcomer.serves_first_block(&node);
+    store_is_intact(folder);
+
+    // On Kubernetes, a ledger moves out to a new volume.
+    lose_disk(folder, node);
+    let node = start(folder, LEAVING);
+    has_block_of(&node, &emit(&mut account));
+    store_is(&node, "movedOut");
+    newcomer.serves_first_block(&node);
+}
+
+#[test]
+fn node_with_an_empty_database_joins_from_a_snapshot_and_is_taken_over() {
+    joins_with_an_empty_database_and_is_taken_over(25);
+}
+
+mod long {
+    use super::*;
+
+    /// A snapshot comes with 1,000 blocks, so only a longer chain has older ones.
+    #[test]
+    fn node_fetches_the_blocks_from_before_its_snapshot_into_its_database() {
+        joins_with_an_empty_database_and_is_taken_over(1_045);
+    }
+}
+
 #[test]
 fn certificates_above_a_recovery_are_verified_in_its_domain() {
     let (server, sealer) = (Server::start(Engine::PostgreSql).unwrap(), Folder::new());
@@ -152,10 +312,7 @@ fn certificates_above_a_recovery_are_verified_in_its_domain() {
             genesis_of(&[&sealer.node_id], "pbft", "storage"),
         );
     }
-    newcomer.write(
-        "nodes.json",
-        json!({"nodes": [format!("127.0.0.1:{}", sealer.ports.p2p)]}).to_string(),
-    );
+    dials(&newcomer, &sealer);
     server.connection("node", &sealer.file("store")).unwrap();
     let node = start(&sealer, STORED);
     is_ready(&node);
@@ -171,21 +328,16 @@ fn certificates_above_a_recovery_are_verified_in_its_domain() {
     );
     (0..32).for_each(|_| drop(emit(&mut account)));
 
-    drop(node);
-    fs::remove_dir_all(sealer.file("data")).unwrap();
+    lose_disk(&sealer, node);
     let node = start(&sealer, STORED);
     is_ready(&node);
     let last = emit(&mut Account::new(&node, 2));
-    let mut verify = Command::new(env!("CARGO_BIN_EXE_althing-node"));
-    let verified = verify.current_dir(&sealer.path).arg("verify-store").output().unwrap();
-    assert!(verified.status.success(), "{verified:?}");
+    store_is_intact(&sealer);
 
     fs::copy(sealer.file(RECOVERY), newcomer.file(RECOVERY)).unwrap();
     let mut observer = start(&newcomer, ON_DISK);
     observer.until_said("the snapshot is checked and stored");
-    observer.until("it has the last block", |it| {
-        status(it)["groups"]["1"]["height"].as_u64() >= Some(number(&last["blockNumber"]))
-    });
+    has_block_of(&observer, &last);
 }
 
 #[test]

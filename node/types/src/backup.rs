@@ -4,8 +4,6 @@ use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{B256, GroupId};
-
 /// The text from which the key of the backups is derived.
 pub const KEY_FILE: &str = "encryption-key";
 pub const ACCESS_KEY_FILE: &str = "access-key-id";
@@ -34,6 +32,8 @@ pub struct BackupConfig {
     pub full_interval_seconds: u64,
     /// The number of full backups that stay, each with its increments.
     pub keep: u32,
+    /// The ID of another node, or its first 16 digits. A node that has no backups of its own restores those of that node. Empty for none.
+    pub restore_from: String,
 }
 
 impl Default for BackupConfig {
@@ -46,6 +46,7 @@ impl Default for BackupConfig {
             interval_seconds: 3_600,
             full_interval_seconds: 7 * 86_400,
             keep: 2,
+            restore_from: String::new(),
         }
     }
 }
@@ -85,12 +86,6 @@ pub struct GoodBackup {
     /// The target has every block that the node had at this time, in seconds since 1970.
     pub taken_at: u64,
     pub height: u64,
-}
-
-/// The name and the text of the file, beside `group.N.genesis`, which says that the group with this genesis hash has had blocks. It outlasts
-/// the node's disk, and keeps the group from starting at block 0 again (ADR 0095).
-pub fn begun_file(group: GroupId, genesis: B256) -> (String, String) {
-    (format!("group.{group}.begun"), format!("{genesis}\n"))
 }
 
 #[cfg(test)]

@@ -33,6 +33,8 @@ pub struct Holdings {
     pub is_pruning: bool,
     /// A database server holds its whole ledger.
     pub has_store: bool,
+    /// It is configured as an archive node, and has all states.
+    pub is_archive: bool,
 }
 
 impl Oldest {
@@ -71,4 +73,23 @@ pub struct PastStatus {
     pub kept_by: Vec<crate::NodeId>,
     /// Why blocks beyond the retention are still there, in words.
     pub waits: Option<String>,
+}
+
+/// `history` of a group in the answer of `althing_status`: the block that the node trusts, and the members that have all old states.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct HistoryStatus {
+    /// The newest block of this node's ledger that can serve as a checkpoint. `None` at block 0, and while the node has halted, has seen a
+    /// fork, or has not reached its own checkpoint.
+    pub latest_checkpoint: Option<crate::Checkpoint>,
+    /// The checkpoint in the node's `group.N.checkpoint`.
+    pub trusted_checkpoint: Option<crate::Checkpoint>,
+    /// Whether the ledger could be a former quorum's: it ends below the checkpoint, other sealers than the checkpoint's have certified its
+    /// head, and no peer's headers have confirmed it yet.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub unconfirmed: bool,
+    /// This node and its connected members, as far as they say that they are archive nodes.
+    pub archive_nodes: Vec<crate::NodeId>,
+    /// Those that say that they have all states at present. One that is no archive node loses them with its next disk.
+    pub with_all_states: Vec<crate::NodeId>,
 }

@@ -7,6 +7,7 @@ use std::fmt;
 use std::ops::Deref;
 
 use alloy_rlp::{RlpDecodable, RlpEncodable};
+use serde::{Deserialize, Serialize};
 
 use crate::codec::{SEALERS_MAX, bounded};
 use crate::ini_file::{IniError, IniFile, IniWriter, syntax};
@@ -67,7 +68,7 @@ impl fmt::Debug for AccountSignatureBytes {
 }
 
 /// A height that is decided under a recovery.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable, Serialize, Deserialize)]
 pub struct RecoveredHeight {
     pub height: u64,
     /// The digest of the recovery.
@@ -143,6 +144,15 @@ struct Wire {
 }
 
 impl Recovery {
+    /// Returns the recoveries that a node may cross once this document is installed: the earlier ones, and then this one.
+    pub fn vouched(&self, hash: HashFn) -> Vec<RecoveredHeight> {
+        let own = RecoveredHeight {
+            height: self.recovered_height(),
+            digest: self.digest(hash),
+        };
+        [&self.earlier[..], &[own]].concat()
+    }
+
     /// The digest to sign, covering everything but the signatures. It also identifies the recovery.
     pub fn digest(&self, hash: HashFn) -> B256 {
         hash(&alloy_rlp::encode(SigningPayload {

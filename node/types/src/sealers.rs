@@ -1,10 +1,19 @@
 //! The sealers of one height.
 
+use serde::{Deserialize, Serialize};
+
 use crate::{B256, HashFn, NodeId};
 
 /// The sealers of one height, ascending by nodeID and without repeats.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(from = "Vec<NodeId>")]
 pub struct SealerSet(Vec<NodeId>);
+
+impl From<Vec<NodeId>> for SealerSet {
+    fn from(sealers: Vec<NodeId>) -> Self {
+        Self::new(sealers)
+    }
+}
 
 impl SealerSet {
     /// Sorts and removes repeats.

@@ -1,8 +1,10 @@
 //! The heights at which a group hashes its whole state, and what its blocks say about them (spec/ledger.md 10).
 
+use std::collections::BTreeMap;
+
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 
-use crate::{B256, BLOCK_LIMIT_BLOCKS};
+use crate::{B256, BLOCK_LIMIT_BLOCKS, HashFn, SealerSet};
 
 /// A group's schedule. The state after every `interval`th block is a *snapshot*, and a block a fifth of the interval later *marks* it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,6 +26,22 @@ pub struct SnapshotMark {
     pub block: B256,
     /// The hash of the hashes of its chunks.
     pub state: B256,
+    /// The [`sealer_history_hash`] of all blocks up to the snapshot's.
+    pub sealers: B256,
+}
+
+/// Hashes the sets of sealers of a chain. Each comes with the first height that it decides.
+///
+/// A set that repeats its predecessor is left out, and so is one that the next replaces at the same height.
+pub fn sealer_history_hash<'a>(sets: impl IntoIterator<Item = (u64, &'a SealerSet)>, hash: HashFn) -> B256 {
+    let mut sets = Vec::from_iter(BTreeMap::from_iter(sets));
+    sets.dedup_by_key(|(_, sealers)| *sealers);
+    let mut bytes = Vec::new();
+    for (first, sealers) in sets {
+        bytes.extend(first.to_be_bytes());
+        bytes.extend(sealers.hash(hash));
+    }
+    hash(&bytes)
 }
 
 impl Snapshots {

@@ -33,11 +33,11 @@ pub enum StoreState {
     Ready,
     /// As `Ready`, but writes take a good part of a round.
     Slow,
-    /// The latest state is copied to the local disk. The group has not started.
+    /// The node builds its local copy from the store. The group has not started.
     TakingOver,
-    /// The ledger is copied into the store. The local disk is still needed.
+    /// The disk's ledger is copied into the store. The group has not started, and the disk is still needed.
     MovingIn,
-    /// The ledger is copied out of the store, which is still needed.
+    /// The node builds a whole ledger on its disk from the store, which is still needed. The group has not started.
     MovingOut,
     /// The local disk holds everything again, and the connection can be removed.
     MovedOut,

@@ -11,6 +11,7 @@ use althing_crds::v1alpha1::{
 };
 use althing_types::B256;
 
+use super::checkpoint::parse_checkpoint;
 use super::{Hold, Outcome};
 use crate::genesis::hash_of;
 use crate::pki::signature;
@@ -19,6 +20,8 @@ use crate::status::Reason;
 
 /// Separates attestations from everything else an agency's key signs.
 const TAG: &str = "althing/attestation/v1";
+/// The name of the fact that holds a group's checkpoint.
+const CHECKPOINT: &str = "checkpoint";
 /// Where an external object carries its attestation.
 pub const FIELD: &str = "spec.external.attestation";
 
@@ -84,6 +87,12 @@ impl<'a> Statement<'a> {
         }
     }
 
+    /// Adds the checkpoint that an agency offers to the statement of its genesis.
+    pub fn with_checkpoint(mut self, checkpoint: Option<&'a str>) -> Self {
+        self.facts.extend(checkpoint.map(|text| (CHECKPOINT, Some(text))));
+        self
+    }
+
     /// The statement of an agency's requests to a group; `text` is [`wishes_text`].
     pub fn wishes(group: &'a str, text: &'a str) -> Self {
         Self {
@@ -101,12 +110,14 @@ impl<'a> Statement<'a> {
 
     /// Prepares the statement for signing under `sequence`.
     pub fn unsigned(&self, sequence: i64) -> UnsignedStatement {
+        let checkpoint = self.facts.iter().find(|(field, _)| *field == CHECKPOINT);
         UnsignedStatement {
             object: self.object(),
             sequence,
             facts: self.fingerprint(),
             message: self.message(&sequence.to_string()),
             trust: self.trust.cloned(),
+            checkpoint: checkpoint.and_then(|(_, text)| text.map(str::to_owned)),
         }
     }
 
@@ -193,11 +204,11 @@ pub fn check(field: &str, found: Option<&Attestation>, statement: &Statement<'_>
     }
 }
 
-/// Checks the genesis hashes an agency signed, and that each document has its hash.
+/// Checks the genesis hashes an agency signed, and that each document and checkpoint belongs to its hash.
 pub fn check_genesis(signed: &[SignedGenesis], key: Option<PublicKey>) -> Outcome<()> {
     for (position, one) in signed.iter().enumerate() {
         let field = format!("spec.external.genesis[{position}]");
-        let statement = Statement::genesis(&one.group, &one.hash);
+        let statement = Statement::genesis(&one.group, &one.hash).with_checkpoint(one.checkpoint.as_deref());
         let before = Baseline { key, newest: None };
         check(
             &format!("{field}.attestation"),
@@ -205,6 +216,10 @@ pub fn check_genesis(signed: &[SignedGenesis], key: Option<PublicKey>) -> Outcom
             &statement,
             before,
         )?;
+        if let Some(text) = &one.checkpoint {
+            let field = format!("{}: {field}.checkpoint", statement.object());
+            parse_checkpoint(&field, text, one.hash.parse().unwrap_or_default())?;
+        }
         // Without a key nothing held.
         let hash = one.document.as_deref().zip(key);
         let hash = hash.map(|(document, key)| hash_of(key.kind().cryptography(), document));
@@ -321,6 +336,7 @@ impl AttestationPlanner {
             sequence,
             facts,
             message: message.into(),
+            checkpoint: None,
             trust: None,
         });
         None
@@ -334,6 +350,7 @@ impl AttestationPlanner {
                 sequence: seen.sequence,
                 facts: B256::ZERO,
                 signature: seen.signature.clone(),
+                checkpoint: None,
                 trust: None,
             };
             self.before.0.insert(object, unknown);
@@ -498,11 +515,34 @@ mod tests {
             group: "group-1".to_owned(),
             hash: HASH.to_owned(),
             document: None,
+            checkpoint: None,
             attestation,
         };
         assert_eq!(reason(check_genesis(std::slice::from_ref(&one), Some(id))), None);
         one.document = Some("{}".to_owned());
         assert!(reason(check_genesis(&[one], Some(id))).is_some());
+    }
+
+    #[test]
+    fn a_checkpoint_must_be_signed_well_formed_and_of_the_signed_genesis() {
+        let check = |signed_text: Option<&str>, sent: Option<&str>| {
+            let statement = Statement::genesis("group-1", HASH).with_checkpoint(signed_text);
+            let one = SignedGenesis {
+                group: "group-1".to_owned(),
+                hash: HASH.to_owned(),
+                document: None,
+                checkpoint: sent.map(str::to_owned),
+                attestation: signed(&statement, None).0,
+            };
+            reason(check_genesis(&[one], Some(key().1)))
+        };
+        let right = althing_types::CheckpointFile::new(HASH.parse().unwrap()).render();
+        assert_eq!(check(Some(&right), Some(&right)), None);
+        assert_eq!(check(None, Some(&right)), Some(Reason::AttestationInvalid));
+        assert_eq!(check(Some(&right), None), Some(Reason::AttestationInvalid));
+        for wrong in ["{}", &right.replace("abab", "cdcd")] {
+            assert_eq!(check(Some(wrong), Some(wrong)), Some(Reason::InvalidSpec));
+        }
     }
 
     #[test]

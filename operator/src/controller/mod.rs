@@ -8,6 +8,7 @@ pub mod agency;
 pub mod attestation;
 pub mod bridge;
 pub mod certificate;
+mod checkpoint;
 pub mod claims;
 pub mod consortium;
 pub mod duration;

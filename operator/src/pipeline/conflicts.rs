@@ -13,7 +13,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::controller::group::GroupFacts;
-use crate::controller::node::NodeForm;
+use crate::controller::node::{NodeForm, group_config};
 use crate::controller::{Context, Hold};
 use crate::manifest::read_spec;
 use crate::name::{GroupName, NodeName};
@@ -69,6 +69,35 @@ impl Outcomes {
             .extend(nodes.into_iter().map(|(name, text)| (name, Err(hold(text)))));
         self.groups
             .extend(groups.into_iter().map(|(name, text)| (name, Err(hold(text)))));
+    }
+
+    /// Checks each member's complete `group.N.ini`, in which the Node's `spec.storage` overrides the Group's settings. A conflict holds the
+    /// Node if its storage is new or edited, and otherwise the Group.
+    pub(super) fn refuse_storage_conflicts(&mut self, ctx: &Context<'_>) {
+        let mut conflicts = vec![];
+        for node in self.nodes.values().flatten() {
+            let Some(own) = &node.own else { continue };
+            for name in self.groups_of(ctx, &node.name) {
+                let Some(Ok(group)) = self.groups.get(&name) else {
+                    continue;
+                };
+                let config = group_config(&own.spec.storage, &own.endpoint, group.group.config.clone());
+                if let Err(conflict) = ChainSettings::from(&group.genesis.genesis).check_group(&config) {
+                    let before: Option<NodeSpec> = accepted_spec(ctx, &ObjectRef::Node(node.name.clone()));
+                    let is_edited = before.is_none_or(|it| it.storage.unwrap_or_default() != own.spec.storage);
+                    conflicts.push((node.name.clone(), name, is_edited, conflict));
+                }
+            }
+        }
+        for (node, group, is_edited, conflict) in conflicts {
+            let text = format!("spec.storage of Node {node}, with the settings of Group {group}: {conflict}");
+            let hold = Hold::stalled(Reason::InvalidSpec, text);
+            if is_edited {
+                self.nodes.insert(node, Err(hold));
+            } else {
+                self.groups.insert(group, Err(hold));
+            }
+        }
     }
 
     /// Notes on a member's settings that conflict with the values that its group has voted.
@@ -127,6 +156,8 @@ fn with_genesis(conflict: Conflict) -> String {
             )
         }
         Conflict::ExpiryWithinPause { .. }
+        | Conflict::DatabaseWithoutConnection
+        | Conflict::ArchiveWithRetention
         | Conflict::ExpiryWithinStep { .. }
         | Conflict::BlockExceedsAnswer { .. } => conflict.to_string(),
     }

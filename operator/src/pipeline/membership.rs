@@ -63,7 +63,7 @@ fn is_newer_member(ctx: &Context<'_>, node: &NodeName, group: &Group, chain_view
 }
 
 /// Whether the chain was without the node when that was known last.
-fn has_left(ctx: &Context<'_>, group: &GroupName, node: &NodeId) -> bool {
+pub(super) fn has_left(ctx: &Context<'_>, group: &GroupName, node: &NodeId) -> bool {
     let facts = ctx.facts(&ObjectRef::Group(group.clone()));
     facts.is_some_and(|facts| {
         !facts.sealers.is_empty() && !facts.sealers.contains(node) && !facts.observers.contains(node)

@@ -6,6 +6,7 @@
 //! | `outcomes` | the outcome of every object; `membership` derives the groups of a node from it, and `conflicts` and `places` hold those whose settings cannot work together, `room` a new Group whose accounts do not fit |
 //! | `bridges` | the last of those outcomes, and the agents that may run |
 //! | `travel` | the bundles from peers that are stored |
+//! | `checkpoints` | the block of each group that each own agency trusts |
 //! | `signing` | the public facts that are signed for other agencies |
 //! | `cut_off` | the revoked identities that nodes refuse |
 //! | `runtimes` | the files, groups and peers of each own node |
@@ -15,8 +16,8 @@
 //! | `report` | the statuses |
 
 mod accepted;
-mod begun;
 mod bridges;
+mod checkpoints;
 mod conflicts;
 mod cut_off;
 mod desired;
@@ -71,10 +72,11 @@ pub fn plan(
     let mut orders = Orders::default();
     let outcomes = &Outcomes::evaluate(ctx, &mut orders);
     let mut arrivals = travel::admit(ctx, outcomes);
-    let signed = outcomes.sign(ctx, &arrivals.echoes, &mut orders);
+    let checkpoints = outcomes.checkpoints(ctx);
+    let signed = outcomes.sign(ctx, &checkpoints, &arrivals.echoes, &mut orders);
     arrivals.keep_own(outcomes, &signed.bundles);
     let cut_offs = cut_off::cut_offs(ctx, outcomes);
-    let runtimes = outcomes.runtimes(ctx, &cut_offs);
+    let runtimes = outcomes.runtimes(ctx, &cut_offs, &checkpoints);
     let mut desired = outcomes.desired(ctx, &runtimes);
     let mut steps = desired::writes(ctx, outcomes, &desired, orders);
     let process_plan = ProcessPlan::of(ctx, outcomes, &runtimes, &desired.processes);
@@ -93,6 +95,7 @@ pub fn plan(
         ctx,
         outcomes,
         signed: &signed,
+        checkpoints: &checkpoints,
         cut_offs: &cut_offs,
         refused: &in_force.refused,
         runtimes: &runtimes,

@@ -65,8 +65,10 @@ impl Outcomes {
             bridges: BTreeMap::new(),
         };
         outcomes.refuse_conflicts(ctx);
+        outcomes.refuse_storage_conflicts(ctx);
         outcomes.refuse_lack_of_places(ctx);
         outcomes.refuse_lack_of_room(ctx);
+        outcomes.hold_disputed_groups(ctx);
         outcomes.bridges = outcomes.plan_bridges(ctx, &mut orders.keys);
         outcomes
     }

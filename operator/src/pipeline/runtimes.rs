@@ -13,14 +13,14 @@ use crate::controller::node::{self, NodeFacts, NodeForm, ValidatedNode};
 use crate::controller::{Context, Hold, Outcome};
 use crate::name::NodeName;
 use crate::node_files::{NodeFiles, node_files};
-use crate::pipeline::begun::is_left_to_node;
+use crate::pipeline::checkpoints::Checkpoints;
 use crate::pipeline::cut_off::{self, CutOffs};
 use crate::pipeline::membership;
 use crate::pipeline::outcomes::Outcomes;
 use crate::pipeline::places::{GroupSealers, lack_of_places};
 use crate::pipeline::room::NODE_KIB_MAX;
 use crate::pipeline::signing::internal_address;
-use crate::plan::{File, FileContent, FileRef, NodeNetwork, Peer, Process, ProcessGroup, ProcessState};
+use crate::plan::{FileContent, NodeNetwork, Peer, Process, ProcessGroup, ProcessState};
 use crate::status::{Obstacle, Reason};
 
 /// How long a node that does not run yet waits for a group that lacks something.
@@ -106,7 +106,12 @@ fn groups_to_leave(ctx: &Context<'_>, node: &NodeName) -> Outcome<Vec<String>> {
 
 impl Outcomes {
     /// Every own node with what it runs with.
-    pub(crate) fn runtimes(&self, ctx: &Context<'_>, cut_offs: &CutOffs) -> NodeRuntimes {
+    pub(crate) fn runtimes(
+        &self,
+        ctx: &Context<'_>,
+        cut_offs: &CutOffs,
+        checkpoints: &Checkpoints<'_>,
+    ) -> NodeRuntimes {
         let own = self.nodes.iter().filter_map(|(name, facts)| match facts {
             Ok(facts) => facts.own.as_ref().map(|own| (name, facts, own)),
             Err(_) => None,
@@ -115,23 +120,13 @@ impl Outcomes {
         let mut own: Vec<_> = own.collect();
         own.sort_by_key(|(name, ..)| !ctx.observed.processes.contains_key(*name));
         let sealers = self.group_sealers(ctx);
-        let begun = self.begun_files(ctx);
         let (mut runtimes, mut bytes) = (NodeRuntimes::new(), 0);
         for (name, facts, own) in own {
             let mut runtime = check_size(bytes).and_then(|()| self.run(ctx, cut_offs, &sealers, name, facts, own));
             if let Ok(NodeRuntime { files, process, .. }) = &mut runtime {
-                let at = |file: &str| FileRef {
-                    node: name.clone(),
-                    path: own.endpoint.folders.configured(file),
-                };
-                let own_groups = process.groups.iter().map(|group| group.id);
-                let own_groups = own_groups.filter(|id| !is_left_to_node(ctx, &at(&format!("group.{id}.genesis"))));
-                let own_groups = own_groups.filter_map(|id| begun.get(&id));
-                // The order below puts it before the genesis, so that an interrupted run leaves no genesis without it.
-                files.files.extend(own_groups.map(|(file, text)| File {
-                    at: at(file),
-                    content: FileContent::Text(text.clone()),
-                }));
+                let groups = process.groups.iter().filter_map(|group| checkpoints.get(&group.name));
+                files.files.extend(groups.flat_map(|group| group.files(ctx, name)));
+                // This order puts a checkpoint before its genesis, so that an interrupted run leaves no genesis without it.
                 files.files.sort_by(|one, other| one.at.cmp(&other.at));
             }
             bytes += runtime.as_ref().map_or(0, NodeRuntime::bytes);
@@ -241,8 +236,8 @@ impl Outcomes {
         let is_new = groups.is_empty() && !ctx.observed.data.contains(node);
         // A node that is not there yet starts with its groups at once, rather than take them up one by one.
         let waits_for = |obstacle: &Obstacle, group: Option<&Group>| {
-            // The partners' hashes arrive through running nodes.
-            let is_new = is_new && obstacle.reason != Reason::GenesisUnconfirmed;
+            // The partners' hashes and checkpoints arrive through running nodes.
+            let is_new = is_new && !matches!(obstacle.reason, Reason::GenesisUnconfirmed | Reason::CheckpointDisputed);
             // A group with a later protocol version is itself waiting for the node's report.
             let needs_report = group.is_some_and(|it| it.spec.genesis.protocol_version > Some(1));
             !needs_report && (is_new || group.is_some_and(|it| is_recent(it, ctx.now)))

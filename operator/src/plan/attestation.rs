@@ -24,6 +24,9 @@ pub struct AttestationRecord {
     /// crash cannot separate them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<AgencyTrust>,
+    /// The checkpoint that was signed with a genesis hash. It is reused until the group's sealers or recoveries change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub checkpoint: Option<String>,
 }
 
 impl AttestationRecord {
@@ -69,6 +72,9 @@ pub struct UnsignedStatement {
     /// The trust report of the agency's nodes, if the facts include one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub trust: Option<AgencyTrust>,
+    /// The checkpoint of a group, if the facts include one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub checkpoint: Option<String>,
 }
 
 /// Statements for a key to sign, and what stays of its record.
@@ -101,6 +107,7 @@ impl AttestationOrder {
                 facts: wanted.facts,
                 signature: alloy_primitives::hex::encode(signature),
                 trust: wanted.trust.clone(),
+                checkpoint: wanted.checkpoint.clone(),
             };
             all.0.insert(wanted.object.clone(), attested);
         }

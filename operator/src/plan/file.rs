@@ -24,6 +24,12 @@ impl fmt::Display for FileRef {
     }
 }
 
+/// Returns whether a path names a `group.N.checkpoint` or a `group.N.checkpoint-origin`. Unlike a node's other files, these cannot be
+/// derived from manifests.
+pub fn is_checkpoint_record(path: &str) -> bool {
+    path.ends_with(".checkpoint") || path.ends_with(".checkpoint-origin")
+}
+
 /// A file as it should be.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct File {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_crds::v1alpha1::StoreConnection;
 use althing_governance::logs::Removals;
 use althing_types::store::StoreStatus;
-use althing_types::{GroupId, NodeId};
+use althing_types::{CheckpointFile, GroupId, NodeId};
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -14,7 +14,7 @@ use crate::name::{AgencyName, AgentName, BridgeName, GroupName, NodeName};
 use crate::plan::agent::ObservedAgent;
 use crate::plan::file::{FileRef, ObservedFile};
 use crate::plan::process::{Endpoint, Process};
-use crate::plan::report::{NodeReport, TlsReport};
+use crate::plan::report::{GroupReport, NodeReport, TlsReport};
 use crate::plan::{DisruptionReason, Identity, PublicKey};
 use crate::status::{ObjectRef, ObjectStatus};
 
@@ -37,6 +37,8 @@ pub struct Observed {
     pub started: BTreeSet<GroupName>,
     /// The files of all node folders.
     pub files: BTreeMap<FileRef, ObservedFile>,
+    /// The contents of the well-formed `group.N.checkpoint` files among them.
+    pub checkpoints: BTreeMap<FileRef, CheckpointFile>,
     /// Nodes whose data folder (volume) exists.
     pub data: BTreeSet<NodeName>,
     /// Those of them that have left their volume for a store, so that its ledgers are out of date.
@@ -67,6 +69,8 @@ pub struct Observed {
     pub live_sealers: BTreeSet<(GroupId, NodeId)>,
     /// From the same edge: the groups that nodes report as [opening](super::GroupReport::is_opening).
     pub opening: BTreeSet<(NodeName, GroupId)>,
+    /// From the same edge: the reports on each node's groups, from which only checkpoints are taken.
+    pub checkpoint_reports: BTreeMap<NodeName, BTreeMap<GroupId, GroupReport>>,
     /// The newest protocol version that each running node supports.
     pub protocol_versions: BTreeMap<NodeName, u32>,
     /// The state of each chain, as reported by local nodes that are in sync. Omits groups without a report.

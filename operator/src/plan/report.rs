@@ -87,6 +87,8 @@ pub struct GroupReport {
     pub ticket: Option<B256>,
     /// None for a whole ledger without a retention.
     pub past: Option<althing_types::holdings::PastStatus>,
+    /// The checkpoints of this node, and the members that have all old states.
+    pub history: althing_types::holdings::HistoryStatus,
     /// The sealers it sees connected and in sync, itself included when it is.
     pub live: BTreeSet<NodeId>,
 }

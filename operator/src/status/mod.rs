@@ -373,6 +373,9 @@ pub struct StatusFacts {
     /// Group: the own agencies' signatures over the genesis hash.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub attestations: BTreeMap<AgencyName, Attestation>,
+    /// The checkpoints that those attestations cover.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub checkpoints: BTreeMap<AgencyName, String>,
     /// Group: what own agencies without a seat ask for, signed.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub wishes: BTreeMap<AgencyName, SignedWishes>,

@@ -43,6 +43,8 @@ pub enum Reason {
     GenesisHashDiffers,
     /// Other agencies' copies of the genesis have not been compared yet.
     GenesisUnconfirmed,
+    /// The partners' signed checkpoints contradict each other, so no own node starts the group.
+    CheckpointDisputed,
     /// The recorded genesis differs from what the manifest says; the record holds.
     GenesisRecordDiffers,
     /// The disruption rules make it wait.
@@ -171,6 +173,7 @@ impl Reason {
             Self::BoughtElsewhere => "BoughtElsewhere",
             Self::AwaitingCertificate => "AwaitingCertificate",
             Self::GenesisHashDiffers => "GenesisHashDiffers",
+            Self::CheckpointDisputed => "CheckpointDisputed",
             Self::GenesisUnconfirmed => "GenesisUnconfirmed",
             Self::GenesisRecordDiffers => "GenesisRecordDiffers",
             Self::DisruptionBlocked => "DisruptionBlocked",

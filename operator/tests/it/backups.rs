@@ -4,9 +4,9 @@ use althing_crds::v1alpha1::{NodeBackup, NodeSpec};
 use althing_operator::manifest::Manifests;
 use althing_operator::plan::{FileContent, NamespacePlan};
 use althing_operator::status::{ConditionType, ObjectStatus, Reason};
-use althing_types::B256;
 use althing_types::backup::{BackupConfig, BackupStatus, GoodBackup};
 use althing_types::config::parse_node_config;
+use althing_types::{B256, CheckpointFile};
 use serde_json::json;
 
 use crate::support::{MemoryEdge, changed, node, now, running_in_cluster, sample};
@@ -54,12 +54,15 @@ fn new_cluster() -> MemoryEdge {
 }
 
 #[test]
-fn every_field_reaches_the_node() {
+fn every_field_reaches_a_node_with_a_database() {
     let all = with_backup(&sample(), |spec| {
         let backup = backup(spec);
         (backup.endpoint, backup.region) = (Some("https://s3:8333".to_owned()), Some("north".to_owned()));
         (backup.every, backup.full_every) = (Some("15m".to_owned()), Some("2d".to_owned()));
         backup.keep = Some(5);
+        backup.restore_from = Some("0123456789abcdef".to_owned());
+        let storage = json!({"engine": "PostgreSQL", "connection": {"secretName": "database"}});
+        spec.storage = serde_json::from_value(storage).unwrap();
     });
     let (_, plan) = new_cluster().converge(&all, "trade", now());
     let expected = BackupConfig {
@@ -70,19 +73,16 @@ fn every_field_reaches_the_node() {
         interval_seconds: 900,
         full_interval_seconds: 172_800,
         keep: 5,
+        restore_from: "0123456789abcdef".to_owned(),
     };
     assert_eq!(config(&plan), expected);
 }
 
 #[test]
 fn node_stays_as_it_is_when_its_backups_cannot_work() {
-    let with_store: fn(&mut NodeSpec) = |spec| {
-        let storage = json!({"engine": "PostgreSQL", "connection": {"secretName": "database"}});
-        spec.storage = serde_json::from_value(storage).unwrap();
-    };
+    let in_folder: fn(&mut NodeSpec) = |spec| backup(spec).target = "/backups".to_owned();
     for (change, words) in [
-        (with_store, "back up the database server"),
-        (|spec| backup(spec).target = "/backups".to_owned(), "which no pod has"),
+        (in_folder, "which no pod has"),
         (
             |spec| backup(spec).every = Some("often".to_owned()),
             "spec.backup.every",
@@ -144,14 +144,14 @@ fn group_is_marked_for_good_by_the_first_block_of_its_genesis() {
         .for_each(|it| it.height = 0);
     let marks = |edge: &mut MemoryEdge| {
         let (_, plan) = edge.converge(&all, "trade", now());
-        ["node-3/group.1.begun", "node-3/group.2.begun"].map(|file| text(&plan, file).map(str::to_owned))
+        ["node-3/group.1.checkpoint", "node-3/group.2.checkpoint"].map(|file| text(&plan, file).map(str::to_owned))
     };
     let report = edge.group_report("node-0", 1);
     report.height = 1;
     let genesis = report.genesis_hash.replace(B256::ZERO).unwrap();
     assert_eq!(marks(&mut edge), [None, None], "the block is of another genesis");
     edge.group_report("node-0", 1).genesis_hash = Some(genesis);
-    let marked = [Some(format!("{genesis}\n")), None];
+    let marked = [Some(CheckpointFile::new(genesis).render()), None];
     assert_eq!(marks(&mut edge), marked);
     edge.observed.reports.clear();
     assert_eq!(marks(&mut edge), marked);

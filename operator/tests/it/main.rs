@@ -8,6 +8,7 @@ mod accounts;
 mod backups;
 mod bridges;
 mod bundles;
+mod checkpoints;
 mod clients;
 mod cluster;
 mod disruption;

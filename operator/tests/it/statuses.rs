@@ -312,6 +312,7 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
                 }),
                 attestation: Some(attestation(until)),
                 address: Some(format!("node.example:{}", 1 + until % 65_000)),
+                checkpoints: BTreeMap::from([(AgencyName::new("agency-a").unwrap(), "{}".to_owned())]),
                 attestations: BTreeMap::from([(AgencyName::new("agency-a").unwrap(), attestation(until))]),
                 trust: Some(trust(hash)),
                 wishes: BTreeMap::from([(AgencyName::new("agency-d").unwrap(), wishes(until))]),
@@ -438,6 +439,7 @@ fn only(object: &ObjectRef, all: StatusFacts) -> StatusFacts {
             permissions: all.permissions,
             faults_tolerated: all.faults_tolerated,
             attestations: all.attestations,
+            checkpoints: all.checkpoints,
             wishes: all.wishes,
             ..none
         },

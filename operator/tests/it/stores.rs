@@ -192,3 +192,32 @@ fn group_names_a_store_with_more_sealers_than_may_fail() {
     assert_eq!(risk.reason, Reason::SealersShareStore);
     assert!(risk.message.contains("database:5432 has node-0, node-3"), "{risk:?}");
 }
+
+#[test]
+fn archive_with_a_retention_is_refused_before_any_restart() {
+    let with_storage = |storage| {
+        changed(&sample(), "trade", |namespace| {
+            namespace.nodes.get_mut("node-0").unwrap().spec.storage = serde_json::from_value(storage).unwrap();
+        })
+    };
+    let archive = with_storage(serde_json::json!({"archive": true}));
+    let in_node = with_storage(serde_json::json!({"archive": true, "retention": {"days": 1}}));
+    let in_group = changed(&archive, "trade", |namespace| {
+        let local = namespace
+            .groups
+            .get_mut("group-1")
+            .unwrap()
+            .spec
+            .local
+            .get_or_insert_default();
+        local.settings.insert("retention.days".to_owned(), "1".to_owned());
+    });
+    let mut edge = MemoryEdge::default();
+    edge.converge(&archive, "trade", now());
+    for (all, edited) in [(in_node, "node-0"), (in_group, "group-1")] {
+        let (steps, plan) = edge.converge(&all, "trade", now());
+        assert!(steps.is_empty(), "{steps:?}");
+        let stalled = status(&plan, edited).condition(ConditionType::Stalled).unwrap();
+        assert!(stalled.message.contains("cannot have a retention"), "{stalled:?}");
+    }
+}

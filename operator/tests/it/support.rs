@@ -140,6 +140,11 @@ impl MemoryEdge {
             FileContent::Text(text) => ObservedFile::Text(FileDigest::of(text)),
             FileContent::PrivateKey(identity) => ObservedFile::PrivateKey(identity.clone()),
         };
+        if let FileContent::Text(text) = &file.content
+            && let Ok(parsed) = althing_types::CheckpointFile::parse(text)
+        {
+            self.observed.checkpoints.insert(file.at.clone(), parsed);
+        }
         self.observed.files.insert(file.at.clone(), found);
         self.files.insert(file.at.clone(), file.clone());
     }

@@ -7,13 +7,15 @@ use althing_crds::v1alpha1::FactSource;
 use althing_operator::manifest::{Manifests, SourceFile};
 use althing_operator::name::AgencyName;
 use althing_operator::pki::signature;
-use althing_operator::plan::{Identity, NamespacePlan};
+use althing_operator::plan::{FileRef, Identity, NamespacePlan};
 use althing_operator::status::{ConditionStatus, ConditionType, ObjectStatus, Reason};
 use althing_operator::travel::{BUNDLE_BYTES_MAX, Record, SignedBundle, manifests_of};
+use althing_types::{Checkpoint, CheckpointFile};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
-use crate::support::{MemoryEdge, edition, manifests, now};
+use crate::checkpoints::checkpoint;
+use crate::support::{MemoryEdge, edition, manifests, node, now};
 
 /// One company. Its documents are in the namespace `default`.
 struct Home {
@@ -98,6 +100,49 @@ impl Home {
         let key = &self.edge.keys[&Identity::AgencyCa(AgencyName::new(agency).unwrap())];
         bundle.signature = B512::new(signature::sign(key, &bundle.signed()).unwrap());
         bundle
+    }
+
+    /// Declares a group that a-0 has founded, and that b-0 is to join. The nodes in `free` have left it.
+    fn add_joined_group(&mut self, free: &[&str], local: &Value) {
+        let mut members = vec![json!({"node": "b-0", "role": "Observer", "change": 1})];
+        members.extend(
+            free.iter()
+                .map(|node| json!({"node": node, "role": "Free", "change": 1})),
+        );
+        let genesis = json!({"timestamp": "2026-01-01T00:00:00Z", "sealers": ["a-0"]});
+        let spec = json!({"consortium": "trade", "groupId": 2, "genesis": genesis, "agreed": {"members": members}, "local": local});
+        self.put("Group", "shared", spec);
+    }
+
+    /// Records that a node has reached a block whose only sealer is `sealer`.
+    fn reach(&mut self, name: &str, height: u64, sealer: &str) -> CheckpointFile {
+        let sealers = vec![self.status(&format!("Node/{sealer}")).facts.node_id.unwrap()].into();
+        let mut file = CheckpointFile::new(self.status("Group/shared").facts.genesis_hash.unwrap());
+        file.refresh_from_own_node(&Checkpoint {
+            sealers,
+            ..checkpoint(height)
+        });
+        let at = FileRef {
+            node: node(name),
+            path: "conf/group.2.checkpoint".to_owned(),
+        };
+        self.edge.observed.checkpoints.insert(at, file.clone());
+        file
+    }
+
+    /// Returns the height of the checkpoint of the company's first node.
+    fn trusted_height(&mut self) -> Option<u64> {
+        self.settle();
+        Some(
+            self.edge
+                .observed
+                .checkpoints
+                .values()
+                .next()?
+                .checkpoint
+                .as_ref()?
+                .height,
+        )
     }
 
     fn add_group(&mut self, timestamp: &str) {
@@ -359,5 +404,58 @@ fn group_that_no_own_node_runs_is_unknown() {
             (found.status, found.reason),
             (ConditionStatus::Unknown, Reason::NotRunHere)
         );
+    }
+}
+
+#[test]
+fn bundle_supplies_and_corrects_a_checkpoint_until_an_own_node_confirms_it() {
+    let (mut a, mut b) = acquainted();
+    a.add_joined_group(&[], &json!({}));
+    b.add_joined_group(&[], &json!({}));
+    a.reach("a-0", 100, "a-0");
+    let first = a.bundle("a");
+    b.hear(first.clone());
+    assert_eq!(b.trusted_height(), Some(100));
+    assert!(!b.bundle("b").body.contains("checkpoint"), "b has not confirmed it");
+    a.reach("a-0", 900, "a-0");
+    assert_eq!(a.bundle("a"), first, "the sealers are the same");
+    a.reach("a-0", 50, "b-0");
+    b.hear(a.bundle("a"));
+    assert_eq!(b.trusted_height(), Some(50));
+    b.reach("b-0", 50, "b-0");
+    a.reach("a-0", 900, "a-0");
+    b.hear(a.bundle("a"));
+    assert_eq!(b.trusted_height(), Some(50));
+    assert!(b.status("Group/shared").facts.checkpoints["b"].contains("\"height\":50"));
+}
+
+#[test]
+fn new_member_waits_for_a_person_when_a_former_founder_contradicts_its_successor() {
+    for is_pinned in [false, true] {
+        let (mut a, mut b) = acquainted();
+        a.put("Agency", "c", json!({"consortium": "trade"}));
+        a.put("Node", "c-0", json!({"agency": "c"}));
+        a.add_joined_group(&[], &json!({}));
+        let members = a.documents.last_mut().unwrap()["spec"]["agreed"]["members"]
+            .as_array_mut()
+            .unwrap();
+        members.push(json!({"node": "c-0", "role": "Sealer", "change": 1}));
+        a.reach("a-0", 900, "a-0");
+        let honest = a.reach("c-0", 50, "c-0");
+        b.hear(a.bundle("a"));
+        b.import(&a.edge.observed.bundles["c"]);
+        b.add_joined_group(&[], &json!({}));
+        let status = b.status("Group/shared");
+        assert_eq!(
+            status.condition(ConditionType::Ready).unwrap().reason,
+            Reason::CheckpointDisputed
+        );
+        assert_eq!(b.settle().desired.processes[0].groups, []);
+        if is_pinned {
+            b.add_joined_group(&[], &json!({"checkpoint": honest.render()}));
+        } else {
+            b.add_joined_group(&["a-0"], &json!({}));
+        }
+        assert_eq!(b.trusted_height(), Some(50));
     }
 }

@@ -7,7 +7,8 @@ use althing_kubernetes::secrets::{key_locations, private_key};
 use althing_operator::genesis::GenesisDocument;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::plan::Identity;
-use althing_types::backup::begun_file;
+use althing_operator::plan::file::is_checkpoint_record;
+use althing_types::CheckpointFile;
 use althing_types::genesis::parse_genesis;
 use anyhow::{anyhow, ensure};
 use serde::{Deserialize, Serialize};
@@ -78,22 +79,42 @@ impl Item {
         private_key(identity, &secret.unwrap_or_default()).err()
     }
 
-    /// Reduces a node's ConfigMap to its accepted spec and the genesis of its groups. By those it takes up the groups that it joined later,
-    /// whatever has become of their entries in `spec.agreed`.
+    /// Reduces a node's ConfigMap to its accepted spec and the genesis and checkpoint of its groups. By those it takes up the groups that
+    /// it joined later, whatever has become of their entries in `spec.agreed`.
     fn keep_only_membership(&mut self) {
         if self.is_node_config() {
-            self.data.retain(|file, _| file.ends_with(".genesis"));
+            self.data
+                .retain(|file, _| file.ends_with(".genesis") || is_checkpoint_record(file));
             self.metadata.annotations.retain(|key, _| key == annotation::ACCEPTED);
         }
     }
 
-    /// Any group may have had blocks since the backup was written. Its nodes must not start it anew without a word.
-    pub(super) fn mark_groups_as_begun(&mut self) {
+    /// Gives each group without a checkpoint file an empty one. Any group may have had blocks since the backup was written, and the file
+    /// keeps its nodes from starting it at block 0 again.
+    pub(super) fn add_missing_checkpoints(&mut self) {
+        if !self.is_node_config() {
+            return;
+        }
         let files = self.data.iter().filter(|(file, _)| file.ends_with(".genesis"));
         let documents = files.filter_map(|(file, text)| GenesisDocument::of(parse_genesis(file, text).ok()?).ok());
-        let marks: Vec<_> = documents.map(|it| begun_file(it.genesis.group_id, it.hash)).collect();
+        let documents: Vec<_> = documents.collect();
+        for document in documents {
+            let entry = self.data.entry(CheckpointFile::name(document.genesis.group_id));
+            // The height also keeps a copy of a volume from before the first block from voting.
+            entry.or_insert_with(|| {
+                CheckpointFile {
+                    seen_height: 1,
+                    ..CheckpointFile::new(document.hash)
+                }
+                .render()
+            });
+        }
+    }
+
+    /// Removes a node's checkpoint files, so that its groups may start at block 0.
+    pub(super) fn remove_checkpoints(&mut self) {
         if self.is_node_config() {
-            self.data.extend(marks);
+            self.data.retain(|file, _| !is_checkpoint_record(file));
         }
     }
 
@@ -302,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn restored_node_finds_its_groups_marked_as_begun() {
+    fn restored_node_has_its_saved_checkpoint_or_an_empty_one() {
         let text = format!(
             "[consensus]\nnode.0={}\n[group]\nid=7\ntimestamp=1\n[chain]\nid=20260\n",
             "a".repeat(128)
@@ -312,8 +333,21 @@ mod tests {
         let map =
             json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"group.7.genesis": text}});
         let mut item: Item = serde_json::from_value(map).unwrap();
-        item.mark_groups_as_begun();
-        assert_eq!(item.data["group.7.begun"], format!("{}\n", genesis.hash));
+        item.add_missing_checkpoints();
+        assert_eq!(
+            item.data["group.7.checkpoint"],
+            CheckpointFile {
+                seen_height: 1,
+                ..CheckpointFile::new(genesis.hash)
+            }
+            .render()
+        );
+        item.data.insert("group.7.checkpoint".to_owned(), "saved".to_owned());
+        item.keep_only_membership();
+        item.add_missing_checkpoints();
+        assert_eq!(item.data["group.7.checkpoint"], "saved");
+        item.remove_checkpoints();
+        assert_eq!(Vec::from_iter(item.data.keys()), ["group.7.genesis"]);
     }
 
     #[test]

@@ -90,8 +90,10 @@ pub(crate) async fn backup(target: &Target, options: &BackupArgs, format: Format
 pub(crate) async fn restore(target: &Target, options: &RestoreArgs, format: Format) -> anyhow::Result<bool> {
     let read = || Archive::parse(&age::decrypt(&fs::read(&options.file)?, &options.identity)?);
     let mut archive = read().with_context(|| format!("read {}", options.file.display()))?;
-    if !options.from_block_0 {
-        archive.items.iter_mut().for_each(Item::mark_groups_as_begun);
+    if options.from_block_0 {
+        archive.items.iter_mut().for_each(Item::remove_checkpoints);
+    } else {
+        archive.items.iter_mut().for_each(Item::add_missing_checkpoints);
     }
     let store = Store::connect(target).await?;
     ensure!(

@@ -183,6 +183,7 @@ impl<'a> Builder<'a> {
             at_risk: at_risk(object),
             height: found.and_then(|it| it.height),
             raised: found.and_then(|it| it.raised),
+            archive_nodes: found.map(|it| self.scene.archive_nodes(it.id)).unwrap_or_default(),
             genesis_hash: status.and_then(|status| status.genesis_hash.clone()),
         }
     }

@@ -124,6 +124,9 @@ pub(crate) struct GroupBranch {
     pub height: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub raised: Option<RaisedVersion>,
+    /// The names of the archive nodes that are running and connected.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub archive_nodes: Vec<String>,
     pub genesis_hash: Option<String>,
 }
 

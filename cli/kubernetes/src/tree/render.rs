@@ -44,7 +44,16 @@ pub(crate) fn text(tree: &Tree, paint: Painter) -> String {
     }
     group_lines(tree, paint, &mut lines);
     let groups = tree.consortiums.iter().flat_map(|it| &it.groups);
-    lines.extend(groups.filter_map(|it| Some(format!("{}: {}", it.name, it.raised?))));
+    for group in groups {
+        lines.extend(group.raised.map(|raised| format!("{}: {raised}", group.name)));
+        if !group.archive_nodes.is_empty() {
+            lines.push(format!(
+                "{}: archive nodes: {}",
+                group.name,
+                group.archive_nodes.join(", ")
+            ));
+        }
+    }
     bridge_lines(tree, paint, &mut lines);
     image_lines(tree, &mut lines);
     lines.extend((!tree.space.is_empty()).then(String::new));

@@ -60,7 +60,7 @@ pub(crate) fn known(reason: &str) -> Option<Reason> {
 }
 
 /// Every reason that an unhealthy object can have.
-const REASONS: [Reason; 61] = [
+const REASONS: [Reason; 62] = [
     Reason::UpgradeStopped,
     Reason::Forked,
     Reason::Standstill,
@@ -83,6 +83,7 @@ const REASONS: [Reason; 61] = [
     Reason::AwaitingCertificate,
     Reason::GenesisHashDiffers,
     Reason::GenesisUnconfirmed,
+    Reason::CheckpointDisputed,
     Reason::GenesisRecordDiffers,
     Reason::DisruptionBlocked,
     Reason::NotRunning,
@@ -245,6 +246,10 @@ fn of(reason: Reason) -> Advice {
         Reason::Halted => (
             "after a full disk, raise spec.storage.size: the group goes on by itself, as it does when an awaited data key comes. Remove any other cause that is named, then kubectl rollout \
              restart its StatefulSet: it starts again with its data. Where the data are damaged, read docs/operations/lost.md before the volume is deleted",
+            User,
+        ),
+        Reason::CheckpointDisputed => (
+            "ask a member that you trust for its group.N.checkpoint, and put it into spec.local.checkpoint of the Group",
             User,
         ),
         Reason::Moving => (

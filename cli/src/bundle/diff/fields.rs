@@ -7,6 +7,7 @@ use althing_operator::pki::{inspect, request};
 use serde_json::Value;
 
 use super::FieldChange;
+use crate::bundle::facts::describe_checkpoint;
 
 /// Fields that identify the entries of a list.
 const KEYS: [&str; 5] = ["group", "agency", "node", "key", "address"];
@@ -77,6 +78,7 @@ fn shown(name: &str, raw: &str) -> String {
         "certificate" => certificate(),
         "certificateSigningRequest" => request(),
         "document" => GenesisDocument::recorded(raw).ok().map(|found| found.hash.to_string()),
+        "checkpoint" => describe_checkpoint(raw),
         "code" => Some(format!(
             "{} characters, hash {}",
             raw.len(),

@@ -7,11 +7,11 @@ use super::Session;
 use crate::console::answer::Answer;
 use crate::console::argument::Argument;
 use crate::console::backend::{Access, ConsoleBackend, RunningNode};
-use crate::console::error::Refusal;
+use crate::console::error::{Refusal, is_missing_history};
 use crate::console::table::{ResultFormat, RpcQuery};
 
 /// FISCO's codes for a node that does not serve the group (FISCO BCOS 2.x, JSON-RPC).
-const TRY_NEXT_NODE: [i64; 3] = [-40_001, -40_009, -40_010];
+pub(super) const TRY_NEXT_NODE: [i64; 3] = [-40_001, -40_009, -40_010];
 /// The part of an unexpected response that an error quotes.
 const QUOTED_CHARS_MAX: usize = 200;
 
@@ -83,9 +83,12 @@ impl<P: ConsoleBackend> Session<P> {
         let mut answer = asked.with_context(|| format!("ask Node {} ({}) for {method}", node.name, node.end_point))?;
         if let Some(error) = answer.get("error").filter(|error| !error.is_null()) {
             let message = error.get("message").and_then(Value::as_str).unwrap_or("no reason");
-            return Err(Refusal::Node {
-                code: error.get("code").and_then(Value::as_i64).unwrap_or_default(),
-                message: format!("Node {}: {message}", node.name),
+            let message = format!("Node {}: {message}", node.name);
+            let code = error.get("code").and_then(Value::as_i64).unwrap_or_default();
+            return Err(if is_missing_history(error) {
+                Refusal::MissingHistory { code, message }
+            } else {
+                Refusal::Node { code, message }
             });
         }
         match answer.get_mut("result") {

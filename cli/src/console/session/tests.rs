@@ -322,3 +322,67 @@ fn too_many_versions_bring_advice_to_name_one() {
     assert!(said("callByCNS A f").contains("NAME:VERSION"));
     assert!(!said("queryCNS A 1").contains("NAME:VERSION"));
 }
+
+/// The response of a node that serves the group, and refuses traces and receipts with this error.
+fn refusing(method: &str, code: i64, data: Option<&str>) -> Value {
+    match method {
+        "getBlockNumber" => json!({"result": "0x7"}),
+        _ => json!({"error": {"code": code, "message": "ask node-9", "data": data}}),
+    }
+}
+
+fn with_hash(command: &str) -> String {
+    format!("{command} 0x{}", "ab".repeat(32))
+}
+
+#[test]
+fn traces_and_receipts_come_from_the_node_that_has_the_history() {
+    fn only_second(node: &str, refusal: Value) -> Value {
+        if node == "node-0" {
+            refusal
+        } else {
+            json!({"result": {"type": "CALL"}})
+        }
+    }
+    let cases: [(&str, Answers); 5] = [
+        ("trace", |node, method| {
+            only_second(node, refusing(method, -32_000, Some("NoState")))
+        }),
+        ("trace", |node, method| {
+            only_second(node, refusing(method, -32_002, Some("Syncing")))
+        }),
+        ("trace", |node, method| {
+            only_second(node, refusing(method, 4_444, Some("0x9")))
+        }),
+        ("trace", |node, method| {
+            only_second(node, refusing(method, -32_601, None))
+        }),
+        ("getTransactionReceipt", |node, method| {
+            only_second(node, refusing(method, 4_444, Some("0x9")))
+        }),
+    ];
+    for (command, answers) in cases {
+        let (response, asked) = execute(answers, &with_hash(command));
+        assert_eq!(response.unwrap().note, None);
+        assert!(asked.last().unwrap().starts_with("node-1"), "{asked:?}");
+    }
+}
+
+#[test]
+fn trace_tells_missing_history_from_an_unknown_transaction() {
+    let lacking: Answers = |node, method| match node {
+        "node-0" => Value::Null,
+        _ => refusing(method, -32_000, Some("NoState")),
+    };
+    let error = execute(lacking, &with_hash("trace")).0.unwrap_err().to_string();
+    for words in [
+        "none of the nodes asked",
+        "connection refused",
+        "Node node-1: ask node-9",
+    ] {
+        assert!(error.contains(words), "{error}");
+    }
+    let (response, asked) = execute(|_, method| refusing(method, -32_000, None), &with_hash("trace"));
+    assert_eq!(response.unwrap_err().to_string(), "Node node-0: ask node-9");
+    assert!(asked.iter().all(|it| it.starts_with("node-0")), "{asked:?}");
+}

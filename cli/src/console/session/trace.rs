@@ -1,30 +1,51 @@
 //! The command `trace`.
 
+use althing_types::B256;
 use anyhow::anyhow;
 use serde_json::json;
 
 use super::Session;
+use super::query::TRY_NEXT_NODE;
 use crate::console::answer::{Answer, Reply};
 use crate::console::argument::Argument;
-use crate::console::backend::{Access, ConsoleBackend};
+use crate::console::backend::{Access, ConsoleBackend, RunningNode};
 use crate::console::call_tree::call_tree;
 use crate::console::error::Refusal;
 
+/// The code of the error from a node whose traces are switched off.
+const NO_TRACES: i64 = -32_601;
+
 impl<P: ConsoleBackend> Session<P> {
+    /// Traces a transaction at the first node that has its block and the state before that block.
     pub(super) async fn trace(&self, arguments: &[Argument]) -> Result<Reply, Refusal> {
         let [Argument::Hash(hash)] = arguments else {
             return Err(anyhow!("trace takes the hash of a transaction").into());
         };
-        // Finds a node that serves the group.
-        let (node, _) = self.call_any("getBlockNumber", json!([self.group])).await?;
+        let mut refusals = Vec::new();
+        for node in self.candidates()? {
+            match self.trace_at(&node, hash).await {
+                Err(refusal @ Refusal::Node { code, .. }) if code != NO_TRACES && !TRY_NEXT_NODE.contains(&code) => {
+                    return Err(refusal);
+                }
+                Err(refusal) => refusals.push(refusal),
+                Ok(reply) => return Ok(reply),
+            }
+        }
+        Err(summarize(refusals))
+    }
+
+    async fn trace_at(&self, node: &RunningNode, hash: &B256) -> Result<Reply, Refusal> {
+        // FISCO's methods have distinct codes for a node that does not serve the group.
+        self.call_at(node, "getBlockNumber", json!([self.group])).await?;
         let path = format!("/group/{}", self.group);
         let ask = |only_top: bool| {
             let params = json!([hash, {"tracer": "callTracer", "tracerConfig": {"onlyTopCall": only_top}}]);
-            self.call_as(&node, &path, "debug_traceTransaction", params, Access::Public)
+            self.call_as(node, &path, "debug_traceTransaction", params, Access::Public)
         };
         // A tree may be too long for the node, or too deep for the JSON reader here. Its outermost call still has the reason.
         let (top, why_cut) = match ask(false).await {
             Ok(top) => (top, None),
+            Err(missing @ Refusal::MissingHistory { .. }) => return Err(missing),
             Err(why) => (ask(true).await?, Some(why)),
         };
         Ok(Reply {
@@ -32,4 +53,22 @@ impl<P: ConsoleBackend> Session<P> {
             ..Answer::Text(call_tree(&top), top).into()
         })
     }
+}
+
+/// Combines the reasons why each node gave no trace into one error.
+fn summarize(refusals: Vec<Refusal>) -> Refusal {
+    let missing = refusals.iter().find(|it| matches!(it, Refusal::MissingHistory { .. }));
+    let Some(code) = missing.and_then(Refusal::code) else {
+        return refusals
+            .into_iter()
+            .next()
+            .unwrap_or_else(|| anyhow!("no node was asked").into());
+    };
+    let serves_group = |refusal: &&Refusal| !refusal.code().is_some_and(|code| TRY_NEXT_NODE.contains(&code));
+    let reasons: Vec<_> = refusals.iter().filter(serves_group).map(ToString::to_string).collect();
+    let message = format!(
+        "none of the nodes asked can provide the block and the state that this trace needs; an archive node keeps both (docs/tracing.md). {}",
+        reasons.join(". ")
+    );
+    Refusal::MissingHistory { code, message }
 }

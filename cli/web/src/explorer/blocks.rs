@@ -5,7 +5,8 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::json;
 
-use super::chain::{Chain, Header, Listing, Position, Request, quantity};
+use super::answers::Request;
+use super::chain::{Chain, Header, Listing, Position, quantity};
 use super::known::{Known, Memory};
 use super::view::{ROWS, Tab, View, console_line, fitting, missing, moment, recipients, whole};
 use crate::context::Context;

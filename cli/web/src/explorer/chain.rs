@@ -1,20 +1,19 @@
-//! Reads one group through its node. Method names are literals of this folder, never text of a request.
+//! Reads one group through its nodes. Method names are literals of this folder, never text of a request.
 
 use std::fmt;
 use std::str::FromStr;
 
 use althing_cli::console::decoding::{Log, hashes, system_contract};
 use althing_cli::scene::{GroupState, Scene};
+use althing_operator::name::NodeName;
 use althing_types::{Address, B256, Bytes, NodeId, U256};
-use anyhow::{Context, anyhow};
+use anyhow::Context;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 
+use super::answers::{Answers, Request};
 use crate::backend::Backend;
-
-/// A method with its parameters.
-pub(super) type Request = (&'static str, Value);
 
 /// A block's height and an index in it, of a transaction or of an event. In addresses it is `42-7`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
@@ -117,16 +116,6 @@ pub(super) fn quantity<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64
     U256::deserialize(deserializer).map(|number| number.saturating_to())
 }
 
-/// The answers to a batch, in the order of its requests. The error of one is the node's sentence.
-pub(super) struct Answers(std::vec::IntoIter<Result<Value, String>>);
-
-impl Answers {
-    pub(super) fn take<T: DeserializeOwned>(&mut self) -> anyhow::Result<T> {
-        let value = self.0.next().context("the node left out an answer")?;
-        serde_json::from_value(value.map_err(|why| anyhow!(why))?).context("read the node's answer")
-    }
-}
-
 /// One group of a scene.
 #[derive(Clone, Copy)]
 pub(super) struct Chain<'a> {
@@ -140,27 +129,30 @@ impl Chain<'_> {
         self.group.id.get()
     }
 
-    /// Fails only if the node does not answer at all.
+    /// Asks the group's source, and then the namespace's other members for any blocks and states that the source lacks. Fails only if the
+    /// source does not answer at all.
     pub(super) async fn batch(&self, requests: Vec<Request>) -> anyhow::Result<Answers> {
-        let mut answers = vec![Err("the node left out an answer".to_owned()); requests.len()];
-        if !requests.is_empty() {
-            let request =
-                |(id, (method, params))| json!({"jsonrpc": "2.0", "id": id, "method": method, "params": params});
-            let body: Value = requests.into_iter().enumerate().map(request).collect();
-            let responses = match self.backend.read(self.scene, self.group.id, &body).await? {
-                Value::Array(responses) => responses,
-                refusal => return Err(anyhow!("the node refuses: {}", refusal["error"]["message"])),
-            };
-            for mut response in responses {
-                if let Some(answer) = response["id"].as_u64().and_then(|id| answers.get_mut(id as usize)) {
-                    *answer = match response["error"]["message"].as_str() {
-                        Some(why) => Err(why.to_owned()),
-                        None => Ok(response.get_mut("result").map(Value::take).unwrap_or_default()),
-                    };
-                }
-            }
+        let id = self.group.id;
+        let mut answers = Answers::new(requests);
+        if let Some(body) = answers.open_requests() {
+            answers.accept(self.backend.read(self.scene, id, &body).await?)?;
         }
-        Ok(Answers(answers.into_iter()))
+        for node in self.other_members() {
+            let Some(body) = answers.open_requests() else { break };
+            // If this member fails, the earlier error remains, which names the nodes that have the data.
+            let response = self.backend.read_at(node, id, &body).await;
+            let _ = response.and_then(|response| answers.accept(response));
+        }
+        Ok(answers)
+    }
+
+    /// Returns the namespace's running members other than the source, those with the most blocks first.
+    fn other_members(&self) -> Vec<&NodeName> {
+        let mut hosts: Vec<_> = self.scene.hosts(self.group.id).collect();
+        hosts.retain(|(_, member)| member.height.is_some() && !member.is_outside() && !member.halted);
+        hosts.sort_by_key(|(_, member)| member.lag);
+        let names = hosts.into_iter().map(|(node, _)| &node.name);
+        names.filter(|name| self.group.source.as_ref() != Some(name)).collect()
     }
 
     pub(super) async fn ask<T: DeserializeOwned>(&self, request: Request) -> anyhow::Result<T> {

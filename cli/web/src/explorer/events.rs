@@ -6,6 +6,7 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::json;
 
+use super::answers::MissingHistory;
 use super::chain::{Chain, Position, quantity};
 use super::view::{ROWS, View, fitting};
 use crate::t;
@@ -45,7 +46,7 @@ struct Found {
     reached: u64,
     /// A block with more events than an answer holds.
     crowded: Option<u64>,
-    /// The newest block that the node has pruned, if the search got there.
+    /// The newest block that no reachable node has, if the search got there.
     pruned: Option<u64>,
 }
 
@@ -72,7 +73,7 @@ async fn search(chain: Chain<'_>, contract: Address, before: Position, head: u64
                 found.reached = from;
             }
             Err(_) if from < to => span = (to - from).div_ceil(8),
-            Err(error) if error.to_string().starts_with("pruned history") => {
+            Err(error) if error.is::<MissingHistory>() => {
                 (found.pruned, found.reached) = (Some(to), 0);
             }
             Err(_) => {
@@ -116,7 +117,7 @@ pub(super) async fn card(view: View<'_>, chain: Chain<'_>, contract: Address, he
             }))
         }
         @if let Some(height) = found.pruned {
-            p { (t!(view, "The node has pruned the events up to block {n}.", "节点已裁剪区块 {n} 及之前的事件。", n = number(height))) }
+            p { (t!(view, "No reachable node has the events up to block {n}.", "可访问的节点都没有区块 {n} 及之前的事件。", n = number(height))) }
         }
         (view.older(next))
     };

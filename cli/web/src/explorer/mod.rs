@@ -6,6 +6,7 @@
 //! ```
 
 mod account;
+mod answers;
 mod blocks;
 mod chain;
 mod codes;

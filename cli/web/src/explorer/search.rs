@@ -126,15 +126,17 @@ async fn on_chain(cx: &Context, chain: Chain<'_>, memory: &Memory, sought: &Soug
             let asked =
                 ["getTransactionByHash", "getBlockHeaderByHash"].map(|method| (method, json!([chain.id(), hash])));
             let mut answers = chain.batch(asked.to_vec()).await?;
-            if !answers.take::<Value>()?.is_null() {
+            let transaction = answers.take::<Value>();
+            // An unknown block is an error. A known one settles the search, even if no node can rule out a transaction.
+            if let Ok(header) = answers.take::<Header>() {
+                hits.push(block(header.number));
+            } else if !transaction?.is_null() {
                 hits.push(hit(
                     t!(cx, "Transaction", "交易"),
                     ui::short(&hash.to_string()),
                     format!("tx/{hash}"),
                 ));
             }
-            // An unknown block is an error.
-            hits.extend(answers.take::<Header>().ok().map(|header| block(header.number)));
         }
         Sought::Account(address) => {
             let asked = ["eth_getCode", "eth_getBalance", "eth_getTransactionCount"]

@@ -334,7 +334,7 @@ fn call_tree(view: View<'_>, frames: &Result<Vec<(usize, &Frame)>, String>) -> M
             ui::card(
                 "calls",
                 title,
-                ui::empty(t!(view, "The node gave no trace", "节点未返回调用跟踪"), help),
+                ui::empty(t!(view, "No trace is available", "没有可用的调用跟踪"), help),
             )
         }
     }

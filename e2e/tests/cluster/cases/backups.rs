@@ -76,7 +76,10 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
         let node = Object::node(&home, "node-0").get().await?;
         ensure!(node["status"]["lastBackupTime"].is_string(), "{}", node["status"]);
         let files = home.get("configmap/node-3-config").await?.unwrap_or_default();
-        ensure!(files["data"]["group.1.begun"].is_string(), "node-3 has no mark");
+        ensure!(
+            files["data"]["group.1.checkpoint"].is_string(),
+            "node-3 has no checkpoint file"
+        );
         Ok(())
     })
     .await?;

@@ -2,16 +2,16 @@
 
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 use althing_crypto::Suite;
-use althing_types::{Address, B256, Bytes, HashFn};
+use althing_types::{B256, Bytes};
 
 use super::proven;
 use super::reader::required;
 use crate::records::{self, StoredHeader, StoredReceipt};
-use crate::state::{AccountChange, Layer, SlotChange, state_digest};
+use crate::storage::Batches;
 use crate::storage::{Batch, Column, Storage, StorageError};
 use crate::{LedgerError, keys};
 
-/// The net changes of one block. The row of a block from before a move into the store has only `state` and the index entries of `meta`.
+/// The net changes of one block. A block that was uploaded into the store has no such row.
 #[derive(Clone, Debug, Default, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Changes {
     /// Accounts, then slots, each by ascending key.
@@ -51,63 +51,13 @@ impl Changes {
         records::decode(|| format!("changes of block {height}"), row)
     }
 
-    /// The state root of `state: Storage`. `full_state` is the hash of the whole state, where this block's root includes one.
-    pub fn digest(
-        &self,
-        hash: HashFn,
-        protocol_version: u32,
-        parent_root: B256,
-        full_state: Option<B256>,
-    ) -> Result<B256, LedgerError> {
-        Ok(state_digest(
-            hash,
-            protocol_version,
-            &self.layer(parent_root)?,
-            full_state,
-        ))
-    }
-
-    /// Its accounts and slots.
-    pub(crate) fn layer(&self, parent_root: B256) -> Result<Layer, LedgerError> {
-        let mut layer = Layer {
-            parent_root,
-            ..Layer::default()
-        };
-        for StateChange { key, old, new } in &self.state {
-            if let Ok(address) = Address::try_from(&key[..]) {
-                let (old, new) = (
-                    records::decode_account(&address, old)?,
-                    records::decode_account(&address, new)?,
-                );
-                layer.accounts.push(AccountChange { address, old, new });
-            } else {
-                let malformed = || LedgerError::corrupt("changes of a block", format!("a key has {} bytes", key.len()));
-                let (address, slot) = keys::parse_slot(key).ok_or_else(malformed)?;
-                let value = |bytes| records::decode_slot(&address, &slot, bytes);
-                let (old, new) = (value(old)?, value(new)?);
-                layer.slots.push(SlotChange {
-                    address,
-                    slot,
-                    old,
-                    new,
-                });
-            }
-        }
-        Ok(layer)
-    }
-
-    /// The hash of the whole state that was stored with this block, and the height of that state.
-    pub fn state_hash(&self) -> Option<(u64, B256)> {
-        let row = self.meta.iter().find(|row| row.key[..] == *keys::STATE_HASH)?;
-        let (height, hash) = row.value.split_first_chunk()?;
-        Some((u64::from_be_bytes(*height), B256::try_from(hash).ok()?))
-    }
-
     /// Adds the row to the batch of a block.
     pub(super) fn add_to(batch: &mut Batch) {
-        // A migration may write headers, and is no block.
-        let last = batch.operations().last();
-        if last.is_some_and(|it| it.column == Column::Meta && it.key == keys::MIGRATION) {
+        // A migration, a snapshot and old blocks write headers too.
+        if !writes_record(batch, keys::HEAD)
+            || writes_record(batch, keys::OLDEST)
+            || writes_record(batch, keys::MIGRATION)
+        {
             return;
         }
         let (mut changes, mut height, mut old) = (Self::default(), None, Bytes::new());
@@ -176,7 +126,7 @@ impl Changes {
     }
 }
 
-/// The batch that wrote a block, rebuilt from the side that has it, and the block's header.
+/// The batch that wrote a block, rebuilt from the disk, and the block's header.
 pub(super) fn block_batch(
     source: &dyn Storage,
     suite: &dyn Suite,
@@ -209,4 +159,27 @@ pub(super) fn block_batch(
         }
     }
     Ok((batch, header))
+}
+
+/// Returns whether a batch writes this key of [`Column::Meta`].
+pub(super) fn writes_record(batch: &Batch, key: &[u8]) -> bool {
+    batch
+        .operations()
+        .iter()
+        .any(|it| it.column == Column::Meta && it.key == key)
+}
+
+/// Writes the history of the blocks above `height` to `target`, from their changes. Returns false if the first of them has no such row.
+pub(crate) fn copy_history(store: &dyn Storage, height: u64, target: &dyn Storage) -> Result<bool, StorageError> {
+    let first = keys::height(height + 1);
+    if store.get(Column::Changes, &first)?.is_none() {
+        return Ok(false);
+    }
+    let mut batches = Batches::new(|batch| target.write(batch));
+    for (height, entry) in (height + 1..).zip(store.iterate(Column::Changes, &first)) {
+        for change in Changes::read(height, &entry?.1)?.state {
+            batches.add(Column::History, &keys::history(&change.key, height), Some(&change.old))?;
+        }
+    }
+    batches.flush().map(|()| true)
 }

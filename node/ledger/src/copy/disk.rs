@@ -7,14 +7,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 use parking_lot::Mutex;
 
-use super::reader::{prefixed, record};
-use super::standing::Cursor;
+use super::reader::record;
 use crate::OpenError;
-use crate::storage::{Batch, Column, Storage, StorageError};
+use crate::storage::{Batch, Batches, Column, Storage, StorageError};
 
 const KEY: &[u8] = b"own/tie";
-/// Rows that one batch deletes.
-const CLEARED_ROWS: usize = 20_000;
 
 /// How a disk is tied to a store. The default is a disk that has never had one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, RlpEncodable, RlpDecodable)]
@@ -39,7 +36,8 @@ pub(super) struct Tie {
     pub(super) floor: u64,
     /// The lowest height that may still have rows to drop.
     pub(super) oldest: u64,
-    pub(super) moved_out: Cursor,
+    /// The disk has a whole ledger that is to replace the store's.
+    pub(super) needs_upload: bool,
 }
 
 #[derive(Debug)]
@@ -88,16 +86,16 @@ impl Disk {
         Ok(())
     }
 
-    /// Deletes the rows whose keys start with `prefix`, but never the tie.
-    pub(super) fn clear(&self, column: Column, prefix: &[u8]) -> Result<(), StorageError> {
-        let mut batch = Batch::default();
-        for entry in prefixed(&*self.storage, column, &[], prefix) {
-            batch.delete(column, entry?.0);
-            if batch.len() == CLEARED_ROWS {
-                self.write(std::mem::take(&mut batch), |_| {})?;
+    /// Deletes the rows of a column whose keys `is_obsolete` accepts, but never the tie.
+    pub(super) fn clear(&self, column: Column, is_obsolete: impl Fn(&[u8]) -> bool) -> Result<(), StorageError> {
+        let mut batches = Batches::new(|batch| self.write(batch, |_| {}));
+        for entry in self.storage.iterate(column, &[]) {
+            let (key, _) = entry?;
+            if is_obsolete(&key) {
+                batches.add(column, &key, None)?;
             }
         }
-        self.write(batch, |_| {})
+        batches.flush()
     }
 }
 
@@ -111,4 +109,28 @@ pub fn refuse_copy(local: &dyn Storage, folder: &Path) -> Result<(), OpenError> 
         return Err(OpenError::Copy { folder: folder.into() });
     }
     Ok(())
+}
+
+/// Passes the claim of a store from a group's ledger to the one from a snapshot that replaces it. The next opening uploads the new ledger.
+/// Nothing changes if the old one has no store, or the new one has left it.
+pub fn inherit_claim(old: &dyn Storage, new: &dyn Storage) -> Result<(), StorageError> {
+    match record::<Tie>(old, KEY)? {
+        Some(tie) if tie.is_bound && record::<Tie>(new, KEY)?.is_none() => Tie {
+            needs_upload: true,
+            floor: 0,
+            oldest: 0,
+            ..tie
+        }
+        .write(new),
+        _ => Ok(()),
+    }
+}
+
+impl Tie {
+    /// Writes the record to a storage that no [`Disk`] has open.
+    pub(super) fn write(&self, storage: &dyn Storage) -> Result<(), StorageError> {
+        let mut batch = Batch::default();
+        batch.put(Column::Meta, KEY, alloy_rlp::encode(self));
+        storage.write(batch)
+    }
 }

@@ -3,8 +3,9 @@
 use althing_types::Snapshots;
 
 use super::changes::Changes;
+use super::disk::Disk;
 use super::local_copy::LocalCopy;
-use super::reader::{prefixed, required};
+use super::reader::prefixed;
 use crate::keys;
 use crate::records::{StoredHeader, StoredReceipt};
 use crate::storage::{Batch, Column, StorageError};
@@ -23,10 +24,33 @@ pub(super) struct Horizon {
 }
 
 impl Horizon {
-    /// The lowest height that stays. The hash of the whole state reads the history back to its block, until a block has marked it.
+    /// The lowest height that stays. Reading a snapshot needs the history back to its block: for its hash, and then for joining nodes and
+    /// backups. Those get as much time after the next mark as the hash has.
     fn first_kept(self, head: u64) -> u64 {
-        let hashed_from = self.snapshots.pending(head).map_or(u64::MAX, |base| base + 1);
-        (head + 1).saturating_sub(self.blocks).min(hashed_from)
+        let snapshots = self.snapshots;
+        let served = snapshots
+            .newest(head.saturating_sub(snapshots.delay()))
+            .or_else(|| snapshots.newest(head));
+        let base = served.or_else(|| snapshots.pending(head));
+        (head + 1)
+            .saturating_sub(self.blocks)
+            .min(base.map_or(u64::MAX, |base| base + 1))
+    }
+
+    /// Makes a disk with a new ledger a copy: from now on, the store answers for all of its present blocks. Their indexes and old history
+    /// are dropped at once, because no row of changes lists them.
+    pub(super) fn begin(self, disk: &Disk, head: u64, oldest: u64) -> Result<(), StorageError> {
+        disk.remember(|tie| {
+            tie.is_copying = false;
+            tie.needs_upload = false;
+            tie.floor = head + 1;
+            tie.oldest = oldest;
+        })?;
+        let kept = self.first_kept(head);
+        disk.clear(Column::History, |key| {
+            keys::parse_history(key).is_some_and(|(_, height)| height < kept)
+        })?;
+        disk.clear(Column::Meta, |key| keys::indexed_height(key).is_some())
     }
 
     /// Drops one batch, and returns whether more is due.
@@ -44,12 +68,14 @@ impl Horizon {
     }
 }
 
-/// After a takeover or an abandoned move out, the disk has only a part of a block's rows.
+/// After a takeover or an upload, the disk has only a part of a block's rows.
 fn drop_block(copy: &LocalCopy, height: u64, batch: &mut Batch) -> Result<(), StorageError> {
     let (local, key) = (copy.local(), keys::height(height));
     let row = local.get(Column::Changes, &key)?;
-    let row = row.map_or_else(|| required(&copy.link.reader, Column::Changes, &key), Ok)?;
-    let changes = Changes::read(height, &row)?;
+    let changes = row
+        .map(|row| Changes::read(height, &row))
+        .transpose()?
+        .unwrap_or_default();
     for change in &changes.state {
         batch.delete(Column::History, keys::history(&change.key, height));
     }
@@ -68,7 +94,7 @@ fn drop_block(copy: &LocalCopy, height: u64, batch: &mut Batch) -> Result<(), St
             StoredHeader::read(height, &header)?.hash.as_slice(),
         );
     }
-    // The consensus thread looks for a recovery in the block at which a sealer set begins.
+    // The proof of a sealer set, which joining nodes ask for, may need a recovery from the block at which the set begins.
     if local.get(Column::Meta, &keys::sealers(height))?.is_none() {
         batch.delete(Column::Bodies, key);
     }

@@ -1,20 +1,13 @@
-//! The work beside a running group: it watches the claims, moves the ledger and keeps the horizon.
+//! The work beside a running group: it watches the claims and keeps the horizon.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use althing_types::store::StoreState;
-use tracing::info;
-
 use super::horizon::Horizon;
 use super::local_copy::LocalCopy;
 use super::monitor::Monitor;
-use super::move_in::{move_page, moved_share};
-use super::move_out::{release, return_page, returned_share, tidy};
 use super::reader::head;
-use super::standing::Standing;
 use super::votes::Votes;
 use crate::storage::{Lane, StorageError};
 
@@ -27,11 +20,7 @@ const PROBES_PER_CHECK: u32 = 60;
 pub struct Keeper {
     pub(super) copy: Arc<LocalCopy>,
     pub(super) votes: Votes,
-    pub(super) votes_file: PathBuf,
-    pub(super) cipher: Option<crate::Cipher>,
-    pub(super) standing: Standing,
     pub(super) horizon: Horizon,
-    pub(super) is_leaving: bool,
     pub(super) probes: Probes,
 }
 
@@ -52,20 +41,6 @@ pub struct KeeperThread {
 impl Keeper {
     fn monitor(&self) -> &Arc<Monitor> {
         &self.copy.link.monitor
-    }
-
-    pub(super) fn show(&self) {
-        if self.standing.is_moved_out {
-            self.monitor().settled(StoreState::MovedOut);
-        } else if self.is_leaving {
-            let share = returned_share(&self.copy.link.disk.tie());
-            self.monitor().progress(StoreState::MovingOut, share);
-        } else if self.standing.is_moving_in {
-            self.monitor()
-                .progress(StoreState::MovingIn, moved_share(&self.standing));
-        } else {
-            self.monitor().settled(StoreState::Ready);
-        }
     }
 
     /// Asks for the owner records, which is how an idle process learns of its successor, of a restore and of a store that is away.
@@ -106,34 +81,13 @@ impl Keeper {
     }
 
     /// Does one bounded piece of work, and returns whether more is due.
-    pub fn work(&mut self) -> Result<bool, StorageError> {
+    pub fn work(&self) -> Result<bool, StorageError> {
         self.monitor().fault().map_or(Ok(()), Err)?;
-        let copy = &*self.copy;
-        if self.standing.is_moved_out {
-            return Ok(false);
-        } else if self.is_leaving && copy.link.disk.tie().floor > 0 {
-            return_page(copy)?;
-        } else if self.is_leaving {
-            release(copy, &self.votes, &self.votes_file, self.cipher.as_ref())?;
-            self.standing.is_moved_out = true;
-            self.show();
-            info!("the ledger and the vote log have moved out of the store; [storage] connection can be removed");
-            tidy(copy)?;
-        } else if self.standing.is_moving_in {
-            self.standing = move_page(copy, &self.standing)?;
-            if self.standing.is_whole() {
-                info!("the ledger has moved into the store; the local disk is only a copy now");
-            }
-        } else {
-            return self
-                .horizon
-                .prune(copy, head(copy.local())?.map_or(0, |head| head.height));
-        }
-        self.show();
-        Ok(true)
+        self.horizon
+            .prune(&self.copy, head(self.copy.local())?.map_or(0, |head| head.height))
     }
 
-    /// Runs until the monitor is stopped or the ledger has moved out. Its log lines have the caller's span.
+    /// Runs until the monitor is stopped. Its log lines have the caller's span.
     pub fn spawn(self, name: String) -> std::io::Result<KeeperThread> {
         let (monitor, span) = (Arc::clone(self.monitor()), tracing::Span::current());
         let thread = std::thread::Builder::new().name(name);
@@ -143,7 +97,7 @@ impl Keeper {
 
     fn run(mut self) {
         let (monitor, mut probed) = (Arc::clone(self.monitor()), Instant::now());
-        while !self.standing.is_moved_out {
+        loop {
             let can_work = monitor.fault().or_else(|| monitor.silence()).is_none();
             let worked = if can_work { self.work() } else { Ok(false) };
             monitor.hindered(worked.as_ref().err());

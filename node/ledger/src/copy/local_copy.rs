@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use parking_lot::FairMutex;
+use parking_lot::Mutex;
 
-use super::changes::Changes;
+use super::changes::{Changes, writes_record};
 use super::link::{Claim, Link};
 use super::proven;
 use super::reader::{height_of, required};
@@ -15,8 +15,8 @@ use crate::storage::{Batch, Column, Entries, Entry, Storage, StorageError};
 #[derive(Debug)]
 pub(super) struct LocalCopy {
     pub(super) link: Arc<Link>,
-    /// Held from a block's write to the store until the disk has it too. Fair, so that a move lets each waiting block pass.
-    pub(super) blocks: FairMutex<Blocks>,
+    /// Held from a block's write to the store until the disk has it too.
+    pub(super) blocks: Mutex<Blocks>,
 }
 
 /// The lane of blocks.
@@ -25,7 +25,8 @@ pub(super) enum Blocks {
     Claimed(Claim),
     /// The store may be a block ahead of the disk, until the group is opened again.
     Failed(StorageError),
-    MovedOut,
+    /// The disk is being filled with blocks that the store has.
+    Joining,
 }
 
 impl Blocks {
@@ -33,7 +34,7 @@ impl Blocks {
         match self {
             Self::Claimed(claim) => Ok(claim),
             Self::Failed(error) => Err(error.clone()),
-            Self::MovedOut => Err(StorageError::Refused("the ledger has moved out of the store".into())),
+            Self::Joining => Err(StorageError::Refused("the group has not started".into())),
         }
     }
 }
@@ -95,12 +96,10 @@ fn unreadable(error: StorageError) -> StorageError {
 
 impl Storage for LocalCopy {
     fn get(&self, column: Column, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
-        // A move out lowers the floor after it has brought rows back, so the floor counts on both sides of the read.
-        let floor = self.link.disk.floor();
         let found = self.local().get(column, key)?;
         // The height of a hash is in the row that is missing.
         let height = height_of(column, key, &keys::height(0));
-        if found.is_none() && (height.is_some_and(|it| it < floor) || self.is_dropped(height)) {
+        if found.is_none() && self.is_dropped(height) {
             return self.ask(|_| self.stored_row(column, key));
         }
         Ok(found)
@@ -141,7 +140,6 @@ impl Storage for LocalCopy {
     }
 
     fn seek(&self, column: Column, from: &[u8], prefix: &[u8]) -> Result<Option<Entry>, StorageError> {
-        let floor = self.link.disk.floor();
         let found = self.local().seek(column, from, prefix)?;
         // The lowest height that the seek has passed over. In the index of accounts, heights descend.
         let lowest = match &found {
@@ -149,7 +147,7 @@ impl Storage for LocalCopy {
             Some((key, _)) => keys::indexed_height(key),
             None => Some(0),
         };
-        if lowest.is_some_and(|it| it < floor) || self.is_dropped(lowest) {
+        if self.is_dropped(lowest) {
             return self.ask(|store| store.seek(column, from, prefix));
         }
         Ok(found)
@@ -157,11 +155,15 @@ impl Storage for LocalCopy {
 
     fn write(&self, mut batch: Batch) -> Result<(), StorageError> {
         let mut blocks = self.blocks.lock();
-        if matches!(*blocks, Blocks::MovedOut) {
+        Changes::add_to(&mut batch);
+        if matches!(*blocks, Blocks::Joining) {
             return self.local().write(batch);
         }
-        Changes::add_to(&mut batch);
         blocks.claim()?.write(&batch)?;
+        if writes_record(&batch, keys::OLDEST) {
+            // These are blocks from before a snapshot, which are below the floor.
+            batch.retain(|it| it.key == keys::OLDEST);
+        }
         let written = self.local().write(batch);
         written.inspect_err(|error| *blocks = Blocks::Failed(error.clone()))
     }

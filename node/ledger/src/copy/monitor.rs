@@ -29,7 +29,7 @@ pub trait Meter: Send + Sync + std::fmt::Debug {
 pub struct Monitor {
     meter: Box<dyn Meter>,
     seen: Mutex<Seen>,
-    pub(super) stopped: AtomicBool,
+    stopped: AtomicBool,
     stopping: Condvar,
 }
 
@@ -113,6 +113,11 @@ impl Monitor {
         self.stopping.notify_all();
     }
 
+    /// The flag that [`Self::stop`] sets.
+    pub const fn stopped(&self) -> &AtomicBool {
+        &self.stopped
+    }
+
     pub fn is_stopped(&self) -> bool {
         self.stopped.load(Ordering::Relaxed)
     }
@@ -140,15 +145,15 @@ impl Monitor {
         status.server_id = server_id.or_else(|| status.server_id.take());
     }
 
-    /// A state without progress.
-    pub(super) fn settled(&self, state: StoreState) {
+    /// Shows a state that has no progress.
+    pub fn settled(&self, state: StoreState) {
         let mut seen = self.seen.lock();
         (seen.status.state, seen.status.percent, seen.status.message) = (state, None, None);
         (seen.write_trouble, seen.logged_at) = (None, None);
     }
 
-    /// `share` is from 0 to 1. The percentage never falls, and is below 100 until the work is done.
-    pub(super) fn progress(&self, state: StoreState, share: f64) {
+    /// Shows progress. `share` is from 0 to 1. The percentage never falls, and is below 100 until the work is done.
+    pub fn progress(&self, state: StoreState, share: f64) {
         let mut seen = self.seen.lock();
         let before = seen.status.percent.filter(|_| seen.status.state == state);
         let percent = ((share * 100.0) as u8).min(99).max(before.unwrap_or(0));
@@ -158,14 +163,14 @@ impl Monitor {
             match state {
                 StoreState::MovingIn => info!(percent, "the ledger is moving into the store"),
                 StoreState::MovingOut => info!(percent, "the ledger is moving out of the store"),
-                _ => info!(percent, "the latest state is copied from the store and checked"),
+                _ => info!(percent, "the local copy is being built from the store"),
             }
         }
     }
 
     /// Shows why the keeper's work does not advance.
     pub(super) fn hindered(&self, error: Option<&StorageError>) {
-        let message = error.map(|error| format!("moving or dropping old rows is delayed: {error}"));
+        let message = error.map(|error| format!("dropping old rows is delayed: {error}"));
         let before = std::mem::replace(&mut self.seen.lock().status.message, message.clone());
         if let Some(message) = message.filter(|_| before.is_none()) {
             warn!("{message}");
@@ -202,8 +207,8 @@ impl Monitor {
         }
     }
 
-    /// The first fault stays, unless the later one is final.
-    pub(super) fn fail(&self, error: StorageError) -> StorageError {
+    /// Records and returns a fault. The first one stays, unless the later one is final.
+    pub fn fail(&self, error: StorageError) -> StorageError {
         let mut seen = self.seen.lock();
         let is_final = |error: &StorageError| matches!(error, StorageError::Fenced(_));
         if seen

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use althing_crypto::Suite;
 use althing_types::config::StoreConfig;
@@ -11,23 +11,19 @@ use althing_types::store::StoreState;
 use althing_types::{Genesis, NodeId};
 use tracing::{error, info};
 
-use super::changes::block_batch;
+use super::claimed::{Claimed, copy_records};
 use super::disk::Disk;
 use super::horizon::Horizon;
-use super::keeper::Keeper;
 use super::link::{Claim, Lineage, Link, fenced, lineage};
-use super::local_copy::{Blocks, LocalCopy};
 use super::monitor::Monitor;
-use super::reader::{StoreReader, head, record, required};
-use super::standing::{Cursor, Standing};
-use super::takeover::{Certified, Takeover};
-use super::votes::{FoundVotes, StoredVotes, Votes, file_error, remove_file};
+use super::reader::{StoreReader, head, record};
+use super::standing::Standing;
+use super::upload;
+use super::votes::{FoundVotes, StoredVotes, file_error};
 use super::way::{Facts, Way};
-use crate::format;
 use crate::records::Identity;
-use crate::storage::{Batch, Column, Lane, Storage, StorageError, Store, StoreError};
-use crate::vote_log::{Record, VoteLog};
-use crate::{Cipher, Ledger, OpenError, keys};
+use crate::storage::{Column, Engine, Lane, Storage, StorageError, Store, StoreError};
+use crate::{Engines, OpenError, VoteLog, format, keys, read_oldest};
 
 /// For how long a store may fail before its group halts: more than twice the failover of a MongoDB shard.
 pub const PATIENCE: Duration = Duration::from_secs(30);
@@ -39,8 +35,8 @@ pub struct Opening<'a> {
     pub folder: &'a Path,
     /// The vote log before a move in and after a move out.
     pub votes_file: &'a Path,
-    /// Of that file.
-    pub cipher: Option<&'a Cipher>,
+    /// Provides the file system and the cipher for that file.
+    pub engines: &'a Engines,
     pub connect: &'a dyn Fn() -> Result<Arc<dyn Store>, StoreError>,
     pub config: &'a StoreConfig,
     /// `[storage] type` is RocksDB, so the ledger moves out.
@@ -48,28 +44,16 @@ pub struct Opening<'a> {
     pub genesis: &'a Genesis,
     pub node: NodeId,
     pub suite: Arc<dyn Suite>,
-    /// Verifies the certificate of a height in the store's ledger, and that the block's parent names its signers.
-    pub certified: Certified<'a>,
     pub monitor: Arc<Monitor>,
     pub patience: Duration,
     /// Milliseconds since 1970.
     pub unix_ms: u64,
 }
 
-/// A claimed store with its copy.
-#[derive(Debug)]
-pub struct OpenedCopy {
-    /// For [`Ledger::open_storage`].
-    pub storage: Arc<dyn Storage>,
-    pub votes: Votes,
-    /// The vote log's records, in the order they were appended.
-    pub records: Vec<Record>,
-    pub keeper: Keeper,
-}
-
 impl Opening<'_> {
-    /// Blocks for as long as a takeover takes. None if the group is to run on its disk and its file of votes.
-    pub fn open(self) -> Result<Option<OpenedCopy>, OpenError> {
+    /// Claims the store, and gives it what only the disk has, which may take long. Returns `None` if the group is to run on its disk and
+    /// its file of votes.
+    pub fn claim(&self) -> Result<Option<Claimed<'_>>, OpenError> {
         let failed = |source| {
             if matches!(source, StorageError::Unavailable(_) | StorageError::Refused(_)) {
                 self.monitor.read_failed();
@@ -90,7 +74,7 @@ impl Opening<'_> {
         Ok(opened)
     }
 
-    fn open_disk(&self, disk: Disk) -> Result<Option<OpenedCopy>, StorageError> {
+    fn open_disk(&self, disk: Disk) -> Result<Option<Claimed<'_>>, StorageError> {
         let tie = disk.tie();
         if tie.is_fenced {
             return Err(fenced());
@@ -117,26 +101,82 @@ impl Opening<'_> {
             return Ok(None);
         }
         let epoch = votes.owner().epoch;
-        let votes = self.open_votes(&link, votes, &facts, way)?;
-        if way == Way::MoveIn {
-            blocks.write(&self.begin_move(facts.local.unwrap_or(0))?)?;
+        let votes = self.open_votes(&link, votes, &mut blocks, &facts, way)?;
+        // Until the disk is bound, the node can go back to its own ledger and its file of votes.
+        match way {
+            Way::Upload => upload::upload(&link, &mut blocks)?,
+            Way::New => upload::clear(&link, &mut blocks)?,
+            Way::TakeOver | Way::Resume | Way::Apart => {}
         }
         link.disk.remember(|tie| {
-            (tie.is_bound, tie.is_copying, tie.has_lost_votes) = (true, facts.local.is_none(), false);
-            (tie.epoch, tie.claim, tie.next_claim, tie.sequence) = (epoch, tie.next_claim, 0, 0);
+            tie.is_bound = true;
+            tie.is_copying = facts.local.is_none();
+            tie.needs_upload = way == Way::Upload;
+            tie.has_lost_votes = false;
+            tie.epoch = epoch;
+            tie.claim = std::mem::take(&mut tie.next_claim);
+            tie.sequence = 0;
             tie.restored = self.config.restored;
-            if !self.is_leaving || facts.local.is_none() {
-                tie.moved_out = Cursor::default();
-            }
         })?;
-        remove_file(self.votes_file)?;
+        self.remove_votes_file()?;
         info!(store = link.store.address(), epoch, "the store is claimed");
-        match way {
-            Way::New | Way::TakeOver => self.fill_disk(&link, way)?,
-            Way::Resume => level(&link, &mut blocks)?,
-            Way::MoveIn | Way::Apart => {}
+        self.settle(&link, &mut blocks, &facts, way)?;
+        let is_disk_behind = way != Way::Upload && way != Way::New && facts.local < facts.stored;
+        Ok(Some(Claimed {
+            opening: self,
+            link,
+            votes,
+            blocks,
+            is_disk_behind,
+        }))
+    }
+
+    /// Completes the opening of a bound disk, so that the store has every block that the disk has.
+    fn settle(&self, link: &Link, blocks: &mut Claim, facts: &Facts, way: Way) -> Result<(), StorageError> {
+        if Standing::read(&link.reader)? != Standing::Whole {
+            blocks.write(&Standing::Whole.batch())?;
         }
-        self.opened(link, votes, blocks).map(Some)
+        match facts.local {
+            Some(height) if way == Way::Upload => {
+                info!("the ledger has moved into the store; the local disk is only a copy now");
+                self.horizon()
+                    .begin(&link.disk, height, read_oldest(&*self.local)?.header)
+            }
+            Some(_) => {
+                upload::refill(link, blocks)?;
+                // A restored store may also have lost blocks from before a snapshot, which are then fetched again.
+                copy_records(link, &[keys::OLDEST])
+            }
+            None => {
+                // An earlier takeover may have been cut short.
+                Column::ALL
+                    .into_iter()
+                    .try_for_each(|column| link.disk.clear(column, |_| true))?;
+                link.disk.remember(|tie| {
+                    tie.is_copying = way == Way::TakeOver;
+                    tie.floor = 0;
+                    tie.oldest = 0;
+                })
+            }
+        }
+    }
+
+    pub(super) fn horizon(&self) -> Horizon {
+        Horizon {
+            blocks: self.config.local_blocks,
+            snapshots: self.genesis.snapshots(),
+        }
+    }
+
+    fn remove_votes_file(&self) -> Result<(), StorageError> {
+        let files = self.engines.files();
+        if let Some(folder) = self.votes_file.parent().filter(|_| files.exists(self.votes_file)) {
+            files
+                .remove_file(self.votes_file)
+                .and_then(|()| files.sync_folder(folder))
+                .map_err(file_error)?;
+        }
+        Ok(())
     }
 
     /// Reads only. A store that fails here is never claimed.
@@ -177,10 +217,31 @@ impl Opening<'_> {
 
     fn facts(&self, link: &Link, lineage: Lineage) -> Result<Facts, StorageError> {
         let tie = link.disk.tie();
+        let local = if tie.is_copying {
+            None
+        } else {
+            head(&*self.local)?.map(|head| head.height)
+        };
+        // A ledger from a snapshot cannot be verified until it has the block that marks the snapshot. A successor joins anew instead.
+        let first_state = read_oldest(&link.reader)?.state;
+        let is_unproved =
+            |height: &u64| local.is_none() && self.genesis.snapshots().pending(*height) == Some(first_state);
+        let has_identity = link.reader.get(Column::Meta, keys::IDENTITY)?.is_some();
+        let stored = head(&link.reader)?.map(|head| head.height);
+        let standing = Standing::read(&link.reader)?;
+        // Otherwise the store would count as empty, and all its rows would be deleted.
+        if has_identity && stored.is_none() && standing == Standing::Whole {
+            return Err(StorageError::Corrupt(
+                "the store has a ledger, but its table meta lacks the row `head`; repair that row, or restore the store and raise \
+                 [storage] restored"
+                    .into(),
+            ));
+        }
         Ok(Facts {
-            local: head(&*self.local)?.map(|head| head.height).filter(|_| !tie.is_copying),
-            stored: head(&link.reader)?.map(|head| head.height),
-            standing: Standing::read(&link.reader)?,
+            local,
+            stored: stored.filter(|height| !is_unproved(height)),
+            standing,
+            has_votes: link.reader.seek(Column::Votes, &[], &[])?.is_some(),
             is_leaving: self.is_leaving,
             restored: self.config.restored,
             tie,
@@ -188,108 +249,42 @@ impl Opening<'_> {
         })
     }
 
-    fn open_votes(&self, link: &Link, claim: Claim, facts: &Facts, way: Way) -> Result<StoredVotes, StorageError> {
-        let (found, restored) = (FoundVotes::read(&link.reader)?, self.config.restored);
+    /// Settles which vote log counts. It also marks a store whose ledger is about to be replaced.
+    fn open_votes(
+        &self,
+        link: &Link,
+        claim: Claim,
+        blocks: &mut Claim,
+        facts: &Facts,
+        way: Way,
+    ) -> Result<StoredVotes, StorageError> {
+        let found = FoundVotes::read(&link.reader)?;
+        let restored = self.config.restored;
         // The file counts until the disk is bound, so a crash before that carries it over again.
-        if !facts.tie.is_bound && way != Way::TakeOver {
-            let opened = VoteLog::open_with(self.votes_file, self.cipher);
-            let records = opened.map_err(file_error)?.records;
-            return found.replace(claim, records, restored);
+        let has_file = !facts.tie.is_bound && (way == Way::Upload || (way == Way::New && !found.has_records()));
+        let in_file = has_file.then(|| VoteLog::open_in(self.engines.files(), self.votes_file, self.engines.cipher()));
+        let in_file = in_file.transpose().map_err(file_error)?.map(|opened| opened.records);
+        let is_moving_in = way == Way::Upload && in_file.as_ref().is_some_and(|records| !records.is_empty());
+        if is_moving_in {
+            blocks.write(&Standing::MovingIn.batch())?;
         }
         let is_declared = restored > found.restored.unwrap_or(facts.tie.restored);
-        if is_declared || facts.is_restored() || found.is_empty() {
+        let votes = if let Some(records) = in_file {
+            found.replace(claim, records, restored)?
+        } else if is_declared || facts.is_restored() || found.is_empty() {
             error!(
                 alarm = "votes_lost",
                 "the store was restored, so its vote log counts as lost: the node abstains until it is safe"
             );
-            return found.replace(claim, Vec::new(), restored);
-        }
-        found.resume(claim)
-    }
-
-    /// The store names its node and its head from the first write on.
-    fn begin_move(&self, since: u64) -> Result<Batch, StorageError> {
-        let mut batch = Batch::default();
-        for key in [
-            keys::FORMAT,
-            keys::IDENTITY,
-            keys::GENESIS,
-            keys::TOPIC_SALT,
-            keys::HEAD,
-        ] {
-            batch.put(Column::Meta, key, required(&*self.local, Column::Meta, key)?);
-        }
-        Ok(Standing::moving_in(since).added_to(batch))
-    }
-
-    fn fill_disk(&self, link: &Link, way: Way) -> Result<(), StorageError> {
-        // An earlier takeover may have been cut short.
-        Column::ALL
-            .into_iter()
-            .try_for_each(|column| link.disk.clear(column, &[]))?;
-        if way == Way::New {
-            return link
-                .disk
-                .remember(|tie| (tie.is_copying, tie.floor, tie.oldest) = (false, 0, 0));
-        }
-        self.monitor.progress(StoreState::TakingOver, 0.0);
-        let (began, reader) = (Instant::now(), Arc::new(link.reader.clone()));
-        let ledger = Ledger::open_reader(reader, self.genesis, self.node, Arc::clone(&self.suite));
-        let ledger = ledger.map_err(|error| match error {
-            OpenError::Storage { source, .. } => source,
-            OpenError::Damaged { source, .. } => source.into(),
-            other => StorageError::Corrupt(other.to_string()),
-        });
-        let height = ledger.and_then(|ledger| {
-            Takeover::new(link, &ledger).run(self.certified)?;
-            Ok(ledger.head().height)
-        });
-        let height = height.map_err(|error| match error {
-            StorageError::Corrupt(why) => StorageError::Corrupt(format!(
-                "the store fails the checks of a takeover: {why}; `althing store verify` names the rows. Repair them from a backup and \
-                 restart the node, which keeps its votes. Only if that fails, restore the whole store and raise [storage] restored: \
-                 the node then abstains, which stops a group that tolerates no fault"
-            )),
-            other => other,
-        })?;
-        info!(
-            height,
-            seconds = began.elapsed().as_secs_f32(),
-            "the store is taken over"
-        );
-        Ok(())
-    }
-
-    fn opened(&self, link: Arc<Link>, votes: StoredVotes, mut blocks: Claim) -> Result<OpenedCopy, StorageError> {
-        let mut standing = Standing::read(&link.reader)?;
-        if standing.is_moved_out {
-            // A move out ended between marking the store and freeing the disk. The store may never have been whole.
-            standing = Standing::moving_in(head(&*self.local)?.map_or(0, |head| head.height));
-            blocks.write(&standing.added_to(Batch::default()))?;
-        }
-        let (records, votes) = (votes.records(), Votes::in_store(votes));
-        let blocks = Blocks::Claimed(blocks).into();
-        let copy = Arc::new(LocalCopy { link, blocks });
-        let keeper = Keeper {
-            copy: Arc::clone(&copy),
-            votes: votes.clone(),
-            votes_file: self.votes_file.into(),
-            cipher: self.cipher.cloned(),
-            standing,
-            horizon: Horizon {
-                blocks: self.config.local_blocks,
-                snapshots: self.genesis.snapshots(),
-            },
-            is_leaving: self.is_leaving,
-            probes: Default::default(),
+            found.replace(claim, Vec::new(), restored)?
+        } else {
+            found.resume(claim)?
         };
-        keeper.show();
-        Ok(OpenedCopy {
-            storage: copy,
-            votes,
-            records,
-            keeper,
-        })
+        // A successor trusts the votes of a store with this mark, so outdated ones must be gone first.
+        if !is_moving_in && matches!(way, Way::Upload | Way::New) {
+            blocks.write(&Standing::Replacing.batch())?;
+        }
+        Ok(votes)
     }
 }
 
@@ -319,55 +314,4 @@ fn refuse_foreign(found: &Identity, own: &Identity, place: &str, advice: &str) -
         ))),
         None => Ok(()),
     }
-}
-
-/// Brings the side that is behind to the other's head: the disk after a crash between a block's two writes, the store after a restore.
-fn level(link: &Link, blocks: &mut Claim) -> Result<(), StorageError> {
-    let (local, store): (&dyn Storage, &dyn Storage) = (&*link.disk.storage, &link.reader);
-    let apart = |height| {
-        StorageError::Refused(format!(
-            "this folder and the store hold different chains at block {height}; to go on with the store's, move the group's data folder away"
-        ))
-    };
-    let Some((own, stored)) = head(local)?.zip(head(store)?) else {
-        return Ok(());
-    };
-    let is_restored = stored.height < own.height;
-    let (source, behind, ahead) = if is_restored {
-        (local, &stored, &own)
-    } else {
-        (store, &own, &stored)
-    };
-    let floor = link.disk.floor();
-    if behind.height + 1 < floor {
-        return Err(StorageError::Refused(format!(
-            "the store was restored to block {}, and this folder has only the blocks {floor} to {}; restore a newer backup. Or move \
-             this folder away and keep it: the node fetches the missing blocks from its peers, and abstains until it is safe",
-            stored.height, own.height
-        )));
-    }
-    let mut last = behind.hash;
-    for height in behind.height + 1..=ahead.height {
-        link.monitor.go_on()?;
-        let (batch, header) = block_batch(source, &*link.suite, height)?;
-        if header.header.parent_hash != std::mem::replace(&mut last, header.hash) {
-            return Err(apart(height - 1));
-        }
-        if is_restored {
-            blocks.write(&batch)?;
-        } else {
-            local.write(batch)?;
-        }
-    }
-    if last != ahead.hash {
-        return Err(apart(ahead.height));
-    }
-    if is_restored {
-        info!(
-            from = stored.height + 1,
-            to = own.height,
-            "the blocks that the store had lost are stored again"
-        );
-    }
-    Ok(())
 }

@@ -1,12 +1,12 @@
 //! Compares the body and the receipts of a block with the roots in its header. A server has no checksum that the node could trust.
 
 use althing_crypto::Suite;
-use althing_types::{ProofTree, Receipt};
+use althing_types::Block;
 
 use super::reader::missing;
-use crate::keys;
 use crate::records::{BodyRecord, StoredHeader, StoredReceipt};
 use crate::storage::{Column, Entries, Entry, StorageError};
+use crate::{has_receipts, keys};
 
 /// The senders in it are not checked: that would recover every signature.
 pub(super) fn body(suite: &dyn Suite, header: &StoredHeader, row: &[u8]) -> Result<BodyRecord, StorageError> {
@@ -45,13 +45,12 @@ pub(super) fn receipts(
         transactions.push(transaction);
         receipts.push(stored.receipt);
     }
-    let bytes: Vec<Vec<u8>> = receipts.iter().map(Receipt::consensus_bytes).collect();
-    // Only FISCO's root covers the status number, the output and the created contract.
-    let has_other_proofs = header.section.proof_roots.as_ref().is_some_and(|roots| {
-        let each = transactions.iter().map(|it| &**it);
-        ProofTree::of_receipts(each, &receipts, header.header.state_root, hash).root() != roots.receipts
-    });
-    if has_other_proofs || suite.ordered_root(&bytes) != header.header.receipts_root {
+    let block = Block {
+        header: header.header.clone(),
+        section: header.section.clone(),
+        transactions,
+    };
+    if !has_receipts(suite, &block, &receipts) {
         return Err(changed());
     }
     Ok(taken)

@@ -1,9 +1,11 @@
 //! Reads a store as a storage, and the records that both sides have.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use alloy_rlp::Decodable;
 
+use super::changes::{Changes, state_column};
 use crate::keys;
 use crate::records::{self, HeadRecord};
 use crate::storage::{Batch, Column, Entries, Entry, Storage, StorageError, Store};
@@ -12,7 +14,7 @@ use crate::storage::{Batch, Column, Entries, Entry, Storage, StorageError, Store
 const FIRST_PAGE: usize = 32;
 const PAGE_MAX: usize = 16_384;
 
-/// A store that is only read. Its iterators fetch page by page, so they may show later writes.
+/// A store that is only read. Its iterators fetch page by page, so they may show later writes, except those of accounts and slots.
 #[derive(Clone, Debug)]
 pub struct StoreReader(Arc<dyn Store>);
 
@@ -23,19 +25,81 @@ impl StoreReader {
 
     /// The entries at or after `from` whose keys start with `prefix`.
     pub(super) fn entries<'a>(&'a self, column: Column, from: &[u8], prefix: &[u8]) -> Entries<'a> {
-        let (mut next, prefix) = (Some(from.to_vec()), prefix.to_vec());
-        let (mut page, mut limit) = (Vec::new().into_iter(), FIRST_PAGE);
+        let mut scan = Scan {
+            reader: self,
+            column,
+            prefix: prefix.to_vec(),
+            next: Some(from.to_vec()),
+            limit: FIRST_PAGE,
+            undone_through: None,
+            former: BTreeMap::new(),
+        };
+        let mut page = Vec::new().into_iter();
         Box::new(std::iter::from_fn(move || {
-            if page.len() == 0 {
-                let entries = match self.0.scan(column, &next.take()?, &prefix, limit) {
-                    Ok(entries) => entries,
-                    Err(error) => return Some(Err(error.into())),
-                };
-                next = entries.last().map(|(key, _)| after(key));
-                (page, limit) = (entries.into_iter(), (limit * 8).min(PAGE_MAX));
+            while page.len() == 0 {
+                let from = scan.next.take()?;
+                match scan.page(&from) {
+                    Ok(entries) => page = entries.into_iter(),
+                    Err(error) => return Some(Err(error)),
+                }
             }
             page.next().map(Ok)
         }))
+    }
+}
+
+/// One pass over a column of a store.
+///
+/// Accounts and slots appear as they were when the pass began. A reader of an old state merges them with the history, and a page of the
+/// history that it has fetched earlier would lack the changes since.
+struct Scan<'a> {
+    reader: &'a StoreReader,
+    column: Column,
+    prefix: Vec<u8>,
+    /// The key at which the next page begins; `None` after the last page or an error.
+    next: Option<Vec<u8>>,
+    limit: usize,
+    /// The last block whose changes are in `former`.
+    undone_through: Option<u64>,
+    /// The first values of the unread rows that have changed during the pass. An empty value means that there was no row.
+    former: BTreeMap<Box<[u8]>, Box<[u8]>>,
+}
+
+impl Scan<'_> {
+    fn page(&mut self, from: &[u8]) -> Result<Vec<Entry>, StorageError> {
+        let is_state = matches!(self.column, Column::Accounts | Column::Slots);
+        if is_state && self.undone_through.is_none() {
+            self.note_changes(from)?;
+        }
+        let mut entries = self.reader.0.scan(self.column, from, &self.prefix, self.limit)?;
+        if is_state {
+            self.note_changes(from)?;
+        }
+        self.next = entries.last().map(|(key, _)| after(key));
+        self.limit = (self.limit * 8).min(PAGE_MAX);
+        let later = self.next.as_deref().map(|next| self.former.split_off(next));
+        let former = std::mem::replace(&mut self.former, later.unwrap_or_default());
+        if !former.is_empty() {
+            entries.retain(|(key, _)| !former.contains_key(key));
+            entries.extend(former.into_iter().filter(|(_, value)| !value.is_empty()));
+            entries.sort();
+        }
+        Ok(entries)
+    }
+
+    /// Records the values that new blocks have replaced, for the keys at or after `from`.
+    fn note_changes(&mut self, from: &[u8]) -> Result<(), StorageError> {
+        let newest = head(self.reader)?.map_or(0, |head| head.height);
+        for parent in self.undone_through.replace(newest).unwrap_or(newest)..newest {
+            let row = required(self.reader, Column::Changes, &keys::height(parent + 1))?;
+            for change in Changes::read(parent + 1, &row)?.state {
+                let key = &change.key[..];
+                if state_column(key) == self.column && key >= from && key.starts_with(&self.prefix) {
+                    self.former.entry(key.into()).or_insert_with(|| change.old[..].into());
+                }
+            }
+        }
+        Ok(())
     }
 }
 
@@ -100,19 +164,5 @@ pub(crate) fn height_of(column: Column, key: &[u8], value: &[u8]) -> Option<u64>
         Column::History => keys::parse_history(key).map(|(_, height)| height),
         Column::Meta => keys::indexed_height(key),
         Column::Accounts | Column::Slots | Column::Code | Column::Trie | Column::Votes => None,
-    }
-}
-
-/// How far into its column a key is, from 0 to 1. Sizes are unknown, so keys are taken to be spread evenly.
-pub(super) fn share(column: Column, key: &[u8], head: u64) -> f64 {
-    let byte = |at: usize| f64::from(key.get(at).copied().unwrap_or(0)) / 256.0;
-    match column {
-        Column::Headers | Column::Bodies | Column::Receipts | Column::Certificates | Column::Changes => {
-            (keys::leading_height(key).unwrap_or(0) as f64 / (head + 1) as f64).min(1.0)
-        }
-        Column::History if byte(0) * 256.0 > keys::ACCOUNT_BYTES as f64 => 0.5 + byte(1) / 2.0,
-        Column::History => byte(1) / 2.0,
-        Column::Meta | Column::Votes => 0.0,
-        _ => byte(0),
     }
 }

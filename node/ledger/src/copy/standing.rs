@@ -1,66 +1,52 @@
-//! The store's record of whether it holds the whole ledger.
+//! The store's record of whether it holds its node's ledger.
 
-use alloy_rlp::{RlpDecodable, RlpEncodable};
-use althing_types::Bytes;
+use std::sync::Arc;
 
-use super::reader::record;
-use crate::storage::{Batch, Column, Storage, StorageError};
+use super::reader::{StoreReader, head, record};
+use crate::storage::{Batch, Column, Storage, StorageError, Store};
 
 const KEY: &[u8] = b"own/standing";
 
-/// The place at which a move goes on.
-#[derive(Clone, Debug, Default, PartialEq, Eq, RlpEncodable, RlpDecodable)]
-pub(super) struct Cursor {
-    pub(super) step: usize,
-    pub(super) key: Bytes,
-}
-
-impl Cursor {
-    /// Goes on at `key`, or without one at the next step.
-    pub(super) fn advanced(&self, key: Option<Vec<u8>>) -> Self {
-        Self {
-            step: self.step + usize::from(key.is_none()),
-            key: key.unwrap_or_default().into(),
-        }
-    }
-}
-
-/// The default is a store that holds everything.
-#[derive(Clone, Debug, Default, PartialEq, Eq, RlpEncodable, RlpDecodable)]
-pub(super) struct Standing {
-    pub(super) is_moving_in: bool,
-    pub(super) is_moved_out: bool,
-    /// The head when the move in began. Later blocks are written to both sides.
-    pub(super) since: u64,
-    /// Kept in the store, so that a restored store cannot lack pages that count as moved.
-    pub(super) cursor: Cursor,
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Standing {
+    /// The store holds the ledger and the vote log, if it holds anything.
+    Whole,
+    /// A disk uploads its ledger, and still has the vote log.
+    MovingIn,
+    /// The rows of the ledger are being replaced, and count for nothing. No disk has a newer vote log.
+    Replacing,
+    /// The ledger and the vote log have gone on on a disk.
+    MovedOut,
 }
 
 impl Standing {
     pub(super) fn read(store: &dyn Storage) -> Result<Self, StorageError> {
-        Ok(record(store, KEY)?.unwrap_or_default())
+        let number: u8 = record(store, KEY)?.unwrap_or_default();
+        let known = [Self::Whole, Self::MovingIn, Self::Replacing, Self::MovedOut]
+            .into_iter()
+            .find(|it| *it as u8 == number);
+        known.ok_or_else(|| StorageError::Corrupt(format!("the record own/standing of the store is {number}")))
     }
 
-    pub(super) fn moving_in(since: u64) -> Self {
-        Self {
-            is_moving_in: true,
-            since,
-            ..Self::default()
-        }
-    }
-
-    pub(super) const fn is_whole(&self) -> bool {
-        !self.is_moving_in && !self.is_moved_out
-    }
-
-    /// `batch` with this record.
-    pub(super) fn added_to(&self, mut batch: Batch) -> Batch {
-        batch.put(Column::Meta, KEY, alloy_rlp::encode(self));
+    /// Returns the batch that writes this record.
+    pub(super) fn batch(self) -> Batch {
+        let mut batch = Batch::default();
+        batch.put(Column::Meta, KEY, alloy_rlp::encode(self as u8));
         batch
     }
 }
 
-/// False while a ledger moves into this store, and after it has moved out.
+/// Returns false while a ledger is uploaded into this store, and after it has moved out.
 pub fn is_whole(store: &dyn Storage) -> Result<bool, StorageError> {
-    Ok(Standing::read(store)?.is_whole())
+    Ok(Standing::read(store)? == Standing::Whole)
+}
+
+/// Returns whether a store has a ledger, or waits for the disk that has begun to upload one.
+pub fn is_occupied(store: Arc<dyn Store>) -> Result<bool, StorageError> {
+    let reader = StoreReader::new(store);
+    Ok(match Standing::read(&reader)? {
+        Standing::Whole => head(&reader)?.is_some(),
+        Standing::MovingIn => true,
+        Standing::Replacing | Standing::MovedOut => false,
+    })
 }

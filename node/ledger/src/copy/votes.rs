@@ -5,19 +5,17 @@
 //! summary: 2^64 - 1   → CRC-32C of key and rest ‖ rows u64 ‖ `restored` u64       (big-endian)
 //! ```
 
-use std::path::Path;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 
 use super::link::Claim;
-use crate::Cipher;
 use crate::storage::{Batch, Column, Owner, Storage, StorageError};
 use crate::vote_log::{RECORD_BYTES_MAX, Record, VoteLog, VoteLogError};
 
 const SUMMARY: u64 = u64::MAX;
 
-/// Has the methods of [`VoteLog`]. Clones share it, so that a move can change its place while the group votes.
+/// Has the methods of [`VoteLog`]. Clones share it.
 #[derive(Clone, Debug)]
 pub struct Votes(Arc<Mutex<Place>>);
 
@@ -60,7 +58,7 @@ pub fn is_intact_vote(key: &[u8], value: &[u8]) -> bool {
 
 /// The rows of a store's vote log.
 #[derive(Debug, Default)]
-pub(crate) struct FoundVotes {
+pub(super) struct FoundVotes {
     keys: Vec<Box<[u8]>>,
     records: Vec<(u64, Record)>,
     /// The summary's number of rows.
@@ -70,7 +68,7 @@ pub(crate) struct FoundVotes {
 }
 
 impl FoundVotes {
-    pub(crate) fn read(store: &dyn Storage) -> Result<Self, StorageError> {
+    pub(super) fn read(store: &dyn Storage) -> Result<Self, StorageError> {
         let mut found = Self::default();
         for entry in store.iterate(Column::Votes, &[]) {
             let (key, value) = entry?;
@@ -90,7 +88,7 @@ impl FoundVotes {
     }
 
     /// Whether the rows are intact, and as many as the summary says.
-    pub(crate) fn is_complete(&self) -> bool {
+    pub(super) fn is_complete(&self) -> bool {
         let rows = self.records.len();
         self.count == Some(rows as u64) && self.keys.len() == rows + 1
     }
@@ -131,6 +129,10 @@ impl FoundVotes {
         records.into_iter().for_each(|record| votes.push(record));
         votes.sync()?;
         Ok(votes)
+    }
+
+    pub(super) fn has_records(&self) -> bool {
+        !self.records.is_empty()
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -230,37 +232,8 @@ impl Votes {
             Place::Store(votes) => Some(votes.claim.owner().clone()),
         }
     }
-
-    /// Writes the records to a new file, and goes on there if `release` succeeds. No vote is stored in between.
-    pub(super) fn move_to_file(
-        &self,
-        file: &Path,
-        cipher: Option<&Cipher>,
-        release: impl FnOnce() -> Result<(), StorageError>,
-    ) -> Result<(), StorageError> {
-        let mut place = self.0.lock();
-        let Place::Store(votes) = &*place else { return release() };
-        remove_file(file)?;
-        let mut log = VoteLog::open_with(file, cipher).map_err(file_error)?.log;
-        for (_, record) in &votes.live {
-            log.append(record.height, &record.payload).map_err(file_error)?;
-        }
-        log.sync().map_err(file_error)?;
-        release()?;
-        *place = Place::File(log);
-        Ok(())
-    }
 }
 
-pub(super) fn file_error(error: VoteLogError) -> StorageError {
+pub(super) fn file_error(error: impl ToString) -> StorageError {
     StorageError::Engine(error.to_string())
-}
-
-pub(super) fn remove_file(file: &Path) -> Result<(), StorageError> {
-    match std::fs::remove_file(file) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-            Err(StorageError::Engine(format!("remove {}: {error}", file.display())))
-        }
-        _ => Ok(()),
-    }
 }

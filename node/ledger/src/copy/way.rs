@@ -11,10 +11,12 @@ pub(super) enum Way {
     Apart,
     /// Neither side has a ledger.
     New,
+    /// Only the store has a ledger.
     TakeOver,
     /// Both sides have the ledger, and the one that is behind catches up.
     Resume,
-    MoveIn,
+    /// The disk's ledger replaces whatever the store has.
+    Upload,
 }
 
 #[derive(Debug)]
@@ -25,6 +27,8 @@ pub(super) struct Facts {
     pub(super) local: Option<u64>,
     pub(super) stored: Option<u64>,
     pub(super) standing: Standing,
+    /// The store has a vote log, which may be empty.
+    pub(super) has_votes: bool,
     /// `[storage] type` is RocksDB.
     pub(super) is_leaving: bool,
     /// `[storage] restored`.
@@ -34,22 +38,32 @@ pub(super) struct Facts {
 impl Facts {
     /// Whether the disk proves that the store has lost writes.
     pub(super) fn is_restored(&self) -> bool {
-        self.tie.is_bound && (self.tie.has_lost_votes || self.lineage == Lineage::Older || self.local > self.stored)
+        self.tie.is_bound
+            && (self.tie.has_lost_votes
+                || self.lineage == Lineage::Older
+                || (self.local > self.stored && !self.tie.needs_upload))
     }
 
     pub(super) fn way(&self) -> Result<Way, StorageError> {
-        let (tie, standing) = (&self.tie, &self.standing);
+        let tie = &self.tie;
         if tie.is_bound && (tie.is_fenced || self.lineage == Lineage::Other) {
             return Err(fenced());
         }
         let refuse = |why: &str| Err(StorageError::Refused(why.to_owned()));
-        let is_vacant = self.stored.is_none() || standing.is_moved_out;
-        let is_whole = self.stored.is_some() && standing.is_whole();
+        let is_own = self.lineage == Lineage::Own;
+        let standing = match self.standing {
+            // A move out has ended between marking the store and freeing the disk, so no vote has been cast since.
+            Standing::MovedOut if tie.is_bound && is_own && !tie.needs_upload => Standing::Whole,
+            standing => standing,
+        };
+        let is_whole = standing == Standing::Whole && self.stored.is_some();
+        // A store without a ledger may still have the only vote log, which must move out too.
+        let has_nothing = standing == Standing::MovedOut || (standing != Standing::MovingIn && !self.has_votes);
         match self.local {
-            None if is_vacant && self.is_leaving && !tie.is_bound => Ok(Way::Apart),
-            None if self.stored.is_none() => Ok(Way::New),
             None if is_whole => Ok(Way::TakeOver),
-            None if standing.is_moved_out => refuse(
+            None if self.is_leaving && !tie.is_bound && has_nothing => Ok(Way::Apart),
+            None if matches!(standing, Standing::Whole | Standing::Replacing) => Ok(Way::New),
+            None if standing == Standing::MovedOut => refuse(
                 "the ledger has moved out of this store, which is out of date; start the node on the disk that it moved to. If that \
                  is lost, connect an empty database: the node fetches the ledger from its peers and abstains until it is safe",
             ),
@@ -58,25 +72,30 @@ impl Facts {
                  connect an empty database: the node fetches the ledger from its peers and abstains until it is safe",
             ),
             Some(_) if !tie.is_bound => {
-                let is_own_move = standing.is_moving_in && self.lineage == Lineage::Own;
-                if is_own_move || (is_vacant && self.local >= self.stored) {
-                    return Ok(Way::MoveIn);
+                let may_replace = match standing {
+                    Standing::Whole => !is_whole,
+                    Standing::MovingIn => is_own,
+                    Standing::Replacing => true,
+                    Standing::MovedOut => self.local >= self.stored,
+                };
+                if may_replace {
+                    return Ok(Way::Upload);
                 }
                 refuse(
                     "this folder and the store each hold a ledger of this node, and one is out of date; to go on with the store's, \
                      move the group's data folder away; to go on with the folder's, connect an empty database",
                 )
             }
+            Some(_) if tie.needs_upload => Ok(Way::Upload),
             Some(_) if is_whole => Ok(Way::Resume),
-            // A move mirrors the disk, and would delete in the store what a disk with a floor has dropped.
+            // An upload would lose what a disk with a floor has dropped.
             Some(_) if tie.floor > 0 => refuse(
                 "the store does not hold this node's ledger, and this folder is a copy without the old blocks; connect the former \
                  store again, or restore it and raise [storage] restored. To change the store, move to type=rocksdb first. If it is \
                  lost for good, connect an empty database and move this folder away: the node fetches the ledger from its peers and \
                  abstains until it is safe",
             ),
-            Some(_) if !self.is_restored() => Ok(Way::Resume),
-            Some(_) if self.restored > tie.restored => Ok(Way::MoveIn),
+            Some(_) if self.restored > tie.restored => Ok(Way::Upload),
             Some(_) => refuse(
                 "the store does not hold this node's ledger, and this folder is a copy without the vote log; connect the former store \
                  again. To change the store, move to type=rocksdb first. If it is lost for good, raise [storage] restored: the node \

@@ -2,7 +2,6 @@
 
 mod account_index;
 mod commit;
-mod dump;
 mod genesis_block;
 mod log_index;
 mod logs;
@@ -17,7 +16,6 @@ mod recent;
 mod snapshot;
 mod state_at;
 mod topic_salt;
-mod verify;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
@@ -32,7 +30,6 @@ use recent::RecentBlocks;
 
 pub use account_index::{ListedTransaction, Position, TransactionPage, TransactionQuery};
 pub use commit::BlockCommit;
-pub use dump::Dump;
 pub use logs::{LogEntry, LogFilter, LogPage, LogQuery, PageEnd};
 pub use oldest::{Hold, put_oldest, read_oldest};
 pub use open::{OpenOptions, OpenedLedger};
@@ -40,9 +37,9 @@ pub use prepare::PreparedState;
 pub use proof::{AccountProof, SlotProof};
 pub use prune::Sweep;
 pub use read::StoredBlock;
-pub use snapshot::{OldBlock, ProvenSealers, SnapshotIndex, Staging};
+pub(crate) use snapshot::sealer_history;
+pub use snapshot::{OldBlock, ProvenSealers, SnapshotIndex, Staging, has_receipts};
 pub use state_at::StateAt;
-pub use verify::{BlockRules, Finding, Progress, Verdict, Verification};
 
 /// The ledger of one group. Clones share it; every method may be called from any thread.
 #[derive(Clone, Debug)]
@@ -113,6 +110,20 @@ impl Ledger {
     /// The hash of the canonical genesis document.
     pub fn genesis_hash(&self) -> B256 {
         self.inner.genesis_hash
+    }
+
+    /// The secret in the keys of its index of logs, for [`OpenOptions::topic_salt`].
+    pub fn topic_salt(&self) -> [u8; 16] {
+        self.inner.salt.salt
+    }
+
+    pub(crate) fn storage(&self) -> &dyn Storage {
+        &*self.inner.storage
+    }
+
+    /// The newest run of blocks whose transactions are all indexed by account.
+    pub(crate) fn indexed_blocks(&self) -> Result<Option<std::ops::RangeInclusive<u64>>, crate::LedgerError> {
+        self.inner.indexed_blocks()
     }
 
     /// The edition the ledger was opened with.

@@ -11,7 +11,7 @@ use crate::{LedgerError, keys};
 
 #[derive(Clone, Copy)]
 pub(super) struct TopicSalt {
-    salt: [u8; 16],
+    pub(super) salt: [u8; 16],
     hash: HashFn,
 }
 

@@ -24,20 +24,24 @@ pub(crate) fn full_state_hash(
     cancelled: &AtomicBool,
 ) -> Result<Option<B256>, LedgerError> {
     let mut hashes = Vec::new();
-    each_chunk(storage, height, cancelled, &mut |chunk| hashes.extend(hash(chunk)))?;
+    each_chunk(storage, storage, height, cancelled, &mut |chunk| {
+        hashes.extend(hash(chunk))
+    })?;
     Ok((!cancelled.load(Ordering::Relaxed)).then(|| hash(&hashes)))
 }
 
 /// Visits the chunks of the state after block `height`. The last of the accounts and the last of the slots are shorter, and may be empty.
+/// `storage` has the latest values, and `history` the rows of the history above `height`.
 pub(crate) fn each_chunk(
     storage: &dyn Storage,
+    history: &dyn Storage,
     height: u64,
     cancelled: &AtomicBool,
     visit: &mut dyn FnMut(&[u8]),
 ) -> Result<(), LedgerError> {
     let mut chunk = Vec::new();
     for first in [&[0; keys::ACCOUNT_BYTES][..], &[0; keys::SLOT_BYTES][..]] {
-        walk(storage, height, first, None, cancelled, |key, value| {
+        walk(storage, history, height, first, None, cancelled, |key, value| {
             add(&mut chunk, key, value);
             if chunk.len() >= CHUNK_BYTES {
                 visit(&chunk);
@@ -58,7 +62,7 @@ pub(crate) fn read_chunk(
     end: Option<&[u8]>,
 ) -> Result<Vec<u8>, LedgerError> {
     let (mut chunk, never) = (Vec::new(), AtomicBool::new(false));
-    walk(storage, height, first, end, &never, |key, value| {
+    walk(storage, storage, height, first, end, &never, |key, value| {
         add(&mut chunk, key, value)
     })?;
     Ok(chunk)
@@ -89,6 +93,7 @@ fn add(chunk: &mut Vec<u8>, key: &[u8], value: &[u8]) {
 /// Visits the accounts or the slots from the key `first` up to `end`, each with its value after block `height`.
 fn walk(
     storage: &dyn Storage,
+    history: &dyn Storage,
     height: u64,
     first: &[u8],
     end: Option<&[u8]>,
@@ -103,7 +108,7 @@ fn walk(
     // In this order: the history then has every change that the latest values show.
     let latest = storage.iterate(column, first);
     let mut latest = latest.take_while(|entry| !matches!((entry, end), (Ok((key, _)), Some(end)) if key[..] >= *end));
-    let mut replaced = HistoryCursor::new(storage, first, end, height);
+    let mut replaced = HistoryCursor::new(history, first, end, height);
     let mut stored = latest.next().transpose().during(DURING)?;
     let mut former = replaced.next(cancelled)?;
     while !cancelled.load(Ordering::Relaxed) {

@@ -15,7 +15,7 @@ mod mpt;
 
 pub(crate) use cache::StateCache;
 pub(crate) use digest::state_digest;
-pub(crate) use full::{chunk_entries, each_chunk, full_state_hash, read_chunk};
+pub(crate) use full::{chunk_entries, each_chunk, read_chunk};
 pub(crate) use hasher::StateHasher;
 pub(crate) use layer::{AccountChange, Layer, LayeredNodes, SlotChange};
 pub(crate) use mpt::{decode_leaf, trie_root};

@@ -123,6 +123,11 @@ impl Batch {
         });
     }
 
+    /// Keeps only the writes that `keep` accepts.
+    pub(crate) fn retain(&mut self, keep: impl FnMut(&Operation) -> bool) {
+        self.operations.retain(keep);
+    }
+
     /// Its writes, in order.
     pub fn operations(&self) -> &[Operation] {
         &self.operations
@@ -136,5 +141,50 @@ impl Batch {
     /// Whether it holds none.
     pub fn is_empty(&self) -> bool {
         self.operations.is_empty()
+    }
+}
+
+/// Divides any number of writes into batches that every engine accepts. They are not atomic as a whole.
+pub(crate) struct Batches<W> {
+    write: W,
+    batch: Batch,
+    bytes: usize,
+}
+
+impl<W: FnMut(Batch) -> Result<(), StorageError>> Batches<W> {
+    const ROWS: usize = 10_000;
+    const BYTES: usize = 4 << 20;
+
+    pub(crate) fn new(write: W) -> Self {
+        Self {
+            write,
+            batch: Batch::default(),
+            bytes: 0,
+        }
+    }
+
+    /// Sets a key, or deletes it if there is no value.
+    pub(crate) fn add(&mut self, column: Column, key: &[u8], value: Option<&[u8]>) -> Result<(), StorageError> {
+        self.bytes += value.map_or(0, <[u8]>::len);
+        self.batch.operations.push(Operation {
+            column,
+            key: key.to_vec(),
+            value: value.map(<[u8]>::to_vec),
+        });
+        if self.batch.len() < Self::ROWS && self.bytes < Self::BYTES {
+            Ok(())
+        } else {
+            self.flush()
+        }
+    }
+
+    /// Writes what is left.
+    pub(crate) fn flush(&mut self) -> Result<(), StorageError> {
+        self.bytes = 0;
+        if self.batch.is_empty() {
+            Ok(())
+        } else {
+            (self.write)(std::mem::take(&mut self.batch))
+        }
     }
 }

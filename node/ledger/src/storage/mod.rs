@@ -11,6 +11,7 @@ mod store;
 
 pub use column_family::Column;
 pub use in_memory::InMemory;
+pub(crate) use interface::Batches;
 pub use interface::{Batch, Engine, Entries, Entry, Operation, Storage, StorageError};
 pub use rocks_db::RocksDb;
 pub use store::{Lane, Owner, Server, Store, StoreError};

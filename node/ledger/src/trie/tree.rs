@@ -196,28 +196,6 @@ pub(crate) fn prove(root: B256, source: &dyn NodeSource, key: &B256) -> Result<V
     }
 }
 
-type Visit<'a> = dyn FnMut(&[u8], &[u8]) -> Result<(), LedgerError> + 'a;
-
-/// Visits every key with its value. It holds one way through the trie in memory.
-pub(crate) fn leaves(root: B256, source: &dyn NodeSource, visit: &mut Visit<'_>) -> Result<(), LedgerError> {
-    if root == EMPTY_ROOT_HASH {
-        return Ok(());
-    }
-    leaves_below(&Node::Stored(root), Nibbles::default(), source, visit)
-}
-
-fn leaves_below(node: &Node, way: Nibbles, source: &dyn NodeSource, visit: &mut Visit<'_>) -> Result<(), LedgerError> {
-    match node {
-        Node::Empty => Ok(()),
-        Node::Stored(hash) => leaves_below(&load(source, hash)?, way, source, visit),
-        Node::Leaf { path, value } => visit(&way.join(path).pack(), value),
-        Node::Extension { path, child } => leaves_below(child, way.join(path), source, visit),
-        Node::Branch(children) => (0u8..).zip(children.iter()).try_for_each(|(nibble, child)| {
-            leaves_below(child, way.join(&Nibbles::from_nibbles([nibble])), source, visit)
-        }),
-    }
-}
-
 /// The child of a loaded node towards a key, with the rest of the way; none where the way ends.
 fn step<'n>(node: &'n Node, path: &Nibbles) -> Option<(&'n Node, Nibbles)> {
     match node {

@@ -6,6 +6,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use althing_ledger::copy::inherit_claim;
 use althing_ledger::files::FileSystem;
 use althing_ledger::storage::{Engine, Storage};
 use althing_ledger::{Engines, Ledger, OpenError};
@@ -86,6 +87,10 @@ pub(crate) fn open_ledger_folder(folder: &Path, engine: &dyn Engine) -> Result<A
         clean(files, folder).map_err(failed)?;
         return Ok(storage);
     }
+    inherit_claim(&*storage, &*Ledger::open_folder(&finished, engine)?).map_err(|source| OpenError::Storage {
+        folder: finished.clone(),
+        source,
+    })?;
     drop(storage);
     rename(files, folder, &folder.with_file_name(SCRATCH)).map_err(failed)?;
     rename(files, &finished, folder).map_err(failed)?;
@@ -103,7 +108,7 @@ fn height_in(storage: &dyn Storage, folder: &Path) -> Result<Option<u64>, OpenEr
 /// Moves the former files aside, and the restored ledger into their place. Returns the folder of the former ones.
 ///
 /// An outdated vote log goes first, so that it is never beside the new ledger. If a kill leaves no ledger, the node restores by itself.
-pub fn place_restored(
+pub(super) fn place_restored(
     files: &dyn FileSystem,
     group: &Path,
     keeps_votes: bool,

@@ -1,8 +1,8 @@
-//! Everything that happens before a replica runs: opening its data folder, replaying a backup, and starting its tasks.
+//! Everything that happens before a replica runs: opening its data folder, joining from a database or a backup, and starting its tasks.
 
-pub(crate) mod certificates;
+mod database;
 pub mod folder;
 pub(crate) mod open;
-pub(crate) mod replay;
+pub mod restore;
 pub(crate) mod spec;
 mod start;

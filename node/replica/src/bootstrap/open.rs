@@ -5,23 +5,27 @@ use std::sync::Arc;
 
 use althing_consensus::{Protocol, Record, protocol_of};
 use althing_execution::{UnknownProtocolVersion, Versions, genesis_changes};
-use althing_ledger::copy::{Keeper, OpenedCopy, Votes};
-use althing_ledger::storage::{Storage, StorageError};
+use althing_ledger::copy::{Keeper, Votes, is_occupied, refuse_copy};
+use althing_ledger::storage::Engine;
+use althing_ledger::storage::StorageError;
 use althing_ledger::vote_log::VoteLogError;
 use althing_ledger::{Ledger, OpenError, VoteLog, vote_log};
 use althing_replication::Abstention;
-use althing_types::config::StorageEngine;
+use althing_types::config::{Available, LedgerSource};
 use althing_types::genesis::{GenesisDifference, genesis_hash};
 use althing_types::{Genesis, GroupId, HaltCause};
 use tracing::{error, info, warn};
 
 use crate::block::assemble::Assembler;
 use crate::block::parallel::Parallelism;
-use crate::bootstrap::folder::{LEDGER, VOTES_FILE, open_ledger_folder};
-use crate::bootstrap::spec::{GroupSpec, engine_name};
+use crate::bootstrap::database::Database;
+use crate::bootstrap::folder::{LEDGER, VOTES_FILE, lacks_ledger, open_ledger_folder};
+use crate::bootstrap::spec::GroupSpec;
+use crate::checkpoint::Trusted;
 use crate::conflicts::LocalSettings;
 use crate::env::{Environment, Metrics};
 use crate::halt_reason::{HaltReason, cause_of};
+use crate::recovery::recorded_recoveries;
 
 /// Why a group does not start. The node's other groups do.
 #[derive(Debug, thiserror::Error)]
@@ -40,9 +44,9 @@ pub enum OpenGroupError {
         index: usize,
         why: String,
     },
-    /// The rules or the randomids of the next block cannot be determined.
+    /// The store fails, the ledger contradicts the checkpoint, or the rules of the next block cannot be determined.
     #[error("group {group}: {reason}")]
-    Assembler { group: GroupId, reason: HaltReason },
+    Halted { group: GroupId, reason: HaltReason },
     /// The genesis asks for a feature that this program lacks, or does not suit the node's settings.
     #[error("group {group}: {what}")]
     Unsupported {
@@ -59,16 +63,12 @@ impl OpenGroupError {
             Self::Ledger(OpenError::Format { .. }) => HaltCause::Format,
             Self::Key(_) => HaltCause::KeyUnavailable,
             Self::VoteLog(VoteLogError::Key { .. }) => HaltCause::Configuration,
-            Self::Assembler { reason, .. } => reason.cause,
+            Self::Halted { reason, .. } => reason.cause,
             Self::Unsupported { .. } | Self::Ledger(OpenError::Copy { .. }) => HaltCause::Configuration,
             Self::Ledger(_) | Self::VoteLog(_) | Self::Record { .. } => HaltCause::Storage,
         }
     }
 }
-
-/// A function that connects a group's store, and brings the given local storage level with it. It returns `None` for a group that runs on
-/// its disk alone.
-pub type OpenStore = fn(&GroupSpec, &Environment, &Arc<dyn Storage>) -> Result<Option<OpenedCopy>, OpenError>;
 
 /// A replica whose ledger and vote log are open, and whose tasks have not started.
 #[derive(Debug)]
@@ -80,15 +80,47 @@ pub struct OpenReplica {
     pub(super) vote_log: Votes,
     pub(super) records: Vec<Record>,
     pub(super) assembler: Arc<Assembler>,
+    pub(super) trusted: Trusted,
     keeper: Option<Keeper>,
 }
 
 impl OpenReplica {
+    /// Looks for the group's ledger, and returns where it will come from. For [`LedgerSource::Backup`], the host
+    /// [restores](crate::restore) it before it calls [`Self::open`].
+    ///
+    /// # Errors
+    /// The settings conflict, or the store cannot be read.
+    pub fn ledger_source(spec: &GroupSpec, env: &Environment) -> Result<LedgerSource, OpenGroupError> {
+        let on_disk = !lacks_ledger(&*env.engines.files(), &spec.folder);
+        let mut available = Available {
+            on_disk,
+            in_database: false,
+            in_backups: spec.node.backup.is_set(),
+        };
+        if let Some(store) = spec.store.as_ref().filter(|_| !on_disk) {
+            let found = store
+                .connector
+                .connect()
+                .map_err(StorageError::from)
+                .and_then(is_occupied);
+            available.in_database = found.map_err(|error| OpenError::Storage {
+                folder: spec.folder.join(LEDGER),
+                source: store.monitor.fail(error),
+            })?;
+        }
+        spec.config
+            .ledger_source(available)
+            .map_err(|conflict| OpenGroupError::Unsupported {
+                group: spec.genesis.group_id,
+                what: conflict.to_string(),
+            })
+    }
+
     /// Opens the ledger and the vote log, and creates those that are missing. With a store, this may take as long as a takeover.
     ///
     /// # Errors
     /// The data are unreadable or belong to another node, or the settings do not suit the genesis.
-    pub fn open(spec: GroupSpec, env: Environment, open_store: OpenStore) -> Result<Self, OpenGroupError> {
+    pub fn open(spec: GroupSpec, env: Environment) -> Result<Self, OpenGroupError> {
         supported(&spec, env.versions)?;
         let Environment {
             suite,
@@ -104,11 +136,28 @@ impl OpenReplica {
         if !engine.files().exists(&folder) || spec.store.is_some() {
             refuse_conflicts(&spec, &spec.genesis)?;
         }
-        let local = open_ledger_folder(&folder, engine)?;
         let genesis = &spec.genesis;
         let own = spec.own;
-        let copy = open_store(&spec, &env, &local)?;
-        let storage = copy.as_ref().map_or(local, |it| Arc::clone(&it.storage));
+        let halted = |reason| OpenGroupError::Halted {
+            group: genesis.group_id,
+            reason,
+        };
+        let copy = match &spec.store {
+            Some(store) => Database {
+                spec: &spec,
+                env: &env,
+                store,
+            }
+            .open(open_ledger_folder(&folder, engine)?)
+            .map_err(halted)?,
+            None => None,
+        };
+        let storage = match &copy {
+            Some(copy) => Arc::clone(&copy.storage),
+            None => {
+                open_ledger_folder(&folder, engine).and_then(|local| refuse_copy(&*local, &folder).map(|()| local))?
+            }
+        };
         let opened = Ledger::open_storage(
             storage,
             &folder,
@@ -137,19 +186,16 @@ impl OpenReplica {
         let protocol = protocol_of(ledger.genesis().consensus.kind);
         refuse_conflicts(&spec, ledger.genesis())?;
         let mut records = decode_records(&file, &records, protocol)?;
-        let may_be_from_snapshot = ledger.oldest().state > 0;
-        if may_be_from_snapshot && Abstention::rests_on_a_new_group(&records) {
+        let trusted =
+            Trusted::new(&ledger, spec.trusted_checkpoint().cloned(), spec.installed.clone()).map_err(halted)?;
+        trusted.check_ledger(&ledger).map_err(halted)?;
+        if may_lack_votes(&spec, &ledger, &trusted, &records).map_err(halted)? {
             let record = Record::Abstain { through: u64::MAX };
             vote_log.append(record.height(), &record.encode())?;
             vote_log.sync()?;
             records.push(record);
         }
-        let assembler = Assembler::new(&ledger, env.versions, Arc::clone(&env.clock)).map_err(|reason| {
-            OpenGroupError::Assembler {
-                group: spec.genesis.group_id,
-                reason,
-            }
-        })?;
+        let assembler = Assembler::new(&ledger, env.versions, Arc::clone(&env.clock)).map_err(halted)?;
         let assembler = assembler.with_parallelism(Parallelism::on(env.workers));
         metrics.height(ledger.head().height);
         Ok(Self {
@@ -160,6 +206,7 @@ impl OpenReplica {
             vote_log,
             records,
             assembler: Arc::new(assembler),
+            trusted,
             keeper,
         })
     }
@@ -208,6 +255,26 @@ impl OpenReplica {
     pub const fn ledger(&self) -> &Ledger {
         &self.ledger
     }
+}
+
+/// Returns whether the node must abstain as if it had lost its vote log, although the log would let it vote.
+fn may_lack_votes(spec: &GroupSpec, ledger: &Ledger, trusted: &Trusted, log: &[Record]) -> Result<bool, HaltReason> {
+    let recoveries = [trusted.trust.recoveries(), &recorded_recoveries(ledger)?].concat();
+    let seen_height = spec
+        .checkpoint
+        .as_ref()
+        .map_or(0, |file| file.seen_height_after(&recoveries));
+    let height = ledger.head().height;
+    if !Abstention::is_open(log) && Abstention::is_old_copy(log, height, seen_height) {
+        error!(
+            alarm = "votes_lost",
+            group = %spec.genesis.group_id,
+            "the ledger ends at block {height}, and this node has had block {seen_height}: its data are an old copy, so it abstains until it is safe"
+        );
+        return Ok(true);
+    }
+    let may_be_from_snapshot = ledger.oldest().state > 0;
+    Ok(may_be_from_snapshot && Abstention::rests_on_a_new_group(log))
 }
 
 /// Raises an alarm for each difference between block 0 (`left`), which takes precedence, and `group.N.genesis`. Without differences, clears
@@ -263,13 +330,6 @@ fn supported(spec: &GroupSpec, versions: Versions) -> Result<(), OpenGroupError>
     let newest = versions.newest();
     if found > newest {
         return refuse(UnknownProtocolVersion { found, newest }.to_string());
-    }
-    if spec.config.storage != StorageEngine::RocksDb && spec.store.is_none() {
-        return refuse(format!(
-            "group.{}.ini has [storage] type={} and no connection; name the folder that holds the server's address",
-            genesis.group_id,
-            engine_name(spec.config.storage)
-        ));
     }
     if genesis.chain_id != spec.node.chain.id {
         return refuse(format!(

@@ -10,6 +10,7 @@ use althing_ledger::Ledger;
 use althing_ledger::storage::Engine;
 use althing_replication::gossip::GossipEvent;
 use althing_types::NodeId;
+use althing_types::config::{Available, LedgerSource};
 use althing_types::events::GroupEvent;
 
 use crate::audience::Audience;
@@ -91,7 +92,7 @@ impl OpenReplica {
             group: spec.folder,
             engines: env.engines,
         };
-        snapshot::start(&context, folders.clone(), !spec.config.retention.is_set())?;
+        snapshot::start(&context, folders.clone())?;
         Ok(Replica { context, folders })
     }
 }
@@ -128,8 +129,8 @@ fn connect(
     let forks = outlet.listen(Module::Forks);
     // An alarm at the start must name its group, as the lines of the group's tasks do.
     let span = tracing::error_span!("ledger", chain = spec.node.chain.id, group = %id);
-    // A store holds every block, so it cannot begin with a snapshot.
-    let may_join = spec.config.sync.from_snapshot && spec.store.is_none() && ledger.head().height == 0;
+    let may_join =
+        ledger.head().height == 0 && spec.config.ledger_source(Available::default()) == Ok(LedgerSource::Snapshot);
     let context = Context {
         own: spec.own,
         account,
@@ -145,7 +146,8 @@ fn connect(
         outlet,
         pruning: Pruning::new(&spec.config),
         forks: span.in_scope(|| Forks::open(engines.files(), spec.folder.clone(), forks, metrics.clone())),
-        joining: Joining::new(may_join, ledger.genesis().snapshots(), spec.installed.clone()),
+        joining: Joining::new(may_join, ledger.genesis().snapshots()),
+        trusted: open.trusted.clone().into(),
         driver,
         jobs,
         sync,
@@ -153,7 +155,7 @@ fn connect(
         consensus: Latest::new(starting_status(ledger, &spec.own, records)),
         // A node that says so is no witness that the group is new.
         voted: AtomicBool::new(
-            spec.had_blocks || Record::forgotten(records) > 0 || records.iter().any(Record::is_signed),
+            spec.checkpoint.is_some() || Record::forgotten(records) > 0 || records.iter().any(Record::is_signed),
         ),
         ticket: Ticket::open(engines.files(), &*host, &spec.folder, records.is_empty())?,
         view: Latest::default(),

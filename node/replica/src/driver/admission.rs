@@ -22,6 +22,10 @@ impl Driver {
         payload: &Bytes,
         admitted: Option<BlockRole>,
     ) -> Result<(), HaltReason> {
+        // The sealers of this node's head may be former ones, who could lead it onto a false chain.
+        if self.context.awaited_checkpoint().is_some() {
+            return Ok(());
+        }
         let cpu = self.context.clock.cpu_timer();
         let verified = self.admit(peer, payload, admitted);
         self.context.metrics.stage("consensus_verify", cpu.seconds());

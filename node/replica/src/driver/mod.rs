@@ -134,9 +134,6 @@ impl Driver {
         let takeover = Takeover::new(Signer { key, suite, genesis }, &records, has_store);
 
         let height = context.ledger.head().height;
-        // Ledger and vote log may be from before the first block. Block 1 is there for the others to send, and must not be made a second time.
-        let is_emptied = spec.had_blocks && height == 0 && adopted.is_none();
-        let first_block = (is_emptied && Record::abstention(&records) == Some(0)).then_some(1);
         let abstention = Abstention::new(&records, height);
         Self {
             domains: context.ledger.genesis_hash().into(),
@@ -145,7 +142,7 @@ impl Driver {
             events,
             inbox: context.outlet.listen(Module::Consensus).into(),
             is_started: false,
-            first_abstention: Abstention::is_open(&records).then_some(u64::MAX).or(first_block),
+            first_abstention: Abstention::is_open(&records).then_some(u64::MAX),
             context,
             consensus,
             vote_log,

@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
-use althing_consensus::{BlockSummary, Domains, Head, RecoveredHeight};
+use althing_consensus::{BlockSummary, Head, RecoveredHeight};
 use althing_replication::import::{Misplaced, check_place, height_signed_by};
+use althing_replication::trust::{Trust, Unproven};
+use althing_types::B256;
 use althing_types::{NodeId, SealerSet};
 use tracing::{error, warn};
 
@@ -41,6 +43,13 @@ impl Executor {
                     self.context.sync.send(SyncEvent::OtherBranch { peer });
                     break;
                 }
+                Err(ImportError::MissesCheckpoint(height)) => {
+                    let source = self.context.outlet.network().describe(&peer);
+                    error!(alarm = "checkpoint_missed", peer = %peer.short(), "the blocks of {source} are refused: {}", Unproven::MissesCheckpoint(height));
+                    self.context.sync.send(SyncEvent::OtherBranch { peer });
+                    break;
+                }
+                Err(ImportError::Early) => break,
                 Err(ImportError::Fatal(why)) => {
                     self.fatal("import a block", why);
                     break;
@@ -51,6 +60,16 @@ impl Executor {
             self.notify(imported);
         }
         self.context.sync.send(SyncEvent::ImportDone);
+    }
+
+    /// Requires that a block below the checkpoint is its ancestor. Returns the trust under which that was decided.
+    fn check_ancestry(&self, height: u64, hash: B256) -> Result<Trust, ImportError> {
+        let trusted = self.context.trusted.lock();
+        match trusted.ancestors.hash(height) {
+            None if height <= trusted.trust.height() => Err(ImportError::Early),
+            Some(proved) if proved != hash => Err(ImportError::MissesCheckpoint(trusted.trust.height())),
+            _ => Ok(trusted.trust.clone()),
+        }
     }
 
     fn import_one(
@@ -76,6 +95,7 @@ impl Executor {
             Misplaced::Parent { height } => ImportError::OtherParent(height),
             other => ImportError::Peer(other.to_string()),
         })?;
+        let trust = self.check_ancestry(block.height(), hash)?;
         let carried = self.recovery_of(&block)?;
         let digest = carried.as_ref().map(|carried| carried.digest);
         let sealers = carried.map_or_else(
@@ -87,11 +107,9 @@ impl Executor {
             Some(digest) => Some(RecoveredHeight { height, digest }),
             None => recovery_in_force(&self.context.ledger, height).map_err(ImportError::Fatal)?,
         };
-        let domains = Domains::new(self.context.ledger.genesis_hash(), recovery);
-        self.context
-            .protocol
-            .verify_certificate(certificate, suite.as_ref(), domains, &sealers)
-            .map_err(|e| ImportError::Peer(format!("the certificate of block {}: {e}", block.height())))?;
+        trust
+            .check_certificate(certificate, &sealers, recovery)
+            .map_err(|why| ImportError::Peer(why.to_string()))?;
         let sealed = match self.candidates.remove(&hash) {
             Some(sealed) => sealed,
             None => self.verify_block(&block, &NOT_CANCELLED).map_err(|error| {
@@ -135,6 +153,10 @@ pub(super) enum ImportError {
     NotInstalled(RecoveredHeight),
     /// The peer may be honest and on another branch. It must stay connected, or a fork could not be proved.
     OtherParent(u64),
+    /// The block is no ancestor of the checkpoint at this height. The peer may be honest, and on an abandoned branch.
+    MissesCheckpoint(u64),
+    /// The block is below the checkpoint, and its hash is not proved yet.
+    Early,
     /// The group must halt on this node.
     Fatal(HaltReason),
 }

@@ -6,12 +6,14 @@ use std::sync::Arc;
 
 use althing_ledger::LedgerError;
 use althing_replication::snapshot::{Downloads, Item};
+use althing_replication::trust::Unproven;
 use althing_types::NodeId;
 use tracing::error;
 
 use crate::context::Context;
 use crate::env::{Inbox, Module};
 use crate::halt_reason::HaltReason;
+use crate::join::JoinError;
 use crate::sync::Status;
 use crate::task::Timer;
 
@@ -33,6 +35,22 @@ pub(super) enum Break {
 impl From<LedgerError> for Break {
     fn from(error: LedgerError) -> Self {
         Self::Fatal(error.into())
+    }
+}
+
+impl From<HaltReason> for Break {
+    fn from(reason: HaltReason) -> Self {
+        Self::Fatal(reason)
+    }
+}
+
+impl From<JoinError> for Break {
+    fn from(error: JoinError) -> Self {
+        match error {
+            JoinError::Stopped => Self::Stopped,
+            JoinError::Local(reason) => Self::Fatal(reason),
+            JoinError::Refused(_) | JoinError::Unreadable(_) => Self::Stalled(error.to_string()),
+        }
     }
 }
 
@@ -77,6 +95,27 @@ impl Fetch {
         Ok(())
     }
 
+    /// Names the first few of these peers, for a message.
+    pub(super) fn describe_peers(&self, suits: impl Fn(&Status) -> bool) -> String {
+        let names: Vec<_> = self
+            .peers(suits)
+            .iter()
+            .take(4)
+            .map(|peer| self.context.outlet.network().describe(peer))
+            .collect();
+        names.join(", ")
+    }
+
+    /// Drops the messages that nobody has asked for, and waits until the task is woken.
+    pub(super) async fn sleep(&self) -> Result<(), Break> {
+        self.go_on()?;
+        self.inbox.serve(&mut |_, _| {});
+        self.timer
+            .wait_until(if self.inbox.is_empty() { u64::MAX } else { 0 })
+            .await;
+        self.go_on()
+    }
+
     /// Waits, unless the group stops.
     pub(super) async fn pause(&self, milliseconds: u64) -> Result<(), Break> {
         let clock = &self.context.clock;
@@ -88,22 +127,32 @@ impl Fetch {
         self.go_on()
     }
 
-    /// Passes each wanted item to `take`, until none is left. `take` returns why an item is false; it then goes to another peer.
+    /// Passes each wanted item to `take`, until none is left. An item that `take` finds false goes to another peer.
     pub(super) async fn all(
         &mut self,
         suits: impl Fn(&Status) -> bool,
-        mut take: impl FnMut(&mut Downloads, &Item, &[u8]) -> Result<Result<(), String>, Break>,
+        mut take: impl FnMut(&mut Downloads, &Item, &[u8]) -> Result<(), JoinError>,
     ) -> Result<(), Break> {
         loop {
             let deadline_ms = self.context.clock.monotonic_ms() + PATIENCE_MS;
             let Some(Delivery { peer, item, bytes }) = self.next(&suits, deadline_ms).await? else {
                 return Ok(());
             };
-            match take(&mut self.downloads, &item, &bytes)? {
+            match take(&mut self.downloads, &item, &bytes) {
                 Ok(()) => drop(self.senders.insert(peer)),
-                Err(why) => {
+                Err(JoinError::Refused(Unproven::False(why))) => {
                     self.refuse(peer, why);
                     self.downloads.want(item);
+                }
+                Err(other) => {
+                    self.downloads.clear();
+                    return Err(match other.into() {
+                        Break::Stalled(why) => Break::Stalled(format!(
+                            "{} is not followed: {why}",
+                            self.context.outlet.network().describe(&peer)
+                        )),
+                        other => other,
+                    });
                 }
             }
         }

@@ -2,78 +2,72 @@
 
 use std::sync::Arc;
 
-use althing_consensus::Domains;
-use althing_replication::snapshot::Item;
-use althing_types::{Block, CommitCertificate};
+use althing_replication::snapshot::{BLOCKS_MAX, Item, list};
+use althing_types::CommitCertificate;
 use tracing::{info, warn};
 
-use super::blocks::Descent;
 use super::fetch::{Break, Fetch};
-use crate::context::Context;
+use crate::join::JoinError;
+use crate::join::blocks::Descent;
 use crate::recovery::recovery_in_force;
 use crate::sync::Status;
 
 /// The pause while this node catches up, or no member has the blocks.
 const IDLE_MS: u64 = 1_000;
 
-pub(super) async fn run(fetch: &mut Fetch) {
+/// Fetches one batch of blocks or waits a moment, and returns whether to go on.
+pub(super) async fn fetch_some(fetch: &mut Fetch) -> Result<bool, Break> {
     match descend(fetch).await {
-        Ok(()) => info!("the blocks from before the snapshot are fetched"),
+        Err(Break::Stalled(_)) => fetch.pause(IDLE_MS).await.map(|()| true),
         // The blocks that the group needs are all there, so it goes on.
-        Err(Break::Fatal(why)) => warn!("older blocks are not fetched until the group starts again: {why}"),
-        Err(Break::Stopped | Break::Stalled(_)) => {}
+        Err(Break::Fatal(why)) => {
+            warn!("older blocks are not fetched until the group starts again: {why}");
+            Ok(false)
+        }
+        other => other,
     }
 }
 
-async fn descend(fetch: &mut Fetch) -> Result<(), Break> {
+async fn descend(fetch: &mut Fetch) -> Result<bool, Break> {
     let context = Arc::clone(&fetch.context);
-    while let Some((last, hash)) = context.ledger.missing_block()? {
-        let has_it = |status: &Status| status.has_block(last) && status.holdings.oldest.receipt <= last;
-        if context.view.load().syncing || fetch.peers(has_it).is_empty() {
-            fetch.pause(IDLE_MS).await?;
-            continue;
-        }
-        let mut descent = Descent {
-            context: &context,
-            next: (last, hash),
-            first: 1,
-            certified: &|block, certificate| certified(&context, block, certificate),
-            is_urgent: false,
-        };
-        let mut worked_ms = 0;
-        fetch.downloads.want(Item::Blocks {
-            first: 1,
-            last,
-            block: hash,
-        });
-        let fetched = fetch
-            .all(has_it, |_, _, bytes| {
-                let began = context.clock.monotonic();
-                match descent.take(bytes) {
-                    Ok(blocks) => context.ledger.prepend(blocks)?,
-                    Err(why) => return Ok(Err(why)),
-                }
-                worked_ms = context.clock.elapsed(began).as_millis() as u64;
-                Ok(Ok(()))
-            })
-            .await;
-        match fetched {
-            // So this takes half a core at most.
-            Ok(()) | Err(Break::Stalled(_)) => fetch.pause(worked_ms).await?,
-            Err(other) => return Err(other),
-        }
+    let ledger = &context.ledger;
+    let Some((last, hash)) = ledger.missing_block()? else {
+        info!("the blocks from before the snapshot are fetched");
+        return Ok(false);
+    };
+    let has_it = |status: &Status| status.has_block(last) && status.holdings.oldest.receipt <= last;
+    if context.view.load().syncing || fetch.peers(has_it).is_empty() {
+        return fetch.pause(IDLE_MS).await.map(|()| true);
     }
-    Ok(())
-}
-
-fn certified(context: &Context, block: &Block, certificate: &CommitCertificate) -> Result<(), String> {
-    let (ledger, height) = (&context.ledger, block.height());
-    let sealers = ledger.sealers(height).map_err(|error| error.to_string())?;
-    let sealers = sealers.ok_or("it has no sealers")?;
-    let recovered = recovery_in_force(ledger, height).map_err(|error| error.to_string())?;
-    let domains = Domains::new(ledger.genesis_hash(), recovered);
-    let verified = context
-        .protocol
-        .verify_certificate(certificate, &*context.suite, domains, &sealers);
-    verified.map_err(|error| error.to_string())
+    let trust = context.trust();
+    let certified = |certificate: &CommitCertificate| {
+        let height = certificate.height;
+        let sealers = ledger
+            .sealers(height)?
+            .ok_or_else(|| JoinError::refused("a block has no sealers"))?;
+        Ok(trust.check_certificate(certificate, &sealers, recovery_in_force(ledger, height)?)?)
+    };
+    let mut descent = Descent {
+        height: last,
+        hash,
+        first: 1,
+        uses_all_cores: false,
+    };
+    let mut worked_ms = 0;
+    fetch.downloads.want(Item::Blocks {
+        first: 1,
+        last,
+        block: hash,
+    });
+    fetch
+        .all(has_it, |_, _, bytes| {
+            let began = context.clock.monotonic();
+            let sent = list(bytes, BLOCKS_MAX).map_err(JoinError::refused)?;
+            ledger.prepend(descent.take(ledger, sent, certified)?)?;
+            worked_ms = context.clock.elapsed(began).as_millis() as u64;
+            Ok(())
+        })
+        .await?;
+    // So this takes half a core at most.
+    fetch.pause(worked_ms).await.map(|()| true)
 }

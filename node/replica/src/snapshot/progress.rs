@@ -3,8 +3,6 @@
 use althing_types::Snapshots;
 use parking_lot::Mutex;
 
-use crate::recovery::RecoveryFile;
-
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Stage {
     /// This node executes all blocks.
@@ -23,15 +21,16 @@ pub(super) enum Stage {
 pub(crate) struct Joining {
     snapshots: Snapshots,
     stage: Mutex<Stage>,
-    installed: Mutex<RecoveryFile>,
+    /// Why the headers below the checkpoint have not come.
+    obstacle: Mutex<Option<String>>,
 }
 
 impl Joining {
-    pub(crate) fn new(may_join: bool, snapshots: Snapshots, installed: RecoveryFile) -> Self {
+    pub(crate) fn new(may_join: bool, snapshots: Snapshots) -> Self {
         Self {
             snapshots,
             stage: Mutex::new(if may_join { Stage::Looking } else { Stage::Off }),
-            installed: Mutex::new(installed),
+            obstacle: Mutex::default(),
         }
     }
 
@@ -53,20 +52,16 @@ impl Joining {
         }
     }
 
-    /// Why no snapshot is taken. Any peer can cause this, so it only explains an unreadiness that has another reason.
+    /// Why the join does not advance. Any peer can cause this, so it only explains an unreadiness that has another reason.
     pub(crate) fn failure(&self) -> Option<String> {
         match &*self.stage.lock() {
             Stage::Failing { why, .. } => Some(why.clone()),
-            _ => None,
+            _ => self.obstacle.lock().clone(),
         }
     }
 
     pub(crate) fn is_done(&self) -> bool {
         *self.stage.lock() == Stage::Done
-    }
-
-    pub(crate) fn install(&self, installed: RecoveryFile) {
-        *self.installed.lock() = installed;
     }
 
     pub(super) fn may_join(&self) -> bool {
@@ -77,7 +72,7 @@ impl Joining {
         *self.stage.lock() = stage;
     }
 
-    pub(super) fn installed(&self) -> RecoveryFile {
-        self.installed.lock().clone()
+    pub(super) fn set_obstacle(&self, obstacle: Option<String>) {
+        *self.obstacle.lock() = obstacle;
     }
 }

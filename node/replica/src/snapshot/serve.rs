@@ -134,22 +134,29 @@ impl Server {
         let read =
             read.inspect_err(|error| debug!(peer = %peer.short(), "a part of a snapshot is not served: {error}"));
         let page = Page::of(&ask, &read.ok().flatten().unwrap_or_default());
-        self.requests
-            .charge(peer, page.bytes.len(), self.context.clock.elapsed(began), now_ms);
+        // The pause protects other peers and the group's clients, so there is none while neither waits.
+        let others_wait =
+            self.requests.next_due().is_some() || !self.inbox.is_empty() || self.context.pool.size().executable > 0;
+        if others_wait || page.bytes.is_empty() {
+            self.requests
+                .charge(peer, page.bytes.len(), self.context.clock.elapsed(began), now_ms);
+        }
         self.context.outlet.snapshot_page(&peer, page.encode());
     }
 
     fn read(&mut self, peer: NodeId, item: &Item, now_ms: u64) -> Read {
         let ledger = self.context.ledger.clone();
         if let Some((height, hash)) = item.required_block()
+            // A member that began with a snapshot may lack the header of an old checkpoint. Its changes of sealers then prove its offer.
+            && (height >= ledger.oldest().header || !matches!(item, Item::Offer { .. }))
             && ledger.header(height)?.is_none_or(|own| own.hash != hash)
         {
             return Ok(None);
         }
         match item {
             // A former member's snapshot is true but old, and the blocks after it may be pruned.
-            Item::Offer if !self.context.outlet.audience().includes_own() => Ok(None),
-            Item::Offer => match self.newest() {
+            Item::Offer { .. } if !self.context.outlet.audience().includes_own() => Ok(None),
+            Item::Offer { .. } => match self.newest() {
                 Some(base) => {
                     self.visit(peer, base, now_ms);
                     sources::offer(&ledger, base)
@@ -165,6 +172,7 @@ impl Server {
                 Some(index) => sources::chunks(&ledger, index, *first),
                 None => Ok(None),
             },
+            Item::Headers { first, last, .. } => sources::headers(&ledger, *first, *last),
             Item::Values(hashes) => sources::values(&ledger, hashes),
             Item::Blocks { first, last, .. } => sources::blocks(&ledger, *first, *last),
         }

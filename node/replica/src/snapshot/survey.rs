@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use althing_replication::snapshot::{CHANGES_MAX, Candidate, Change, Choice, Item, Lineage, Unproven, choose, list};
+use althing_replication::snapshot::{CHANGES_MAX, Candidate, Change, Choice, Item, Lineage, choose, list};
+use althing_replication::trust::Unproven;
 use althing_types::NodeId;
 use tracing::warn;
 
 use super::fetch::{Break, Delivery, Fetch};
+use super::headers::ancestor;
 use crate::sync::Status;
 
 /// A peer that is slower than this is left out.
@@ -15,13 +17,24 @@ const SURVEY_MS: u64 = 30_000;
 /// The newest snapshot that the peers prove.
 pub(super) async fn survey(fetch: &mut Fetch) -> Result<Choice, Break> {
     let (candidates, mut failed) = collect(fetch).await?;
-    let (choice, more) = choose(&candidates).map_err(|peers| {
+    let (choices, more) = choose(&candidates, fetch.context.ledger.genesis().snapshots()).map_err(|peers| {
         let [one, other] = peers.map(|peer| fetch.context.outlet.network().describe(&peer));
         Break::Stalled(format!(
             "{one} and {other} prove different chains; ask the other agencies which is a member, and blacklist the other"
         ))
     })?;
     failed.extend(more);
+    let mut choice = None;
+    for offered in choices {
+        if ancestor(fetch, offered.marked_at)
+            .await?
+            .is_none_or(|hash| hash == offered.marked_in)
+        {
+            choice = Some(offered);
+            break;
+        }
+        failed.push((offered.peer, Unproven::MissesCheckpoint(fetch.context.trust().height())));
+    }
     let mut why = None;
     for (peer, unproven) in failed {
         match unproven {
@@ -38,7 +51,13 @@ pub(super) async fn survey(fetch: &mut Fetch) -> Result<Choice, Break> {
     if let (Some(_), Some(why)) = (&choice, &why) {
         warn!("the snapshot of another peer is taken, and {why}");
     }
-    choice.ok_or_else(|| Break::Stalled(why.unwrap_or_else(|| "no connected member offers one".to_owned())))
+    let nobody = || {
+        let peers = fetch.describe_peers(|status| status.height > 0);
+        format!(
+            "no connected member offers a snapshot of a chain that contains this node's checkpoint (asked: {peers})"
+        )
+    };
+    choice.ok_or_else(|| Break::Stalled(why.unwrap_or_else(nobody)))
 }
 
 type Answers = (Vec<Candidate>, Vec<(NodeId, Unproven)>);
@@ -46,15 +65,18 @@ type Answers = (Vec<Candidate>, Vec<(NodeId, Unproven)>);
 async fn collect(fetch: &mut Fetch) -> Result<Answers, Break> {
     // A chain that is too short for a snapshot may still prove that the sealers of a longer one were removed.
     let suits = |status: &Status| status.height > 0;
-    let (context, installed) = (&fetch.context, fetch.context.joining.installed());
-    let (ledger, suite) = (&context.ledger, context.suite.clone());
-    let document = installed.document(ledger).ok().flatten().map(|it| &**it);
-    let initial = ledger.genesis().sealers.clone();
-    let start = Lineage::new(context.protocol, suite, ledger.genesis_hash(), initial, document);
+    let context = &fetch.context;
+    let trust = context.trust();
+    let block_0 = context.ledger.header(0)?.map(|header| header.hash).unwrap_or_default();
+    let offer = Item::Offer {
+        height: trust.height(),
+        block: trust.anchor().map_or(block_0, |anchor| anchor.hash),
+    };
+    let start = Lineage::new(trust, context.ledger.genesis().sealers.clone());
     let deadline_ms = context.clock.monotonic_ms() + SURVEY_MS;
     for peer in fetch.peers(suits) {
         // The offer comes first, so that the changes reach at least to its height.
-        fetch.downloads.want_from(peer, Item::Offer);
+        fetch.downloads.want_from(peer, offer.clone());
         fetch.downloads.want_from(peer, Item::Changes { after: 0 });
     }
     let (mut offers, mut candidates, mut failed) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
@@ -64,7 +86,7 @@ async fn collect(fetch: &mut Fetch) -> Result<Answers, Break> {
             Ok(None) | Err(Break::Stalled(_)) => return Ok((candidates.into_values().collect(), failed)),
             Err(other) => return Err(other),
         };
-        if item == Item::Offer {
+        if item == offer {
             match alloy_rlp::decode_exact(&bytes) {
                 Ok(offer) => drop(offers.insert(peer, offer)),
                 Err(error) => fetch.refuse(peer, format_args!("its offer is malformed: {error}")),

@@ -22,6 +22,7 @@ impl SyncHost for Context {
         let (voted, halted) = (self.voted.load(Ordering::Relaxed), self.halt.reason().is_some());
         Local {
             holdings: self.holdings(),
+            is_below_checkpoint: self.awaited_checkpoint().is_some(),
             ..Local::new(head, stored.next_sealers.clone(), voted, &self.consensus.load(), halted)
         }
     }
@@ -60,8 +61,11 @@ impl SyncHost for Context {
         !found.is_empty()
     }
 
-    fn awaits_snapshot(&self, highest: u64) -> bool {
-        self.joining.holds_sync(highest)
+    fn holds_sync(&self, highest: u64) -> bool {
+        let next = self.ledger.head().height + 1;
+        let trusted = self.trusted.lock();
+        let is_unproved = next <= trusted.trust.height() && trusted.ancestors.hash(next).is_none();
+        is_unproved || self.joining.holds_sync(highest.max(trusted.trust.height()))
     }
 
     fn transaction_status(&self, hash: &B256) -> TransactionStatus {

@@ -1,14 +1,13 @@
 //! Follows the sealers from the genesis, so that a certificate of any height can be judged without the blocks before it.
 
-use std::sync::Arc;
-
-use althing_consensus::{Domains, Protocol, RecoveredHeight};
-use althing_crypto::Suite;
+use althing_consensus::RecoveredHeight;
 use althing_types::block::header_hash;
 use althing_types::codec::SEALERS_MAX;
-use althing_types::{B256, CommitCertificate, NodeId, Recovery, SealerSet, SnapshotMark};
+use althing_types::snapshot::sealer_history_hash;
+use althing_types::{B256, CommitCertificate, NodeId, Recovery, SealerSet, SnapshotMark, Snapshots};
 
 use super::wire::{Certified, Change};
+use crate::trust::{Trust, Unproven};
 
 /// Former sealers can certify changes without end.
 const SETS_MAX: usize = 20_000;
@@ -16,12 +15,8 @@ const SETS_MAX: usize = 20_000;
 /// The sets of sealers that one peer has proved.
 #[derive(Clone, Debug)]
 pub struct Lineage {
-    protocol: &'static dyn Protocol,
-    suite: Arc<dyn Suite>,
-    genesis: B256,
+    trust: Trust,
     initial: SealerSet,
-    /// The recoveries that this node's administrator has installed: no others are crossed, and none is passed over (ADR 0056).
-    vouched: Vec<RecoveredHeight>,
     sets: Vec<Set>,
 }
 
@@ -39,49 +34,37 @@ impl Set {
     }
 }
 
-/// Why a peer's word is not taken. Only [`Unproven::False`] shows that it lies.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unproven {
-    #[error("{0}")]
-    False(String),
-    #[error(
-        "its block {} carries recovery {}, which is not installed on this node; if the other agencies confirm it, put the group's \
-         newest document into spec.recovery", .0.height, .0.digest
-    )]
-    NotInstalled(RecoveredHeight),
-    #[error(
-        "its block {} does not carry recovery {}, which is installed on this node; compare spec.recovery with the other agencies",
-        .0.height, .0.digest
-    )]
-    Without(RecoveredHeight),
-}
-
 fn lie(why: impl ToString) -> Unproven {
     Unproven::False(why.to_string())
 }
 
 impl Lineage {
-    /// `genesis` is the genesis hash, and `installed` the node's recovery document for it.
-    pub fn new(
-        protocol: &'static dyn Protocol,
-        suite: Arc<dyn Suite>,
-        genesis: B256,
-        initial: SealerSet,
-        installed: Option<&Recovery>,
-    ) -> Self {
-        let mut vouched = installed.map(|it| it.earlier.clone()).unwrap_or_default();
-        vouched.extend(installed.map(|it| RecoveredHeight {
-            height: it.recovered_height(),
-            digest: it.digest(suite.hash_fn()),
-        }));
+    /// Begins with the sealers of the genesis.
+    pub const fn new(trust: Trust, initial: SealerSet) -> Self {
         Self {
-            protocol,
-            suite,
-            genesis,
+            trust,
             initial,
-            vouched,
             sets: Vec::new(),
         }
+    }
+
+    /// Returns the mark in a block, if the block is certified and the mark confirms this lineage up to its snapshot at height `base`.
+    pub fn check_offer(&self, offer: &Certified, base: u64) -> Result<SnapshotMark, Unproven> {
+        self.check(offer)?;
+        let mark = offer
+            .section
+            .snapshot
+            .ok_or_else(|| lie("its offer marks no snapshot"))?;
+        let sets = self
+            .sets
+            .iter()
+            .filter(|set| set.first <= base)
+            .map(|set| (set.first, &set.sealers));
+        // Former sealers could otherwise invent a past that ends with the true sealers.
+        if sealer_history_hash([(1, &self.initial)].into_iter().chain(sets), self.trust.hash_fn()) != mark.sealers {
+            return Err(lie("its changes of sealers are not those that its snapshot names"));
+        }
+        Ok(mark)
     }
 
     /// The height at which the last set begins; 0 without a change.
@@ -97,7 +80,7 @@ impl Lineage {
     }
 
     /// Whether the block of this height carries a proven recovery.
-    pub fn has_recovery_at(&self, height: u64) -> bool {
+    fn has_recovery_at(&self, height: u64) -> bool {
         self.set_at(height).is_some_and(|set| set.is_recovery_at(height))
     }
 
@@ -120,7 +103,7 @@ impl Lineage {
         let height = change.block.header.number;
         let nodes = change.sealers.as_chunks().0.iter().take(SEALERS_MAX);
         let sealers = SealerSet::new(nodes.copied().map(NodeId::new).collect());
-        if sealers.hash(self.suite.hash_fn()) != change.block.section.next_sealers
+        if sealers.hash(self.trust.hash_fn()) != change.block.section.next_sealers
             || change.sealers.len() != 64 * sealers.len()
         {
             return Err(lie(format!(
@@ -145,17 +128,16 @@ impl Lineage {
         let (document, header) = (Recovery::decode(&change.recovery).map_err(lie)?, &change.block.header);
         let recovered = RecoveredHeight {
             height: header.number,
-            digest: document.digest(self.suite.hash_fn()),
+            digest: document.digest(self.trust.hash_fn()),
         };
         if (document.recovered_height(), document.block) != (header.number, header.parent_hash)
             || !change.sealers.is_empty()
         {
             return Err(lie(format!("its recovery is not that of block {}", header.number)));
         }
-        if !self.vouched.contains(&recovered) {
-            return Err(Unproven::NotInstalled(recovered));
-        }
-        self.verify(&self.certificate(&change.block)?, &document.sealers, Some(recovered))?;
+        self.trust.check_recovery(recovered.height, Some(recovered.digest))?;
+        self.trust
+            .check_certificate(&self.certificate(&change.block)?, &document.sealers, Some(recovered))?;
         Ok(Set {
             first: header.number,
             sealers: document.sealers,
@@ -175,8 +157,17 @@ impl Lineage {
         if let Some(missed) = self.missed_recovery(height) {
             return Err(Unproven::Without(missed));
         }
-        let recovered = self.vouched.iter().rfind(|it| it.height <= height).copied();
-        self.verify(certificate, self.sealers_at(height), recovered)
+        let recovered = self.trust.recoveries().iter().rfind(|it| it.height <= height).copied();
+        // A later recovery names its own sealers, so those of the checkpoint do not matter above it.
+        if let Some(anchor) = self.trust.anchor()
+            && height > anchor.height
+            && recovered.is_none_or(|it| it.height <= anchor.height)
+            && *self.sealers_at(anchor.height + 1) != anchor.sealers
+        {
+            return Err(Unproven::MissesCheckpoint(anchor.height));
+        }
+        self.trust
+            .check_certificate(certificate, self.sealers_at(height), recovered)
     }
 
     /// The first installed recovery up to this height that the peer has not proved.
@@ -185,7 +176,8 @@ impl Lineage {
             self.set_at(it.height)
                 .is_some_and(|set| set.recovery == Some(it.digest))
         };
-        self.vouched
+        self.trust
+            .recoveries()
             .iter()
             .find(|it| it.height <= height && !is_crossed(it))
             .copied()
@@ -202,7 +194,8 @@ impl Lineage {
 
     /// The certificate, if it names this header and section.
     fn certificate(&self, block: &Certified) -> Result<CommitCertificate, Unproven> {
-        let (hash, height) = (self.suite.hash_fn(), block.header.number);
+        let hash = self.trust.hash_fn();
+        let height = block.header.number;
         let certificate = CommitCertificate::decode(&block.certificate).map_err(lie)?;
         if (certificate.height, certificate.block) != (height, header_hash(&block.header, hash))
             || block.header.extra_data[..] != block.section.hash(hash)[..]
@@ -212,20 +205,7 @@ impl Lineage {
         Ok(certificate)
     }
 
-    fn verify(
-        &self,
-        certificate: &CommitCertificate,
-        sealers: &SealerSet,
-        recovered: Option<RecoveredHeight>,
-    ) -> Result<(), Unproven> {
-        let domains = Domains::new(self.genesis, recovered);
-        let verified = self
-            .protocol
-            .verify_certificate(certificate, &*self.suite, domains, sealers);
-        verified.map_err(lie)
-    }
-
-    /// Whether all that `other` has proved is true according to this. The heights of the changes may differ: where two sets share
+    /// Whether all that `other` has proved above the checkpoint is true here too. The heights of the changes may differ: where two sets share
     /// a quorum, any peer can pass a later block off as the change.
     fn includes(&self, other: &Self) -> bool {
         let has = |set: &Set| {
@@ -236,7 +216,11 @@ impl Lineage {
                 None => set.recovery.is_none() && *self.sealers_at(set.first) == set.sealers,
             }
         };
-        other.sets.iter().all(has)
+        other.sets_above_checkpoint().all(has)
+    }
+
+    fn sets_above_checkpoint(&self) -> impl Iterator<Item = &Set> {
+        self.sets.iter().filter(|set| set.first > self.trust.height() + 1)
     }
 }
 
@@ -249,58 +233,76 @@ pub struct Candidate {
     pub offer: Option<Certified>,
 }
 
-/// The snapshot to fetch.
+/// A snapshot that a peer has proved.
 #[derive(Clone, Debug)]
 pub struct Choice {
+    pub peer: NodeId,
     pub lineage: Lineage,
     /// The height of the block with the mark.
     pub marked_at: u64,
+    /// The hash of that block. Below the checkpoint, the caller must still compare it with the checkpoint's ancestor.
+    pub marked_in: B256,
     pub mark: SnapshotMark,
 }
 
 type Failed = Vec<(NodeId, Unproven)>;
 
-/// Takes the newest offer that the sealers of its height have certified, according to the lineage that has the changes of all others.
-/// Former sealers keep their keys, so one peer that proves their removal outweighs any number that leave it out.
+/// Returns the offers that the sealers of their heights have certified, newest first, and the peers whose offers fail.
 ///
-/// Also returns the peers whose offers fail. The error names two peers that have proved different chains.
-pub fn choose(candidates: &[Candidate]) -> Result<(Option<Choice>, Failed), Box<[NodeId; 2]>> {
-    // Of two that include each other, the longer has the set that a ledger lists again after a recovery.
-    let mut ascending = Vec::from_iter(candidates);
-    ascending.sort_by_key(|it| it.lineage.sets.len());
-    let fullest = ascending
-        .into_iter()
-        .reduce(|best, it| if it.lineage.includes(&best.lineage) { it } else { best });
-    let Some(fullest) = fullest else {
-        return Ok((None, Vec::new()));
+/// Sealers that have left since the checkpoint keep their keys, so one peer that proves their removal outweighs any number that leave it
+/// out.
+///
+/// # Errors
+/// These two peers have proved different chains above the checkpoint.
+pub fn choose(candidates: &[Candidate], snapshots: Snapshots) -> Result<(Vec<Choice>, Failed), Box<[NodeId; 2]>> {
+    let judges = || {
+        candidates
+            .iter()
+            .filter(|it| it.lineage.sets_above_checkpoint().next().is_some())
     };
-    if let Some(other) = candidates.iter().find(|it| !fullest.lineage.includes(&it.lineage)) {
+    let fullest = judges().reduce(|best, it| if it.lineage.includes(&best.lineage) { it } else { best });
+    if let Some(fullest) = fullest
+        && let Some(other) = judges().find(|it| !fullest.lineage.includes(&it.lineage))
+    {
         return Err(Box::new([fullest.peer, other.peer]));
     }
-    let (mut proven, mut failed) = (Vec::new(), Vec::new());
+    let mut choices: Vec<Choice> = Vec::new();
+    let mut failed = Vec::new();
     for Candidate { peer, offer, lineage } in candidates {
         let Some(offer) = offer else { continue };
-        // A peer on an abandoned branch may be honest, although its offer fails under the recovery that the others prove.
-        if let Some(missed) = lineage.missed_recovery(offer.header.number) {
-            failed.push((*peer, Unproven::Without(missed)));
-            continue;
+        let marked_at = offer.header.number;
+        let is_above_checkpoint = marked_at > lineage.trust.height();
+        let judged = fullest
+            .filter(|_| is_above_checkpoint)
+            .map_or(Ok(()), |it| it.lineage.check(offer));
+        let base = snapshots
+            .marked_by(marked_at)
+            .ok_or_else(|| lie("its offer marks no snapshot"));
+        let mark = match base
+            .and_then(|base| lineage.check_offer(offer, base))
+            .and_then(|mark| judged.map(|()| mark))
+        {
+            Ok(mark) => mark,
+            Err(why) => {
+                failed.push((*peer, why));
+                continue;
+            }
+        };
+        if let Some(other) = choices
+            .iter()
+            .find(|it| is_above_checkpoint && it.marked_at == marked_at && it.mark != mark)
+        {
+            return Err(Box::new([*peer, other.peer]));
         }
-        let mark = offer.section.snapshot.ok_or_else(|| lie("its offer marks no snapshot"));
-        match fullest.lineage.check(offer).and(mark) {
-            Ok(mark) => proven.push((offer.header.number, mark, *peer)),
-            Err(why) => failed.push((*peer, why)),
-        }
+        let marked_in = header_hash(&offer.header, lineage.trust.hash_fn());
+        choices.push(Choice {
+            peer: *peer,
+            lineage: lineage.clone(),
+            marked_at,
+            marked_in,
+            mark,
+        });
     }
-    let Some(&(marked_at, mark, peer)) = proven.iter().max_by_key(|(height, ..)| *height) else {
-        return Ok((None, failed));
-    };
-    if let Some((.., other)) = proven.iter().find(|it| it.0 == marked_at && it.1 != mark) {
-        return Err(Box::new([peer, *other]));
-    }
-    let choice = Choice {
-        lineage: fullest.lineage.clone(),
-        marked_at,
-        mark,
-    };
-    Ok((Some(choice), failed))
+    choices.sort_by_key(|choice| std::cmp::Reverse(choice.marked_at));
+    Ok((choices, failed))
 }

@@ -5,14 +5,17 @@
 //! Downloads: Ask ─▶ any peers ─▶ Page … ─▶ one item, which the host checks against the mark
 //! ```
 
+mod ancestors;
 mod downloads;
 mod lineage;
 #[cfg(test)]
 mod tests;
 mod wire;
 
+pub use ancestors::Ancestors;
 pub use downloads::Downloads;
-pub use lineage::{Candidate, Choice, Lineage, Unproven, choose};
+pub use lineage::{Candidate, Choice, Lineage, choose};
 pub use wire::{
-    Ask, BLOCKS_MAX, CHANGES_MAX, CHUNKS_MAX, Certified, Change, Item, PAGE_BYTES, Page, VALUES_MAX, WholeBlock, list,
+    Ask, BLOCKS_MAX, CHANGES_MAX, CHUNKS_MAX, Certified, Change, HEADERS_MAX, Item, PAGE_BYTES, Page, VALUES_MAX,
+    WholeBlock, list,
 };

@@ -5,11 +5,14 @@ use althing_consensus::{Domains, RecoveredHeight};
 use althing_crypto::{NodeKey, StandardSuite, Suite};
 use althing_types::block::header_hash;
 use althing_types::certificate::SealerSignature;
+use althing_types::snapshot::sealer_history_hash;
 use althing_types::{
     B256, Bytes, CommitCertificate, GroupId, Header, NodeId, Recovery, SealerSet, Section, SnapshotMark,
 };
+use althing_types::{Checkpoint, Snapshots};
 
 use super::*;
+use crate::trust::{Trust, Unproven};
 
 const GENESIS: B256 = B256::repeat_byte(9);
 
@@ -31,6 +34,8 @@ fn alone(number: u8) -> SealerSet {
 
 /// A block that the only sealer has certified. Its mark tells who that was.
 fn block(height: u64, signer: u8, next: u8, recovery: Option<&Recovery>) -> Certified {
+    // The history in which the signer has taken over at block 6, or by the recovery.
+    let first = recovery.map_or(6, Recovery::recovered_height);
     let section = Section {
         protocol_version: 1,
         unix_ms: height,
@@ -42,6 +47,7 @@ fn block(height: u64, signer: u8, next: u8, recovery: Option<&Recovery>) -> Cert
         snapshot: Some(SnapshotMark {
             block: B256::ZERO,
             state: B256::repeat_byte(signer),
+            sealers: sealer_history_hash([(1, &alone(1)), (first, &alone(signer))], hash),
         }),
     };
     let header = Header {
@@ -84,7 +90,47 @@ fn handover(height: u64, from: u8, to: u8) -> Change {
 
 /// Of a group whose genesis names sealer 1.
 fn lineage(installed: Option<&Recovery>) -> Lineage {
-    Lineage::new(&PbftProtocol, Arc::new(StandardSuite), GENESIS, alone(1), installed)
+    Lineage::new(
+        Trust::new(&PbftProtocol, Arc::new(StandardSuite), GENESIS, None, installed),
+        alone(1),
+    )
+}
+
+type Chosen = (Option<Choice>, Vec<(NodeId, Unproven)>);
+
+fn choose(candidates: &[Candidate]) -> Result<Chosen, Box<[NodeId; 2]>> {
+    super::choose(candidates, Snapshots::every(100)).map(|(choices, failed)| (choices.into_iter().next(), failed))
+}
+
+#[test]
+fn sealers_from_before_the_checkpoint_neither_win_nor_stall() {
+    let checkpoint = Checkpoint {
+        height: 50,
+        hash: B256::ZERO,
+        unix_ms: 0,
+        sealers: alone(2),
+        recoveries: Vec::new(),
+    };
+    let candidate = |peer, changes: &[Change], height, signer| {
+        let trust = Trust::new(&PbftProtocol, Arc::new(StandardSuite), GENESIS, Some(&checkpoint), None);
+        let mut lineage = Lineage::new(trust, alone(1));
+        changes.iter().for_each(|change| lineage.follow(change).unwrap());
+        Candidate {
+            peer: node(peer),
+            lineage,
+            offer: Some(block(height, signer, signer, None)),
+        }
+    };
+    let member = candidate(2, &[handover(5, 1, 2)], 120, 2);
+    let invented_past = candidate(1, &[handover(3, 1, 3), handover(9, 3, 2)], 120, 2);
+    for former in [
+        candidate(1, &[], 220, 1),
+        candidate(1, &[handover(5, 1, 3)], 220, 3),
+        invented_past,
+    ] {
+        assert!(choose(std::slice::from_ref(&former)).unwrap().0.is_none());
+        assert_eq!(choose(&[former, member.clone()]).unwrap().0.unwrap().peer, member.peer);
+    }
 }
 
 fn candidate(peer: u8, changes: &[Change], height: u64, signer: u8) -> Candidate {
@@ -279,7 +325,15 @@ fn an_item_that_one_peer_drips_comes_from_another() {
 fn requests_read_back_and_lists_are_bounded() {
     let (height, first, last) = (u64::MAX, u64::MAX, 2);
     for item in [
-        Item::Offer,
+        Item::Offer {
+            height,
+            block: B256::repeat_byte(1),
+        },
+        Item::Headers {
+            first,
+            last,
+            block: B256::repeat_byte(1),
+        },
         Item::Changes { after: 3 },
         Item::Chunks {
             height,

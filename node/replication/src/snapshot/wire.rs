@@ -10,6 +10,7 @@ pub const PAGE_BYTES: usize = 1 << 20;
 pub const CHUNKS_MAX: usize = 12;
 pub const VALUES_MAX: usize = 1_024;
 pub const BLOCKS_MAX: usize = 128;
+pub const HEADERS_MAX: usize = 512;
 pub const CHANGES_MAX: usize = 256;
 /// The hashes of two million chunks, or a block of the largest size with its receipts.
 const ITEM_BYTES_MAX: usize = 64 << 20;
@@ -17,8 +18,8 @@ const ITEM_BYTES_MAX: usize = 64 << 20;
 /// Something that a joining node asks for. `block` is the hash of the block at `height` or `last`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Item {
-    /// The newest block that marks a snapshot, as [`Certified`].
-    Offer,
+    /// The newest block that marks a snapshot, as [`Certified`]. The fields are those of the checkpoint, or of block 0.
+    Offer { height: u64, block: B256 },
     /// A list of the next [`Change`]s whose sealers begin above this height. It is empty after the last.
     Changes { after: u64 },
     /// The hashes of all chunks of the snapshot of this height, joined.
@@ -29,6 +30,8 @@ pub enum Item {
     Values(Vec<B256>),
     /// A list of [`WholeBlock`]s, descending from `last` and not below `first`.
     Blocks { first: u64, last: u64, block: B256 },
+    /// A list of [`HEADERS_MAX`] headers descending from `last`, or of all down to `first`.
+    Headers { first: u64, last: u64, block: B256 },
 }
 
 /// A request for one page.
@@ -92,16 +95,18 @@ impl Item {
     /// abandoned, and would be blamed for sending that branch's data.
     pub const fn required_block(&self) -> Option<(u64, B256)> {
         match *self {
-            Self::Hashes { height, block } | Self::Chunks { height, block, .. } => Some((height, block)),
-            Self::Blocks { last, block, .. } => Some((last, block)),
-            Self::Offer | Self::Changes { .. } | Self::Values(_) => None,
+            Self::Offer { height, block } | Self::Hashes { height, block } | Self::Chunks { height, block, .. } => {
+                Some((height, block))
+            }
+            Self::Blocks { last, block, .. } | Self::Headers { last, block, .. } => Some((last, block)),
+            Self::Changes { .. } | Self::Values(_) => None,
         }
     }
 
     /// The most bytes that an honest answer has.
     pub(super) const fn bytes_max(&self) -> usize {
         match self {
-            Self::Offer | Self::Changes { .. } | Self::Chunks { .. } => 2 * PAGE_BYTES,
+            Self::Offer { .. } | Self::Headers { .. } | Self::Changes { .. } | Self::Chunks { .. } => 2 * PAGE_BYTES,
             Self::Hashes { .. } | Self::Values(_) | Self::Blocks { .. } => ITEM_BYTES_MAX,
         }
     }
@@ -110,12 +115,13 @@ impl Item {
 impl Ask {
     pub fn encode(&self) -> Bytes {
         let (kind, numbers, hashes) = match &self.item {
-            Item::Offer => (0, vec![], vec![]),
+            Item::Offer { height, block } => (0, vec![*height], vec![*block]),
             Item::Changes { after } => (1, vec![*after], vec![]),
             Item::Hashes { height, block } => (2, vec![*height], vec![*block]),
             Item::Chunks { height, first, block } => (3, vec![*height, *first], vec![*block]),
             Item::Values(hashes) => (4, vec![], hashes.clone()),
             Item::Blocks { first, last, block } => (5, vec![*first, *last], vec![*block]),
+            Item::Headers { first, last, block } => (6, vec![*first, *last], vec![*block]),
         };
         let record = AskRecord {
             id: self.id,
@@ -132,12 +138,13 @@ impl Ask {
         bounded(WHAT, bytes, 33 * VALUES_MAX + 32)?;
         let record: AskRecord = alloy_rlp::decode_exact(bytes).map_err(|e| DecodeError::malformed(WHAT, e))?;
         let item = match (record.kind, record.numbers.as_slice(), record.hashes.as_slice()) {
-            (0, [], []) => Item::Offer,
+            (0, &[height], &[block]) => Item::Offer { height, block },
             (1, &[after], []) => Item::Changes { after },
             (2, &[height], &[block]) => Item::Hashes { height, block },
             (3, &[height, first], &[block]) => Item::Chunks { height, first, block },
             (4, [], [_, ..]) => Item::Values(record.hashes),
             (5, &[first, last], &[block]) => Item::Blocks { first, last, block },
+            (6, &[first, last], &[block]) => Item::Headers { first, last, block },
             (kind, ..) => return Err(DecodeError::malformed(WHAT, format!("kind {kind}, or its fields"))),
         };
         let (id, page) = (record.id, record.page);

@@ -16,13 +16,15 @@ pub struct Local {
     pub sealers: SealerSet,
     /// The sealers according to the consensus, which follows a recovery before the ledger has it.
     pub voters: SealerSet,
-    /// Whether this node ever voted in this group, or knows from `group.N.begun` that the group has had blocks.
+    /// Whether this node ever voted in this group, or knows from `group.N.checkpoint` that the group has had blocks.
     pub voted: bool,
     /// A height that the vote log holds durably, because peers rely on it.
     pub abstaining_through: Option<u64>,
     /// Whether the group runs here and the consensus gets the votes of a quorum.
     pub hears_quorum: bool,
     pub halted: bool,
+    /// Whether the ledger ends below the node's checkpoint, so that its sealers may be former ones. [`Local::new`] assumes that it does not.
+    pub is_below_checkpoint: bool,
     /// [`Local::new`] assumes a whole ledger.
     pub holdings: Holdings,
 }
@@ -37,6 +39,7 @@ impl Local {
             abstaining_through: consensus.abstaining_through,
             hears_quorum: consensus.quorum_connected() && !halted,
             halted,
+            is_below_checkpoint: false,
             holdings: Holdings::default(),
         }
     }
@@ -87,8 +90,9 @@ pub trait SyncHost {
     /// `None` for block 0, which has no certificate.
     fn block(&self, height: u64) -> Option<SyncedBlock>;
 
-    /// Whether the node joins from a snapshot, and so wants no blocks now. `highest` is the greatest height that a peer claims.
-    fn awaits_snapshot(&self, _highest: u64) -> bool {
+    /// Whether the node wants no blocks now, because it fetches a snapshot or the headers that prove the next block.
+    /// `highest` is the greatest height that a peer claims.
+    fn holds_sync(&self, _highest: u64) -> bool {
         false
     }
 }

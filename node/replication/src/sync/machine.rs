@@ -191,7 +191,7 @@ impl BlockSync {
 
     fn status(&self, local: &Local, unix_ms: u64) -> Status {
         let height = local.head.height;
-        let is_behind = self.highest.is_some_and(|it| it.height > height + LAG_BLOCKS_MAX);
+        let is_behind = local.is_below_checkpoint || self.highest.is_some_and(|it| it.height > height + LAG_BLOCKS_MAX);
         let distance = if local.hears_quorum {
             Some(1)
         } else {
@@ -245,7 +245,10 @@ impl BlockSync {
     }
 
     fn apply_rules(&mut self, now_ms: u64, host: &dyn SyncHost, local: &Local) -> Vec<SyncOutput> {
-        if !self.may_begin && may_begin(&self.own, local, self.peers.statuses(), self.fault_model) {
+        if !self.may_begin
+            && !local.is_below_checkpoint
+            && may_begin(&self.own, local, self.peers.statuses(), self.fault_model)
+        {
             self.may_begin = true;
             self.out.push(SyncOutput::MayBegin);
         }
@@ -257,7 +260,11 @@ impl BlockSync {
     }
 
     fn determine_abstention(&mut self, now_ms: u64, host: &dyn SyncHost, local: &Local) {
-        let is_in_sync = self.highest.is_some() && !self.syncing && !local.halted && host.is_member(&self.own);
+        let is_in_sync = self.highest.is_some()
+            && !self.syncing
+            && !local.halted
+            && !local.is_below_checkpoint
+            && host.is_member(&self.own);
         let output = self.rejoin.step(now_ms, host, local, self.peers.statuses(), is_in_sync);
         self.out.extend(output);
     }
@@ -265,7 +272,14 @@ impl BlockSync {
     /// Requests blocks once this node has been behind for longer than the consensus needs to commit them. Without the votes of a quorum it
     /// never would.
     fn catch_up(&mut self, now_ms: u64, host: &dyn SyncHost, local: &Local) {
-        let (height, sealers) = (local.head.height, &local.sealers);
+        let height = local.head.height;
+        // Below the checkpoint, the ledger's sealers may be former ones, which must not be preferred to the present members.
+        let nobody = SealerSet::new(Vec::new());
+        let sealers = if local.is_below_checkpoint {
+            &nobody
+        } else {
+            &local.sealers
+        };
         let ahead = self.peers.ahead(height, sealers, now_ms);
         let Some(highest) = ahead.iter().map(|(_, status)| status.height).max() else {
             self.fetch_ms = None;
@@ -273,7 +287,7 @@ impl BlockSync {
         };
         let fetch_ms = *self.fetch_ms.get_or_insert(now_ms + FETCH_DELAY_MS);
         self.awaits_consensus = local.hears_quorum && highest == height + 1 && now_ms < fetch_ms;
-        if self.awaits_consensus || self.importing || host.awaits_snapshot(highest) {
+        if self.awaits_consensus || self.importing || host.holds_sync(highest) {
             return;
         }
         let received = |peer: &NodeId| host.received_bytes(peer);

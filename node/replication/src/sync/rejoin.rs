@@ -161,6 +161,7 @@ mod tests {
         fn new(sealers: u8, fault_model: FaultModel) -> Self {
             let sealers = SealerSet::new((1..=sealers).map(node).collect());
             let local = Local {
+                is_below_checkpoint: false,
                 head: Head::default(),
                 voters: sealers.clone(),
                 sealers,

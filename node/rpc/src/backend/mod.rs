@@ -19,7 +19,8 @@ use std::sync::Arc;
 
 use althing_types::permissions::Grantees;
 use althing_types::{
-    Account, Address, B256, Bytes, CommitCertificate, GroupId, HashFn, NodeId, Receipt, RecoveredTransaction, U256,
+    Account, Address, B256, Bytes, CommitCertificate, GroupId, HashFn, NodeId, Oldest, Receipt, RecoveredTransaction,
+    U256,
 };
 use tokio::sync::broadcast;
 
@@ -47,9 +48,9 @@ pub use trace::{GethDebugTracingOptions, GethTrace, TraceError, TraceOptions};
 pub enum BackendError {
     /// The node lacks a part of that block. Tools know the first words from go-ethereum.
     #[error(
-        "{}: block {height} is pruned, this node has {part} from block {oldest} on; {}",
+        "{}: block {height} is too old for this node, which has {part} from block {oldest} on; {}",
         if *part == althing_types::Part::State { "missing state" } else { "pruned history unavailable" },
-        if holders.is_empty() { "no connected member has them".to_owned() } else { format!("ask {}", holders.join(" or ")) }
+        whom_to_ask(holders)
     )]
     Pruned {
         part: althing_types::Part,
@@ -59,6 +60,33 @@ pub enum BackendError {
         height: u64,
         /// The oldest block of which the node has that part.
         oldest: u64,
+    },
+    /// The node does not know a hash, which may belong to one of the old blocks that it lacks.
+    #[error(
+        "pruned history unavailable: this node does not know {hash}, but it {} the blocks before {oldest}; {}",
+        if *is_fetching { "is still fetching" } else { "lacks" },
+        whom_to_ask(holders)
+    )]
+    MaybeOlder {
+        /// The hash of the transaction or block that was asked for.
+        hash: B256,
+        /// The oldest block that the node has searched.
+        oldest: u64,
+        /// Whether the node is fetching the older blocks.
+        is_fetching: bool,
+        /// The names of members that have older blocks.
+        holders: Vec<String>,
+    },
+    /// The node is joining its group or is far behind, and the answer may be in a block that it does not have yet.
+    #[error(
+        "this node is syncing, and does not have the blocks after {head} yet; {}",
+        whom_to_ask(holders)
+    )]
+    Syncing {
+        /// The newest block of this node.
+        head: u64,
+        /// The names of nodes that have later blocks.
+        holders: Vec<String>,
     },
     /// A block above the head, or one this chain does not have.
     #[error("block {0} not found")]
@@ -75,6 +103,15 @@ pub enum BackendError {
     /// Corrupt or missing data, a failing disk.
     #[error("{0}")]
     Internal(String),
+}
+
+/// Returns the last clause of an error about data that this node lacks.
+fn whom_to_ask(holders: &[String]) -> String {
+    if holders.is_empty() {
+        "no connected member has them".to_owned()
+    } else {
+        format!("ask {}", holders.join(" or "))
+    }
 }
 
 /// Why a group of the node cannot be reached.
@@ -134,6 +171,9 @@ pub trait NodeBackend: Send + Sync {
 }
 
 /// One group of the node. `height` is always that of a committed block; state questions mean the state after it.
+///
+/// [`Self::height_of`], [`Self::transaction`] and [`Self::receipt`] fail, instead of returning `None`, if the hash may belong to a block that
+/// this node lacks. A transaction that is in the pool, or was dropped from it lately, always gives `None`.
 pub trait GroupBackend: Send + Sync {
     /// The group's immutable properties. Cheap.
     fn info(&self) -> &GroupInfo;
@@ -157,6 +197,15 @@ pub trait GroupBackend: Send + Sync {
     fn readers(&self) -> Grantees;
     /// The last committed block. Cheap.
     fn head(&self) -> Head;
+    /// The heights from which this node has each part of the ledger. Cheap.
+    fn oldest(&self) -> Oldest {
+        Oldest::default()
+    }
+    /// Fails with [`BackendError::Syncing`] while the node is joining or far behind. Call it before telling a client that a block above the
+    /// head does not exist. Cheap.
+    fn require_caught_up(&self) -> Result<(), BackendError> {
+        Ok(())
+    }
     /// The header of a block. Cheap.
     fn header(&self, height: u64) -> Result<Option<HeaderView>, BackendError>;
     /// The height of a committed block. Cheap.

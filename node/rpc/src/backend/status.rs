@@ -105,11 +105,11 @@ pub struct Pulse {
 /// The block sync as one node sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SyncStatus {
-    /// Whether blocks are being fetched.
+    /// Whether the node is joining, catching up or fetching old blocks.
     pub syncing: bool,
     /// The height sync began at; the head when it is not syncing.
     pub starting_height: u64,
-    /// The highest block a peer announced, or the own head.
+    /// The highest of the block that peers have announced, the node's checkpoint and its head.
     pub highest: Head,
     /// The latest announcement of each connected peer.
     pub peers: Vec<PeerHead>,
@@ -202,6 +202,8 @@ pub struct GroupStatus {
     pub ticket: Option<B256>,
     /// None for a whole ledger without a retention.
     pub past: Option<althing_types::holdings::PastStatus>,
+    /// The checkpoints of this node, and the members that have all old states.
+    pub history: althing_types::holdings::HistoryStatus,
     /// The sealers that this node sees connected and in sync, ascending; itself included when it is.
     pub live: Vec<NodeId>,
     /// The connected members of the group, whatever their role, without this node.

@@ -25,22 +25,25 @@ pub(super) fn config(call: &Call<'_>) -> Answer {
     call.answer(&json!({"current": current, "next": null, "last": null}))
 }
 
-/// `eth_capabilities`: a node deletes nothing, and only a trie has proofs.
+/// `eth_capabilities`: the oldest block from which this node has each kind of data. Only a trie has proofs.
 pub(super) fn capabilities(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     let head = group.head();
-    let all = json!({"disabled": false, "oldestBlock": Quantity(0)});
+    let oldest = group.oldest();
+    let since = |height: u64| json!({"disabled": false, "oldestBlock": Quantity(height)});
+    // Every ledger has block 0, though not always its state.
+    let blocks_since = |height: u64| since(if height > 1 { height } else { 0 });
     let proofs = match group.info().state {
-        StateKind::Mpt => all.clone(),
+        StateKind::Mpt => since(oldest.state),
         StateKind::Storage => json!({"disabled": true}),
     };
     call.answer(&json!({
         "head": {"number": Quantity(head.height), "hash": head.hash},
-        "state": all,
-        "tx": all,
-        "logs": all,
-        "receipts": all,
-        "blocks": all,
+        "state": since(oldest.state),
+        "tx": blocks_since(oldest.receipt),
+        "logs": blocks_since(oldest.receipt),
+        "receipts": blocks_since(oldest.receipt),
+        "blocks": blocks_since(oldest.body),
         "stateproofs": proofs,
     }))
 }

@@ -54,7 +54,7 @@ struct SyncObject {
 
 /// `eth_syncing`: false, or how far.
 pub(super) fn syncing(call: &Call<'_>) -> Answer {
-    let group = call.group()?;
+    let group = call.session.group_even_if_joining(call.session.group_id()?)?;
     let status = group.sync_status();
     if !status.syncing {
         return call.answer(&false);

@@ -76,7 +76,7 @@ pub(super) fn call(call: &Call<'_>) -> Answer {
 fn options(call: &Call<'_>, index: usize) -> Result<TraceOptions, RpcError> {
     let bytes_max = call.limits().trace_bytes as usize;
     if bytes_max == 0 {
-        let message = "this node serves no traces: its setting rpc.max_trace_bytes is 0; ask another node (in the console, with --node)";
+        let message = "this node serves no traces: its setting rpc.max_trace_bytes is 0; ask another node";
         return Err(RpcError::new(METHOD_NOT_FOUND, message));
     }
     let geth: GethDebugTracingOptions = call.arguments.optional(index, "options")?.unwrap_or_default();

@@ -60,6 +60,10 @@ pub(super) fn no_group(found: u64) -> RpcError {
 pub(super) fn backend(error: BackendError) -> RpcError {
     match error {
         BackendError::NotReady(why) => RpcError::new(NOT_READY, why),
+        syncing @ BackendError::Syncing { .. } => RpcError {
+            code: NOT_READY,
+            ..syncing.into()
+        },
         BackendError::UnknownBlock(height) => no_block_number(height),
         other => other.into(),
     }

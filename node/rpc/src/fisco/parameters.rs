@@ -15,9 +15,14 @@ use crate::types::Quantity;
 
 /// The group that the first parameter names.
 pub(crate) fn group(call: &Call<'_>) -> Result<Arc<dyn GroupBackend>, RpcError> {
+    let group = call.session.group_of(group_id(call)?);
+    group.map_err(|why| call.session.explain(why, error::group))
+}
+
+/// The group id in the first parameter.
+pub(super) fn group_id(call: &Call<'_>) -> Result<GroupId, RpcError> {
     let number: Decimal = call.arguments.required(0, "groupID")?;
-    let id = number.group().ok_or_else(|| error::no_group(number.0))?;
-    call.session.group_of(id).map_err(error::group)
+    number.group().ok_or_else(|| error::no_group(number.0))
 }
 
 /// The id in the first parameter, if it is one. It reads no further, and accepts what [`group`] accepts.
@@ -33,6 +38,7 @@ pub(super) fn height(call: &Call<'_>, index: usize, group: &dyn GroupBackend) ->
     if height <= group.head().height {
         Ok(height)
     } else {
+        group.require_caught_up().map_err(error::backend)?;
         Err(error::no_block_number(height))
     }
 }

@@ -80,6 +80,10 @@ impl Submitted {
 
     /// The pushed receipt, if a block has the transaction.
     fn committed(&self, session: &Session, group: &dyn GroupBackend) -> Result<Option<String>, RpcError> {
+        // The transaction has just left the pool, so the old blocks that this node may lack do not matter.
+        if group.height_of_transaction(&self.hash)?.is_none() {
+            return Ok(None);
+        }
         let Some(mined) = group.receipt(&self.hash)? else {
             return Ok(None);
         };

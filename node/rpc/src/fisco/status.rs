@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 
 use crate::backend::{ConsensusStatus, GroupBackend};
 use crate::fisco::error;
-use crate::fisco::parameters::group;
+use crate::fisco::parameters::{group, group_id};
 use crate::session::{Answer, Call};
 use crate::types::Quantity;
 
@@ -125,7 +125,10 @@ struct PeerObject {
 
 /// `getSyncStatus`.
 pub(super) fn sync(call: &Call<'_>) -> Answer {
-    let group = group(call)?;
+    let group = call
+        .session
+        .group_even_if_joining(group_id(call)?)
+        .map_err(error::group)?;
     let (info, head, status, pool) = (group.info(), group.head(), group.sync_status(), group.pool_status());
     let peer = |peer: crate::backend::PeerHead| PeerObject {
         block_number: peer.head.height,

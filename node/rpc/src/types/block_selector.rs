@@ -24,12 +24,13 @@ pub(crate) enum BlockSelector {
 }
 
 impl BlockSelector {
-    /// The height meant; none when this chain has no such block.
+    /// The height meant; none when this chain has no such block. Fails if the node cannot tell.
     pub(crate) fn find(&self, group: &dyn GroupBackend) -> Result<Option<u64>, BackendError> {
         let head = group.head().height;
         match self {
             Self::Head | Self::Pending => Ok(Some(head)),
-            Self::Height(height) => Ok((*height <= head).then_some(*height)),
+            Self::Height(height) if *height <= head => Ok(Some(*height)),
+            Self::Height(_) => group.require_caught_up().map(|()| None),
             Self::Hash(hash) => group.height_of(hash),
         }
     }

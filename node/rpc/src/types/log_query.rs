@@ -103,6 +103,17 @@ impl RangeQuery {
             }
             Self::Range { from, to } => (height(from)?, height(to)?),
         };
+        // A range that ends with a tag asks for all events up to now, not only up to the block that a joining node has reached.
+        let is_open = matches!(
+            self,
+            Self::Range {
+                to: None | Some(BlockSelector::Head | BlockSelector::Pending),
+                ..
+            }
+        );
+        if is_open || to > head {
+            group.require_caught_up()?;
+        }
         if from > to {
             return Err(RpcError::invalid(format!(
                 "invalid block range params: from {from} to {to}"

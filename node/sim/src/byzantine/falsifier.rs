@@ -47,7 +47,9 @@ impl Falsifier {
             && let Ok(ask) = Ask::decode(&frame.bytes)
         {
             let kind = match ask.item {
-                Item::Offer | Item::Changes { .. } | Item::Hashes { .. } => Target::SnapshotProofs,
+                Item::Offer { .. } | Item::Headers { .. } | Item::Changes { .. } | Item::Hashes { .. } => {
+                    Target::SnapshotProofs
+                }
                 Item::Chunks { .. } => Target::Chunks,
                 Item::Values(_) => Target::Code,
                 Item::Blocks { .. } => Target::SnapshotBlocks,

@@ -16,7 +16,8 @@ impl Cluster {
     /// Does the periodic work, and schedules its repetition.
     pub(super) fn administer(&mut self) {
         self.clock.after(INTERVAL_MS, Event::Administer);
-        self.has_begun_file |= self.nodes.iter().any(|node| node.height() > 0);
+        self.refresh_checkpoints();
+        self.maintain_sources();
         self.reopen_groups();
         if self.phase == Phase::Healing {
             self.settle_recovery();
@@ -61,6 +62,11 @@ impl Cluster {
 
     /// Removes the ledger of an honest node that cannot go on with it. The node keeps its vote log, and fetches the ledger again.
     fn repair(&mut self, n: usize) {
+        self.correct_checkpoint(n);
+        if self.nodes[n].record.is_refused {
+            // The recovery or the checkpoint that it has lacked may have come since.
+            self.restart(n);
+        }
         let node = &self.nodes[n];
         if !node.is_honest() {
             return;
@@ -69,6 +75,8 @@ impl Cluster {
             "is damaged"
         } else if node.record.head.as_ref().is_some_and(|head| self.is_abandoned(head)) {
             "has blocks that a recovery has abandoned"
+        } else if node.record.is_refused || node.record.has_false_chain {
+            "is refused"
         } else if self.is_next_block_pruned(n) {
             "ends before the oldest block of its peers"
         } else {
@@ -76,7 +84,7 @@ impl Cluster {
         };
         self.say(format_args!("the ledger of node {n} {why}"));
         self.counts.removed_ledgers += 1;
-        self.plan.configs[n].sync.from_snapshot |= self.plan.has(Feature::Retention);
+        self.plan.configs[n].archive &= !self.plan.has(Feature::Retention);
         self.lose_files(n, LostFiles::Ledger);
         self.start(n);
     }
@@ -97,10 +105,11 @@ impl Cluster {
         for n in 0..self.plan.ids.len() {
             if self.nodes[n]
                 .replica()
-                .is_some_and(|replica| replica.join_failure().is_some())
+                .is_some_and(|replica| replica.join_failure().is_some() && !self.plan.configs[n].archive)
             {
-                self.say(format_args!("sync.from_snapshot of node {n} is set to false"));
-                self.plan.configs[n].sync.from_snapshot = false;
+                self.say(format_args!("node {n} becomes an archive node"));
+                self.plan.configs[n].archive = true;
+                self.plan.configs[n].retention = althing_types::config::Retention::default();
                 self.restart(n);
             }
         }
@@ -131,7 +140,11 @@ impl Cluster {
         ));
         for n in 0..self.nodes.len() {
             // A joining node does not ask a peer that has lied again until it restarts.
-            if self.nodes[n].height() == 0 {
+            if self.nodes[n].height() == 0
+                || self.nodes[n]
+                    .replica()
+                    .is_some_and(|it| it.awaited_checkpoint().is_some())
+            {
                 self.restart(n);
             }
         }
@@ -142,7 +155,7 @@ impl Cluster {
         let is_behind = self
             .best_head()
             .is_some_and(|best| best.height() > height && best.governance.role(&self.id(n)) != Role::Free);
-        let needs_blocks = height > 0 || !self.plan.configs[n].sync.from_snapshot;
+        let needs_blocks = height > 0 || self.plan.configs[n].archive;
         let has_next = |other: usize| {
             self.trusted_head(other)
                 .is_some_and(|head| (self.nodes[other].record.oldest..=head.height()).contains(&(height + 1)))

@@ -31,6 +31,13 @@ impl Cluster {
         let Some(ledger) = self.nodes[n].replica().map(|replica| replica.ledger().clone()) else {
             return;
         };
+        // Such a node is not ready while it is below its checkpoint, and no block that it commits goes unchecked.
+        let is_waiting = self.nodes[n]
+            .replica()
+            .is_some_and(|replica| replica.awaited_checkpoint().is_some());
+        if self.offers_false_chain(n) || (self.nodes[n].record.has_false_chain && is_waiting) {
+            return;
+        }
         self.nodes[n].disk.state().is_inspected = true;
         let verdict = check(self, &ledger);
         self.nodes[n].disk.state().is_inspected = false;
@@ -40,6 +47,7 @@ impl Cluster {
 
     /// Checks the ledger with which a node has started.
     pub(super) fn check_opened(&mut self, n: usize) {
+        self.nodes[n].record.is_refused = false;
         self.inspect(n, |cluster, ledger| {
             let height = ledger.head().height;
             require(
@@ -55,6 +63,7 @@ impl Cluster {
 
     /// Checks a block that a node has acknowledged.
     pub(super) fn check_committed(&mut self, n: usize, height: u64) {
+        self.nodes[n].record.has_false_chain = self.offers_false_chain(n);
         self.inspect(n, |cluster, ledger| {
             cluster.check_block(n, ledger, height)?;
             // Reading the whole state is slow, and a difference stays. The states of snapshots are those that joining nodes begin with.
@@ -72,7 +81,11 @@ impl Cluster {
     pub(super) fn check_whole_ledger(&mut self, n: usize) {
         let fork = self.nodes[n].replica().and_then(|replica| replica.forked_at());
         self.inspect(n, |cluster, ledger| {
-            require(fork.is_none(), "no false accusation", "it reports a fork")?;
+            require(
+                fork.is_none() || cluster.reached.faults.contains(&Fault::FalseChain),
+                "no false accusation",
+                "it reports a fork",
+            )?;
             cluster.check_state(n, ledger)?;
             ledgers::check_contents(&cluster.plan, &cluster.history, ledger)
         });
@@ -327,10 +340,29 @@ impl Cluster {
         };
         drop(disk);
         let lacks_version = reason.cause == HaltCause::ProtocolVersion && !node.is_upgraded;
+        let is_fenced = reason.cause == HaltCause::Fenced && node.successor.is_some();
+        // With recoveries, a true ledger and a true checkpoint can be of different branches.
+        let may_differ =
+            node.record.has_false_chain || !self.signed_recoveries.is_empty() || !node.record.vouched.is_empty();
+        let is_refused = match reason.cause {
+            HaltCause::Configuration => {
+                may_differ && (reason.message.contains("recovery") || reason.message.contains("checkpoint"))
+            }
+            HaltCause::StoreRefused => {
+                self.reached.faults.contains(&Fault::DatabaseRollback)
+                    && reason.message.contains("was restored to block")
+            }
+            _ => false,
+        };
+        self.nodes[n].record.is_refused = is_refused;
         self.reached.faults.extend(fault);
         self.judge(
             format_args!("node {n} has halted"),
-            require(fault.is_some() || lacks_version, "containment", reason),
+            require(
+                fault.is_some() || lacks_version || is_fenced || is_refused,
+                "containment",
+                reason,
+            ),
         );
     }
 }

@@ -57,7 +57,8 @@ impl Cluster {
 
     fn draw_role_change(&mut self, state: &Governance) -> Option<(usize, Role)> {
         let role = match self.phase {
-            Phase::Setup if state.sealers().len() < self.plan.sealers => Role::Sealer,
+            Phase::Setup if self.lasting_sealers(state) < self.plan.sealers => Role::Sealer,
+            Phase::Setup => return Some((self.next_retiree(state)?, Role::Free)),
             Phase::Faults if self.plan.has(Feature::MembershipChanges) && self.random.per_mille(300) => self
                 .random
                 .choose([Role::Sealer, Role::Sealer, Role::Observer, Role::Free])?,
@@ -69,6 +70,24 @@ impl Cluster {
         Some((self.random.choose(candidates)?, role))
     }
 
+    /// The number of sealers that the setup does not vote out.
+    pub(super) fn lasting_sealers(&self, state: &Governance) -> usize {
+        state
+            .sealers()
+            .as_slice()
+            .iter()
+            .filter(|id| !self.plan.retires(id))
+            .count()
+    }
+
+    /// A founder that the setup has yet to vote out.
+    pub(super) fn next_retiree(&self, state: &Governance) -> Option<usize> {
+        self.plan
+            .ids
+            .iter()
+            .position(|id| self.plan.retires(id) && state.role(id) != Role::Free)
+    }
+
     /// Whether this is a change, and the resulting sealers are within the limits of a run.
     fn is_acceptable(&self, state: &Governance, identity: usize, role: Role) -> bool {
         let id = self.plan.ids[identity];
@@ -76,6 +95,7 @@ impl Cluster {
         sealers.retain(|sealer| *sealer != id);
         sealers.extend((role == Role::Sealer).then_some(id));
         state.role(&id) != role
+            && (role == Role::Free || !self.plan.retires(&id))
             && Some(identity) != self.plan.outsider
             && !self.applicants(state).contains(&id)
             && (1..=SEALERS_MAX).contains(&sealers.len())

@@ -30,6 +30,12 @@ pub(crate) enum Event {
     Upgrade(usize),
     /// A fault strikes. Its victim is drawn now.
     Strike(Fault),
+    /// The process that has claimed a node's database takes the place of the old one.
+    HandOver(usize),
+    /// A node's disk or database returns to its copy.
+    RollBack(usize),
+    /// A former founder gets a transaction for its false chain.
+    ExtendFalseChain(usize),
     EndPartition,
     EndClockJump,
     FreeSpace(usize),

@@ -30,13 +30,18 @@ impl Cluster {
         for fault in self.plan.selected.faults.clone().into_iter().rev() {
             // Liars are chosen at once, before the committee votes for sealers that would not tolerate them.
             let (most, within_ms) = match fault {
-                Fault::Liar | Fault::LyingFounder | Fault::FalseSnapshot | Fault::FalseBlocks | Fault::WrongClock
+                Fault::Liar
+                | Fault::FalseChain
+                | Fault::LyingFounder
+                | Fault::FalseSnapshot
+                | Fault::FalseBlocks
+                | Fault::WrongClock
                     if !is_first_round =>
                 {
                     continue;
                 }
                 Fault::Liar | Fault::SlowLines | Fault::FalseSnapshot | Fault::FalseBlocks => (3, 0),
-                Fault::LyingFounder | Fault::LossyLinks => (1, 0),
+                Fault::LyingFounder | Fault::FalseChain | Fault::LossyLinks => (1, 0),
                 Fault::LostSite
                 | Fault::LostQuorum
                 | Fault::ClockJump
@@ -117,6 +122,14 @@ impl Cluster {
                     > 1;
             }
             Fault::LostQuorum => return self.lose_quorum(),
+            Fault::OldDisk | Fault::DatabaseRollback => {
+                self.plan_rollback(fault, n, duration_ms);
+                return false;
+            }
+            Fault::Restore => return self.restore_any(n),
+            Fault::TwoOwners => return self.start_second_owner(n),
+            Fault::EngineChange => return self.change_engine(n),
+            Fault::FalseChain => return self.begin_false_chain(),
             Fault::ClockJump => {
                 let offset_ms = [MINUTE_MS, -MINUTE_MS, MONTH_MS, MONTH_MS, -MONTH_MS][self.random.index(5)];
                 self.jump_clocks(offset_ms);
@@ -196,7 +209,7 @@ impl Cluster {
                 self.nodes[n].disk.state().is_full = true;
                 self.clock.after(duration_ms, Event::FreeSpace(n));
             }
-            Fault::CorruptVoteLog if self.may_lose(n, LostFiles::VoteLog) => {
+            Fault::CorruptVoteLog if !self.has_connection(n) && self.may_lose(n, LostFiles::VoteLog) => {
                 self.say(format_args!("node {n} is killed, and its vote log is corrupted"));
                 self.kill(n);
                 self.nodes[n].disk.corrupt(VOTES_FILE);
@@ -212,7 +225,7 @@ impl Cluster {
         }
     }
 
-    fn start_later(&mut self, n: usize) {
+    pub(super) fn start_later(&mut self, n: usize) {
         // A start has writes that occur nowhere else, such as those of a snapshot.
         if self.phase == Phase::Faults
             && self.plan.selected.faults.contains(&Fault::CrashInWrite)
@@ -234,9 +247,9 @@ impl Cluster {
 
     /// Whether the loss is within the simulated fault model. Any number of disks may be lost, with two conditions:
     ///
-    /// - The nodes have `group.N.begun`. Without it, a group that has lost its disks looks like a new one (spec/ledger.md 3).
-    /// - One honest member keeps the blocks up to the end of the setup and the last recovery, because backups are not simulated.
-    fn may_lose(&self, n: usize, files: LostFiles) -> bool {
+    /// - The nodes have `group.N.checkpoint`. Without it, a group that has lost its disks looks like a new one (spec/ledger.md 3).
+    /// - One honest member keeps the blocks up to the end of the setup and the last recovery, because a run need not have backups.
+    pub(super) fn may_lose(&self, n: usize, files: LostFiles) -> bool {
         let needed = self
             .recoveries
             .last()
@@ -252,9 +265,9 @@ impl Cluster {
                 && self.nodes[other].record.oldest <= 1
                 && self.nodes[other].falsifier.is_none()
         };
-        self.has_begun_file
+        self.has_checkpoint_files()
             && self.nodes[n].is_honest()
-            && (files == LostFiles::VoteLog || (0..self.nodes.len()).any(keeps_blocks))
+            && ((files == LostFiles::VoteLog && !self.has_connection(n)) || (0..self.nodes.len()).any(keeps_blocks))
     }
 
     fn lose_disk(&mut self, n: usize, files: LostFiles) -> bool {
@@ -266,35 +279,48 @@ impl Cluster {
         is_allowed
     }
 
-    /// Kills a node and deletes files from its disk.
+    /// Kills a node and deletes files from its disk. A node with a database loses that too, and with it everything.
     pub(crate) fn lose_files(&mut self, n: usize, files: LostFiles) {
+        let files = if self.has_connection(n) {
+            LostFiles::Everything
+        } else {
+            files
+        };
         self.say(format_args!("node {n} loses files: {files:?}"));
         self.kill(n);
-        // A node votes on the child of a decided block, which may not be written yet.
-        let highest_vote = self.nodes.iter().map(|node| node.record.highest + 2).max().unwrap_or(0);
+        if files != LostFiles::Ledger {
+            self.note_lost_votes(n);
+        }
         let node = &mut self.nodes[n];
         node.record.is_recovering = true;
+        node.database = std::sync::Arc::default();
+        node.old_copy = None;
         node.disk.delete(match files {
             LostFiles::VoteLog => VOTES_FILE,
             LostFiles::Ledger => LEDGER,
             LostFiles::Everything => "",
         });
-        if files != LostFiles::Ledger {
-            node.record.lost_votes_through = highest_vote;
-            node.record.has_corrupt_vote_log = false;
-            node.record.adopted.clear();
-        }
+        node.record.has_corrupt_vote_log &= files == LostFiles::Ledger;
         if files != LostFiles::VoteLog {
             node.record.lost_ledger_ms = Some(self.clock.now_ms());
             node.record.head = None;
+            node.record.has_false_chain = false;
+            node.record.is_refused = false;
             node.disk.state().damaged = None;
         }
+    }
+
+    pub(super) fn note_lost_votes(&mut self, n: usize) {
+        // A node votes on the child of a decided block, which may not be written yet.
+        let highest_vote = self.nodes.iter().map(|node| node.record.highest + 2).max().unwrap_or(0);
+        self.nodes[n].record.lost_votes_through = highest_vote;
+        self.nodes[n].record.adopted.clear();
     }
 
     /// Takes a random half of the nodes away. The committee gives them up, though they return before or after its recovery is installed.
     fn lose_quorum(&mut self) -> bool {
         let lost: Vec<usize> = (0..self.nodes.len()).filter(|_| self.random.per_mille(500)).collect();
-        if lost.is_empty() || !self.has_begun_file {
+        if lost.is_empty() || !self.has_checkpoint_files() {
             return false;
         }
         self.say(format_args!("the nodes {lost:?} seem to be lost for good"));

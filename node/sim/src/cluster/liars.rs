@@ -1,5 +1,7 @@
 //! Chooses the Byzantine nodes, and lets their [behaviours](crate::byzantine) alter messages.
 
+use std::sync::Arc;
+
 use althing_consensus::{Domains, Slot, open_envelope};
 use althing_replica::env::{Clock, Module};
 use althing_replication::sync::SyncMessage;
@@ -26,7 +28,7 @@ impl Cluster {
         let sealers = head.governance.sealers();
         let is_tolerated = self.plan.fault_model() == FaultModel::Byzantine
             && self.tolerates_liars(sealers.as_slice(), usize::from(sealers.contains(&self.id(n))));
-        if !is_tolerated || !self.nodes[n].is_honest() {
+        if !is_tolerated || self.plan.retires(&self.id(n)) || !self.nodes[n].is_honest() {
             return false;
         }
         if self.random.per_mille(80) {
@@ -52,6 +54,8 @@ impl Cluster {
         self.nodes[n].liar = Some(Box::new(Twin));
         self.nodes.push(Node {
             liar: Some(Box::new(Twin)),
+            database: Arc::new(self.nodes[n].database.copy()),
+            checkpoint_file: self.nodes[n].checkpoint_file.clone(),
             ..Node::new(n, self.nodes[n].disk.copy())
         });
         self.start(twin);
@@ -73,7 +77,7 @@ impl Cluster {
             self.transmit(n, first, &Frame { bytes, ..*frame });
             return true;
         }
-        if self.nodes[n].is_honest() {
+        if self.nodes[n].is_honest() || self.nodes[n].record.has_false_chain {
             return false;
         }
         if let Some(ConsensusMessage::Pbft(message)) = self.decode(frame) {

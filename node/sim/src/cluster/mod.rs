@@ -1,16 +1,18 @@
 //! The state of a run, and its event loop.
 
 mod administration;
+mod checkpoints;
 mod checks;
 mod committee;
 pub(crate) mod event;
 pub(crate) mod faults;
 mod liars;
 mod lone_commit;
-mod node;
+pub(crate) mod node;
 mod phases;
 mod process;
 mod recovery;
+mod sources;
 mod transport;
 mod workload;
 
@@ -61,8 +63,8 @@ pub(crate) struct Cluster {
     /// The farthest that any wall clock has been ahead.
     greatest_clock_offset_ms: i64,
 
-    /// Whether a node that starts finds `group.N.begun`, which says that the group has had blocks.
-    pub(crate) has_begun_file: bool,
+    /// Copies of the disks of nodes without a database, each with the number of its node.
+    backups: Vec<(usize, Disk)>,
     /// The change of a role that the committee is voting for.
     wanted_role: Option<(usize, Role)>,
     /// The recoveries that the committee has signed and not withdrawn, oldest first.
@@ -105,7 +107,7 @@ impl Cluster {
             lone_commit: None,
             clock_jump_ms: 0,
             greatest_clock_offset_ms: 0,
-            has_begun_file: false,
+            backups: Vec::new(),
             wanted_role: None,
             recoveries: Vec::new(),
             setup_height: 0,
@@ -158,6 +160,9 @@ impl Cluster {
                 tip,
                 last_tip,
             } => self.replace(node, account, tip, last_tip),
+            Event::HandOver(node) => self.hand_over(node),
+            Event::RollBack(node) => self.roll_back(node),
+            Event::ExtendFalseChain(node) => self.extend_false_chain(node),
             Event::Administer => self.administer(),
             Event::SignRecovery if self.phase == Phase::Faults => self.recover_slowly(),
             Event::Install(node, recovery) if self.recoveries.last() == Some(&recovery) => {

@@ -5,12 +5,15 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use althing_ledger::Engines;
+use althing_ledger::copy::Keeper;
 use althing_replica::task::{Task, TaskKind};
 use althing_replica::{RecoveryFile, Replica};
 use althing_types::B256;
+use althing_types::CheckpointFile;
 
 use crate::byzantine::Liar;
 use crate::byzantine::falsifier::Falsifier;
+use crate::env::database::Database;
 use crate::env::disk::Disk;
 use crate::env::host::SimulatedHost;
 use crate::invariants::history::Decided;
@@ -27,6 +30,13 @@ pub(crate) struct Node {
     /// Whether it has the program that supports the next protocol version.
     pub(crate) is_upgraded: bool,
     pub(crate) recovery_file: RecoveryFile,
+    pub(crate) checkpoint_file: Option<CheckpointFile>,
+    /// It is used only if the node's settings have a connection.
+    pub(crate) database: Arc<Database>,
+    /// A second machine that has claimed the database. Its process has not taken a step yet.
+    pub(crate) successor: Option<(Disk, Process)>,
+    /// The copy to which a fault will return it.
+    pub(crate) old_copy: Option<OldCopy>,
     /// The behaviour of a Byzantine node.
     pub(crate) liar: Option<Box<dyn Liar>>,
     /// Its way of sending false data. It may be honest otherwise.
@@ -54,13 +64,26 @@ pub(crate) struct NodeRecord {
     /// Whether it has been able to vote at the end of a healing.
     pub(crate) was_ready: bool,
     pub(crate) has_corrupt_vote_log: bool,
+    /// Whether its ledger is of a false chain: its own, or one from a backup that ends below its checkpoint.
+    pub(crate) has_false_chain: bool,
+    /// Whether it has refused its own ledger or database at its last start or since.
+    pub(crate) is_refused: bool,
     /// The digests of the recoveries that its administrator has ever vouched for.
     pub(crate) vouched: BTreeSet<B256>,
     /// The heights of the recoveries under which it has voted with its present vote log.
     pub(crate) adopted: BTreeSet<u64>,
 }
 
+/// The data of a node at an earlier time.
+#[derive(Debug)]
+pub struct OldCopy {
+    pub(crate) disk: Disk,
+    pub(crate) database: Database,
+    pub(crate) height: u64,
+}
+
 pub(crate) struct Process {
+    pub(crate) keeper: Option<Keeper>,
     pub(crate) replica: Replica,
     pub(crate) host: Arc<SimulatedHost>,
     pub(crate) engines: Engines,
@@ -87,9 +110,21 @@ impl Node {
             clock_offset_ms: 0,
             is_upgraded: false,
             recovery_file: RecoveryFile::None,
+            checkpoint_file: None,
+            database: Arc::default(),
+            successor: None,
+            old_copy: None,
             liar: None,
             falsifier: None,
             record: NodeRecord::default(),
+        }
+    }
+
+    pub(crate) fn copy(&self) -> OldCopy {
+        OldCopy {
+            disk: self.disk.copy(),
+            database: self.database.copy(),
+            height: self.height(),
         }
     }
 

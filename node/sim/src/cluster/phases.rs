@@ -87,7 +87,10 @@ impl Cluster {
     fn finish_setup(&mut self) -> bool {
         let Some(head) = self.best_head() else { return false };
         let state = &head.governance;
-        if !self.applicants(state).is_empty() || state.sealers().len() < self.plan.sealers {
+        if !self.applicants(state).is_empty()
+            || self.lasting_sealers(state) < self.plan.sealers
+            || self.next_retiree(state).is_some()
+        {
             return false;
         }
         if self.setup_height == 0 {
@@ -190,7 +193,10 @@ impl Cluster {
         let mut bound = 0;
         for node in nodes {
             let abstains = node.abstains_at(head.height() + 1);
-            if !node.is_honest() || (abstains && node.record.is_recovering) {
+            let awaited = node.replica().and_then(|replica| replica.awaited_checkpoint());
+            let has_lost_checkpoint =
+                awaited > Some(head.height()) && self.nodes.iter().any(|other| other.record.is_recovering);
+            if !node.is_honest() || has_lost_checkpoint || (abstains && node.record.is_recovering) {
                 faulty += 1;
             } else if abstains && self.plan.has(Feature::NewGroup) && !node.record.was_ready {
                 // It has missed the beginning. That stops a group only together with a fault.

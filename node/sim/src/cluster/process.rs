@@ -3,8 +3,10 @@
 use std::sync::Arc;
 
 use althing_execution::{PROTOCOL_VERSION_MAX, Revision, Versions};
+use althing_ledger::copy::Monitor;
 use althing_ledger::vote_log::VoteLogError;
 use althing_ledger::{Cipher, Engines, OpenOptions};
+use althing_replica::StoreSpec;
 use althing_replica::env::{Clock, Environment};
 use althing_replica::task::{NextPoll, TaskKind};
 use althing_replica::{GroupSpec, HaltReason, OpenGroupError, OpenReplica};
@@ -15,6 +17,8 @@ use super::Cluster;
 use super::event::Event;
 use super::faults::LostFiles;
 use super::node::Process;
+use crate::env::database::Connection;
+use crate::env::disk::Disk;
 use crate::env::disk::FOLDER;
 use crate::env::host::{Effect, SimulatedHost};
 use crate::invariants::require;
@@ -41,13 +45,7 @@ impl Cluster {
         self.say(format_args!("node {n} starts"));
         self.nodes[n].starts += 1;
         match self.open(n) {
-            Ok(process) => {
-                self.nodes[n].process = Some(process);
-                self.update_clocks();
-                self.check_opened(n);
-                self.apply_effects(n);
-                self.clock.after(self.random.below(300), Event::UpdateLinks);
-            }
+            Ok(process) => self.run_process(n, process),
             Err(reason) => {
                 self.trace.collect_log(self.clock.now_ms(), n);
                 if !self.handle_power_failure(n) {
@@ -58,7 +56,27 @@ impl Cluster {
         }
     }
 
-    fn open(&mut self, n: usize) -> Result<Process, HaltReason> {
+    pub(super) fn run_process(&mut self, n: usize, process: Process) {
+        self.nodes[n].process = Some(process);
+        self.update_clocks();
+        self.check_opened(n);
+        self.apply_effects(n);
+        self.clock.after(self.random.below(300), Event::UpdateLinks);
+    }
+
+    /// The engines with which a node reads and writes a disk.
+    pub(super) fn engines(&mut self, n: usize, disk: Disk) -> Engines {
+        let key = [self.nodes[n].identity as u8; 32];
+        let cipher = self
+            .plan
+            .has(Feature::Encryption)
+            .then(|| Cipher::with_first_nonce(&*self.plan.crypto.suite, &key, self.random.any().into()));
+        Engines::new(Arc::new(disk), cipher)
+    }
+
+    /// What a new process of a node finds in its files and on its machine.
+    pub(super) fn inputs(&mut self, n: usize) -> (GroupSpec, Environment, Arc<SimulatedHost>) {
+        let engines = self.engines(n, self.nodes[n].disk.clone());
         let plan = &self.plan;
         let node = &self.nodes[n];
         let host = Arc::new(SimulatedHost::new(
@@ -69,13 +87,9 @@ impl Cluster {
             self.random.fork(),
         ));
         let suite = Arc::clone(&plan.crypto.suite);
-        let cipher = plan
-            .has(Feature::Encryption)
-            .then(|| Cipher::with_first_nonce(&*suite, &[node.identity as u8; 32], self.random.any().into()));
-        let engines = Engines::new(Arc::new(node.disk.clone()), cipher);
         let env = Environment {
             suite,
-            engines: engines.clone(),
+            engines,
             ledger_options: OpenOptions {
                 state_cache_bytes: [4 << 10, 1 << 20][self.random.index(2)],
                 topic_salt: Some(u128::from(self.random.any()).to_be_bytes()),
@@ -94,18 +108,34 @@ impl Cluster {
         let mut node_config = NodeConfig::default();
         node_config.chain.id = plan.genesis.chain_id;
         node_config.chain.cryptography = plan.genesis.cryptography;
+        let connection = Connection {
+            database: Arc::clone(&node.database),
+            machine: node.disk.clone(),
+        };
+        let store = self.has_connection(n).then(|| StoreSpec {
+            monitor: Arc::new(Monitor::new("postgresql", Box::new(connection.clone()), None)),
+            connector: Arc::new(connection),
+            patience: std::time::Duration::ZERO,
+        });
         let spec = GroupSpec {
             genesis: plan.genesis.clone(),
             config: plan.configs[node.identity].clone(),
             settings_digest: None,
             installed: node.recovery_file.clone(),
-            had_blocks: self.has_begun_file,
+            checkpoint: node.checkpoint_file.clone(),
             folder: FOLDER.into(),
-            store: None,
+            store,
             node: node_config,
             own: self.id(n),
         };
-        let open = match OpenReplica::open(spec, env, |_, _, _| Ok(None)) {
+        (spec, env, host)
+    }
+
+    pub(super) fn open(&mut self, n: usize) -> Result<Process, HaltReason> {
+        let (spec, env, host) = self.inputs(n);
+        let engines = env.engines.clone();
+        let node = &self.nodes[n];
+        let mut open = match OpenReplica::open(spec, env) {
             Ok(open) => open,
             Err(OpenGroupError::VoteLog(VoteLogError::Corrupt { .. })) if node.record.has_corrupt_vote_log => {
                 // The administrator does what the error says.
@@ -115,9 +145,15 @@ impl Cluster {
             }
             Err(error) => return Err(HaltReason::system_or(error.cause(), error)),
         };
-        let started = open.start(Arc::clone(&plan.crypto.keys[node.identity]), host.clone(), host.clone());
+        let keeper = open.take_keeper();
+        let started = open.start(
+            Arc::clone(&self.plan.crypto.keys[node.identity]),
+            host.clone(),
+            host.clone(),
+        );
         let replica = started.map_err(|error| HaltReason::system_or(HaltCause::Storage, error))?;
         Ok(Process {
+            keeper,
             replica,
             host,
             engines,
@@ -129,6 +165,9 @@ impl Cluster {
     /// Ends a process at once.
     pub(crate) fn kill(&mut self, n: usize) {
         self.nodes[n].process = None;
+        if let Some((disk, _)) = self.nodes[n].successor.take() {
+            self.nodes[n].disk = disk;
+        }
         for other in 0..self.nodes.len() {
             self.connect(other, n, false);
         }
@@ -287,7 +326,7 @@ impl Cluster {
     }
 
     /// Ends the process if the power has failed in one of its writes, and returns whether it has.
-    fn handle_power_failure(&mut self, n: usize) -> bool {
+    pub(super) fn handle_power_failure(&mut self, n: usize) -> bool {
         let has_failed = self.nodes[n].disk.state().has_no_power;
         if has_failed {
             self.reached.faults.insert(Fault::CrashInWrite);

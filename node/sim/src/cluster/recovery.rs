@@ -16,12 +16,8 @@ use crate::plan::{SEALERS_MAX, SEATS};
 
 impl Cluster {
     /// The recoveries that a document vouches for, oldest first. It is itself the last.
-    fn vouched_by(&self, recovery: &Recovery) -> Vec<RecoveredHeight> {
-        let own = RecoveredHeight {
-            height: recovery.recovered_height(),
-            digest: recovery.digest(self.plan.crypto.suite.hash_fn()),
-        };
-        [&recovery.earlier[..], &[own]].concat()
+    pub(super) fn vouched_by(&self, recovery: &Recovery) -> Vec<RecoveredHeight> {
+        recovery.vouched(self.plan.crypto.suite.hash_fn())
     }
 
     /// Whether the committee's last recovery has abandoned this block.
@@ -122,7 +118,10 @@ impl Cluster {
 
     /// Gives a node a recovery that makes it the only sealer, and that only one seat has signed.
     pub(super) fn forge_recovery(&mut self, n: usize) -> bool {
-        let Some(head) = self.trusted_head(n).filter(|_| self.recoveries.is_empty()) else {
+        let Some(head) = self
+            .trusted_head(n)
+            .filter(|head| self.recoveries.is_empty() && head.height() >= self.setup_height)
+        else {
             return false;
         };
         self.install(n, Some(self.recovery_document(head, &[n], &SEATS[2..])));
@@ -145,11 +144,8 @@ impl Cluster {
         }
         let node = &mut self.nodes[n];
         node.record.vouched.extend(vouched.iter().map(|it| it.digest));
-        node.recovery_file = file.clone();
-        if let Some(replica) = node.replica() {
-            replica.install(file);
-        }
-        self.apply_effects(n);
+        node.recovery_file = file;
+        self.reload_files(n);
     }
 
     /// Installs the committee's last recovery on all nodes. If no honest node can follow it, because the old sealers have returned in time

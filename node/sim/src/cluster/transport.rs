@@ -147,6 +147,9 @@ impl Cluster {
         if start != self.nodes[to].starts && frame.module != Module::Consensus {
             return;
         }
+        let Some(frame) = self.filter_for_false_chain(from, to, frame) else {
+            return;
+        };
         // A failure also takes some of the messages that are under way, so that a broadcast reaches only some of its recipients.
         let is_cut = self.nodes[from].process.is_none() || !self.network.reaches(from, to);
         if is_cut && self.phase == Phase::Faults && self.random.per_mille(500) {

@@ -37,8 +37,11 @@ impl Cluster {
 
     /// Lets a client of a random member submit something.
     pub(super) fn submit_any(&mut self) {
-        let serves = |n: &usize| self.nodes[*n].replica().is_some_and(|replica| replica.is_member());
-        let Some(n) = self.random.choose((0..self.nodes.len()).filter(serves)) else {
+        let serves = |n: &usize| {
+            self.nodes[*n].replica().is_some_and(|replica| replica.is_member()) && !self.offers_false_chain(*n)
+        };
+        let members = Vec::from_iter((0..self.nodes.len()).filter(serves));
+        let Some(n) = self.random.choose(members) else {
             return;
         };
         let is_wanted = |feature| self.phase == Phase::Faults && self.plan.has(feature);

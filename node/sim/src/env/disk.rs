@@ -21,7 +21,7 @@ pub(crate) const DAMAGE: &str = "block checksum mismatch";
 
 /// A node's disk. Clones refer to the same disk.
 #[derive(Clone, Debug)]
-pub struct Disk(Arc<Mutex<DiskState>>);
+pub(crate) struct Disk(Arc<Mutex<DiskState>>);
 
 #[derive(Debug)]
 pub(crate) struct DiskState {
@@ -128,7 +128,7 @@ impl Disk {
     }
 
     /// Performs one write, unless the power fails before it.
-    fn write(&self, write: impl FnOnce(&mut DiskState) -> io::Result<()>) -> io::Result<()> {
+    pub(super) fn write(&self, write: impl FnOnce(&mut DiskState) -> io::Result<()>) -> io::Result<()> {
         let state = &mut *self.state();
         if state.writes_left.take_if(|left| *left == 0).is_some() {
             state.has_no_power = true;
@@ -158,19 +158,21 @@ impl Entry {
     fn copy(&self) -> Self {
         match self {
             Self::File(file) => Self::File(Arc::new(Mutex::new(file.lock().clone()))),
-            Self::Database(rows) => {
-                let mut batch = Batch::default();
-                for column in Column::ALL {
-                    for (key, value) in rows.iterate(column, &[]).flatten() {
-                        batch.put(column, key, value);
-                    }
-                }
-                let copy = InMemory::new();
-                copy.write(batch).expect("memory accepts every write");
-                Self::Database(Arc::new(copy))
-            }
+            Self::Database(rows) => Self::Database(Arc::new(copy_rows(rows))),
         }
     }
+}
+
+pub(super) fn copy_rows(rows: &InMemory) -> InMemory {
+    let mut batch = Batch::default();
+    for column in Column::ALL {
+        for (key, value) in rows.iterate(column, &[]).flatten() {
+            batch.put(column, key, value);
+        }
+    }
+    let copy = InMemory::new();
+    copy.write(batch).expect("memory accepts every write");
+    copy
 }
 
 impl FileSystem for Disk {

@@ -49,3 +49,16 @@ fn sealer_is_not_live_while_its_abstention_is_undetermined() {
     scenario.run(2_000);
     assert_eq!(scenario.live_peers(0), [1, 2, 3]);
 }
+
+/// The only node that has committed block 1 may lose its disk just after the operator has seen that block.
+#[test]
+fn sealers_with_intact_vote_logs_decide_block_1_although_it_was_seen_elsewhere() {
+    let mut scenario = Setup::new(Pbft, 4).start();
+    scenario.write_checkpoint_files();
+    scenario.wipe(3);
+    (0..3).for_each(|node| scenario.stop(node));
+    (0..3).for_each(|node| scenario.start(node));
+    scenario.submit(0, &[100]);
+    scenario.run(10_000);
+    assert_eq!(scenario.heights()[..3], [1; 3]);
+}

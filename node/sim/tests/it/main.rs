@@ -4,6 +4,7 @@
 
 mod aura;
 mod beginning;
+mod checkpoints;
 mod clocks;
 mod compact;
 mod forks;

@@ -1,7 +1,6 @@
 //! Scripted recoveries. Seeds with the faults `lost-quorum` and `lost-site` vary the order of installations, restarts and returns.
 
 use althing_governance::Role;
-use althing_replica::RecoveryFile;
 use althing_sim::{Line, Scenario, Setup};
 use althing_types::genesis::ConsensusKind::{Aura, Pbft, Raft};
 
@@ -22,7 +21,7 @@ fn group_that_returns_to_an_old_block_signs_no_height_twice() {
             }
             .start();
             commit(&mut group, 0, 2);
-            group.write_begun_file();
+            group.write_checkpoint_files();
             // The observer plays the part of a backup.
             group.stop(4);
             commit(&mut group, 0, 4);
@@ -89,11 +88,10 @@ fn new_disk_does_not_follow_a_recovery_that_is_not_installed() {
 fn restore_refuses_a_branch_that_an_earlier_recovery_has_abandoned() {
     let mut group = two_branches();
     (0..2).for_each(|node| group.start(node));
-    let second = RecoveryFile::Document(group.sign_recovery().unwrap());
-    assert_eq!(
-        [0, 1].map(|node| second.has_abandoned(group.replica(node).ledger())),
-        [Ok(false), Ok(true)]
-    );
+    let second = group.sign_recovery().unwrap();
+    group.install(2, &second);
+    assert_eq!(group.restore_from(2, 0).unwrap(), second.height);
+    assert_eq!(group.restore_from(2, 1).unwrap(), 2, "it takes only the common blocks");
 }
 
 #[test]
@@ -107,7 +105,7 @@ fn joining_node_does_not_blame_peers_on_an_abandoned_branch() {
     .start();
     group.vote(survivor, Role::Observer);
     group.run(1_000);
-    group.write_begun_file();
+    group.write_checkpoint_files();
     (0..4).for_each(|node| group.stop(node));
     let recovery = group.sign_recovery().unwrap();
     group.install(survivor, &recovery);

@@ -71,6 +71,7 @@ fn fork(height: u64) -> ([Running; 3], Vec<Folder>) {
     // With its old ledger it knows of no successor, and goes on alone.
     std::fs::remove_dir_all(&data).unwrap();
     std::fs::rename(&kept, &data).unwrap();
+    folders[0].remove("conf/group.1.checkpoint");
     dial(&folders[1], &[]);
     let (former, successor) = (start(&folders[0]), start(&folders[1]));
     is_ready(&former);
@@ -116,7 +117,7 @@ fn removed_member_offers_nothing_and_the_joiner_says_so() {
     joiner.until("it says why", |it| {
         status(it)["notReady"]
             .to_string()
-            .contains("no connected member offers one")
+            .contains("no connected member offers a snapshot")
     });
     dial(&folders[2], &folders[..1]);
     joiner.until_said(STORED);

@@ -29,7 +29,7 @@ sol! {
 }
 
 const CONSENSUS: Address = address!("0000000000000000000000000000000000001003");
-const FAST: &str = "[consensus]\nmin_block_generation_time=0\n";
+pub(crate) const FAST: &str = "[consensus]\nmin_block_generation_time=0\n";
 const PRUNING: &str = "[consensus]\nmin_block_generation_time=0\n[retention]\nblocks=1000\ncopies=0\n";
 const STORED: &str = "the snapshot is checked and stored";
 
@@ -53,15 +53,15 @@ fn dial(folder: &Folder, peers: &[Folder]) {
     folder.write("nodes.json", json!({"nodes": addresses}).to_string());
 }
 
-fn start(folder: &Folder) -> Running {
+pub(crate) fn start(folder: &Folder) -> Running {
     Running::start(&folder.file("config.ini"), folder.ports)
 }
 
-fn status(running: &Running) -> Value {
+pub(crate) fn status(running: &Running) -> Value {
     running.ask("althing_status", json!([]))["result"]["groups"]["1"].clone()
 }
 
-fn height(running: &Running) -> u64 {
+pub(crate) fn height(running: &Running) -> u64 {
     let answer = running.ask("eth_blockNumber", json!([]));
     answer.get("result").map_or(0, number)
 }
@@ -74,24 +74,24 @@ fn is_in_sync(running: &Running) -> bool {
     running.page("/readyz") == "ready\n"
 }
 
-fn is_ready(running: &Running) {
+pub(crate) fn is_ready(running: &Running) {
     running.until("ready", is_in_sync);
 }
 
 /// Also for a long way: only a standstill fails.
-fn reaches(running: &Running, wanted: u64) {
+pub(crate) fn reaches(running: &Running, wanted: u64) {
     while height(running) < wanted {
         let before = height(running);
         running.until("a further block", |it| height(it) > before.min(wanted - 1));
     }
 }
 
-fn call(account: &mut Account<'_>, to: Address, input: Vec<u8>) -> Value {
+pub(crate) fn call(account: &mut Account<'_>, to: Address, input: Vec<u8>) -> Value {
     let hash = account.send(to, input, 20_000_000).unwrap();
     receipt(account.running, &hash)
 }
 
-fn admit(account: &mut Account<'_>, folder: &Folder) {
+pub(crate) fn admit(account: &mut Account<'_>, folder: &Folder) {
     let node = folder.node_id.clone();
     call(account, CONSENSUS, addObserverCall { node }.abi_encode());
 }
@@ -102,7 +102,7 @@ fn promote(account: &mut Account<'_>, folder: &Folder, running: &Running) {
     running.until("it seals", |it| status(it)["role"] == "sealer" && is_in_sync(it));
 }
 
-fn agree(one: &Running, other: &Running, method: &str, params: Value) {
+pub(crate) fn agree(one: &Running, other: &Running, method: &str, params: Value) {
     let answers = [one, other].map(|it| it.ask(method, params.clone()));
     assert!(
         !answers[0]["result"].is_null() && answers[0] == answers[1],
@@ -111,7 +111,7 @@ fn agree(one: &Running, other: &Running, method: &str, params: Value) {
 }
 
 /// A thread that works until this is dropped.
-struct Background(Arc<AtomicBool>, Option<JoinHandle<()>>);
+pub(crate) struct Background(Arc<AtomicBool>, Option<JoinHandle<()>>);
 
 impl Background {
     fn repeat(mut work: impl FnMut() + Send + 'static) -> Self {
@@ -162,8 +162,13 @@ fn load(folder: &Folder, full_until: u64) -> Background {
     })
 }
 
-/// A member that passes on the statuses and answers of an honest one, and changes one slot in each answer with chunks.
-fn forger(own: &Folder, (honest, running): (&Folder, &Running), victim: &Folder) -> Background {
+/// A member that passes on the statuses and answers of an honest one, and the requests of its victim. `change` gets each message with its module.
+pub(crate) fn forger(
+    own: &Folder,
+    (honest, running): (&Folder, &Running),
+    victim: &Folder,
+    mut change: impl FnMut(u16, &mut [u8]) + Send + 'static,
+) -> Background {
     let text = |name: &str| PemText::new(name, std::fs::read_to_string(own.file(&identity(name))).unwrap());
     let address = |folder: &Folder| PeerAddress {
         address: format!("127.0.0.1:{}", folder.ports.p2p),
@@ -192,18 +197,13 @@ fn forger(own: &Folder, (honest, running): (&Folder, &Running), victim: &Folder)
     let genesis_hash = serde_json::from_value(zero).unwrap();
     network.set_groups(vec![ServedGroup { group, genesis_hash }]);
     let [honest, victim] = [honest, victim].map(|it| it.node_id.parse::<NodeId>().unwrap());
-    let mut is_chunks = false;
     Background::repeat(move || {
         let _entered = runtime.enter();
         let _ = woken.recv_timeout(Duration::from_millis(20));
         for (module, inbox) in &inboxes {
             let mut pass_on = |Inbound { peer, payload, .. }: Inbound| {
                 let mut bytes = payload.to_vec();
-                match module {
-                    12 => is_chunks = matches!(Ask::decode(&bytes).unwrap().item, Item::Chunks { .. }),
-                    13 if is_chunks && bytes.len() > 100 => *bytes.last_mut().unwrap() ^= 2,
-                    _ => {}
-                }
+                change(*module, &mut bytes);
                 let to = if peer == honest { victim } else { honest };
                 let _ = network.send(&to, Lane::Bulk, group, *module, bytes.into());
             };
@@ -236,7 +236,12 @@ fn wiped_node_joins_a_pruned_group_and_names_a_forger() {
     // At first it knows only the forger.
     dial(wiped, &[]);
     let mut joiner = start(wiped);
-    let forger = forger(liar, (&folders[0], &first), wiped);
+    let mut is_chunks = false;
+    let forger = forger(liar, (&folders[0], &first), wiped, move |module, bytes| match module {
+        12 => is_chunks = matches!(Ask::decode(bytes).unwrap().item, Item::Chunks { .. }),
+        13 if is_chunks && bytes.len() > 100 => *bytes.last_mut().unwrap() ^= 2,
+        _ => {}
+    });
     let alarm = joiner.until_said("snapshot_refused");
     let words = [
         &liar.node_id[..8],
@@ -285,10 +290,12 @@ fn founder_that_took_its_group_for_new_abstains_after_joining_from_a_snapshot() 
     while height(&founder) < last {
         call(&mut account, Address::ZERO, vec![]);
     }
-    let begun = "conf/group.1.begun";
-    founder.until("it has recorded the first block", |_| folders[0].file(begun).exists());
+    let checkpoint = "conf/group.1.checkpoint";
+    founder.until("it has recorded the first block", |_| {
+        folders[0].file(checkpoint).exists()
+    });
     drop(founder);
-    folders[0].remove(begun);
+    folders[0].remove(checkpoint);
     std::fs::remove_dir_all(folders[0].file("data")).unwrap();
 
     let mut founder = start(&folders[0]);

@@ -23,10 +23,10 @@ use super::voted::{addObserverCall, number, receipt, set_value, start};
 
 /// Deploys a contract that stores the first word of its input, and logs it with the topic 7.
 const STORE_AND_LOG: [u8; 23] = hex!("6d5f35805f555f52600760205fa1005f52600e6012f300");
-const GENESIS: &str = "conf/group.1.genesis";
+pub(crate) const GENESIS: &str = "conf/group.1.genesis";
 pub(crate) const RECOVERY: &str = "conf/group.1.recovery";
 const DATA: &str = "data";
-const BACKUPS: &str = "backups";
+pub(crate) const BACKUPS: &str = "backups";
 
 pub(crate) fn recorded(part: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recorded").join(part)
@@ -81,7 +81,7 @@ pub(crate) fn recover(running: &Running, sealers: &[&Folder]) {
     running.until("the recovery's block", |it| status(it)["height"] != before["height"]);
 }
 
-fn keep_backups(folder: &Folder) {
+pub(crate) fn keep_backups(folder: &Folder) {
     for name in ["backup", BACKUPS] {
         fs::create_dir_all(folder.file(name)).unwrap();
     }
@@ -93,7 +93,7 @@ fn keep_backups(folder: &Folder) {
     );
 }
 
-fn backup(folder: &Folder, arguments: &[&str]) {
+pub(crate) fn backup(folder: &Folder, arguments: &[&str]) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_althing-node"));
     let ended = command
         .current_dir(&folder.path)
@@ -105,7 +105,7 @@ fn backup(folder: &Folder, arguments: &[&str]) {
 }
 
 /// Leaves out what RocksDB and the node write anew at each start.
-fn copy(from: &Path, to: &Path) {
+pub(crate) fn copy(from: &Path, to: &Path) {
     if from.is_dir() {
         let is_kept = |name: &&String| {
             !["OPTIONS", "LOCK", "admin", "backup."]
@@ -225,7 +225,7 @@ fn read(from: &Path, state: &str) {
     backup(&restored, &["restore"]);
     let restored = Running::start(&restored.file("config.ini"), restored.ports);
     // It must execute every block, so that a changed result shows.
-    observer.write("conf/group.1.ini", "[sync]\nfrom_snapshot=false\n");
+    observer.write("conf/group.1.ini", "[storage]\narchive=true\n");
     let mut running = start(&sealer);
     let last = mined(&mut Account::new(&running, 3), Address::ZERO.into(), vec![]);
     assert_eq!(running.times_said("votes were lost"), 0);

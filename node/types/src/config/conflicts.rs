@@ -1,5 +1,6 @@
 //! Settings that are each valid and cannot work together. The operator and the node both ask here.
 
+use super::ledger_source::Available;
 use super::{GroupConfig, NodeConfig};
 use crate::{Genesis, NodeId, SealerSet};
 
@@ -17,6 +18,14 @@ pub struct ChainSettings {
 /// Two settings, the reason, and the remedy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Conflict {
+    #[error(
+        "storage.type names a database server, and there is no connection; set storage.connection to the folder with its address"
+    )]
+    DatabaseWithoutConnection,
+    #[error(
+        "an archive node keeps all blocks and states, so it cannot have a retention; remove one of the two settings"
+    )]
+    ArchiveWithRetention,
     #[error(
         "consensus.min_block_generation_time is {pause_ms} ms and the group's consensus timeout {timeout_ms} ms, so the other sealers \
          replace a leader that is still pausing; set the pause below the timeout"
@@ -68,6 +77,7 @@ impl From<&Genesis> for ChainSettings {
 impl ChainSettings {
     /// The first conflict of a `group.N.ini`, in itself or with the chain.
     pub fn check_group(&self, config: &GroupConfig) -> Result<(), Conflict> {
+        config.ledger_source(Available::default())?;
         // Aura's primaries wait for their step, and ignore the pause.
         let pause_ms = self.step_ms.map_or(config.min_block_generation_ms, |_| 0);
         let timeout_ms = self.timeout_ms;

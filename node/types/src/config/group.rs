@@ -18,6 +18,8 @@ pub struct GroupConfig {
     pub storage: StorageEngine,
     /// The keys of `[storage]` that concern a database server.
     pub store: StoreConfig,
+    /// `[storage] archive`: whether the node keeps all blocks, receipts and states. It never begins with a snapshot.
+    pub archive: bool,
     /// `[retention]`.
     pub retention: Retention,
     /// `[storage] index_accounts`: whether new blocks are indexed by the senders and recipients of their transactions.
@@ -40,6 +42,7 @@ impl Default for GroupConfig {
             sync: SyncConfig::default(),
             storage: StorageEngine::RocksDb,
             store: StoreConfig::default(),
+            archive: false,
             retention: Retention::default(),
             index_accounts: false,
             storage_cache_mb: 32,
@@ -116,21 +119,10 @@ impl Default for TxPoolConfig {
 }
 
 /// `[sync]`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SyncConfig {
     /// `allow_free_node`.
     pub allow_free_node: bool,
-    /// `from_snapshot`: whether a node without blocks begins with the newest snapshot of its peers.
-    pub from_snapshot: bool,
-}
-
-impl Default for SyncConfig {
-    fn default() -> Self {
-        Self {
-            allow_free_node: false,
-            from_snapshot: true,
-        }
-    }
 }
 
 /// The storage engines.

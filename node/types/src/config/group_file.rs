@@ -68,6 +68,7 @@ fn storage(s: &mut SectionVisitor<'_>, c: &mut GroupConfig) -> Rows {
     s.text("connection", &mut c.store.connection, "The folder with the address of the database server. With `rocksdb`, the ledger moves out of that server.")?;
     s.value("local_blocks", &mut c.store.local_blocks, number(16..=1_000_000_000), "With a database server, the newest blocks that the local disk keeps.")?;
     s.value("restored", &mut c.store.restored, number(0..=1_000_000), "Raise it by one after each restore of the database server from a backup.")?;
+    s.value("archive", &mut c.archive, boolean(), "Keep all blocks, receipts and states. With an empty disk, the node executes all blocks instead of beginning with a snapshot.")?;
     s.value("index_accounts", &mut c.index_accounts, boolean(), "Index the transactions of new blocks by sender and recipient.")?;
     s.value("max_capacity", &mut c.storage_cache_mb, number(1..=65_536), "MiB of cache. The groups of a node share the largest.")?;
     s.ignored(&[
@@ -96,7 +97,6 @@ fn tx_pool(s: &mut SectionVisitor<'_>, c: &mut TxPoolConfig) -> Rows {
 #[rustfmt::skip]
 fn sync(s: &mut SectionVisitor<'_>, c: &mut SyncConfig) -> Rows {
     s.value("allow_free_node", &mut c.allow_free_node, boolean(), "Send blocks, transactions and votes to peers outside the group too.")?;
-    s.value("from_snapshot", &mut c.from_snapshot, boolean(), "A node without blocks begins with a snapshot of the state. Otherwise it executes all blocks, and has all old states.")?;
     s.fixed("max_block_sync_memory_size", "512")?;
     s.fixed("idle_wait_ms", "200")?;
     s.fixed("gossip_interval_ms", "1000")?;

@@ -8,6 +8,7 @@ mod address;
 mod conflicts;
 mod group;
 mod group_file;
+mod ledger_source;
 mod node;
 mod node_file;
 mod nodes_json;
@@ -18,6 +19,7 @@ pub use address::{PeerAddress, PeerAddressError};
 pub use conflicts::{ChainSettings, Conflict};
 pub use group::{FlowLimits, GroupConfig, Retention, StorageEngine, StoreConfig, SyncConfig, TxPoolConfig};
 pub use group_file::{group_settings, parse_group_config, render_group_config, without_allowlist};
+pub use ledger_source::{Available, LedgerSource};
 pub use node::{
     Blacklist, ChainConfig, ChannelTls, ClientAuth, EncryptionConfig, GroupPaths, IdentityFiles, LogConfig, LogFormat,
     LogLevel, MetricsConfig, NetworkSecurity, NodeConfig, P2pConfig, RpcConfig, RpcTls,

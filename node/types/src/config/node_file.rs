@@ -222,6 +222,7 @@ fn backup(s: &mut SectionVisitor<'_>, c: &mut BackupConfig) -> Rows {
     s.text("secret_folder", &mut c.secret_folder, "The folder with `encryption-key` and the credentials.")?;
     s.value("interval", &mut c.interval_seconds, number(INTERVALS), "Seconds between two backups.")?;
     s.value("full_interval", &mut c.full_interval_seconds, number(INTERVALS), "Seconds between two full backups. The others hold only new blocks.")?;
+    s.text("restore_from", &mut c.restore_from, "The ID of another node, whose backups this node restores if it has none of its own.")?;
     s.value("keep", &mut c.keep, number(1..=1000), "Full backups that are kept, each with the backups after it.")
 }
 

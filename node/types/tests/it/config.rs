@@ -119,7 +119,7 @@ proptest! {
     ) {
         let mut config = GroupConfig { min_block_generation_ms: numbers.0, ..GroupConfig::default() };
         (config.tx_pool.limit, config.tx_pool.memory_mb) = (numbers.1, numbers.2);
-        config.sync.from_snapshot = !allowed;
+        config.archive = !allowed;
         (config.sync.allow_free_node, config.tx_pool.allow_unprotected) = (allowed, !allowed);
         prop_assert_eq!(parse_group_config("group.1.ini", &render_group_config(&config)).unwrap(), config);
     }

@@ -7,7 +7,8 @@ use super::node::NodeContext;
 use crate::child::{Child, ChildKind, Retention};
 use crate::names::{self, annotation};
 
-/// `config.ini`, `nodes.json`, `node.nodeid`, and `group.N.genesis`, `group.N.ini` and, where there is one, `group.N.recovery` of every group.
+/// `config.ini`, `nodes.json`, `node.nodeid`, and `group.N.genesis`, `group.N.ini` and, where they exist, `group.N.checkpoint` and
+/// `group.N.recovery` of every group.
 pub(super) fn config_map(node: &NodeContext<'_>) -> Child {
     let mut texts = node.texts.clone();
     let elsewhere: Vec<_> = node.mounted.iter().flat_map(|mounted| mounted.public()).collect();

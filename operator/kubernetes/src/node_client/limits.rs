@@ -48,6 +48,11 @@ pub(super) fn limit_report(
     let mut total = 4 * MEMBER_BYTES * report.tls.peers.len();
     for (id, group) in &mut report.groups {
         let mut bytes = GROUP_BYTES + MEMBER_BYTES * (group.sealers.len() + group.live.len());
+        let history = &group.history;
+        bytes += size_of_val(&*history.archive_nodes) + size_of_val(&*history.with_all_states);
+        for checkpoint in history.latest_checkpoint.iter().chain(&history.trusted_checkpoint) {
+            bytes += size_of_val(checkpoint.sealers.as_slice()) + size_of_val(&*checkpoint.recoveries);
+        }
         for text in group.not_ready.iter_mut().chain(&mut group.halted) {
             *text = truncate(text);
             bytes += text.len();

@@ -7,6 +7,8 @@ use althing_governance::logs::Removals;
 use althing_operator::governance::ChainView;
 use althing_operator::name::{GroupName, NodeName};
 use althing_operator::plan::report::{GroupReport, NodeReport};
+use althing_types::holdings::HistoryStatus;
+use althing_types::{B256, Checkpoint};
 
 use super::agents::AgentAnswers;
 
@@ -152,6 +154,16 @@ fn is_equivalent_report(old: &NodeReport, new: &NodeReport) -> bool {
         view: 0,
         leader: None,
         past: None,
+        // New sealers or recoveries need a new checkpoint at once. The periodic reconciliation is enough for the hourly one.
+        history: HistoryStatus {
+            latest_checkpoint: group.history.latest_checkpoint.clone().map(|it| Checkpoint {
+                height: 0,
+                hash: B256::ZERO,
+                unix_ms: 0,
+                ..it
+            }),
+            ..HistoryStatus::default()
+        },
         ..group.clone()
     };
     (&old.version, &old.protocol_version, &old.tls) == (version, protocol_version, tls)
@@ -227,6 +239,16 @@ mod tests {
                 GroupReport {
                     height,
                     in_sync: true,
+                    history: HistoryStatus {
+                        latest_checkpoint: Some(Checkpoint {
+                            height,
+                            hash: B256::left_padding_from(&height.to_be_bytes()),
+                            unix_ms: height,
+                            sealers: vec![].into(),
+                            recoveries: vec![],
+                        }),
+                        ..HistoryStatus::default()
+                    },
                     ..GroupReport::default()
                 },
             )]),

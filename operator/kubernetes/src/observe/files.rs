@@ -3,14 +3,20 @@
 use std::collections::BTreeMap;
 
 use althing_operator::name::NodeName;
+use althing_operator::plan::file::is_checkpoint_record;
 use althing_operator::plan::{FileDigest, FileRef, KeyState, ObservedFile};
+use althing_types::CheckpointFile;
 use serde_json::Value;
 
 use super::input::{ObservationInput, child, children};
 use crate::child::ChildKind;
 use crate::names::{self, MountedIdentity};
 
-pub(super) fn files(input: &ObservationInput<'_>) -> BTreeMap<FileRef, ObservedFile> {
+/// Returns the digests of all files, and the contents of the checkpoint files among them.
+pub(super) fn files(
+    input: &ObservationInput<'_>,
+) -> (BTreeMap<FileRef, ObservedFile>, BTreeMap<FileRef, CheckpointFile>) {
+    let mut checkpoints = BTreeMap::new();
     let mut files = BTreeMap::new();
     for name in children(input.objects, ChildKind::ConfigMap) {
         let node = name.strip_suffix("-config").and_then(|node| NodeName::new(node).ok());
@@ -22,6 +28,11 @@ pub(super) fn files(input: &ObservationInput<'_>) -> BTreeMap<FileRef, ObservedF
                 .as_str()
                 .map_or(ObservedFile::Other, |text| ObservedFile::Text(FileDigest::of(text)));
             files.insert(at(&node, path), found);
+            if is_checkpoint_record(path)
+                && let Some(Ok(file)) = text.as_str().map(CheckpointFile::parse)
+            {
+                checkpoints.insert(at(&node, path), file);
+            }
         }
     }
     for node in input.manifests.nodes.keys() {
@@ -39,7 +50,7 @@ pub(super) fn files(input: &ObservationInput<'_>) -> BTreeMap<FileRef, ObservedF
             }
         }
     }
-    files
+    (files, checkpoints)
 }
 
 fn at(node: &NodeName, path: &str) -> FileRef {

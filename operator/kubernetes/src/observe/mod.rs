@@ -38,9 +38,11 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
     let genesis = genesis(input.objects);
     let groups = group_names(input.manifests, &genesis);
     let pods = pods::PodObserver { input, groups: &groups };
+    let (files, checkpoints) = files::files(input);
     Observed {
         identities: identities(input),
-        files: files::files(input),
+        files,
+        checkpoints,
         data: data(input.objects),
         superseded: superseded(input.objects),
         stores: input
@@ -86,6 +88,7 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         orphaned_ledgers: BTreeSet::new(),
         started: BTreeSet::new(),
         opening: BTreeSet::new(),
+        checkpoint_reports: BTreeMap::new(),
         accepted: accepted(input),
         bundles: bundles(input.objects),
         heard: input.poll.heard.clone(),

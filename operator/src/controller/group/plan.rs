@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::{Agreed, MemberRole};
 use althing_types::genesis::{PROTOCOL_VERSION_DEFAULT, render_genesis};
-use althing_types::{Address, NodeId};
+use althing_types::{Address, CheckpointFile, NodeId};
 use jiff::{SignedDuration, Timestamp};
 
 use super::ValidatedGroup;
 use super::confirm::{conflicting_hash, unconfirmed};
 use super::inventory::groups_run;
 use crate::controller::agency::AgencyFacts;
+use crate::controller::checkpoint::parse_checkpoint;
 use crate::controller::consortium::ChainFacts;
 use crate::controller::{Context, Hold, Outcome, edition};
 use crate::genesis::{self, GenesisDocument, GenesisInputs};
@@ -37,8 +38,10 @@ pub struct GroupFacts {
     pub lacking: Vec<String>,
     /// Declared to be free, and not here any more, in words.
     pub gone: Vec<String>,
-    /// Why nodes must not start the group yet: others may have computed another document.
+    /// Why nodes must not start the group yet: others may have computed another document, or disagree about the checkpoint.
     pub unconfirmed: Option<Obstacle>,
+    /// The checkpoint that a person has set in `spec.local.checkpoint`.
+    pub pinned_checkpoint: Option<CheckpointFile>,
 }
 
 /// The facts of the objects that a group refers to.
@@ -108,6 +111,7 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
     let (agreed, gone) = without_deleted_nodes(ctx, &group.name, known, agreed);
     let (entries, lacking) = entries(agreed.as_ref(), known.nodes, known.accounts);
     Ok(GroupFacts {
+        pinned_checkpoint: pinned_checkpoint(ctx, &group.name, &genesis)?,
         group,
         genesis,
         is_new,
@@ -117,6 +121,17 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
         gone,
         unconfirmed,
     })
+}
+
+fn pinned_checkpoint(
+    ctx: &Context<'_>,
+    name: &GroupName,
+    genesis: &GenesisDocument,
+) -> Outcome<Option<CheckpointFile>> {
+    let object = ctx.manifests.groups.get(name);
+    let text = object.and_then(|it| it.spec.local.as_ref()?.checkpoint.as_deref());
+    text.map(|text| parse_checkpoint("spec.local.checkpoint", text, genesis.hash))
+        .transpose()
 }
 
 /// Describes an edit of the sealers in a manifest that cannot be rendered. An unknown name alone proves no edit, because it may be that of

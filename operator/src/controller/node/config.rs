@@ -27,10 +27,6 @@ pub(super) fn partial_config(spec: &NodeSpec) -> Outcome<NodeConfig> {
         set(&mut config.log.max_file_mb, log.max_file_size_mb);
     }
     if let Some(backup) = &spec.backup {
-        if spec.storage.as_ref().is_some_and(|it| it.connection.is_some()) {
-            let accepted = "backups of a node without spec.storage.connection; back up the database server instead";
-            return Err(Hold::field("spec.backup", "a node with a store", accepted));
-        }
         config.backup = backup_config(backup)?;
     }
     Ok(config)
@@ -57,6 +53,7 @@ fn backup_config(backup: &NodeBackup) -> Outcome<BackupConfig> {
         seconds("spec.backup.fullEvery", &backup.full_every)?,
     );
     set(&mut config.keep, backup.keep);
+    set(&mut config.restore_from, backup.restore_from.clone());
     Ok(config)
 }
 
@@ -68,6 +65,7 @@ pub fn group_config(storage: &NodeStorage, endpoint: &Endpoint, mut config: Grou
     }
     set(&mut config.store.local_blocks, storage.local_blocks);
     set(&mut config.store.restored, storage.restored);
+    set(&mut config.archive, storage.archive);
     set(&mut config.index_accounts, storage.index_accounts);
     if let Some(retention) = storage.retention {
         config.retention = Default::default();

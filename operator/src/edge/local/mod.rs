@@ -280,6 +280,10 @@ impl Observe for LocalEdge {
                 .filter(|(_, (_, group))| group.is_opening())
                 .map(|(node, (id, _))| (node.clone(), *id))
                 .collect(),
+            checkpoint_reports: nodes
+                .iter()
+                .map(|(node, report)| (node.clone(), report.groups.clone()))
+                .collect(),
             protocol_versions: nodes
                 .iter()
                 .map(|(node, report)| (node.clone(), report.protocol_version))

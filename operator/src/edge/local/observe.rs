@@ -5,13 +5,14 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use althing_types::GroupId;
+use althing_types::{CheckpointFile, GroupId};
 use zeroize::Zeroizing;
 
 use super::layout::Layout;
 use super::supervise::Supervisor;
 use super::{LocalError, durable, keys, record};
 use crate::name::{AgencyName, AgentName, ChainKeyName, GroupName, Namespace, NodeName};
+use crate::plan::file::is_checkpoint_record;
 use crate::plan::{
     FileDigest, FileRef, Identity, IdentityKind, KeyState, Observed, ObservedFile, ObservedIdentity, ProcessState,
 };
@@ -43,6 +44,7 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
         }
     }
     let is_started = |group: &&GroupName| !layout.unstarted(namespace, group).exists();
+    let files = files(layout, namespace)?;
     Ok(Observed {
         started: genesis.keys().filter(is_started).cloned().collect(),
         identities,
@@ -51,7 +53,8 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
         // The numbers of groups whose manifests are gone stay used.
         ended: genesis.keys().cloned().collect(),
         genesis,
-        files: files(layout, namespace)?,
+        checkpoints: checkpoints(layout, namespace, &files),
+        files,
         data: data(layout, namespace)?,
         processes,
         agents: supervisor.observe_agents(namespace)?,
@@ -194,6 +197,23 @@ fn files(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<FileRef, Obs
         }
     }
     Ok(found)
+}
+
+/// Reads the checkpoint files. One that cannot be read counts as missing, so that the plan replaces it.
+fn checkpoints(
+    layout: &Layout,
+    namespace: &Namespace,
+    files: &BTreeMap<FileRef, ObservedFile>,
+) -> BTreeMap<FileRef, CheckpointFile> {
+    let read = |at: &FileRef| {
+        let text = durable::read_text(&layout.file(namespace, at)).ok()??;
+        Some((at.clone(), CheckpointFile::parse(&text).ok()?))
+    };
+    files
+        .keys()
+        .filter(|at| is_checkpoint_record(&at.path))
+        .filter_map(read)
+        .collect()
 }
 
 /// The keys that may be in a node's folder.

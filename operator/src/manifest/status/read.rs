@@ -67,6 +67,7 @@ impl From<&GroupStatus> for StatusFacts {
             permissions: status.permissions.clone(),
             changes: status.changes.iter().filter_map(change).collect(),
             attestations: status.attestations.iter().filter_map(signed).collect(),
+            checkpoints: status.attestations.iter().filter_map(checkpoint).collect(),
             wishes: status.wishes.iter().filter_map(agency_wishes).collect(),
             ..Self::default()
         }
@@ -127,6 +128,10 @@ pub fn read_all(manifests: &NamespaceManifests) -> Vec<ObjectStatus> {
 
 fn signed(live: &GenesisAttestation) -> Option<(AgencyName, Attestation)> {
     Some((AgencyName::new(live.agency.as_str()).ok()?, live.attestation.clone()))
+}
+
+fn checkpoint(live: &GenesisAttestation) -> Option<(AgencyName, String)> {
+    Some((AgencyName::new(live.agency.as_str()).ok()?, live.checkpoint.clone()?))
 }
 
 fn agency_wishes(live: &AgencyWishes) -> Option<(AgencyName, SignedWishes)> {

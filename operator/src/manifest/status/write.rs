@@ -86,7 +86,12 @@ impl From<&StatusFacts> for GroupStatus {
             faults_tolerated: facts.faults_tolerated.and_then(|faults| i32::try_from(faults).ok()),
             permissions: facts.permissions.clone(),
             changes: facts.changes.iter().take(CHANGES_MAX).map(change).collect(),
-            attestations: facts.attestations.iter().take(MEMBERS_MAX).map(signed).collect(),
+            attestations: facts
+                .attestations
+                .iter()
+                .take(MEMBERS_MAX)
+                .map(|it| signed(facts, it))
+                .collect(),
             wishes: facts.wishes.iter().take(MEMBERS_MAX).map(agency_wishes).collect(),
             ..Self::default()
         }
@@ -122,9 +127,10 @@ impl From<&StatusFacts> for BridgeStatus {
     }
 }
 
-fn signed((agency, attestation): (&AgencyName, &Attestation)) -> GenesisAttestation {
+fn signed(facts: &StatusFacts, (agency, attestation): (&AgencyName, &Attestation)) -> GenesisAttestation {
     GenesisAttestation {
         agency: agency.to_string(),
+        checkpoint: facts.checkpoints.get(agency).cloned(),
         attestation: attestation.clone(),
     }
 }

@@ -55,8 +55,7 @@ impl StatusContext<'_> {
         found.extend(group.as_ref().ok().and_then(well_known_key));
         if let (Ok(group), Some(snapshot)) = (group, snapshot) {
             facts.genesis_hash = Some(group.genesis.hash);
-            let signed = self.signed.groups.get(name);
-            facts.attestations.extend(signed.cloned().unwrap_or_default());
+            self.record_attestations(name, &mut facts);
             facts.wishes = self.signed.wishes.get(name).cloned().unwrap_or_default();
             // A vote plan exists only if the reported chain has this Group's genesis.
             let chain = vote_plan.and_then(|_| self.ctx.observed.chains.get(name));
@@ -85,8 +84,20 @@ impl StatusContext<'_> {
         }
         let note = self.unknown_readers(name, &facts);
         let mut status = self.status(object, found, facts);
-        note.iter().for_each(|note| status.add_note(note));
+        let of_checkpoint = self.checkpoints.get(name).and_then(|it| it.note());
+        note.iter().chain(&of_checkpoint).for_each(|note| status.add_note(note));
         status
+    }
+
+    /// Records each attestation together with the checkpoint that it covers. While a new signature is pending, the previous pair stays.
+    fn record_attestations(&self, name: &GroupName, facts: &mut StatusFacts) {
+        for (agency, (attestation, checkpoint)) in self.signed.groups.get(name).into_iter().flatten() {
+            facts.attestations.insert(agency.clone(), attestation.clone());
+            match checkpoint {
+                Some(text) => facts.checkpoints.insert(agency.clone(), text.clone()),
+                None => facts.checkpoints.remove(agency),
+            };
+        }
     }
 
     /// Looks at the declared entries and those in force. A genesis keeps a mistake that a vote has corrected, so it counts only until the

@@ -22,6 +22,7 @@ use crate::controller::{Context, Hold, Outcome, progress};
 use crate::governance::VotePlan;
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::pipeline::accepted::Refusals;
+use crate::pipeline::checkpoints::Checkpoints;
 use crate::pipeline::cut_off::CutOffs;
 use crate::pipeline::outcomes::Outcomes;
 use crate::pipeline::runtimes::NodeRuntimes;
@@ -39,6 +40,7 @@ pub(crate) struct StatusContext<'a> {
     pub(crate) ctx: &'a Context<'a>,
     pub(crate) outcomes: &'a Outcomes,
     pub(crate) signed: &'a Signatures,
+    pub(crate) checkpoints: &'a Checkpoints<'a>,
     pub(crate) cut_offs: &'a CutOffs,
     /// The manifests that are not in force, with the reasons.
     pub(crate) refused: &'a Refusals,

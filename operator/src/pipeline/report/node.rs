@@ -8,6 +8,7 @@ use crate::controller::node::NodeFacts;
 use crate::controller::{Outcome, progress};
 use crate::name::{GroupName, NodeName};
 use crate::plan::disruption::{NodeSnapshot, Rule, images};
+use crate::plan::file::is_checkpoint_record;
 use crate::plan::report::GroupRole;
 use crate::plan::{
     Disruption, GroupReport, NodeReport, ObstructionKind, PodProblem, PodProblemKind, ProcessState, Step, Verdict,
@@ -158,7 +159,8 @@ impl StatusContext<'_> {
             return Progress::Reconciling(Obstacle::new(Reason::Progressing, self.describe_unresponsive(name)));
         }
         let mine = |step: &&Step| match step {
-            Step::WriteFile(file) => file.at.node == *name,
+            // The routine refresh of a checkpoint must not make a Node unready.
+            Step::WriteFile(file) => file.at.node == *name && !is_checkpoint_record(&file.at.path),
             Step::StartProcess(process) | Step::RestartProcess(process) => process.node == *name,
             // Taking up a new group restarts nothing: the Group's status reports it.
             _ => false,

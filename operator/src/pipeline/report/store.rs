@@ -68,7 +68,7 @@ impl StatusContext<'_> {
         Obstacle::new(Reason::Fenced, text)
     }
 
-    /// A move that is under way. The node may take part meanwhile.
+    /// Describes a change of engine that is under way. The node copies each ledger before it starts that group.
     pub(super) fn move_progress(&self, name: &NodeName, node: &Outcome<NodeFacts>) -> Option<Progress> {
         let (state, text) = match node.as_ref().ok()?.own.as_ref()?.store?.phase {
             StorePhase::MovingIn => (StoreState::MovingIn, "its ledgers move into the store"),

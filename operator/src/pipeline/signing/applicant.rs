@@ -63,7 +63,7 @@ impl Outcomes {
                 sign_external_node(ctx, (&node.name, name), external, &mut signing, signed);
             }
         }
-        self.sign_groups(ctx, &agency, &mut signing, signed);
+        self.sign_groups(ctx, &agency, None, &mut signing, signed);
         orders.attestations.extend(signing.order());
         Some(())
     }

@@ -56,6 +56,12 @@ pub(super) fn continue_after(
     }
 }
 
+/// Returns whether the agency's consortium has an agency that another operator manages.
+pub(super) fn has_partner(ctx: &Context<'_>, agency: &AgencyFacts) -> bool {
+    let mut agencies = ctx.manifests.agencies.values();
+    agencies.any(|it| it.spec.external.is_some() && it.spec.consortium == agency.consortium.as_str())
+}
+
 /// Signs last, and only when all its parts are signed: each change then makes one bundle.
 pub(super) fn sign(
     ctx: &Context<'_>,
@@ -64,9 +70,7 @@ pub(super) fn sign(
     signing: &mut AttestationPlanner,
     signed: &mut Signatures,
 ) -> Option<()> {
-    let mut agencies = ctx.manifests.agencies.values();
-    agencies.find(|it| it.spec.external.is_some() && it.spec.consortium == agency.consortium.as_str())?;
-    if !signing.is_complete() {
+    if !has_partner(ctx, agency) || !signing.is_complete() {
         return None;
     }
     let last = signing.last(&object(&agency.name));
@@ -173,13 +177,13 @@ fn signed_genesis(
     };
     let hash = hash.to_string();
     let statement = Statement::genesis(group.as_str(), &hash);
-    let record = signing
-        .last(&statement.object())
-        .filter(|it| it.facts == statement.fingerprint())?;
-    Some(SignedGenesis {
+    let record = signing.last(&statement.object())?;
+    let is_signed = record.facts == statement.with_checkpoint(record.checkpoint.as_deref()).fingerprint();
+    is_signed.then(|| SignedGenesis {
         group: group.to_string(),
         attestation: record.attestation(),
         document: None,
+        checkpoint: record.checkpoint.clone(),
         hash,
     })
 }

@@ -21,10 +21,14 @@ use crate::controller::consortium::{ChainFacts, revocations_message};
 use crate::controller::group::GroupFacts;
 use crate::controller::node::{NodeFacts, OwnNode, OwnNodeSpec};
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
+use crate::pipeline::checkpoints::Checkpoints;
 use crate::pipeline::outcomes::Outcomes;
 use crate::plan::{Identity, ProcessState};
 use crate::status::ObjectRef;
 use crate::travel::{Contents, SignedBundle};
+
+/// The bytes of all checkpoints that one agency signs, so that its bundle stays small enough to travel. The schemas have the same bound.
+const CHECKPOINT_BYTES_MAX: usize = 48 << 10;
 
 /// The attestations that are up to date; pending ones are absent.
 #[derive(Debug, Default)]
@@ -32,7 +36,8 @@ pub(crate) struct Signatures {
     /// With what their nodes trust.
     pub(crate) agencies: BTreeMap<AgencyName, (Attestation, Option<AgencyTrust>)>,
     pub(crate) nodes: BTreeMap<NodeName, Attestation>,
-    pub(crate) groups: BTreeMap<GroupName, BTreeMap<AgencyName, Attestation>>,
+    /// The attestations of genesis hashes, each with the checkpoint that it covers.
+    pub(crate) groups: BTreeMap<GroupName, BTreeMap<AgencyName, (Attestation, Option<String>)>>,
     /// The requests of local agencies without a seat.
     pub(crate) wishes: BTreeMap<GroupName, BTreeMap<AgencyName, SignedWishes>>,
     /// The travelling bundles of own agencies.
@@ -80,6 +85,7 @@ impl Outcomes {
     pub(crate) fn sign(
         &self,
         ctx: &Context<'_>,
+        checkpoints: &Checkpoints<'_>,
         echoes: &[(SignedBundle, Contents)],
         orders: &mut Orders,
     ) -> Signatures {
@@ -98,7 +104,8 @@ impl Outcomes {
                 name: agency.name.clone(),
                 governance_account: agency.governance_account,
             };
-            self.sign_groups(ctx, &signer, &mut signing, &mut signed);
+            let checkpoints = bundle::has_partner(ctx, agency).then_some(checkpoints);
+            self.sign_groups(ctx, &signer, checkpoints, &mut signing, &mut signed);
             bundle::sign(ctx, self, agency, &mut signing, &mut signed);
             let can_sign = agency
                 .certificate
@@ -120,16 +127,24 @@ impl Outcomes {
         &self,
         ctx: &Context<'_>,
         agency: &Signer,
+        checkpoints: Option<&Checkpoints<'_>>,
         signing: &mut AttestationPlanner,
         signed: &mut Signatures,
     ) {
+        let mut room = CHECKPOINT_BYTES_MAX;
         for group in self
             .groups
             .values()
             .flatten()
             .filter(|group| self.takes_part(ctx, agency, group))
         {
-            sign_genesis(ctx, agency, group, signing, signed);
+            let name = &group.group.name;
+            let last = signing.last(&ObjectRef::Group(name.clone()).to_string());
+            let last = last.and_then(|it| it.checkpoint.as_deref());
+            let checkpoint = checkpoints.and_then(|all| all.get(name)?.text_to_sign(&agency.name, last));
+            let checkpoint = checkpoint.filter(|text| text.len() <= room);
+            room -= checkpoint.as_ref().map_or(0, String::len);
+            sign_genesis(ctx, agency, group, checkpoint, signing, signed);
             let chain = self.chains(ctx).find(|(known, _)| known.group.name == group.group.name);
             let chain = chain.map(|(_, chain)| &chain.view.governance);
             wishes::sign(ctx, agency, group, chain, signing, signed);
@@ -234,14 +249,16 @@ fn sign_genesis(
     ctx: &Context<'_>,
     agency: &Signer,
     group: &GroupFacts,
+    checkpoint: Option<String>,
     signing: &mut AttestationPlanner,
     signed: &mut Signatures,
 ) {
     let (name, hash) = (&group.group.name, group.genesis.hash.to_string());
     let known = ctx.facts(&ObjectRef::Group(name.clone()));
     let known = known.and_then(|facts| facts.attestations.get(&agency.name));
-    if let Some(attestation) = signing.attest(&Statement::genesis(name.as_str(), &hash), known) {
+    let statement = Statement::genesis(name.as_str(), &hash).with_checkpoint(checkpoint.as_deref());
+    if let Some(attestation) = signing.attest(&statement, known) {
         let of_group = signed.groups.entry(name.clone()).or_default();
-        of_group.insert(agency.name.clone(), attestation);
+        of_group.insert(agency.name.clone(), (attestation, checkpoint));
     }
 }

@@ -150,9 +150,17 @@ fn sequence(attestation: Option<&Attestation>) -> i64 {
 
 /// Each part by its own number. The manifest wins a tie: only it has genesis documents.
 fn merged(written: &ExternalAgency, stored: ExternalAgency) -> ExternalAgency {
-    let genesis = newest(&written.genesis, &stored.genesis, |it| {
+    let mut genesis = newest(&written.genesis, &stored.genesis, |it| {
         (&it.group, it.attestation.sequence)
     });
+    // A new checkpoint raises the number, and leaves the genesis document valid.
+    for entry in genesis.iter_mut().filter(|it| it.document.is_none()) {
+        let same = written
+            .genesis
+            .iter()
+            .find(|it| it.group == entry.group && it.hash == entry.hash);
+        entry.document = same.and_then(|it| it.document.clone());
+    }
     let wishes = newest(&written.wishes, &stored.wishes, |it| {
         (&it.group, it.attestation.sequence)
     });

@@ -2,9 +2,13 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use althing_types::Bytes;
 use althing_types::{B256, Part};
 
+use crate::copy::copy_history;
+use crate::error::StorageResultExt;
 use crate::state::{chunk_entries, each_chunk, read_chunk};
+use crate::storage::{Column, Storage};
 use crate::{Ledger, LedgerError};
 
 /// The hash and the first key of each chunk of one snapshot: about 100 bytes for every 64 KiB.
@@ -27,7 +31,7 @@ impl Ledger {
     pub fn index_snapshot(&self, height: u64, cancelled: &AtomicBool) -> Result<Option<SnapshotIndex>, LedgerError> {
         let (inner, mut hashes, mut first_keys) = (&self.inner, Vec::new(), Vec::new());
         inner.require(Part::State, height)?;
-        each_chunk(&*inner.storage, height, cancelled, &mut |chunk| {
+        each_chunk(&*inner.storage, &*inner.storage, height, cancelled, &mut |chunk| {
             hashes.push((inner.hash)(chunk));
             first_keys.push(chunk_entries(chunk).next().unwrap_or_default().0.into());
         })?;
@@ -45,6 +49,41 @@ impl Ledger {
             hashes,
             first_keys,
         }))
+    }
+
+    /// Passes the chunks of the state after this block to `visit`, for as long as it returns true. They are not compared with a mark.
+    ///
+    /// The history is sorted by key, so all of it is read. For a store that nobody writes, `scratch` avoids that: the changes of the later
+    /// blocks are sorted there instead.
+    pub fn visit_chunks(
+        &self,
+        height: u64,
+        scratch: Option<&dyn Storage>,
+        visit: &mut dyn FnMut(&[u8]) -> bool,
+    ) -> Result<(), LedgerError> {
+        let history = match scratch {
+            Some(scratch) if copy_history(self.storage(), height, scratch).during("read the changes of blocks")? => {
+                scratch
+            }
+            _ => self.storage(),
+        };
+        let cancelled = AtomicBool::new(false);
+        each_chunk(self.storage(), history, height, &cancelled, &mut |chunk| {
+            if !cancelled.load(Ordering::Relaxed) && !visit(chunk) {
+                cancelled.store(true, Ordering::Relaxed);
+            }
+        })
+    }
+
+    /// Returns all contract code and all rows of tables, each with its hash.
+    pub fn values(&self) -> impl Iterator<Item = Result<(B256, Bytes), LedgerError>> {
+        self.storage().iterate(Column::Code, &[]).map(|entry| {
+            let (key, value) = entry.during("read code")?;
+            Ok((
+                B256::try_from(&key[..]).map_err(|error| LedgerError::corrupt("key of some code", error))?,
+                value.into(),
+            ))
+        })
     }
 
     /// One chunk; none beyond the last. It is hashed again, because a peer would blame this node for a wrong one.

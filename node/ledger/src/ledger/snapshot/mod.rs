@@ -12,15 +12,18 @@ mod old_blocks;
 mod staging;
 mod trie;
 
+use althing_types::snapshot::sealer_history_hash;
+use althing_types::{B256, HashFn};
 use althing_types::{Receipt, SealerSet, SnapshotMark, Totals};
 
 use super::{Inner, Ledger};
 use crate::error::StorageResultExt;
 use crate::storage::Column;
+use crate::storage::Storage;
 use crate::{LedgerError, keys};
 
 pub use index::SnapshotIndex;
-pub use old_blocks::OldBlock;
+pub use old_blocks::{OldBlock, has_receipts};
 pub use staging::Staging;
 
 /// A set of sealers that begins before a snapshot.
@@ -44,6 +47,7 @@ impl Inner {
         Ok(Some(SnapshotMark {
             block: header.hash,
             state: self.hasher.hash_of(base)?,
+            sealers: sealer_history(&*self.storage, base, self.hash)?,
         }))
     }
 }
@@ -82,4 +86,20 @@ impl Ledger {
 
 fn proof_key(first: u64) -> Vec<u8> {
     [keys::SEALER_PROOFS, &keys::height(first)].concat()
+}
+
+/// Returns the [`sealer_history_hash`] of the blocks up to this height.
+pub(crate) fn sealer_history(storage: &dyn Storage, height: u64, hash: HashFn) -> Result<B256, LedgerError> {
+    let mut sets = Vec::new();
+    for entry in storage.iterate(Column::Meta, &keys::sealers(height)) {
+        let (key, value) = entry.during("read the sealers")?;
+        let Some(inverted) = key.strip_prefix(keys::SEALERS).and_then(keys::leading_height) else {
+            break;
+        };
+        sets.push((!inverted, crate::records::decode_sealers(&value)?));
+    }
+    Ok(sealer_history_hash(
+        sets.iter().map(|(first, sealers)| (*first, sealers)),
+        hash,
+    ))
 }

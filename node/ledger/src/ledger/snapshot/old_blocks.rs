@@ -3,7 +3,10 @@
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
+use alloy_consensus::Typed2718;
+use althing_crypto::Suite;
 use althing_types::{Address, B256, Block, CommitCertificate, Receipt, SealerSet};
+use althing_types::{ProofTree, Transaction};
 
 use crate::ledger::account_index;
 use crate::ledger::commit::write_block;
@@ -21,6 +24,30 @@ pub struct OldBlock {
     pub receipts: Vec<Receipt>,
     /// One for each transaction.
     pub senders: Vec<Address>,
+}
+
+/// Returns whether these are the receipts that a block's header and section commit to.
+pub fn has_receipts(suite: &dyn Suite, block: &Block, receipts: &[Receipt]) -> bool {
+    let transactions = || block.transactions.iter().map(|it| &**it);
+    // The roots take an unknown type for 0, and an address that is malformed or zero for none.
+    let is_canonical = |(transaction, receipt): (&Transaction, &Receipt)| {
+        receipt.transaction_type == transaction.ethereum().map_or(0, Typed2718::ty)
+            && receipt
+                .contract_address()
+                .map_or(receipt.contract.is_empty(), |it| !it.is_zero())
+    };
+    if receipts.len() != block.transactions.len() || !transactions().zip(receipts).all(is_canonical) {
+        return false;
+    }
+    // Only FISCO's root covers the status number, the output and the created contract.
+    let proofs = || ProofTree::of_receipts(transactions(), receipts, block.header.state_root, suite.hash_fn()).root();
+    let encoded: Vec<_> = receipts.iter().map(Receipt::consensus_bytes).collect();
+    suite.ordered_root(&encoded) == block.header.receipts_root
+        && block
+            .section
+            .proof_roots
+            .as_ref()
+            .is_none_or(|roots| roots.receipts == proofs())
 }
 
 /// The rows of these blocks, without their history. `indexed` are the heights of which the index claims to list all accounts.

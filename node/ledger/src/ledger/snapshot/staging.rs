@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicBool;
 
 use althing_types::genesis::StateKind;
 use althing_types::state::EMPTY_CODE_HASH;
-use althing_types::{Address, B256, Bytes, Oldest, Snapshots, U256};
+use althing_types::{Address, B256, Bytes, Oldest, U256};
 
 use super::old_blocks::{OldBlock, rows};
 use super::{ProvenSealers, proof_key, trie};
@@ -84,7 +84,7 @@ impl Staging {
         self.storage.write(batch).during(DURING)
     }
 
-    /// The ledger needs all from [`Snapshots::first_block`] to the snapshot's.
+    /// The ledger needs all from [`althing_types::Snapshots::first_block`] to the snapshot's.
     pub fn put_blocks(&self, blocks: Vec<OldBlock>) -> Result<(), LedgerError> {
         let batch = rows(blocks, &self.origin.inner.salt, None);
         self.storage.write(batch).during(DURING)
@@ -108,7 +108,8 @@ impl Staging {
     }
 
     /// Makes the snapshot's block the head. `state` is the hash in the mark, which the block that marks it will need. `changes` ascend.
-    pub fn finish(self, state: B256, changes: &[ProvenSealers]) -> Result<(), LedgerError> {
+    /// `first` is the oldest stored block.
+    pub fn finish(self, state: B256, changes: &[ProvenSealers], first: u64) -> Result<(), LedgerError> {
         let (header, origin, mut batch) = (self.header()?, &self.origin.inner, Batch::default());
         let next = changes.last().map_or(&origin.genesis.sealers, |last| &last.sealers);
         if next.hash(origin.hash) != header.section.next_sealers {
@@ -147,7 +148,6 @@ impl Staging {
         batch.put(Column::Meta, keys::HEAD, alloy_rlp::encode(head));
         let pending = [&keys::height(self.height)[..], state.as_slice()].concat();
         batch.put(Column::Meta, keys::STATE_HASH, pending);
-        let first = Snapshots::first_block(self.height);
         let oldest = Oldest {
             header: first,
             body: first,

@@ -1,4 +1,4 @@
-//! Moves and takeovers while blocks go on, cut short before and after each write (spec/safety.md 5, 6).
+//! Changes of the engine, takeovers and joins from a snapshot, cut short before and after each write (spec/safety.md 5, 6).
 
 use std::sync::Arc;
 
@@ -7,8 +7,10 @@ use althing_types::genesis::StateKind;
 use althing_types::store::StoreState;
 
 use super::machine::{Machine, Outcome, Setting, of_chain, reference, vote};
+use crate::suite::snapshots::old_blocks;
 
-const FIRST: u64 = 22;
+/// The height of the first snapshot.
+const FIRST: u64 = 20;
 const LAST: u64 = 26;
 
 /// The last height that a process has voted for, and the last that it has acknowledged.
@@ -20,7 +22,7 @@ struct Promises {
 
 /// Keeps the earlier promises, and makes new ones between the keeper's steps.
 fn run(machine: &Machine, promises: &mut Promises) -> Outcome {
-    let mut process = machine.start()?;
+    let process = machine.start()?;
     assert!(process.height() >= promises.committed, "a block is lost");
     if let Some(voted) = promises.voted.filter(|voted| *voted > process.height()) {
         assert!(process.records.contains(&vote(voted)), "a vote is lost");
@@ -28,7 +30,7 @@ fn run(machine: &Machine, promises: &mut Promises) -> Outcome {
     while process.height() < LAST {
         process.vote()?;
         promises.voted = Some(process.height() + 1);
-        (0..4).try_for_each(|_| process.work().map(drop))?;
+        process.settle()?;
         process.commit()?;
         promises.committed = process.height();
     }
@@ -38,7 +40,11 @@ fn run(machine: &Machine, promises: &mut Promises) -> Outcome {
 }
 
 fn crash_at_each_write(prepare: impl Fn() -> Machine, end: StoreState) {
-    let reference = reference(StateKind::Storage, LAST);
+    crash_and_compare(prepare, end, &reference(StateKind::Storage, LAST));
+}
+
+/// Requires that the machine ends with the ledger of `reference`, wherever it crashes.
+fn crash_and_compare(prepare: impl Fn() -> Machine, end: StoreState, reference: &Machine) {
     let (rows, answers) = (of_chain(reference.disk_rows()), reference.start().unwrap().answers());
     for point in 0.. {
         let machine = prepare();
@@ -118,39 +124,133 @@ fn second_move_in_replaces_the_stale_rows() {
     }
 }
 
+/// Returns a machine whose store has block 0 and a vote, and that has just fetched a snapshot.
+fn joining() -> Machine {
+    let machine = Machine::stored(0);
+    let process = machine.start().unwrap();
+    let vote = vote(FIRST + 1);
+    process.votes.append(vote.height, &vote.payload).unwrap();
+    process.votes.sync().unwrap();
+    machine.with_snapshot(1)
+}
+
+fn joined_on_disk(height: u64) -> Machine {
+    reference(StateKind::Storage, 0)
+        .with_snapshot(1)
+        .at(Setting::RocksDb, height)
+}
+
 #[test]
-fn either_move_can_be_abandoned_after_any_step() {
-    let rows = of_chain(reference(StateKind::Storage, 30).disk_rows());
-    let pruned = of_chain(Machine::stored(30).disk_rows());
-    let abandon = |machine: Machine, steps| {
-        let mut process = machine.start().unwrap();
-        (0..steps).try_for_each(|_| process.work().map(drop)).unwrap();
-        machine
-    };
-    for steps in 0..22 {
-        let machine = abandon(with(reference(StateKind::Storage, FIRST), Setting::Store), steps);
-        assert!(
-            of_chain(machine.at(Setting::Leaving, 30).disk_rows()) == rows,
-            "{steps}"
-        );
-        let machine = abandon(with(Machine::stored(FIRST), Setting::Leaving), steps).at(Setting::Store, 30);
-        assert!(of_chain(machine.store_rows()) == rows, "{steps}");
-        assert!(of_chain(machine.disk_rows()) == pruned, "{steps}");
+fn ledger_from_a_snapshot_inherits_the_claim_despite_a_crash_at_each_write() {
+    crash_and_compare(joining, StoreState::Ready, &joined_on_disk(LAST));
+}
+
+#[test]
+fn ledger_from_a_snapshot_moves_in_despite_a_crash_at_each_write() {
+    crash_and_compare(
+        || with(joined_on_disk(FIRST), Setting::Store),
+        StoreState::Ready,
+        &joined_on_disk(LAST),
+    );
+}
+
+/// Passes a machine to `check` for each write at which its start can crash, and finally one that has started.
+fn after_each_crash_of_a_start(prepare: impl Fn() -> Machine, mut check: impl FnMut(Machine)) {
+    for point in 0.. {
+        let machine = prepare();
+        machine.store.fuse.set(point);
+        let has_failed = machine.start().is_err();
+        assert_eq!(machine.store.fuse.reset(), has_failed);
+        check(machine);
+        if !has_failed {
+            return assert!(point > 10, "the fuse sees no writes");
+        }
     }
 }
 
 #[test]
-fn store_is_not_taken_over_while_a_ledger_moves_in() {
-    let machine = with(reference(StateKind::Storage, FIRST), Setting::Store);
-    let mut process = machine.start().unwrap();
-    let mut percents = Vec::new();
-    while process.state() == StoreState::MovingIn {
-        machine.successor().refuses("has not finished moving");
-        percents.push(process.monitor.status().percent.unwrap());
-        process.work().unwrap();
+fn successor_has_the_votes_if_the_disk_is_lost_while_a_snapshot_is_uploaded() {
+    for setting in [Setting::Store, Setting::Leaving] {
+        after_each_crash_of_a_start(joining, |machine| {
+            let successor = with(machine.successor(), setting).start().unwrap();
+            // No block in the store certifies the snapshot yet.
+            assert_eq!(successor.height(), 0);
+            assert_eq!(successor.records, [vote(1), vote(FIRST + 1)]);
+            machine.refuses("another process has claimed");
+        });
     }
-    assert!(percents.is_sorted() && percents[0] == 0 && percents.last() > Some(&90));
-    process.vote().unwrap();
+}
+
+#[test]
+fn blocks_from_before_a_snapshot_survive_a_crash_at_each_write() {
+    let peer = reference(StateKind::Storage, FIRST).start().unwrap();
+    let expected = joined_on_disk(LAST).start().unwrap().answers();
+    for point in 0..4 {
+        let machine = Machine::stored(0).with_snapshot(11).at(Setting::Store, LAST);
+        let process = machine.start().unwrap();
+        machine.store.fuse.set(point);
+        assert!(process.ledger.prepend(old_blocks(&peer.ledger, 1, 10)).is_err());
+        machine.store.fuse.reset();
+        let process = machine.start().unwrap();
+        if let Some((last, _)) = process.ledger.missing_block().unwrap() {
+            process.ledger.prepend(old_blocks(&peer.ledger, 1, last)).unwrap();
+        }
+        assert_eq!(process.answers(), expected, "point {point}");
+    }
+}
+
+#[test]
+fn either_move_can_be_abandoned_after_any_write() {
+    let rows = of_chain(reference(StateKind::Storage, 30).disk_rows());
+    let turn_back = |machine, setting| {
+        let machine = with(machine, setting);
+        let process = machine.start().unwrap();
+        assert_eq!((process.height(), process.records), (FIRST, vec![vote(FIRST + 1)]));
+        machine.at(setting, 30)
+    };
+    after_each_crash_of_a_start(
+        || with(reference(StateKind::Storage, FIRST), Setting::Store),
+        |machine| {
+            let machine = turn_back(machine, Setting::Leaving);
+            assert!(of_chain(machine.disk_rows()) == rows);
+            assert!(of_chain(machine.at(Setting::Store, 30).store_rows()) == rows);
+        },
+    );
+    after_each_crash_of_a_start(
+        || with(Machine::stored(FIRST), Setting::Leaving),
+        |machine| assert!(of_chain(turn_back(machine, Setting::Store).store_rows()) == rows),
+    );
+}
+
+#[test]
+fn store_is_not_taken_over_while_a_ledger_moves_in() {
+    let mut outcomes = Vec::new();
+    after_each_crash_of_a_start(
+        || with(reference(StateKind::Storage, FIRST), Setting::Store),
+        |machine| {
+            let started = machine.successor().start();
+            let outcome = started.map(|it| (it.height(), it.records));
+            outcomes.push(outcome.map_err(|error| error.to_string().contains("has not finished moving")));
+        },
+    );
+    outcomes.dedup();
+    assert_eq!(
+        outcomes,
+        [Ok((0, vec![])), Err(true), Ok((FIRST, vec![vote(FIRST + 1)]))]
+    );
+}
+
+#[test]
+fn outdated_votes_of_a_store_that_was_left_never_count_again() {
+    let prepare = || {
+        let machine = Machine::stored(2).at(Setting::Leaving, 5);
+        std::fs::remove_file(machine.votes_file()).unwrap();
+        with(machine, Setting::Store)
+    };
+    after_each_crash_of_a_start(prepare, |machine| match machine.successor().start() {
+        Ok(successor) => assert_eq!(successor.records, []),
+        Err(error) => assert!(error.to_string().contains("has moved out of this store"), "{error}"),
+    });
 }
 
 #[test]
@@ -159,17 +259,19 @@ fn disk_keeps_only_the_rows_within_its_horizon() {
         let rows = Machine::stored(height).disk_rows();
         rows.keys().filter(|(of, _)| *of == column).count()
     };
-    // Blocks 28 to 30; and the bodies of blocks 1 and 8, at which sealer sets begin.
+    // Blocks 21 to 30, which follow the newest snapshot; and the bodies of blocks 1 and 8, at which sealer sets begin.
     for (column, expected) in [
-        (Column::Bodies, 5),
-        (Column::Certificates, 3),
-        (Column::BlockHashes, 3),
-        (Column::Changes, 3),
-        (Column::Receipts, 3),
-        (Column::Transactions, 3),
+        (Column::Bodies, 12),
+        (Column::Certificates, 10),
+        (Column::BlockHashes, 10),
+        (Column::Changes, 10),
+        (Column::Receipts, 9),
+        (Column::Transactions, 9),
     ] {
         assert_eq!(count(30, column), expected, "{column:?}");
     }
+    // Without a snapshot, only `local_blocks` counts.
+    assert_eq!(count(15, Column::Certificates), 3);
     for column in [Column::History, Column::Meta, Column::Headers] {
         assert_eq!(count(330, column), count(390, column), "{column:?}");
     }

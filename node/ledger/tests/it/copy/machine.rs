@@ -1,23 +1,29 @@
 //! A node's disk with its settings, the process on it, and a chain that is the same on every run.
+//!
+//! This crate cannot execute blocks. In place of the joiner, a machine commits the same chain again, up to the store's head.
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use althing_ledger::copy::{Keeper, Meter, Monitor, OpenedCopy, Opening, Votes, refuse_copy};
+use althing_ledger::copy::{Claimed, Keeper, Meter, Monitor, OpenedCopy, Opening, Votes, inherit_claim, refuse_copy};
 use althing_ledger::storage::{Column, InMemory, Lane, Storage};
 use althing_ledger::vote_log::Record;
-use althing_ledger::{Ledger, LedgerError, LogFilter, LogQuery, OpenError, OpenOptions, TransactionQuery, VoteLog};
+use althing_ledger::{
+    Engines, Ledger, LogFilter, LogQuery, OpenError, OpenOptions, ProvenSealers, Staging, TransactionQuery, VoteLog,
+};
 use althing_types::config::StoreConfig;
 use althing_types::genesis::StateKind;
 use althing_types::store::StoreState;
 use althing_types::{B256, Bytes, ChangeSet, Genesis, Log, NodeId, SealerSet, StateReader, U256};
+use parking_lot::Mutex;
 
 use super::faults::{FusedDisk, MemoryStore, Rows};
 use super::support::{
     Content, account, address, assemble, contract, genesis, genesis_changes, node, receipt, suite, transaction,
 };
+use crate::suite::snapshots::{chunks, old_blocks};
 
 /// The state after block 20 is hashed into the root of block 24.
 const INTERVAL: u64 = 20;
@@ -36,13 +42,13 @@ pub(super) enum Setting {
 
 pub(super) struct Machine {
     pub(super) store: Arc<MemoryStore>,
-    pub(super) disk: Arc<dyn Storage>,
+    pub(super) disk: Mutex<Arc<dyn Storage>>,
+    /// A finished ledger that replaces the disk at the next start.
+    joined: Mutex<Option<Arc<dyn Storage>>>,
     pub(super) setting: Setting,
     pub(super) config: StoreConfig,
     pub(super) genesis: Genesis,
     pub(super) node: NodeId,
-    /// The height whose certificate is forged.
-    pub(super) forged: Option<u64>,
     folder: tempfile::TempDir,
 }
 
@@ -63,11 +69,16 @@ impl Meter for Unmetered {
     fn failed(&self) {}
 }
 
+fn empty_disk(store: &MemoryStore) -> Arc<dyn Storage> {
+    Arc::new(FusedDisk(InMemory::new(), Arc::clone(&store.fuse)))
+}
+
 impl Machine {
     pub(super) fn new(store: &Arc<MemoryStore>, state: StateKind) -> Self {
         Self {
             store: Arc::clone(store),
-            disk: Arc::new(FusedDisk(InMemory::new(), Arc::clone(&store.fuse))),
+            disk: empty_disk(store).into(),
+            joined: None.into(),
             setting: Setting::Store,
             config: StoreConfig {
                 local_blocks: 3,
@@ -78,7 +89,6 @@ impl Machine {
                 ..genesis(state)
             },
             node: node(1),
-            forged: None,
             folder: tempfile::tempdir().unwrap(),
         }
     }
@@ -88,10 +98,10 @@ impl Machine {
         Self::new(&Arc::default(), StateKind::Storage).at(Setting::Store, height)
     }
 
-    /// Runs under a setting until its move is done and it has this many blocks, and a vote for the next.
+    /// Runs under a setting until it has this many blocks, and a vote for the next.
     pub(super) fn at(mut self, setting: Setting, height: u64) -> Self {
         self.setting = setting;
-        let mut process = self.start().unwrap();
+        let process = self.start().unwrap();
         process.advance(height).unwrap();
         process.vote().unwrap();
         process.settle().unwrap();
@@ -103,6 +113,10 @@ impl Machine {
         Self::new(&self.store, self.genesis.state)
     }
 
+    pub(super) fn disk(&self) -> Arc<dyn Storage> {
+        Arc::clone(&self.disk.lock())
+    }
+
     pub(super) fn votes_file(&self) -> PathBuf {
         self.folder.path().join("votes.log")
     }
@@ -111,33 +125,87 @@ impl Machine {
         Arc::new(Monitor::new("memory", Box::new(Unmetered), None))
     }
 
-    pub(super) fn open_copy(&self, monitor: &Arc<Monitor>) -> Result<Option<OpenedCopy>, OpenError> {
+    pub(super) fn open_copy(&self, monitor: &Arc<Monitor>) -> Outcome<Option<OpenedCopy>> {
+        self.place_joined()?;
         if self.setting == Setting::RocksDb {
-            return refuse_copy(&*self.disk, self.folder.path()).map(|()| None);
+            refuse_copy(&*self.disk(), self.folder.path())?;
+            return Ok(None);
         }
-        let certified = |_: &Ledger, height| {
-            let (what, why) = (format!("certificate of block {height}"), "it is forged".to_owned());
-            (self.forged != Some(height))
-                .then_some(())
-                .ok_or(LedgerError::Corrupt { what, why })
-        };
         let opening = Opening {
-            local: Arc::clone(&self.disk),
+            local: self.disk(),
             folder: self.folder.path(),
             votes_file: &self.votes_file(),
-            cipher: None,
+            engines: &Engines::default(),
             connect: &|| Ok(self.store.clone()),
             config: &self.config,
             is_leaving: self.setting == Setting::Leaving,
             genesis: &self.genesis,
             node: self.node,
             suite: suite(),
-            certified: &certified,
             monitor: Arc::clone(monitor),
             patience: Duration::ZERO,
             unix_ms: CLOCK.fetch_add(1_000, Ordering::Relaxed),
         };
-        opening.open()
+        let Some(claimed) = opening.claim()? else {
+            return Ok(None);
+        };
+        if opening.is_leaving {
+            self.leave(claimed)?;
+            return self.open_copy(monitor);
+        }
+        if claimed.is_disk_behind() {
+            let last = claimed.stored()?.unwrap().head().height;
+            claimed.adopt(&self.build(claimed.disk(), last)?)?;
+        }
+        Ok(Some(claimed.run()))
+    }
+
+    fn leave(&self, claimed: Claimed<'_>) -> Outcome {
+        let target = empty_disk(&self.store);
+        self.build(Arc::clone(&target), claimed.stored()?.map_or(0, |it| it.head().height))?;
+        claimed.release(&*target)?;
+        *self.joined.lock() = Some(target);
+        Ok(())
+    }
+
+    fn place_joined(&self) -> Outcome {
+        let mut joined = self.joined.lock();
+        if let Some(new) = &*joined {
+            inherit_claim(&*self.disk(), &**new)?;
+            *self.disk.lock() = Arc::clone(new);
+        }
+        *joined = None;
+        Ok(())
+    }
+
+    /// Commits the chain on `target` up to block `last`.
+    pub(super) fn build(&self, target: Arc<dyn Storage>, last: u64) -> Outcome<Ledger> {
+        let ledger = self.ledger_over(target)?;
+        ledger.set_account_index(true);
+        (ledger.head().height..last).try_for_each(|_| commit_next(&ledger))?;
+        Ok(ledger)
+    }
+
+    /// Prepares a ledger from the first snapshot, with the blocks from `first` on, for the next start.
+    pub(super) fn with_snapshot(self, first: u64) -> Self {
+        let marked_at = INTERVAL + self.genesis.snapshots().delay();
+        let peer = self.build(Arc::new(InMemory::new()), marked_at).unwrap();
+        let target = empty_disk(&self.store);
+        let staging = Staging::new(peer.clone(), Arc::clone(&target), INTERVAL);
+        staging.put_chunks(&chunks(&peer, INTERVAL)).unwrap();
+        let (hashes, values): (Vec<_>, Vec<_>) = peer.values().map(Result::unwrap).unzip();
+        staging.put_values(&hashes, &values).unwrap();
+        staging.put_blocks(old_blocks(&peer, first, INTERVAL)).unwrap();
+        assert!(!staging.needs_trie() || staging.build_trie(&InMemory::new(), &AtomicBool::new(false)).unwrap());
+        let change = ProvenSealers {
+            first: 8,
+            sealers: peer.sealers(8).unwrap().unwrap(),
+            proof: Vec::new(),
+        };
+        let mark = peer.header(marked_at).unwrap().unwrap().section.snapshot.unwrap();
+        staging.finish(mark.state, &[change], first).unwrap();
+        *self.joined.lock() = Some(target);
+        self
     }
 
     pub(super) fn ledger_over(&self, storage: Arc<dyn Storage>) -> Result<Ledger, OpenError> {
@@ -155,7 +223,7 @@ impl Machine {
             Some(copy) => (copy.storage, copy.votes, copy.records, Some(copy.keeper)),
             None => {
                 let opened = VoteLog::open(&self.votes_file())?;
-                (Arc::clone(&self.disk), opened.log.into(), opened.records, None)
+                (self.disk(), opened.log.into(), opened.records, None)
             }
         };
         let ledger = self.ledger_over(storage)?;
@@ -177,8 +245,9 @@ impl Machine {
     }
 
     pub(super) fn disk_rows(&self) -> Rows {
+        let disk = self.disk();
         let of_column = |column| {
-            let entries = self.disk.iterate(column, &[]).map(Result::unwrap);
+            let entries = disk.iterate(column, &[]).map(Result::unwrap);
             entries.map(move |(key, value)| ((column, key.into_vec()), value.into_vec()))
         };
         Column::ALL.into_iter().flat_map(of_column).collect()
@@ -234,6 +303,14 @@ fn content(height: u64) -> Content {
     }
 }
 
+fn commit_next(ledger: &Ledger) -> Outcome {
+    let head = ledger.head();
+    let content = content(head.height + 1);
+    let prepared = ledger.prepare(None, 1, &content.changes)?;
+    ledger.commit(assemble(ledger, &head, prepared, content))?;
+    Ok(())
+}
+
 impl Process {
     pub(super) fn height(&self) -> u64 {
         self.ledger.head().height
@@ -251,9 +328,7 @@ impl Process {
     }
 
     pub(super) fn commit(&self) -> Outcome {
-        let (head, content) = (self.ledger.head(), content(self.height() + 1));
-        let prepared = self.ledger.prepare(None, 1, &content.changes)?;
-        self.ledger.commit(assemble(&self.ledger, &head, prepared, content))?;
+        commit_next(&self.ledger)?;
         Ok(self.votes.reset_below(self.height() + 1)?)
     }
 
@@ -262,11 +337,11 @@ impl Process {
     }
 
     /// Returns whether more is due.
-    pub(super) fn work(&mut self) -> Outcome<bool> {
-        Ok(self.keeper.as_mut().map_or(Ok(false), Keeper::work)?)
+    pub(super) fn work(&self) -> Outcome<bool> {
+        Ok(self.keeper.as_ref().map_or(Ok(false), Keeper::work)?)
     }
 
-    pub(super) fn settle(&mut self) -> Outcome {
+    pub(super) fn settle(&self) -> Outcome {
         for _ in 0..1_000 {
             if !self.work()? {
                 return Ok(());
@@ -283,7 +358,8 @@ impl Process {
     pub(super) fn answers(&self) -> Vec<String> {
         let (ledger, mut answers) = (&self.ledger, Vec::new());
         for height in 0..=self.height() {
-            let (block, state) = (ledger.block(height).unwrap().unwrap(), ledger.state_at(height).unwrap());
+            let block = ledger.block(height).unwrap().unwrap();
+            let state = ledger.state_at(height.max(ledger.oldest().state)).unwrap();
             let places = block
                 .block
                 .transactions

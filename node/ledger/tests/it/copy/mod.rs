@@ -60,7 +60,7 @@ mod support {
 
     pub(super) fn open(folder: &Path, state: StateKind) -> Ledger {
         let mut machine = Machine::new(STORES.lock().entry(folder.into()).or_default(), state);
-        machine.disk = Ledger::open_folder(folder, &RocksDb::default()).unwrap();
+        machine.disk = Ledger::open_folder(folder, &RocksDb::default()).unwrap().into();
         machine.config.local_blocks = 2;
         let copy = machine.open_copy(&machine.monitor()).unwrap().unwrap();
         machine

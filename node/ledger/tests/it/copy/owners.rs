@@ -103,7 +103,7 @@ fn clone_of_a_disk_fences_the_original() {
     for ((column, key), value) in original.disk_rows() {
         batch.put(column, key, value);
     }
-    clone.disk.write(batch).unwrap();
+    clone.disk().write(batch).unwrap();
     process.advance(9).unwrap();
     assert_eq!(clone.start().unwrap().height(), 9);
     original.refuses(FENCED);
@@ -115,7 +115,7 @@ fn store_gets_its_blocks_back_and_loses_its_votes_when_restored() {
     for is_running in [false, true] {
         let machine = Machine::stored(9);
         let backup = machine.store.contents.lock().clone();
-        let mut process = machine.start().unwrap();
+        let process = machine.start().unwrap();
         process.advance(12).unwrap();
         process.settle().unwrap();
         *machine.store.contents.lock() = backup;
@@ -232,7 +232,7 @@ fn changed_or_missing_vote_is_refused() {
 #[test]
 fn blocks_and_votes_never_read_the_store() {
     let machine = Machine::stored(330).successor();
-    let mut process = machine.start().unwrap();
+    let process = machine.start().unwrap();
     process.settle().unwrap();
     for _ in 0..15 {
         let reads = machine.store.reads.load(Ordering::Relaxed);

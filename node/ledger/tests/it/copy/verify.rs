@@ -2,50 +2,24 @@
 
 use std::sync::Arc;
 
-use althing_ledger::copy::StoreReader;
-use althing_ledger::storage::{Batch, Column, Entries, Entry, Storage, StorageError};
-use althing_ledger::{BlockRules, Verdict, Verification};
+use althing_ledger::Ledger;
+use althing_ledger::copy::{Comparison, StoreReader, Verdict};
+use althing_ledger::storage::{Batch, Column, Entries, Entry, InMemory, Storage, StorageError};
 use althing_types::genesis::StateKind;
-use althing_types::{Address, Block, CommitCertificate, Receipt, SealerSet};
 
 use super::machine::{Machine, Process, Setting, reference};
-use super::support::{address, suite};
+use super::support::suite;
 
-/// The chain of these tests has no signatures and none of FISCO's roots.
-struct Unsigned;
-
-impl BlockRules for Unsigned {
-    fn senders(&self, block: &Block) -> Result<Vec<Address>, String> {
-        Ok((0..block.transactions.len() as u64).map(address).collect())
-    }
-
-    fn recovered_sealers(&self, _: &Block) -> Result<Option<SealerSet>, String> {
-        Ok(None)
-    }
-
-    fn certificate(&self, _: &Block, _: &CommitCertificate, _: &SealerSet) -> Result<(), String> {
-        Ok(())
-    }
-
-    fn receipts(&self, _: &Block, _: &[Receipt]) -> Result<(), String> {
-        Ok(())
-    }
-}
-
-fn verify_over(machine: &Machine, store: &dyn Storage) -> Verdict {
-    let verification = Verification {
-        store,
-        genesis: &machine.genesis,
-        node: machine.node,
-        hash: suite().hash_fn(),
-        rules: &Unsigned,
-        progress: &|_| {},
-    };
-    verification.run().unwrap()
+fn verify_over(machine: &Machine, store: Arc<dyn Storage>) -> Verdict {
+    let stored = Ledger::open_reader(store, &machine.genesis, machine.node, suite()).unwrap();
+    let last = stored.head().height;
+    let comparison = Arc::new(Comparison::new(stored, Arc::new(InMemory::new()), 0).unwrap());
+    let built = machine.build(comparison.clone(), last).unwrap();
+    comparison.finish(&built, &|_| {}).unwrap()
 }
 
 fn verify(machine: &Machine) -> Verdict {
-    verify_over(machine, &StoreReader::new(machine.store.clone()))
+    verify_over(machine, Arc::new(StoreReader::new(machine.store.clone())))
 }
 
 #[test]
@@ -53,39 +27,47 @@ fn store_is_intact_also_after_a_move() {
     for state in [StateKind::Storage, StateKind::Mpt] {
         let born = Machine::new(&Arc::default(), state).at(Setting::Store, 50);
         let moved = reference(state, 30).at(Setting::Store, 50);
-        for (machine, unproven) in [(born, 0), (moved, u64::from(state == StateKind::Storage))] {
+        for machine in [born, moved] {
             let verdict = verify(&machine);
             assert_eq!(verdict.findings, [], "{state:?}");
-            assert_eq!((verdict.height, verdict.unproven_roots), (50, unproven));
+            assert_eq!((verdict.height, verdict.is_partial), (50, false));
         }
     }
 }
 
 #[test]
-fn each_row_of_state_and_history_is_named_when_wrong() {
+fn each_changed_missing_or_added_row_of_state_and_indexes_is_named() {
     let machine = Machine::stored(4);
-    let is_of_state = |column| matches!(column, Column::Accounts | Column::Slots | Column::History);
-    let rows = machine.store_rows().into_iter();
-    for (row, value) in rows.filter(|((column, _), _)| is_of_state(*column)) {
-        for wrong in [Some([&value[..], &[1]].concat()), None] {
-            let set = |value: Option<Vec<u8>>| {
-                let rows = &mut machine.store.contents.lock().rows;
-                rows.remove(&row);
-                rows.extend(value.map(|value| (row.clone(), value)));
-            };
-            set(wrong);
-            let found: Vec<_> = verify(&machine)
-                .findings
-                .into_iter()
-                .map(|it| (it.column, it.key))
-                .collect();
-            assert_eq!(found, std::slice::from_ref(&row));
-            set(Some(value.clone()));
+    let intact = machine.store_rows();
+    let is_derived = |(column, key): &(Column, Vec<u8>)| match column {
+        Column::Accounts | Column::Slots | Column::History | Column::Code | Column::Transactions => true,
+        Column::Meta => key.starts_with(b"logs/") && key.len() > 8,
+        _ => false,
+    };
+    for (row, value) in intact.iter().filter(|(row, _)| is_derived(row)) {
+        let mut other = row.clone();
+        other.1[3] ^= 0x55;
+        for (row, wrong, why) in [
+            (
+                row,
+                Some([&value[..], &[1]].concat()),
+                "it differs from what the chain has written",
+            ),
+            (row, None, "it is missing"),
+            (&other, Some(value.clone()), "no block has written it"),
+        ] {
+            let mut rows = intact.clone();
+            rows.remove(row);
+            rows.extend(wrong.map(|value| (row.clone(), value)));
+            machine.store.contents.lock().rows = rows;
+            let findings = verify(&machine).findings.into_iter();
+            let found: Vec<_> = findings.map(|it| ((it.column, it.key), it.why)).collect();
+            assert_eq!(found, [(row.clone(), why)]);
         }
     }
 }
 
-/// Commits a block whenever a scan has read its first page.
+/// Commits a block after every fiftieth row of a scan, so also between its pages.
 struct Busy(StoreReader, Process);
 
 impl std::fmt::Debug for Busy {
@@ -100,10 +82,12 @@ impl Storage for Busy {
     }
 
     fn iterate<'a>(&'a self, column: Column, from: &[u8]) -> Entries<'a> {
-        let mut rows = self.0.iterate(column, from);
-        let first = rows.next();
-        self.1.commit().unwrap();
-        Box::new(first.into_iter().chain(rows))
+        Box::new(self.0.iterate(column, from).enumerate().map(|(number, row)| {
+            if number % 50 == 0 {
+                self.1.commit().unwrap();
+            }
+            row
+        }))
     }
 
     fn seek(&self, column: Column, from: &[u8], prefix: &[u8]) -> Result<Option<Entry>, StorageError> {
@@ -117,9 +101,22 @@ impl Storage for Busy {
 
 #[test]
 fn blocks_during_the_check_cause_no_finding() {
-    let machine = Machine::stored(25);
-    let busy = Busy(StoreReader::new(machine.store.clone()), machine.start().unwrap());
-    let verdict = verify_over(&machine, &busy);
-    assert_eq!((verdict.height, verdict.findings), (25, Vec::new()));
-    assert!(busy.1.height() > 50);
+    let machine = Machine::stored(150);
+    let busy = Arc::new(Busy(StoreReader::new(machine.store.clone()), machine.start().unwrap()));
+    let verdict = verify_over(&machine, busy.clone());
+    assert_eq!((verdict.height, verdict.findings), (150, Vec::new()));
+    assert!(busy.1.height() > 175);
+}
+
+#[test]
+fn scan_of_the_state_shows_no_block_that_is_committed_between_its_pages() {
+    for column in [Column::Accounts, Column::Slots] {
+        let machine = Machine::stored(100);
+        let process = machine.start().unwrap();
+        let reader = StoreReader::new(machine.store.clone());
+        let before: Vec<_> = reader.iterate(column, &[]).collect();
+        let rows = reader.iterate(column, &[]).take(before.len() + 1);
+        let during: Vec<_> = rows.inspect(|_| process.advance(200).unwrap()).collect();
+        assert_eq!(during, before);
+    }
 }

@@ -3,11 +3,10 @@
 mod account_search;
 mod blocks;
 mod damage;
-mod dump;
 mod history;
 mod log_search;
 mod opening;
 pub(crate) mod roots;
-mod snapshots;
+pub(crate) mod snapshots;
 pub(crate) mod support;
 mod whole_state;

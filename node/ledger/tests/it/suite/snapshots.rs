@@ -37,7 +37,7 @@ fn advance(ledger: &Ledger, last: u64) {
     (ledger.head().height + 1..=last).for_each(|height| drop(pay(ledger, 1 + height % 7)));
 }
 
-fn old_blocks(ledger: &Ledger, first: u64, last: u64) -> Vec<OldBlock> {
+pub(crate) fn old_blocks(ledger: &Ledger, first: u64, last: u64) -> Vec<OldBlock> {
     let old = |height| {
         let (stored, receipts) = (ledger.block(height).unwrap().unwrap(), ledger.receipts(height));
         OldBlock {
@@ -51,7 +51,7 @@ fn old_blocks(ledger: &Ledger, first: u64, last: u64) -> Vec<OldBlock> {
     (first..=last).rev().map(old).collect()
 }
 
-fn chunks(ledger: &Ledger, base: u64) -> Vec<Bytes> {
+pub(crate) fn chunks(ledger: &Ledger, base: u64) -> Vec<Bytes> {
     let index = ledger.index_snapshot(base, &NEVER).unwrap().unwrap();
     let chunk = |number| ledger.snapshot_chunk(&index, number).unwrap().map(Bytes::from);
     (0..).map_while(chunk).collect()
@@ -75,7 +75,11 @@ fn join(source: &Ledger, base: u64, chunks: &[Bytes]) -> Result<Ledger, LedgerEr
         sealers: source.sealers(2)?.unwrap(),
         proof: b"proof".into(),
     };
-    staging.finish(marking.section.snapshot.unwrap().state, &[change])?;
+    staging.finish(
+        marking.section.snapshot.unwrap().state,
+        &[change],
+        Snapshots::first_block(base),
+    )?;
     let (changes, options) = (genesis_changes(), OpenOptions::default());
     let opened = Ledger::open_storage(storage, "m".as_ref(), genesis, &changes, node(1), suite(), options);
     Ok(opened.unwrap().ledger)

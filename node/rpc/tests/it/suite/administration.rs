@@ -39,6 +39,7 @@ async fn node_status_has_every_field_the_operator_reads() {
             "genesisHash",
             "halted",
             "height",
+            "history",
             "inSync",
             "leader",
             "live",
@@ -50,6 +51,10 @@ async fn node_status_has_every_field_the_operator_reads() {
             "standsStill",
             "view"
         ]
+    );
+    assert_eq!(
+        group["history"],
+        json!({"latestCheckpoint": null, "trustedCheckpoint": null, "archiveNodes": [], "withAllStates": []})
     );
     assert_eq!(
         (&group["role"], &group["inSync"], &group["notReady"]),

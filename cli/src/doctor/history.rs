@@ -1,0 +1,197 @@
+//! Finds outdated checkpoints and missing old states. The checks are the same on this machine and on a cluster.
+
+use althing_operator::status::abridge_list;
+
+use super::finding::Finding;
+use super::store::location;
+use super::symptom::Symptom;
+use crate::scene::{GroupState, MemberState, NodeState, Place, Scene};
+
+/// Returns the warnings about the checkpoints and archive nodes of every group.
+pub(crate) fn examine(scene: &Scene) -> Vec<Finding> {
+    let mut findings = vec![];
+    for group in scene.groups.iter().filter(|group| !group.forked) {
+        for (node, member) in running_members(scene, group) {
+            findings.extend(outdated_checkpoint(scene, group, node, member));
+            findings.extend(incomplete_archive(scene, node, member));
+        }
+        findings.extend(missing_states(scene, group).or_else(|| lost_archive(scene, group)));
+    }
+    findings
+}
+
+/// Returns the own sealers and observers that have opened the group's ledger.
+fn running_members<'a>(scene: &'a Scene, group: &GroupState) -> impl Iterator<Item = (&'a NodeState, &'a MemberState)> {
+    scene
+        .members(group.id)
+        .filter(|(_, it)| it.history.is_some() && !it.is_outside())
+}
+
+fn outdated_checkpoint(scene: &Scene, group: &GroupState, node: &NodeState, member: &MemberState) -> Option<Finding> {
+    let (height, sealers) = match &member.history.as_ref()?.trusted_checkpoint {
+        Some(checkpoint) => (checkpoint.height, &checkpoint.sealers),
+        None => (0, &group.genesis.as_ref()?.sealers),
+    };
+    let left = sealers.as_slice().iter().filter(|id| !group.sealers.contains(id));
+    let left: Vec<_> = left.map(|id| scene.node_label(id)).collect();
+    // While all own nodes are below the checkpoint, the sealers that they report are the older ones.
+    if left.is_empty() || group.height? <= height {
+        return None;
+    }
+    let why = format!(
+        "it trusts block {height}, whose sealers included {}; former sealers keep their keys, and could offer it a false chain if it loses its ledger",
+        abridge_list(left.iter()).join(", ")
+    );
+    let remedy = match scene.place {
+        Place::Machine => "bring the node in sync, or run althing up",
+        Place::Cluster => {
+            "a new checkpoint reaches the pod within two minutes, if the operator runs and a node of the agency is in sync"
+        }
+    };
+    let advice = format!("{remedy}; remove spec.local.checkpoint if the Group has it (docs/operations/checkpoints.md)");
+    let place = location(scene, format!("{}, group {}", node.name, group.id));
+    Some(Finding::warning(place, Symptom::CheckpointOutdated, why, advice))
+}
+
+/// Returns whether the manifests make an own node an archive node of this group.
+fn is_declared_archive(scene: &Scene, node: &NodeState, member: &MemberState) -> bool {
+    let Some(manifests) = scene.manifests.as_ref().filter(|_| node.is_own) else {
+        return false;
+    };
+    let of_node = manifests
+        .nodes
+        .get(&node.name)
+        .and_then(|it| it.spec.storage.as_ref()?.archive);
+    let of_group = || {
+        let local = manifests.groups.get(member.name.as_ref()?)?.spec.local.as_ref()?;
+        Some(local.settings.get("storage.archive")?.eq_ignore_ascii_case("true"))
+    };
+    of_node.or_else(of_group).unwrap_or(false)
+}
+
+fn incomplete_archive(scene: &Scene, node: &NodeState, member: &MemberState) -> Option<Finding> {
+    let first = member
+        .states_from()
+        .filter(|_| is_declared_archive(scene, node, member))?;
+    Some(Finding::warning(
+        location(scene, format!("{}, group {}", node.name, member.group)),
+        Symptom::ArchiveIncomplete,
+        format!("its states begin at block {first}, and the setting does not rebuild a ledger that exists"),
+        "check that another member has all blocks, then give this node an empty ledger, so that it executes them (docs/operations/archive.md)",
+    ))
+}
+
+fn missing_states(scene: &Scene, group: &GroupState) -> Option<Finding> {
+    let first = running_members(scene, group)
+        .filter_map(|(_, it)| it.states_from())
+        .min()?;
+    scene.nodes_with_all_states(group.id).is_empty().then(|| {
+        Finding::warning(
+            location(scene, format!("group {}", group.id)),
+            Symptom::OldStatesMissing,
+            format!("your nodes have no states before block {first}, so calls, balances and traces at older blocks fail"),
+            "bring back a member that has them, or add a node with spec.storage.archive: true while a member still has all blocks (docs/operations/archive.md)",
+        )
+    })
+}
+
+/// Warns if the manifests declare an archive node that is down or has left, and no other is connected.
+fn lost_archive(scene: &Scene, group: &GroupState) -> Option<Finding> {
+    running_members(scene, group).next()?;
+    let mut absent = scene
+        .members(group.id)
+        .filter(|(_, it)| it.history.is_none() || it.is_outside());
+    let (node, _) = absent.find(|(node, member)| is_declared_archive(scene, node, member))?;
+    scene.archive_nodes(group.id).is_empty().then(|| {
+        Finding::warning(
+            location(scene, format!("group {}", group.id)),
+            Symptom::NoArchiveNode,
+            format!("{} is down or not a member, and the other members lose their old states with their disks", node.name),
+            "bring it back, or set spec.storage.archive: true on a member that still has all states (docs/operations/archive.md)",
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use althing_types::genesis::parse_genesis;
+    use althing_types::{B256, Checkpoint, NodeId};
+
+    use super::*;
+    use crate::scene::tests::{TestNode, node, scene};
+
+    const FORMER: NodeId = NodeId::new([0xaa; 64]);
+
+    fn sealer(name: &'static str) -> TestNode {
+        node(name, Some(90), &["node-0", "node-1"])
+    }
+
+    fn symptoms(scene: &Scene) -> Vec<Symptom> {
+        examine(scene).into_iter().map(|it| it.symptom).collect()
+    }
+
+    #[test]
+    fn checkpoint_is_outdated_only_if_one_of_its_sealers_has_left() {
+        let genesis = format!("[consensus]\nnode.0={FORMER}\n[group]\nid=1\ntimestamp=1\n[chain]\nid=20260\n");
+        let genesis = Arc::new(parse_genesis("group.1.genesis", &genesis).unwrap());
+        let present = sealer("node-0").report.unwrap().sealers[0];
+        for (trusted, is_outdated) in [
+            (None, true),
+            (Some((50, FORMER)), true),
+            (Some((50, present)), false),
+            (Some((99, FORMER)), false),
+        ] {
+            let checkpoint = trusted.map(|(height, sealer)| Checkpoint {
+                height,
+                hash: B256::ZERO,
+                unix_ms: 0,
+                sealers: vec![sealer].into(),
+                recoveries: vec![],
+            });
+            let mut scene = scene(vec![
+                sealer("node-0").with(|it| it.history.trusted_checkpoint = checkpoint),
+            ]);
+            scene.groups[0].genesis = Some(Arc::clone(&genesis));
+            assert_eq!(
+                symptoms(&scene),
+                Vec::from_iter(is_outdated.then_some(Symptom::CheckpointOutdated)),
+                "{trusted:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn missing_states_and_archive_nodes_are_reported() {
+        let whole = |node: TestNode| node.with(|it| it.history.with_all_states.extend(&it.live));
+        let archive = |node| whole(node).with(|it| it.history.archive_nodes.extend(&it.live));
+        let joined = |name| sealer(name).with(|it| it.past.insert(Default::default()).oldest.state = 30);
+        let stopped = || node("node-0", None, &[]);
+        let removed = whole(node("node-2", Some(40), &["node-0", "node-1"]));
+        let mut manifests = crate::testing::manifests();
+        manifests
+            .nodes
+            .get_mut("node-0")
+            .unwrap()
+            .spec
+            .storage
+            .get_or_insert_default()
+            .archive = Some(true);
+        for (nodes, expected) in [
+            (vec![whole(sealer("node-1"))], None),
+            (vec![archive(sealer("node-0")), joined("node-1")], None),
+            (vec![stopped(), archive(sealer("node-1"))], None),
+            (vec![stopped(), whole(sealer("node-1"))], Some(Symptom::NoArchiveNode)),
+            (vec![joined("node-1"), removed], Some(Symptom::OldStatesMissing)),
+            (
+                vec![joined("node-0"), whole(sealer("node-1"))],
+                Some(Symptom::ArchiveIncomplete),
+            ),
+        ] {
+            let mut scene = scene(nodes);
+            scene.manifests = Some(Arc::new(manifests.clone()));
+            assert_eq!(symptoms(&scene), Vec::from_iter(expected));
+        }
+    }
+}

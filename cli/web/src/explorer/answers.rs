@@ -1,0 +1,112 @@
+//! Collects the answers to a batch of JSON-RPC requests. A request stays open while the nodes asked so far lack its block or state.
+
+use std::collections::VecDeque;
+use std::fmt;
+
+use althing_cli::console::is_missing_history;
+use anyhow::{Context, bail};
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+/// A method with its parameters.
+pub(super) type Request = (&'static str, Value);
+
+/// The code of the error from a node that does not serve a method, such as one whose traces are switched off.
+const NOT_SERVED: i64 = -32_601;
+
+/// The error for a block or a state that no node could provide. It holds a node's message, which names the members that have the data.
+#[derive(Debug)]
+pub(super) struct MissingHistory(String);
+
+impl fmt::Display for MissingHistory {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "no reachable node of this namespace can provide this part of the history: {}",
+            self.0
+        )
+    }
+}
+
+impl std::error::Error for MissingHistory {}
+
+/// The requests of a batch in their order, each with the best response so far.
+pub(super) struct Answers(VecDeque<(Request, Option<Value>)>);
+
+impl Answers {
+    pub(super) fn new(requests: Vec<Request>) -> Self {
+        Self(requests.into_iter().map(|request| (request, None)).collect())
+    }
+
+    /// Returns the batch to send to the next node, or `None` if every request has its final answer.
+    pub(super) fn open_requests(&self) -> Option<Value> {
+        let open = self
+            .0
+            .iter()
+            .enumerate()
+            .filter(|(_, (_, response))| !response.as_ref().is_some_and(is_final));
+        let batch: Vec<_> = open
+            .map(|(id, ((method, params), _))| json!({"jsonrpc": "2.0", "id": id, "method": method, "params": params}))
+            .collect();
+        (!batch.is_empty()).then_some(Value::Array(batch))
+    }
+
+    /// Records a node's response to [`Self::open_requests`]. Fails if the node has refused the whole batch.
+    pub(super) fn accept(&mut self, responses: Value) -> anyhow::Result<()> {
+        let Value::Array(responses) = responses else {
+            bail!("the node refuses: {}", responses["error"]["message"]);
+        };
+        for response in responses {
+            if let Some((_, best)) = response["id"].as_u64().and_then(|id| self.0.get_mut(id as usize))
+                && (best.is_none() || is_final(&response))
+            {
+                *best = Some(response);
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes and decodes the next answer. A node's error becomes its message, or a [`MissingHistory`].
+    pub(super) fn take<T: DeserializeOwned>(&mut self) -> anyhow::Result<T> {
+        let response = self.0.pop_front().and_then(|(_, response)| response);
+        let response = response.context("the node left out an answer")?;
+        match response["error"]["message"].as_str() {
+            Some(why) if is_missing_history(&response["error"]) => Err(MissingHistory(why.to_owned()).into()),
+            Some(why) => bail!("{why}"),
+            None => T::deserialize(&response["result"]).context("read the node's answer"),
+        }
+    }
+}
+
+/// Returns whether there is no point in asking another node.
+fn is_final(response: &Value) -> bool {
+    !is_missing_history(&response["error"]) && response["error"]["code"] != NOT_SERVED
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn error(id: u64, code: i64, data: Option<&str>) -> Value {
+        json!({"id": id, "error": {"code": code, "message": format!("error {code}"), "data": data}})
+    }
+
+    #[test]
+    fn only_requests_for_missing_history_go_to_the_next_node() {
+        let mut answers = Answers::new(["a", "b", "c", "d"].map(|method| (method, json!([]))).into());
+        let first = json!([{"id": 0, "result": null}, error(1, -32_000, Some("NoState")), error(2, -32_000, None), error(3, 4_444, Some("0x9"))]);
+        answers.accept(first).unwrap();
+        let open = answers.open_requests().unwrap();
+        let methods: Vec<_> = open.as_array().unwrap().iter().map(|it| &it["method"]).collect();
+        assert_eq!(methods, ["b", "d"]);
+
+        answers
+            .accept(json!([error(3, NOT_SERVED, None), {"id": 1, "result": 7}]))
+            .unwrap();
+        assert_eq!(answers.take::<Option<u64>>().unwrap(), None);
+        assert_eq!(answers.take::<u64>().unwrap(), 7);
+        assert_eq!(answers.take::<u64>().unwrap_err().to_string(), "error -32000");
+        let missing = answers.take::<u64>().unwrap_err();
+        assert_eq!(missing.downcast::<MissingHistory>().unwrap().0, "error 4444");
+    }
+}

@@ -1,0 +1,285 @@
+//! Compares the rows of a store with those of a ledger that is built from it, while the store's node may go on writing.
+//!
+//! A join proves the blocks and one state. It does not read the store's indexes, senders and other states, which clients do read. So the
+//! rows that the join writes are added to a tally, and the store's rows are subtracted.
+
+use std::borrow::Cow;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use althing_types::Snapshots;
+use parking_lot::Mutex;
+
+use super::changes::{Changes, state_column};
+use super::reader::{head, height_of};
+use super::tally::{Side, Tally};
+use super::votes::{FoundVotes, is_intact_vote};
+use crate::ledger::sealer_history;
+use crate::state::chunk_entries;
+use crate::storage::{Batch, Column, Entries, Entry, Storage, StorageError};
+use crate::{Ledger, keys};
+
+/// A verdict names at most this many rows.
+const FINDINGS_MAX: usize = 100;
+/// The vote log changes while it is read, so only a fault that lasts for this many reads is one.
+const READS_OF_VOTES: usize = 50;
+
+const MISSING: &str = "it is missing";
+const ADDED: &str = "no block has written it";
+const CHANGED: &str = "it differs from what the chain has written";
+
+/// A row that is changed, missing or added.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Finding {
+    pub column: Column,
+    pub key: Vec<u8>,
+    pub why: &'static str,
+}
+
+/// The result of a [`Comparison`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Verdict {
+    /// The head when the check began.
+    pub height: u64,
+    /// The number of stored rows that were read.
+    pub rows: u64,
+    pub findings: Vec<Finding>,
+    /// Whether more rows are wrong than are named.
+    pub is_partial: bool,
+}
+
+impl Verdict {
+    /// Returns whether an added row of the history was read in place of this account or slot, whose own row may be right.
+    fn hides(&self, state_key: &[u8]) -> bool {
+        let history = self.findings.iter().filter(|it| it.column == Column::History);
+        history
+            .filter_map(|it| keys::parse_history(&it.key))
+            .any(|(key, height)| key == state_key && height > self.height)
+    }
+
+    fn note(&mut self, column: Column, key: &[u8], why: &'static str) {
+        if self.findings.len() < FINDINGS_MAX {
+            self.findings.push(Finding {
+                column,
+                key: key.to_vec(),
+                why,
+            });
+        } else {
+            self.is_partial = true;
+        }
+    }
+}
+
+/// A storage that records the rows of the ledger that is built in it.
+#[derive(Debug)]
+pub struct Comparison {
+    stored: Ledger,
+    target: Arc<dyn Storage>,
+    /// The first block that the join executes.
+    first_executed: u64,
+    /// The first block for which the store has a row of changes.
+    first_changes: u64,
+    /// The blocks whose transactions the store lists by account.
+    indexed: Option<RangeInclusive<u64>>,
+    tally: Mutex<Tally>,
+}
+
+impl Comparison {
+    /// Wraps the empty storage `target`, for a join from `stored` that begins with the snapshot at `base`, or at 0 with the genesis.
+    pub fn new(stored: Ledger, target: Arc<dyn Storage>, base: u64) -> Result<Self, StorageError> {
+        let first_changes = stored
+            .storage()
+            .seek(Column::Changes, &[], &[])?
+            .and_then(|(key, _)| keys::leading_height(&key));
+        Ok(Self {
+            first_executed: base + u64::from(base > 0),
+            first_changes: first_changes.unwrap_or(u64::MAX),
+            indexed: stored.indexed_blocks()?,
+            tally: Mutex::new(Tally::new()),
+            stored,
+            target,
+        })
+    }
+
+    /// Adds a row of the block at `height` to the tally, if both sides must have it.
+    fn count(&self, side: Side, height: u64, column: Column, key: &[u8], value: &[u8]) {
+        let is_executed = height >= self.first_executed;
+        let is_compared = match column {
+            Column::History => is_executed && (height > self.stored.oldest().state || self.stored.oldest().state == 0),
+            Column::Changes => is_executed && height >= self.first_changes,
+            Column::Meta if key.starts_with(keys::ACCOUNT_INDEX) => {
+                is_executed && self.indexed.as_ref().is_some_and(|it| it.contains(&height))
+            }
+            _ => height == 0 || height >= self.stored.oldest().receipt,
+        };
+        // The other fields of a block's changes depend on the node's settings and timing, and are not read from a store.
+        let state = (column == Column::Changes)
+            .then(|| Changes::read(height, value).ok())
+            .flatten();
+        let value = state.map_or(Cow::Borrowed(value), |changes| alloy_rlp::encode(changes.state).into());
+        if is_compared {
+            self.tally.lock().add(side, column as u8, key, &value);
+        }
+    }
+
+    /// Reads all rows of the store, and compares them with the ledger that was built here. `progress` gets the number of rows so far.
+    pub fn finish(&self, built: &Ledger, progress: &dyn Fn(u64)) -> Result<Verdict, StorageError> {
+        let height = built.head().height;
+        let mut verdict = Verdict {
+            height,
+            ..Verdict::default()
+        };
+        for column in Column::ALL
+            .into_iter()
+            .filter(|it| !matches!(it, Column::Accounts | Column::Slots))
+        {
+            self.read_column(column, &mut verdict, progress)?;
+        }
+        for (side, ledger) in [(Side::Expected, built), (Side::Stored, &self.stored)] {
+            ledger.visit_chunks(height, None, &mut |chunk| {
+                for (key, value) in chunk_entries(chunk) {
+                    self.tally.lock().add(side, state_column(key) as u8, key, value);
+                    verdict.rows += u64::from(side == Side::Stored);
+                }
+                progress(verdict.rows);
+                true
+            })?;
+        }
+        self.check_records(built, &mut verdict)?;
+        let (unmatched, is_complete) = std::mem::replace(&mut *self.tally.lock(), Tally::new()).finish();
+        verdict.is_partial |= !is_complete;
+        for same in unmatched.chunk_by(|one, next| (one.kind, &one.key) == (next.kind, &next.key)) {
+            let [row, others @ ..] = same else { continue };
+            let why = match (row.side, others) {
+                (Side::Expected, []) => MISSING,
+                (Side::Stored, []) => ADDED,
+                _ => CHANGED,
+            };
+            match Column::ALL.into_iter().find(|it| *it as u8 == row.kind) {
+                Some(Column::Accounts | Column::Slots) if verdict.hides(&row.key) => verdict.is_partial = true,
+                Some(column) => verdict.note(column, &row.key, why),
+                None => {}
+            }
+        }
+        Ok(verdict)
+    }
+
+    fn read_column(&self, column: Column, verdict: &mut Verdict, progress: &dyn Fn(u64)) -> Result<(), StorageError> {
+        let store = self.stored.storage();
+        let hash = self.stored.suite().hash_fn();
+        // Several blocks may write the same row under its hash, and the store may have those of older states too.
+        let is_by_hash = matches!(column, Column::Code | Column::Trie);
+        let mut newest = verdict.height;
+        for entry in store.iterate(column, &[]) {
+            let (key, value) = entry?;
+            verdict.rows += 1;
+            progress(verdict.rows);
+            let of_later_sealers =
+                || naming_height(&key).filter(|height| column == Column::Meta && *height > verdict.height);
+            match height_of(column, &key, &value).or_else(of_later_sealers) {
+                Some(height) if height <= verdict.height => self.count(Side::Stored, height, column, &key, &value),
+                // It was written since the check began, unless there is still no such block.
+                Some(height) => {
+                    if height > newest {
+                        newest = head(store)?.map_or(0, |head| head.height);
+                    }
+                    if height > newest {
+                        verdict.note(column, &key, ADDED);
+                    }
+                }
+                None if is_by_hash && self.target.get(column, &key)?.is_some() => {
+                    self.tally.lock().add(Side::Stored, column as u8, &key, &value)
+                }
+                None if is_by_hash && (hash(&value)[..] == *key || alloy_primitives::keccak256(&value)[..] == *key) => {
+                }
+                None if column == Column::Votes && !is_intact_vote(&key, &value) => {
+                    verdict.note(column, &key, "it does not match its checksum")
+                }
+                None if column == Column::Votes || (column == Column::Meta && is_record(&key)) => {}
+                None => verdict.note(column, &key, ADDED),
+            }
+        }
+        for entry in self.target.iterate(column, &[]).take_while(|_| is_by_hash) {
+            let (key, value) = entry?;
+            // A trie that is built from a snapshot leaves intermediate nodes behind, which the store need not have.
+            if column == Column::Code || self.first_executed == 0 || store.get(column, &key)?.is_some() {
+                self.tally.lock().add(Side::Expected, column as u8, &key, &value);
+            }
+        }
+        Ok(())
+    }
+
+    fn check_records(&self, built: &Ledger, verdict: &mut Verdict) -> Result<(), StorageError> {
+        let store = self.stored.storage();
+        if built.head() != self.stored.head() {
+            verdict.note(Column::Meta, keys::HEAD, CHANGED);
+        }
+        let sealers = |storage| sealer_history(storage, built.head().height, built.suite().hash_fn());
+        if sealers(store)? != sealers(&*self.target)? {
+            verdict.note(
+                Column::Meta,
+                keys::SEALERS,
+                "the rows that begin with this key are not the chain's sealers",
+            );
+        }
+        for _ in 0..READS_OF_VOTES {
+            if verdict.findings.iter().any(|it| it.column == Column::Votes) || FoundVotes::read(store)?.is_complete() {
+                return Ok(());
+            }
+        }
+        verdict.note(Column::Votes, &[], "one of its rows is missing, or was put back");
+        Ok(())
+    }
+}
+
+/// Returns the height of the block that names the set of sealers under this key of [`Column::Meta`].
+fn naming_height(key: &[u8]) -> Option<u64> {
+    let inverted = keys::leading_height(key.strip_prefix(keys::SEALERS)?)?;
+    (!inverted).checked_sub(1)
+}
+
+/// Returns whether a ledger may have this key in [`Column::Meta`], outside its indexes.
+fn is_record(key: &[u8]) -> bool {
+    let names = [
+        keys::IDENTITY,
+        keys::FORMAT,
+        keys::MIGRATION,
+        keys::GENESIS,
+        keys::TOPIC_SALT,
+        keys::HEAD,
+        keys::STATE_HASH,
+        keys::OLDEST,
+        keys::INDEXED_BLOCKS,
+    ];
+    let prefixes = [keys::SEALERS, keys::SEALER_PROOFS, keys::OWN];
+    names.contains(&key) || prefixes.iter().any(|prefix| key.starts_with(prefix))
+}
+
+impl Storage for Comparison {
+    fn get(&self, column: Column, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
+        self.target.get(column, key)
+    }
+
+    fn iterate<'a>(&'a self, column: Column, from: &[u8]) -> Entries<'a> {
+        self.target.iterate(column, from)
+    }
+
+    fn seek(&self, column: Column, from: &[u8], prefix: &[u8]) -> Result<Option<Entry>, StorageError> {
+        self.target.seek(column, from, prefix)
+    }
+
+    /// Counts the rows of blocks, and stores only those that the join reads again.
+    fn write(&self, mut batch: Batch) -> Result<(), StorageError> {
+        Changes::add_to(&mut batch);
+        let unread = 1..Snapshots::first_block(self.first_executed.saturating_sub(1));
+        batch.retain(|row| {
+            let Some(value) = &row.value else { return true };
+            let Some(height) = height_of(row.column, &row.key, value) else {
+                return true;
+            };
+            self.count(Side::Expected, height, row.column, &row.key, value);
+            matches!(row.column, Column::Headers | Column::Bodies | Column::History) && !unread.contains(&height)
+        });
+        self.target.write(batch)
+    }
+}

@@ -1,0 +1,167 @@
+//! The checkpoint of a running group: the block that its ledger must contain, and the one that it offers as the next checkpoint.
+
+use std::sync::Arc;
+
+use althing_consensus::protocol_of;
+use althing_crypto::Suite;
+use althing_ledger::Ledger;
+use althing_replication::snapshot::Ancestors;
+use althing_replication::trust::Trust;
+use althing_types::genesis::genesis_hash;
+use althing_types::{Checkpoint, Genesis, HaltCause};
+
+use crate::context::Context;
+use crate::halt_reason::HaltReason;
+use crate::recovery::{RecoveryFile, recorded_recoveries};
+
+/// Returns what a node with this checkpoint and this recovery file trusts.
+pub(crate) fn trust(
+    genesis: &Genesis,
+    suite: &Arc<dyn Suite>,
+    checkpoint: Option<&Checkpoint>,
+    installed: &RecoveryFile,
+) -> Trust {
+    let hash = genesis_hash(genesis, suite.hash_fn());
+    let document = installed.document_for(genesis.group_id, hash).ok().flatten();
+    Trust::new(
+        protocol_of(genesis.consensus.kind),
+        Arc::clone(suite),
+        hash,
+        checkpoint,
+        document.map(Arc::as_ref),
+    )
+}
+
+/// Returns whether a ledger ends below the checkpoint, with a block that the checkpoint's sealers have not certified. Former sealers could
+/// have made such a ledger.
+pub fn is_unconfirmed(ledger: &Ledger, trust: &Trust) -> bool {
+    let height = ledger.head().height;
+    trust.anchor().is_some_and(|anchor| {
+        (1..anchor.height).contains(&height) && ledger.sealers(height).ok().flatten().as_ref() != Some(&anchor.sealers)
+    })
+}
+
+/// A group's checkpoint and recovery file, and what follows from them.
+#[derive(Clone, Debug)]
+pub(crate) struct Trusted {
+    pub(crate) checkpoint: Option<Checkpoint>,
+    pub(crate) installed: RecoveryFile,
+    pub(crate) trust: Trust,
+    /// Filled by the join task while the ledger is below the checkpoint.
+    pub(crate) ancestors: Ancestors,
+}
+
+impl Trusted {
+    pub(crate) fn new(
+        ledger: &Ledger,
+        checkpoint: Option<Checkpoint>,
+        installed: RecoveryFile,
+    ) -> Result<Self, HaltReason> {
+        // The file of a recovery that the ledger has crossed may have been removed before the checkpoint was refreshed.
+        let crossed = recorded_recoveries(ledger)?;
+        let is_withdrawn = |it: &&Checkpoint| it.is_abandoned_by(&crossed) && installed == RecoveryFile::None;
+        let trust = trust(
+            ledger.genesis(),
+            ledger.suite(),
+            checkpoint.as_ref().filter(|it| !is_withdrawn(it)),
+            &installed,
+        );
+        Ok(Self {
+            ancestors: Ancestors::new(trust.anchor()),
+            checkpoint,
+            installed,
+            trust,
+        })
+    }
+
+    /// Requires that the ledger does not contradict the checkpoint, as far as that is known yet.
+    pub(crate) fn check_ledger(&self, ledger: &Ledger) -> Result<(), HaltReason> {
+        // A recovery that does not suit the ledger has no effect, and raises an alarm of its own.
+        let Some(checkpoint) = self
+            .checkpoint
+            .as_ref()
+            .filter(|it| !it.is_abandoned_by(self.trust.recoveries()))
+        else {
+            return Ok(());
+        };
+        let height = checkpoint.height.min(ledger.head().height);
+        // A ledger that began with a later snapshot may lack the header.
+        let own = ledger.header(height).ok().flatten();
+        match own.zip(self.ancestors.hash(height)) {
+            Some((own, proved)) if own.hash != proved => Err(HaltReason::new(
+                HaltCause::Configuration,
+                format!(
+                    "its ledger contradicts its checkpoint at block {}: block {height} is {} in the ledger, and {proved} according to the \
+                     checkpoint. Compare both with the other agencies, then move the ledger away or replace the checkpoint, and restart \
+                     the node (docs/operations/checkpoints.md)",
+                    checkpoint.height, own.hash
+                ),
+            )),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl Context {
+    pub(crate) fn trust(&self) -> Trust {
+        self.trusted.lock().trust.clone()
+    }
+
+    /// Returns the height of the checkpoint while the ledger ends below it.
+    pub(crate) fn awaited_checkpoint(&self) -> Option<u64> {
+        Some(self.trusted.lock().trust.height()).filter(|height| *height > self.ledger.head().height)
+    }
+
+    /// Applies the current contents of the checkpoint file and the recovery file.
+    pub(crate) fn set_trusted(
+        &self,
+        checkpoint: Option<Checkpoint>,
+        installed: RecoveryFile,
+    ) -> Result<(), HaltReason> {
+        let mut trusted = self.trusted.lock();
+        let old = std::mem::replace(&mut *trusted, Trusted::new(&self.ledger, checkpoint, installed)?);
+        trusted.ancestors.inherit(old.ancestors);
+        trusted.check_ledger(&self.ledger)
+    }
+
+    /// Returns the newest block that can serve as a checkpoint.
+    ///
+    /// A node neither votes nor imports below its checkpoint until a peer has that block. So a quorum must have it, and not only this node.
+    pub(crate) fn latest_checkpoint(&self) -> Option<Checkpoint> {
+        if self.halt.reason().is_some() || self.forks.height().is_some() || self.awaited_checkpoint().is_some() {
+            return None;
+        }
+        let head = self.ledger.head();
+        let view = self.view.load();
+        let peers = view
+            .peers
+            .iter()
+            .filter(|(_, status)| status.hash == head.hash)
+            .map(|(peer, _)| peer);
+        let holders = peers
+            .chain([&self.own])
+            .filter(|node| head.next_sealers.contains(node))
+            .count();
+        let quorum = self
+            .ledger
+            .genesis()
+            .consensus
+            .kind
+            .fault_model()
+            .quorum(head.next_sealers.len());
+        // The signers of the head have executed it, so they have its parent.
+        let height = head.height.saturating_sub(u64::from(holders < quorum));
+        let header = self.ledger.header(height).ok()?.filter(|_| height > 0)?;
+        let mut recoveries = recorded_recoveries(&self.ledger).ok()?;
+        recoveries.retain(|it| it.height <= height);
+        let sealers = self.ledger.sealers(height + 1).ok()??;
+        // The sealers differ from the named ones if the next block has a recovery.
+        (sealers.hash(self.suite.hash_fn()) == header.section.next_sealers).then_some(Checkpoint {
+            height,
+            hash: header.hash,
+            unix_ms: header.section.unix_ms,
+            sealers,
+            recoveries,
+        })
+    }
+}

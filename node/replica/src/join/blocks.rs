@@ -1,0 +1,101 @@
+//! Checks a block with its receipts and its certificate, without executing it.
+
+use std::sync::Arc;
+
+use althing_execution::recover;
+use althing_ledger::{Ledger, OldBlock, has_receipts};
+use althing_replication::snapshot::WholeBlock;
+use althing_types::{B256, CommitCertificate, Transaction};
+use rayon::prelude::*;
+
+use super::JoinError;
+use crate::block::blocks::read;
+
+/// Decodes the block of this height, and requires that its transactions, receipts and certificate belong to its header. It has no senders
+/// yet, because those are expensive and the header is not proved.
+pub(super) fn decode(ledger: &Ledger, whole: WholeBlock, height: u64) -> Result<OldBlock, JoinError> {
+    let suite = &**ledger.suite();
+    let block = read(&whole.block, suite).map_err(|error| wrong(height, error))?;
+    let certificate = CommitCertificate::decode(&whole.certificate).map_err(|error| wrong(height, error))?;
+    let hash = block.hash(suite.hash_fn());
+    if block.height() != height || (certificate.height, certificate.block) != (height, hash) {
+        return Err(wrong(height, "it is not the one of its certificate"));
+    }
+    if !has_receipts(suite, &block, &whole.receipts) {
+        return Err(wrong(height, "its receipts are not those of its header"));
+    }
+    Ok(OldBlock {
+        hash,
+        block: Arc::new(block),
+        certificate,
+        receipts: whole.receipts,
+        senders: Vec::new(),
+    })
+}
+
+/// Recovers the senders of a block's transactions, on all cores or on one.
+pub(super) fn recover_senders(ledger: &Ledger, old: &mut OldBlock, uses_all_cores: bool) -> Result<(), JoinError> {
+    let chain_id = ledger.genesis().evm_chain_id;
+    let sender = |transaction: &Arc<Transaction>| {
+        recover(&**ledger.suite(), chain_id, Arc::clone(transaction)).map(|it| it.sender)
+    };
+    let transactions = &old.block.transactions;
+    let senders: Result<_, _> = if uses_all_cores {
+        transactions.par_iter().map(sender).collect()
+    } else {
+        transactions.iter().map(sender).collect()
+    };
+    old.senders = senders.map_err(|error| wrong(old.block.height(), error))?;
+    Ok(())
+}
+
+pub(super) fn wrong(height: u64, why: impl std::fmt::Display) -> JoinError {
+    JoinError::refused(format!("block {height}: {why}"))
+}
+
+/// Follows parent hashes from a proved block downwards.
+pub(crate) struct Descent {
+    /// The height of the block that is due.
+    pub(crate) height: u64,
+    /// Its hash.
+    pub(crate) hash: B256,
+    /// The lowest height that is wanted; at least 1.
+    pub(crate) first: u64,
+    /// False for a running group, which needs the cores for its new blocks.
+    pub(crate) uses_all_cores: bool,
+}
+
+impl Descent {
+    pub(crate) const fn is_done(&self) -> bool {
+        self.height < self.first
+    }
+
+    /// Checks the next blocks, which descend. After an error, none of them is taken.
+    ///
+    /// The hashes alone prove the blocks. `certified` checks their certificates too, because peers would blame this node for a false one.
+    pub(crate) fn take(
+        &mut self,
+        ledger: &Ledger,
+        sent: Vec<WholeBlock>,
+        certified: impl Fn(&CommitCertificate) -> Result<(), JoinError>,
+    ) -> Result<Vec<OldBlock>, JoinError> {
+        if sent.is_empty() || sent.len() as u64 > self.height + 1 - self.first {
+            return Err(JoinError::refused(format!("it has sent {} blocks", sent.len())));
+        }
+        let mut due = self.hash;
+        let mut blocks = Vec::new();
+        for (height, whole) in (self.first..=self.height).rev().zip(sent) {
+            let mut old = decode(ledger, whole, height)?;
+            if old.hash != due {
+                return Err(wrong(height, "it is not the one that the chain names"));
+            }
+            certified(&old.certificate)?;
+            recover_senders(ledger, &mut old, self.uses_all_cores)?;
+            due = old.block.header.parent_hash;
+            blocks.push(old);
+        }
+        self.height -= blocks.len() as u64;
+        self.hash = due;
+        Ok(blocks)
+    }
+}

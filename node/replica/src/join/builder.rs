@@ -1,0 +1,148 @@
+//! Checks the parts of one snapshot against its mark, and makes a ledger of them.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use alloy_primitives::keccak256;
+use althing_execution::{VALUE_ACCOUNTS, governance_from_slots};
+use althing_ledger::storage::Storage;
+use althing_ledger::{Ledger, LedgerError, ProvenSealers, Staging};
+use althing_replication::snapshot::{Lineage, WholeBlock};
+use althing_types::{B256, Bytes, SealerSet, SnapshotMark};
+
+use super::JoinError;
+use super::blocks::Descent;
+use crate::halt_reason::HaltReason;
+
+/// A ledger that is being made of a snapshot. Its storage holds a ledger only after [`Builder::finish`].
+pub(crate) struct Builder<'a> {
+    origin: &'a Ledger,
+    staging: Staging,
+    lineage: &'a Lineage,
+    mark: SnapshotMark,
+    /// The height of the snapshot.
+    pub(crate) height: u64,
+    /// The blocks that are still missing.
+    pub(crate) descent: Descent,
+    /// The hash of the next sealers in the snapshot's block.
+    next_sealers: Option<B256>,
+}
+
+impl<'a> Builder<'a> {
+    /// `origin` is a ledger of this node and group, and provides block 0. `mark` must be proved. The new ledger gets the blocks `heights`,
+    /// which end with that of the snapshot.
+    pub(crate) fn new(
+        origin: &'a Ledger,
+        storage: Arc<dyn Storage>,
+        lineage: &'a Lineage,
+        mark: SnapshotMark,
+        heights: std::ops::RangeInclusive<u64>,
+    ) -> Self {
+        let (first, height) = heights.into_inner();
+        Self {
+            origin,
+            staging: Staging::new(origin.clone(), storage, height),
+            lineage,
+            mark,
+            height,
+            descent: Descent {
+                height,
+                hash: mark.block,
+                first,
+                uses_all_cores: true,
+            },
+            next_sealers: None,
+        }
+    }
+
+    /// Requires that these are the hashes of the snapshot's chunks, joined.
+    pub(crate) fn check_chunk_hashes(&self, joined: &[u8]) -> Result<(), JoinError> {
+        if self.origin.suite().hash_fn()(joined) == self.mark.state {
+            return Ok(());
+        }
+        Err(JoinError::refused(format!(
+            "the chunks of its state at block {} do not have the certified hash",
+            self.height
+        )))
+    }
+
+    /// Stores chunks. The caller passes their hashes to [`Self::check_chunk_hashes`], before or afterwards.
+    pub(crate) fn put_chunks(&self, chunks: &[Bytes]) -> Result<(), LedgerError> {
+        self.staging.put_chunks(chunks)
+    }
+
+    /// Checks and stores contract code and the rows of tables, each under its hash.
+    pub(crate) fn put_values(&self, hashes: &[B256], values: &[Bytes]) -> Result<(), JoinError> {
+        // A genesis of the SM edition chooses one of the two hashes.
+        let is_false = |(hash, value): &(&B256, &Bytes)| {
+            keccak256(value) != **hash && self.origin.suite().hash_fn()(value) != **hash
+        };
+        if let Some((hash, _)) = hashes.iter().zip(values).find(is_false) {
+            return Err(JoinError::refused(format!(
+                "its code or table row {hash} does not have that hash"
+            )));
+        }
+        Ok(self.staging.put_values(hashes, values)?)
+    }
+
+    /// Returns the hashes that the chunks name and whose values are not stored, with repeats.
+    pub(crate) fn missing_values(&self) -> impl Iterator<Item = Result<B256, LedgerError>> {
+        let if_missing = |hash| Ok((!self.staging.has_value(&hash)?).then_some(hash));
+        self.staging
+            .named_values(&VALUE_ACCOUNTS)
+            .filter_map(move |named| named.and_then(if_missing).transpose())
+    }
+
+    /// Checks and stores the next blocks of [`Self::descent`].
+    pub(crate) fn put_blocks(&mut self, sent: Vec<WholeBlock>) -> Result<(), JoinError> {
+        let blocks = self.descent.take(self.origin, sent, |certificate| {
+            Ok(self.lineage.check_certificate(certificate)?)
+        })?;
+        self.next_sealers = self
+            .next_sealers
+            .or_else(|| blocks.first().map(|old| old.block.section.next_sealers));
+        Ok(self.staging.put_blocks(blocks)?)
+    }
+
+    /// Builds the trie if the group has one, and makes the snapshot's block the head. `scratch` is used for sorting.
+    pub(crate) fn finish(self, scratch: &dyn Storage, stopped: &AtomicBool) -> Result<(), JoinError> {
+        let sets = self.sealer_sets()?;
+        if self.staging.needs_trie() && !self.staging.build_trie(scratch, stopped)? {
+            return Err(JoinError::Stopped);
+        }
+        Ok(self.staging.finish(self.mark.state, &sets, self.descent.first)?)
+    }
+
+    /// Returns the sets of sealers that the new ledger lists.
+    fn sealer_sets(&self) -> Result<Vec<ProvenSealers>, JoinError> {
+        let height = self.height;
+        let initial = &self.origin.genesis().sealers;
+        let changes = self.lineage.changes(height);
+        let mut sets: Vec<_> = changes
+            .map(|(first, sealers, proof)| ProvenSealers {
+                first,
+                sealers: sealers.clone(),
+                proof: proof.to_vec(),
+            })
+            .collect();
+        let is_named = |sealers: &SealerSet| Some(sealers.hash(self.origin.suite().hash_fn())) == self.next_sealers;
+        if is_named(sets.last().map_or(initial, |set| &set.sealers)) {
+            return Ok(sets);
+        }
+        // The mark covers only the sets that have decided a block. A recovery may even have replaced the next one, but the state has it.
+        let governance = governance_from_slots(|address, slot| Ok(self.staging.slot(address, slot)?))
+            .map_err(HaltReason::storage)?;
+        let sealers = governance.map(|governance| governance.sealers()).filter(is_named);
+        let sealers =
+            sealers.ok_or_else(|| JoinError::refused(format!("it does not prove the sealers after block {height}")))?;
+        sets.retain(|set| set.first <= height);
+        if !is_named(sets.last().map_or(initial, |set| &set.sealers)) {
+            sets.push(ProvenSealers {
+                first: height + 1,
+                sealers,
+                proof: Vec::new(),
+            });
+        }
+        Ok(sets)
+    }
+}

@@ -1,0 +1,330 @@
+//! Builds a ledger from a [`Source`].
+
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use alloy_rlp::Encodable;
+use althing_execution::{carried_recovery, genesis_changes};
+use althing_ledger::storage::{InMemory, Storage};
+use althing_ledger::{Ledger, OpenOptions};
+use althing_replication::snapshot::{Certified, Change, Lineage};
+use althing_replication::trust::{Trust, Unproven};
+use althing_types::genesis::genesis_hash;
+use althing_types::{B256, Block, Snapshots};
+
+use super::blocks::wrong;
+use super::builder::Builder;
+use super::{JoinError, Source, replay};
+use crate::block::assemble::Assembler;
+use crate::block::blocks::read;
+use crate::block::parallel::Parallelism;
+use crate::bootstrap::spec::GroupSpec;
+use crate::env::Environment;
+use crate::halt_reason::HaltReason;
+
+/// The approximate size of one write.
+const BATCH_BYTES: usize = 4 << 20;
+
+/// How much of a source's past the new ledger gets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Scope {
+    /// The newest snapshot, and only the blocks that a node needs with it.
+    Recent,
+    /// The newest snapshot, and all blocks.
+    AllBlocks,
+    /// All states, for which every block is executed. The source must have block 1.
+    AllStates,
+    /// All blocks and states that the source has, but they are pruned again soon after they are written.
+    Audit,
+}
+
+/// How far a join has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Progress {
+    /// This many bytes of the snapshot's state are stored.
+    State { bytes: u64 },
+    /// The blocks up to the snapshot are being checked.
+    Checked { done: u64, total: u64 },
+    /// The later blocks are being executed.
+    Executed { done: u64, total: u64 },
+}
+
+impl Progress {
+    /// Estimates the share of the work that is done, from 0 to 1. The size of the state is not known in advance.
+    pub fn share(self) -> f64 {
+        match self {
+            Self::State { bytes } => 0.4 * bytes as f64 / (bytes as f64 + 1e8),
+            Self::Checked { done, total } => 0.4 + 0.2 * done as f64 / total as f64,
+            Self::Executed { done, total } => 0.6 + 0.4 * done as f64 / total as f64,
+        }
+    }
+}
+
+impl fmt::Display for Progress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::State { bytes } => write!(f, "{} MiB of the state are read", bytes >> 20),
+            Self::Checked { done, total } => write!(f, "{done} of {total} old blocks are checked"),
+            Self::Executed { done, total } => write!(f, "{done} of {total} blocks are executed"),
+        }
+    }
+}
+
+/// The inputs of a join from a backup or a database.
+pub struct Joiner<'a> {
+    /// Provides the genesis, the checkpoint and the installed recovery, which are all that is trusted.
+    pub spec: &'a GroupSpec,
+    pub env: &'a Environment,
+    pub source: &'a dyn Source,
+    pub scope: Scope,
+    /// The salt of the index of logs, if the new ledger's rows must equal those of a database.
+    pub topic_salt: Option<[u8; 16]>,
+    pub progress: &'a dyn Fn(Progress),
+    /// Ends the work early once it is set.
+    pub stopped: &'a AtomicBool,
+}
+
+impl Joiner<'_> {
+    /// Returns the height of the source's last block that no installed recovery has abandoned.
+    pub fn last_height(&self) -> Result<u64, JoinError> {
+        let heights = self.source.heights();
+        for installed in self
+            .trust()
+            .recoveries()
+            .iter()
+            .filter(|it| heights.contains(&it.height))
+        {
+            let carried = carried_recovery(self.block(installed.height)?.transactions.first())
+                .ok()
+                .flatten();
+            if carried.map(|it| it.digest(self.env.suite.hash_fn())) != Some(installed.digest) {
+                return Ok(installed.height - 1);
+            }
+        }
+        Ok(*heights.end())
+    }
+
+    /// Returns the height of the snapshot from which a join up to block `last` begins, or 0 for the genesis.
+    pub fn first_state(&self, last: u64) -> Result<u64, JoinError> {
+        let genesis = &self.spec.genesis;
+        let first_block = *self.source.heights().start();
+        let (oldest, newest) = self.source.states().into_inner();
+        let marked = genesis.snapshots().newest(last).unwrap_or(0);
+        let base = match self.scope {
+            Scope::Recent | Scope::AllBlocks => marked.min(newest),
+            Scope::AllStates => 0,
+            Scope::Audit => {
+                let lowest = if first_block > 1 {
+                    oldest.max(first_block.saturating_add(althing_types::BLOCK_LIMIT_BLOCKS - 1))
+                } else {
+                    oldest
+                };
+                lowest.min(marked).next_multiple_of(genesis.snapshot_interval)
+            }
+        };
+        if base >= oldest && Snapshots::first_block(base) >= first_block {
+            Ok(base)
+        } else if first_block == 1 {
+            Ok(0)
+        } else if self.scope == Scope::AllStates {
+            Err(JoinError::refused(format!(
+                "it begins at block {first_block}, and an archive node needs all blocks"
+            )))
+        } else {
+            Err(JoinError::refused(format!(
+                "it begins at block {first_block}, and has no snapshot that is certified by block {last}"
+            )))
+        }
+    }
+
+    /// Builds a ledger that ends at block `last` in the empty storage `target`. `scratch` is of no use afterwards.
+    ///
+    /// If the source ends below the checkpoint, only its certificates can be checked. The node then neither votes nor is ready until its
+    /// peers have connected the ledger to the checkpoint, or a recovery has replaced the checkpoint.
+    ///
+    /// # Errors
+    /// After any error, `target` may hold false data and must be discarded.
+    pub fn run(&self, last: u64, target: Arc<dyn Storage>, scratch: &dyn Storage) -> Result<Ledger, JoinError> {
+        let base = self.first_state(last)?;
+        let ancestor = self.ancestor_of_checkpoint(last)?;
+        if base > 0 {
+            self.load_snapshot(base, Arc::clone(&target), scratch)?;
+        }
+        let ledger = self.replay(last, self.open(target)?)?;
+        if ancestor.is_some_and(|hash| hash != ledger.head().hash) {
+            return Err(Unproven::MissesCheckpoint(self.trust().height()).into());
+        }
+        Ok(ledger)
+    }
+
+    /// Executes the source's blocks up to `last` on the ledger in `target`. Each block is verified before it is written.
+    pub fn execute(&self, last: u64, target: Arc<dyn Storage>) -> Result<Ledger, JoinError> {
+        let ledger = self.open(target)?;
+        // This ledger is not discarded after an error, so a false chain must be noticed before its first block is written.
+        if ledger.head().height < self.trust().height() {
+            self.ancestor_of_checkpoint(ledger.head().height)?;
+        }
+        self.replay(last, ledger)
+    }
+
+    fn replay(&self, last: u64, ledger: Ledger) -> Result<Ledger, JoinError> {
+        ledger.set_account_index(self.spec.config.index_accounts || self.scope == Scope::Audit);
+        let assembler = Assembler::new(&ledger, self.env.versions, Arc::clone(&self.env.clock))?;
+        let assembler = assembler.with_parallelism(Parallelism::on(self.env.workers));
+        let trust = self.trust();
+        let base = ledger.head().height;
+        for height in base + 1..=last {
+            replay::execute(&ledger, &assembler, &trust, self.source.block(height)?)?;
+            self.report(Progress::Executed {
+                done: height - base,
+                total: last - base,
+            })?;
+            if self.scope == Scope::Audit && ledger.first_needed() > ledger.oldest().body.max(1) {
+                ledger.prune_below(height)?;
+                let mut sweep = ledger.sweep();
+                while sweep.step()? {}
+            }
+        }
+        Ok(ledger)
+    }
+
+    fn trust(&self) -> Trust {
+        self.spec.trust(&self.env.suite)
+    }
+
+    fn report(&self, progress: Progress) -> Result<(), JoinError> {
+        (self.progress)(progress);
+        if self.stopped.load(Ordering::Relaxed) {
+            Err(JoinError::Stopped)
+        } else {
+            Ok(())
+        }
+    }
+
+    fn open(&self, storage: Arc<dyn Storage>) -> Result<Ledger, JoinError> {
+        let GroupSpec {
+            genesis, own, folder, ..
+        } = self.spec;
+        let suite = Arc::clone(&self.env.suite);
+        let changes = genesis_changes(genesis, genesis_hash(genesis, suite.hash_fn()));
+        let options = OpenOptions {
+            topic_salt: self.topic_salt.or(self.env.ledger_options.topic_salt),
+            ..self.env.ledger_options
+        };
+        let opened = Ledger::open_storage(storage, folder, genesis, &changes, *own, suite, options);
+        Ok(opened.map_err(HaltReason::from)?.ledger)
+    }
+
+    fn block(&self, height: u64) -> Result<Block, JoinError> {
+        read(&self.source.block(height)?.block, &*self.env.suite).map_err(|error| wrong(height, error))
+    }
+
+    /// Requires that the source has the checkpoint's block if it has that height. Returns the hash that block `last` must have, if that
+    /// follows from the checkpoint.
+    fn ancestor_of_checkpoint(&self, last: u64) -> Result<Option<B256>, JoinError> {
+        let trust = self.trust();
+        let usable = *self.source.heights().start()..=self.last_height()?.max(last);
+        let Some(anchor) = trust.anchor().filter(|it| usable.contains(&it.height)) else {
+            return Ok(None);
+        };
+        let mut due = anchor.hash;
+        for height in (anchor.height.min(last + 1)..=anchor.height).rev() {
+            self.report(Progress::State { bytes: 0 })?;
+            let block = self.block(height)?;
+            if block.hash(self.env.suite.hash_fn()) != due {
+                return Err(Unproven::MissesCheckpoint(anchor.height).into());
+            }
+            due = block.header.parent_hash;
+        }
+        Ok((last < anchor.height).then_some(due))
+    }
+
+    fn load_snapshot(&self, base: u64, target: Arc<dyn Storage>, scratch: &dyn Storage) -> Result<(), JoinError> {
+        let marked_at = base + self.spec.genesis.snapshots().delay();
+        let mut lineage = Lineage::new(self.trust(), self.spec.genesis.sealers.clone());
+        for encoded in self.source.changes()? {
+            let change: Change = alloy_rlp::decode_exact(encoded).map_err(JoinError::refused)?;
+            if change.block.header.number > marked_at {
+                break;
+            }
+            lineage.follow(&change)?;
+        }
+        let Block { header, section, .. } = self.block(marked_at)?;
+        let certificate = self.source.block(marked_at)?.certificate;
+        let mark = lineage.check_offer(
+            &Certified {
+                header,
+                section,
+                certificate,
+            },
+            base,
+        )?;
+
+        let first = match self.scope {
+            Scope::Recent => Snapshots::first_block(base),
+            Scope::AllBlocks | Scope::AllStates | Scope::Audit => *self.source.heights().start(),
+        };
+        let origin = self.open(Arc::new(InMemory::new()))?;
+        let mut builder = Builder::new(&origin, target, &lineage, mark, first..=base);
+        let bytes = self.load_chunks(&builder)?;
+        self.load_values(&builder, bytes)?;
+        let mut blocks = Vec::new();
+        let mut batch_bytes = 0;
+        for height in (first..=base).rev() {
+            let block = self.source.block(height)?;
+            batch_bytes += block.length();
+            blocks.push(block);
+            if batch_bytes >= BATCH_BYTES || height == first {
+                builder.put_blocks(std::mem::take(&mut blocks))?;
+                batch_bytes = 0;
+            }
+            self.report(Progress::Checked {
+                done: base + 1 - height,
+                total: base + 1 - first,
+            })?;
+        }
+        builder.finish(scratch, self.stopped)
+    }
+
+    /// Returns the number of bytes that it has read.
+    fn load_chunks(&self, builder: &Builder<'_>) -> Result<u64, JoinError> {
+        let mut hashes = Vec::new();
+        let mut chunks = Vec::new();
+        let mut bytes = 0;
+        self.source.chunks(builder.height, &mut |chunk| {
+            hashes.extend(self.env.suite.hash_fn()(&chunk));
+            bytes += chunk.len() as u64;
+            chunks.push(chunk);
+            if chunks.iter().map(|it| it.len()).sum::<usize>() >= BATCH_BYTES {
+                builder.put_chunks(&std::mem::take(&mut chunks))?;
+            }
+            self.report(Progress::State { bytes })
+        })?;
+        builder.check_chunk_hashes(&hashes)?;
+        builder.put_chunks(&chunks)?;
+        Ok(bytes)
+    }
+
+    fn load_values(&self, builder: &Builder<'_>, mut bytes: u64) -> Result<(), JoinError> {
+        let mut hashes = Vec::new();
+        let mut values = Vec::new();
+        let mut written = bytes;
+        self.source.values(&mut |hash, value| {
+            bytes += (hash.len() + value.len()) as u64;
+            hashes.push(hash);
+            values.push(value);
+            if bytes - written < BATCH_BYTES as u64 {
+                return Ok(());
+            }
+            written = bytes;
+            builder.put_values(&std::mem::take(&mut hashes), &std::mem::take(&mut values))?;
+            self.report(Progress::State { bytes })
+        })?;
+        builder.put_values(&hashes, &values)?;
+        match builder.missing_values().next().transpose()? {
+            Some(hash) => Err(JoinError::refused(format!("it lacks the code or table row {hash}"))),
+            None => Ok(()),
+        }
+    }
+}

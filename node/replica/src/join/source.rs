@@ -1,0 +1,143 @@
+//! The parts of a ledger from which another can be built, and how they are read from a ledger.
+
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use althing_execution::carried_recovery;
+use althing_ledger::storage::Storage;
+use althing_ledger::{Ledger, LedgerError};
+use althing_replication::snapshot::{Certified, Change, WholeBlock};
+use althing_types::{B256, Bytes};
+
+use super::JoinError;
+
+/// A backup or a database. Nothing that it returns is trusted.
+pub trait Source {
+    /// Returns the heights of the blocks that it has, which begin at 1 or above.
+    fn heights(&self) -> RangeInclusive<u64>;
+
+    /// Returns the heights whose states it has.
+    fn states(&self) -> RangeInclusive<u64>;
+
+    /// Reads a block. Consecutive calls are mostly for neighbouring heights.
+    fn block(&self, height: u64) -> Result<WholeBlock, JoinError>;
+
+    /// Reads the encoded [`Change`]s of sealers in ascending order, at least up to the block that marks its newest snapshot.
+    fn changes(&self) -> Result<Vec<Bytes>, JoinError>;
+
+    /// Passes the chunks of the snapshot at this height to `visit`, in order.
+    fn chunks(&self, height: u64, visit: &mut dyn FnMut(Bytes) -> Result<(), JoinError>) -> Result<(), JoinError>;
+
+    /// Passes all contract code and all rows of tables to `visit`, each with its hash.
+    fn values(&self, visit: &mut dyn FnMut(B256, Bytes) -> Result<(), JoinError>) -> Result<(), JoinError>;
+}
+
+/// A ledger as a [`Source`]: the one in a database, or the one of which a backup is made.
+#[derive(Debug)]
+pub struct StoredLedger {
+    pub ledger: Ledger,
+    /// See [`Ledger::visit_chunks`].
+    pub scratch: Option<Arc<dyn Storage>>,
+}
+
+fn unreadable(error: LedgerError) -> JoinError {
+    match error {
+        LedgerError::Storage { source, .. } => JoinError::Unreadable(source.into()),
+        other => JoinError::refused(other),
+    }
+}
+
+impl Source for StoredLedger {
+    fn heights(&self) -> RangeInclusive<u64> {
+        self.ledger.oldest().receipt.max(1)..=self.ledger.head().height
+    }
+
+    fn states(&self) -> RangeInclusive<u64> {
+        self.ledger.oldest().state..=self.ledger.head().height
+    }
+
+    fn block(&self, height: u64) -> Result<WholeBlock, JoinError> {
+        let found = whole_block(&self.ledger, height).map_err(unreadable)?;
+        found.ok_or_else(|| JoinError::refused(format!("it lacks block {height}")))
+    }
+
+    fn changes(&self) -> Result<Vec<Bytes>, JoinError> {
+        let heights = self.ledger.sealer_changes(0).map_err(unreadable)?;
+        let changes = heights
+            .into_iter()
+            .filter_map(|first| encoded_change(&self.ledger, first).transpose());
+        changes
+            .map(|change| change.map(Bytes::from).map_err(unreadable))
+            .collect()
+    }
+
+    fn chunks(&self, height: u64, visit: &mut dyn FnMut(Bytes) -> Result<(), JoinError>) -> Result<(), JoinError> {
+        let mut result = Ok(());
+        let walked = self.ledger.visit_chunks(height, self.scratch.as_deref(), &mut |chunk| {
+            result = visit(Bytes::copy_from_slice(chunk));
+            result.is_ok()
+        });
+        result?;
+        walked.map_err(unreadable)
+    }
+
+    fn values(&self, visit: &mut dyn FnMut(B256, Bytes) -> Result<(), JoinError>) -> Result<(), JoinError> {
+        self.ledger
+            .values()
+            .try_for_each(|entry| entry.map_err(unreadable).and_then(|(hash, value)| visit(hash, value)))
+    }
+}
+
+/// Reads a block with its certificate and receipts. Returns `None` for block 0 and above the head.
+pub(crate) fn whole_block(ledger: &Ledger, height: u64) -> Result<Option<WholeBlock>, LedgerError> {
+    let stored = ledger.block(height)?.zip(ledger.receipts(height)?);
+    Ok(stored
+        .zip(ledger.certificate(height)?)
+        .map(|((stored, receipts), certificate)| WholeBlock {
+            block: stored.block.encode().into(),
+            certificate: certificate.encode().into(),
+            receipts: receipts.iter().map(|stored| stored.receipt.clone()).collect(),
+        }))
+}
+
+/// Reads the proof of the sealers that begin at this height: from its block, or as it came with a snapshot.
+pub(crate) fn encoded_change(ledger: &Ledger, first: u64) -> Result<Option<Vec<u8>>, LedgerError> {
+    match change(ledger, first) {
+        Err(pruned @ LedgerError::Pruned { .. }) => match ledger.sealer_proof(first)? {
+            None if first > 1 => Err(pruned),
+            proof => Ok(proof),
+        },
+        read => Ok(read?.map(alloy_rlp::encode)),
+    }
+}
+
+/// None for the sealers of the genesis.
+fn change(ledger: &Ledger, first: u64) -> Result<Option<Change>, LedgerError> {
+    let opening = ledger.transaction(first, 0)?.map(|it| it.transaction);
+    let (height, sealers, recovery) = match carried_recovery(opening.as_ref()).ok().flatten() {
+        Some(recovery) => (first, Bytes::new(), recovery.encode().into()),
+        None => {
+            let sealers = ledger.sealers(first)?;
+            let nodes = sealers.iter().flat_map(|sealers| sealers.as_slice());
+            (
+                first - 1,
+                nodes.flat_map(|node| *node.as_bytes()).collect(),
+                Bytes::new(),
+            )
+        }
+    };
+    Ok(certified(ledger, height)?.map(|block| Change {
+        block,
+        sealers,
+        recovery,
+    }))
+}
+
+pub(crate) fn certified(ledger: &Ledger, height: u64) -> Result<Option<Certified>, LedgerError> {
+    let stored = ledger.header(height)?.zip(ledger.certificate(height)?);
+    Ok(stored.map(|(stored, certificate)| Certified {
+        header: stored.header,
+        section: stored.section,
+        certificate: certificate.encode().into(),
+    }))
+}

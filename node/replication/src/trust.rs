@@ -1,0 +1,129 @@
+//! The rule by which a node judges a ledger from any source (spec/ledger.md 10, ADR 0099).
+
+use std::sync::Arc;
+
+use althing_consensus::{Domains, Protocol, RecoveredHeight};
+use althing_crypto::Suite;
+use althing_types::{B256, Checkpoint, CommitCertificate, HashFn, Recovery, SealerSet};
+
+/// What a node believes without proof: its genesis, its checkpoint, and the recoveries that its administrator has installed.
+#[derive(Clone, Debug)]
+pub struct Trust {
+    protocol: &'static dyn Protocol,
+    suite: Arc<dyn Suite>,
+    genesis: B256,
+    anchor: Option<Anchor>,
+    recoveries: Vec<RecoveredHeight>,
+}
+
+/// The block that a ledger must contain: that of the checkpoint, or the last block before a recovery that has abandoned the checkpoint.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Anchor {
+    pub height: u64,
+    pub hash: B256,
+    /// The sealers of the next block.
+    pub sealers: SealerSet,
+}
+
+/// Why a source's chain is not accepted. Only [`Unproven::False`] shows that the source lies.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Unproven {
+    #[error("{0}")]
+    False(String),
+    #[error(
+        "its block {} carries recovery {}, which is not installed on this node; if the other agencies confirm it, put the group's \
+         newest document into spec.recovery",
+        .0.height, .0.digest
+    )]
+    NotInstalled(RecoveredHeight),
+    #[error(
+        "its block {} does not carry recovery {}, which is installed on this node; compare spec.recovery with the other agencies",
+        .0.height, .0.digest
+    )]
+    Without(RecoveredHeight),
+    #[error("its chain does not contain this node's checkpoint at block {0} (docs/operations/checkpoints.md)")]
+    MissesCheckpoint(u64),
+}
+
+impl Trust {
+    /// Combines a node's checkpoint and its installed recovery. Both must belong to the group with the genesis hash `genesis`.
+    pub fn new(
+        protocol: &'static dyn Protocol,
+        suite: Arc<dyn Suite>,
+        genesis: B256,
+        checkpoint: Option<&Checkpoint>,
+        installed: Option<&Recovery>,
+    ) -> Self {
+        let recoveries = installed.map(|it| it.vouched(suite.hash_fn())).unwrap_or_default();
+        let anchor = checkpoint.map(|checkpoint| match installed {
+            Some(recovery) if checkpoint.is_abandoned_by(&recoveries) => Anchor {
+                height: recovery.height,
+                hash: recovery.block,
+                sealers: recovery.sealers.clone(),
+            },
+            _ => Anchor {
+                height: checkpoint.height,
+                hash: checkpoint.hash,
+                sealers: checkpoint.sealers.clone(),
+            },
+        });
+        Self {
+            protocol,
+            suite,
+            genesis,
+            anchor,
+            recoveries,
+        }
+    }
+
+    /// Returns the block that a ledger must contain, or `None` if the node has only its genesis.
+    pub const fn anchor(&self) -> Option<&Anchor> {
+        self.anchor.as_ref()
+    }
+
+    /// Returns the height of that block, or 0. Certificates up to it prove nothing, because former sealers may have made them.
+    pub fn height(&self) -> u64 {
+        self.anchor.as_ref().map_or(0, |anchor| anchor.height)
+    }
+
+    /// Returns the installed recoveries, oldest first. A chain must have these and no others (ADR 0056).
+    pub fn recoveries(&self) -> &[RecoveredHeight] {
+        &self.recoveries
+    }
+
+    pub(crate) fn hash_fn(&self) -> HashFn {
+        self.suite.hash_fn()
+    }
+
+    /// Requires that the block of this height carries the recovery that is installed for it, and otherwise none. `carried` is the digest
+    /// of the one in the block.
+    pub fn check_recovery(&self, height: u64, carried: Option<B256>) -> Result<(), Unproven> {
+        let installed = self.recoveries.iter().find(|it| it.height == height);
+        match (installed, carried) {
+            (Some(installed), _) if carried != Some(installed.digest) => Err(Unproven::Without(*installed)),
+            (None, Some(digest)) => Err(Unproven::NotInstalled(RecoveredHeight { height, digest })),
+            _ => Ok(()),
+        }
+    }
+
+    /// Requires that a quorum of `sealers` has signed the certificate, and that it does not contradict the checkpoint. `recovered` is
+    /// the last recovery up to its height, which determines the signing domain.
+    pub fn check_certificate(
+        &self,
+        certificate: &CommitCertificate,
+        sealers: &SealerSet,
+        recovered: Option<RecoveredHeight>,
+    ) -> Result<(), Unproven> {
+        let height = certificate.height;
+        let domains = Domains::new(self.genesis, recovered);
+        self.protocol
+            .verify_certificate(certificate, &*self.suite, domains, sealers)
+            .map_err(|error| Unproven::False(format!("the certificate of block {height}: {error}")))?;
+        match &self.anchor {
+            Some(anchor) if anchor.height == height && anchor.hash != certificate.block => {
+                Err(Unproven::MissesCheckpoint(height))
+            }
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,236 @@
+//! The faults that give a node its ledger from a backup, a database or an old copy of its disk.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use althing_ledger::Ledger;
+use althing_replica::folder::LEDGER;
+use althing_replica::join::{JoinError, Joiner, Scope, StoredLedger};
+use althing_replica::{HaltReason, RecoveryFile, restore};
+use althing_types::HaltCause;
+use althing_types::config::StorageEngine;
+
+use super::event::Event;
+use super::faults::LostFiles;
+use super::{Cluster, Phase};
+use crate::env::disk::{Disk, FOLDER};
+use crate::invariants::require;
+use crate::plan::use_database;
+use crate::swarm::Fault;
+
+impl Cluster {
+    pub(crate) fn has_connection(&self, n: usize) -> bool {
+        !self.plan.configs[self.nodes[n].identity].store.connection.is_empty()
+    }
+
+    /// Whether an honest node runs with a ledger that a join can verify, which one from a snapshot is only with the block that marks it.
+    fn is_source(&self, n: usize) -> bool {
+        let node = &self.nodes[n];
+        let is_marked =
+            |ledger: &Ledger| ledger.genesis().snapshots().newest(node.height()).unwrap_or(0) >= ledger.oldest().state;
+        self.trusted_head(n).is_some()
+            && node.successor.is_none()
+            && node
+                .replica()
+                .is_some_and(|it| it.halted().is_none() && is_marked(it.ledger()))
+    }
+
+    fn runs_on_database(&self, n: usize) -> bool {
+        self.plan.configs[n].storage != StorageEngine::RocksDb && self.is_source(n)
+    }
+
+    /// Does the periodic work of the nodes' stores and backups.
+    pub(super) fn maintain_sources(&mut self) {
+        for n in 0..self.nodes.len() {
+            if let Some(keeper) = self.nodes[n]
+                .process
+                .as_mut()
+                .and_then(|process| process.keeper.as_mut())
+            {
+                keeper.probe();
+                // A failing disk shows at the next block.
+                let _ = keeper.work();
+                self.apply_effects(n);
+            }
+        }
+        let n = self.random.index(self.plan.ids.len());
+        if self.plan.selected.faults.contains(&Fault::Restore)
+            && self.phase != Phase::Healing
+            && !self.has_connection(n)
+            && (self.is_source(n) || self.offers_false_chain(n))
+        {
+            self.backups.push((n, self.nodes[n].disk.copy()));
+        }
+    }
+
+    /// Lets a second process claim a node's database. Whatever the first still votes or commits would be unknown to the second.
+    pub(super) fn start_second_owner(&mut self, n: usize) -> bool {
+        if !self.runs_on_database(n) {
+            return false;
+        }
+        self.say(format_args!("a second machine claims the database of node {n}"));
+        let old_disk = std::mem::replace(&mut self.nodes[n].disk, Disk::new(self.random.fork()));
+        match self.open(n) {
+            Ok(process) => {
+                let new_disk = std::mem::replace(&mut self.nodes[n].disk, old_disk);
+                self.nodes[n].successor = Some((new_disk, process));
+                self.counts.takeovers += 1;
+                self.clock.after(self.random.below(3_000), Event::HandOver(n));
+            }
+            Err(_) => {
+                self.kill(n);
+                self.start(n);
+            }
+        }
+        true
+    }
+
+    pub(super) fn hand_over(&mut self, n: usize) {
+        let Some((disk, process)) = self.nodes[n].successor.take() else {
+            return;
+        };
+        self.say(format_args!("the second machine takes the place of node {n}"));
+        self.kill(n);
+        self.nodes[n].disk = disk;
+        self.nodes[n].starts += 1;
+        self.run_process(n, process);
+        self.reload_files(n);
+    }
+
+    pub(super) fn change_engine(&mut self, n: usize) -> bool {
+        if !self.is_source(n) || self.plan.configs[n].retention.is_set() || self.nodes[n].height() == 0 {
+            return false;
+        }
+        self.stop(n);
+        self.nodes[n].old_copy = None;
+        let config = &mut self.plan.configs[n];
+        if config.storage == StorageEngine::RocksDb {
+            use_database(config)
+        } else {
+            config.storage = StorageEngine::RocksDb
+        }
+        let engine = config.storage;
+        self.say(format_args!("node {n} changes its engine to {engine:?}"));
+        self.start_later(n);
+        true
+    }
+
+    /// Copies a node's data, and returns to the copy after this time.
+    pub(super) fn plan_rollback(&mut self, fault: Fault, n: usize, after_ms: u64) {
+        let suits = if fault == Fault::OldDisk {
+            !self.has_connection(n) && self.is_source(n)
+        } else {
+            self.runs_on_database(n)
+        };
+        if suits {
+            self.nodes[n].old_copy = Some(self.nodes[n].copy());
+            self.clock.after(after_ms, Event::RollBack(n));
+        }
+    }
+
+    /// Returns to the copy if that is within the fault model: the node can notice it, or its administrator declares it (spec/safety.md 5).
+    pub(super) fn roll_back(&mut self, n: usize) {
+        let Some(copy) = self.nodes[n].old_copy.take() else {
+            return;
+        };
+        let node = &self.nodes[n];
+        let seen_height = node.checkpoint_file.as_ref().map_or(0, |file| file.seen_height);
+        // The copy's vote log may be one block ahead of its ledger.
+        let is_noticed =
+            node.recovery_file == RecoveryFile::None && self.recoveries.is_empty() && seen_height > copy.height + 1;
+        if self.phase != Phase::Faults
+            || !self.may_lose(n, LostFiles::Everything)
+            || !(is_noticed || self.runs_on_database(n))
+        {
+            return;
+        }
+        let kept_disk = (self.runs_on_database(n) && node.height() > copy.height && self.random.per_mille(500))
+            .then(|| node.disk.copy());
+        self.lose_files(n, LostFiles::Everything);
+        self.say(format_args!("node {n} gets back its data of block {}", copy.height));
+        if self.has_connection(n) {
+            self.reached.faults.insert(Fault::DatabaseRollback);
+            self.nodes[n].database = Arc::new(copy.database);
+            match kept_disk {
+                Some(disk) => self.nodes[n].disk = disk,
+                None => self.plan.configs[n].store.restored += u64::from(!is_noticed),
+            }
+        } else {
+            self.reached.faults.insert(Fault::OldDisk);
+            self.nodes[n].disk = copy.disk;
+        }
+        self.start(n);
+    }
+
+    /// Replaces a node's ledger with one from any backup.
+    pub(super) fn restore_any(&mut self, n: usize) -> bool {
+        let Some((writer, backup)) = self
+            .random
+            .choose(&self.backups)
+            .cloned()
+            .filter(|_| self.may_lose(n, LostFiles::Everything))
+        else {
+            return false;
+        };
+        let files = [LostFiles::Ledger, LostFiles::Everything][self.random.index(2)];
+        self.lose_files(n, files);
+        match self.restore(n, writer, backup) {
+            Ok(height) => self.say(format_args!(
+                "node {n} has restored block {height} from a backup of node {writer}"
+            )),
+            Err(why) => {
+                self.say(format_args!(
+                    "node {n} does not restore a backup of node {writer}: {why}"
+                ));
+                // A true backup may be of another branch, or lack the blocks that an archive node needs.
+                let has_reason = !matches!(why, JoinError::Refused(_))
+                    || self.offers_false_chain(writer)
+                    || !self.signed_recoveries.is_empty()
+                    || self.nodes[n].recovery_file != RecoveryFile::None
+                    || self.plan.configs[n].archive;
+                self.judge(
+                    format_args!("node {n}"),
+                    require(has_reason, "no false accusation", "it refuses a true backup"),
+                );
+            }
+        }
+        if !self.handle_power_failure(n) {
+            self.start_later(n);
+        }
+        true
+    }
+
+    /// Joins from a copy of the disk of node `writer`, which plays the part of a backup. Returns the restored height.
+    pub(crate) fn restore(&mut self, n: usize, writer: usize, backup: Disk) -> Result<u64, JoinError> {
+        let (spec, env, _) = self.inputs(n);
+        let storage = Ledger::open_folder(&Path::new(FOLDER).join(LEDGER), &self.engines(writer, backup));
+        let ledger = storage
+            .and_then(|storage| Ledger::open_reader(storage, &spec.genesis, self.id(writer), Arc::clone(&env.suite)));
+        let joiner = Joiner {
+            spec: &spec,
+            env: &env,
+            source: &StoredLedger {
+                ledger: ledger.map_err(HaltReason::from)?,
+                scratch: None,
+            },
+            scope: if spec.config.archive {
+                Scope::AllStates
+            } else {
+                Scope::AllBlocks
+            },
+            topic_salt: None,
+            progress: &|_| {},
+            stopped: &AtomicBool::new(false),
+        };
+        let head = restore::build(&joiner, joiner.last_height()?, &spec.folder)?.head();
+        let keeps_votes = restore::keeps_votes(&spec, &env, head.height).map_err(HaltReason::from)?;
+        if !keeps_votes {
+            self.note_lost_votes(n);
+        }
+        self.nodes[n].record.has_false_chain = self.history.get(&head.hash).is_none();
+        restore::install(&spec, &env, keeps_votes).map_err(|error| HaltReason::system_or(HaltCause::Storage, error))?;
+        self.counts.restores += 1;
+        Ok(head.height)
+    }
+}

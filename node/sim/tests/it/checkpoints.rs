@@ -1,0 +1,91 @@
+//! Scripted runs with checkpoints. Seeds with the faults `false-chain` and `old-disk` vary them.
+
+use althing_sim::{Scenario, Setup};
+use althing_types::genesis::ConsensusKind::{Pbft, Raft};
+use althing_types::{B256, Checkpoint, HaltCause};
+
+fn commit(group: &mut Scenario, node: usize, transactions: usize) {
+    for _ in 0..transactions {
+        group.submit(node, &[100]);
+        group.run(10_000);
+    }
+}
+
+#[test]
+fn raft_sealer_on_an_old_disk_forks_only_without_its_checkpoint() {
+    for has_checkpoint in [false, true] {
+        let mut group = Setup::new(Raft, 3).start();
+        commit(&mut group, 0, 2);
+        let old = group.back_up(0);
+        group.stop(2);
+        commit(&mut group, 0, 1);
+        let checkpoint = group.replica(0).latest_checkpoint().unwrap();
+        group.stop(1);
+        group.restore(0, &old);
+        if has_checkpoint {
+            group.edit_checkpoint(0, |file| file.refresh_from_own_node(&checkpoint));
+        }
+        [0, 2].into_iter().for_each(|node| group.start(node));
+        commit(&mut group, 2, 2);
+        assert_eq!(group.status(0).abstaining_through, has_checkpoint.then_some(u64::MAX));
+        group.start(1);
+        commit(&mut group, 2, 3);
+        assert_eq!(group.violation().is_none(), has_checkpoint);
+        assert_eq!(
+            group.hash(2, checkpoint.height) == Some(checkpoint.hash),
+            has_checkpoint
+        );
+    }
+}
+
+#[test]
+fn checkpoint_that_no_chain_contains_changes_no_ledger_and_can_be_corrected() {
+    for snapshot_interval in [10, 1_000] {
+        let mut group = Setup {
+            snapshot_interval,
+            ..Setup::new(Pbft, 4)
+        }
+        .start();
+        commit(&mut group, 0, 13);
+        let right = group.replica(0).latest_checkpoint().unwrap();
+        let wrong = Checkpoint {
+            hash: B256::repeat_byte(1),
+            ..right.clone()
+        };
+        group.wipe(3);
+        group.edit_checkpoint(3, |file| file.checkpoint = Some(wrong.clone()));
+        group.start(3);
+        commit(&mut group, 0, 3);
+        assert_eq!(group.heights()[3], 0);
+        assert!(group.replica(3).join_failure().unwrap().contains("checkpoint"));
+
+        group.edit_checkpoint(3, |file| file.checkpoint = Some(right));
+        commit(&mut group, 0, 4);
+        let height = group.heights()[0];
+        assert_eq!((group.heights()[3], group.violation()), (height, None));
+
+        group.edit_checkpoint(0, |file| file.checkpoint = Some(wrong));
+        assert_eq!(group.replica(0).halted().unwrap().cause, HaltCause::Configuration);
+        assert_eq!(group.heights()[0], height);
+    }
+}
+
+#[test]
+fn backup_from_before_a_change_of_sealers_is_unconfirmed_until_peers_confirm_it() {
+    let mut group = Setup::new(Pbft, 5).start();
+    commit(&mut group, 0, 2);
+    group.stop(4);
+    group.vote(4, althing_governance::Role::Observer);
+    commit(&mut group, 0, 2);
+    let checkpoint = group.replica(0).latest_checkpoint().unwrap();
+    group.edit_checkpoint(3, |file| file.refresh_from_other_node(&checkpoint));
+    assert!(group.restore_from(3, 4).unwrap() < checkpoint.height);
+    group.start(3);
+    assert!(group.replica(3).history().unconfirmed);
+    group.run(10_000);
+    assert!(!group.replica(3).history().unconfirmed);
+    assert_eq!(
+        (group.hash(3, checkpoint.height), group.violation()),
+        (Some(checkpoint.hash), None)
+    );
+}

@@ -1,0 +1,68 @@
+//! Keeps a group's checkpoint file up to date on a machine without an operator. In a pod the folder is read-only.
+
+use std::io::ErrorKind;
+use std::path::PathBuf;
+
+use althing_replica::Replica;
+use althing_types::{B256, CheckpointFile};
+use tracing::warn;
+
+use crate::durable;
+use crate::files::read_checkpoint;
+
+#[derive(Debug)]
+pub(super) struct CheckpointWriter {
+    path: PathBuf,
+    /// The last head that has been considered as a checkpoint.
+    considered: Option<B256>,
+    last_error: Option<ErrorKind>,
+}
+
+impl CheckpointWriter {
+    pub(super) const fn new(path: PathBuf) -> Self {
+        Self {
+            path,
+            considered: None,
+            last_error: None,
+        }
+    }
+
+    /// Rewrites the file if a newer checkpoint is due. When the group stops, it also records the ledger's last height.
+    pub(super) fn refresh(&mut self, replica: &Replica, is_stopping: bool) {
+        let head = replica.ledger().head();
+        let is_unchanged = self.considered == Some(head.hash) && !is_stopping;
+        if head.height == 0 || is_unchanged || self.last_error == Some(ErrorKind::ReadOnlyFilesystem) {
+            return;
+        }
+        let genesis = replica.ledger().genesis_hash();
+        // A malformed file has raised an alarm, and a person may be editing it.
+        let Ok(old) = read_checkpoint(&self.path, genesis) else {
+            return;
+        };
+        let mut file = old.clone().unwrap_or_else(|| CheckpointFile::new(genesis));
+        if let Some(latest) = replica.latest_checkpoint() {
+            self.considered = Some(latest.hash);
+            file.refresh_from_own_node(&latest);
+            if is_stopping
+                && file
+                    .checkpoint
+                    .as_ref()
+                    .is_some_and(|it| it.recoveries == latest.recoveries)
+            {
+                file.seen_height = file.seen_height.max(head.height);
+            }
+        }
+        if old.as_ref() != Some(&file)
+            && let Err(error) = durable::replace(&self.path, file.render().as_bytes())
+        {
+            self.considered = None;
+            if self.last_error.replace(error.kind()).is_none() && error.kind() != ErrorKind::ReadOnlyFilesystem {
+                warn!(
+                    "{} cannot be written: {error}. After losing its data, this node may then take its group for new or follow former \
+                     sealers; make the folder writable",
+                    self.path.display()
+                );
+            }
+        }
+    }
+}

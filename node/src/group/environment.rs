@@ -1,0 +1,36 @@
+//! The environment that this process gives a replica.
+
+use std::sync::{Arc, LazyLock};
+
+use althing_crypto::Suite;
+use althing_execution::Workers;
+use althing_ledger::{Engines, OpenOptions};
+use althing_replica::GroupSpec;
+use althing_replica::env::{Environment, Metrics};
+
+use crate::clock::Clock;
+use crate::cpu::thread_time;
+use crate::release::Release;
+
+/// The threads for parallel execution, which all groups share. The number of cores respects a container's limit.
+static WORKERS: LazyLock<Option<Workers>> = LazyLock::new(|| {
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    Workers::new(cores, thread_time)
+});
+
+/// Returns the environment for a group with these settings. Its metrics go nowhere.
+pub(crate) fn environment(spec: &GroupSpec, suite: &Arc<dyn Suite>, engines: Engines, clock: Clock) -> Environment {
+    #[derive(Debug)]
+    struct NoMetrics;
+    impl Metrics for NoMetrics {}
+
+    Environment {
+        suite: Arc::clone(suite),
+        engines,
+        ledger_options: OpenOptions::default(),
+        versions: Release::running().versions,
+        workers: spec.config.enable_parallel.then(|| WORKERS.as_ref()).flatten(),
+        clock: Arc::new(clock),
+        metrics: Arc::new(NoMetrics),
+    }
+}

@@ -1,0 +1,129 @@
+//! What the commands that verify a backup or a store share: a scratch folder, lines about progress, and the final check.
+
+use std::cell::Cell;
+use std::fmt::Display;
+use std::fs::{self, File};
+use std::io::Write;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use althing_ledger::Ledger;
+use althing_replica::folder::LEDGER;
+use althing_replica::{GroupSpec, is_unconfirmed};
+use althing_types::GroupId;
+use anyhow::{Context, ensure};
+
+use crate::backup::lock;
+
+/// The interval of lines about progress. They also keep a connection of `kubectl althing` from looking dead.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
+/// A check ends when less space is free, because a full disk would halt the running node.
+const FREE_BYTES_MIN: u64 = 64 << 20;
+
+/// An empty folder for one check. Dropping it deletes it.
+pub(crate) struct Scratch {
+    pub(crate) path: PathBuf,
+    _lock: File,
+}
+
+impl Scratch {
+    /// Creates the folder in `parent`, or else in the group's data folder.
+    pub(crate) fn create(spec: &GroupSpec, parent: Option<&PathBuf>) -> anyhow::Result<Self> {
+        let path = Self::path(spec, parent);
+        // A check that was killed has left a whole ledger.
+        drop(Self::lock(path.clone())?);
+        let scratch = Self::lock(path)?;
+        // The copy is about as large as the ledger, and compaction needs more.
+        let files = fs::read_dir(spec.folder.join(LEDGER)).into_iter().flatten().flatten();
+        let bytes: u64 = files.filter_map(|file| Some(file.metadata().ok()?.len())).sum();
+        scratch.require_room(bytes + bytes / 2)?;
+        Ok(scratch)
+    }
+
+    /// Deletes the folder that a killed check has left in the group's data folder.
+    pub(crate) fn remove_abandoned(spec: &GroupSpec) {
+        drop(
+            Some(Self::path(spec, None))
+                .filter(|path| path.exists())
+                .map(Self::lock),
+        );
+    }
+
+    fn path(spec: &GroupSpec, parent: Option<&PathBuf>) -> PathBuf {
+        parent
+            .unwrap_or(&spec.folder)
+            .join(format!("verify-{}-{}", spec.own.short(), spec.genesis.group_id))
+    }
+
+    fn lock(path: PathBuf) -> anyhow::Result<Self> {
+        Ok(Self {
+            _lock: lock(&path)?.context("another check of this group runs")?,
+            path,
+        })
+    }
+
+    fn require_room(&self, needed: u64) -> anyhow::Result<()> {
+        let disk = rustix::fs::statvfs(&self.path)?;
+        let free = disk.f_bavail.saturating_mul(disk.f_frsize);
+        ensure!(
+            free >= needed,
+            "the disk of {} has {} MiB free, and the check needs {}; raise spec.storage.size, or name another disk with --scratch",
+            self.path.display(),
+            free >> 20,
+            needed >> 20
+        );
+        Ok(())
+    }
+}
+
+impl Drop for Scratch {
+    fn drop(&mut self) {
+        let _ = fs::remove_dir_all(&self.path);
+    }
+}
+
+/// Writes the progress of a command to standard error at intervals.
+pub(crate) struct ProgressLines<'a> {
+    group: GroupId,
+    scratch: Option<&'a Scratch>,
+    shown: Cell<Instant>,
+    /// Set when the scratch folder's disk is nearly full, or the reader is gone. In a pod, nothing else would end this process then.
+    pub(crate) stopped: AtomicBool,
+}
+
+impl<'a> ProgressLines<'a> {
+    pub(crate) fn new(group: GroupId, scratch: Option<&'a Scratch>) -> Self {
+        Self {
+            group,
+            scratch,
+            shown: Cell::new(Instant::now()),
+            stopped: AtomicBool::new(false),
+        }
+    }
+
+    pub(crate) fn show(&self, progress: impl Display) {
+        if self.shown.get().elapsed() < PROGRESS_INTERVAL {
+            return;
+        }
+        self.shown.set(Instant::now());
+        let lack = self.scratch.and_then(|it| it.require_room(FREE_BYTES_MIN).err());
+        let line = lack.as_ref().map_or_else(|| progress.to_string(), ToString::to_string);
+        if writeln!(std::io::stderr(), "group {}: {line}", self.group).is_err() || lack.is_some() {
+            self.stopped.store(true, Ordering::Relaxed);
+        }
+    }
+}
+
+/// Requires that former sealers cannot have made a verified ledger. `source` names where it has come from.
+pub(crate) fn require_confirmed(spec: &GroupSpec, ledger: &Ledger, source: &str) -> anyhow::Result<()> {
+    let trust = spec.trust(ledger.suite());
+    ensure!(
+        !is_unconfirmed(ledger, &trust),
+        "the ledger in {source} cannot be confirmed: it ends at block {}, and the sealers have changed between that and the checkpoint at \
+         block {}; check it again when it has that block",
+        ledger.head().height,
+        trust.height()
+    );
+    Ok(())
+}

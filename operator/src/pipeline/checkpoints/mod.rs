@@ -1,0 +1,194 @@
+//! Decides the contents of each own node's `group.N.checkpoint` (spec/manifests.md 11).
+//!
+//! The files are the only record. A node gets the first of these that exists:
+//!
+//! 1. the checkpoint that a person has set in `spec.local.checkpoint`;
+//! 2. the checkpoint that the node itself reports while it is in sync;
+//! 3. the newest checkpoint of its own agency;
+//! 4. a checkpoint of another agency in this namespace, or else one that a partner has signed.
+//!
+//! The last kind is *provisional*: it can be replaced by any other, and is not passed on, until a node of the agency is in sync. A second
+//! file, `group.N.checkpoint-origin`, identifies a checkpoint of the first or last kind. Nodes do not read that file.
+
+mod member;
+mod partners;
+
+use std::collections::BTreeMap;
+
+use althing_types::{Checkpoint, CheckpointFile};
+
+use self::member::{Member, Origin};
+use super::outcomes::Outcomes;
+use crate::controller::Context;
+use crate::controller::group::GroupFacts;
+use crate::name::{AgencyName, GroupName, NodeName};
+use crate::plan::File;
+
+/// The checkpoints of every group whose genesis is known.
+pub(crate) type Checkpoints<'a> = BTreeMap<GroupName, GroupCheckpoints<'a>>;
+
+/// The checkpoints that are known of one group.
+pub(crate) struct GroupCheckpoints<'a> {
+    group: &'a GroupFacts,
+    members: BTreeMap<&'a NodeName, Member<'a>>,
+    /// The newest checkpoint of each own agency that has one of its own.
+    of_agencies: BTreeMap<&'a AgencyName, &'a Checkpoint>,
+    /// The checkpoint that these agencies give to an own agency without one.
+    of_namespace: Option<&'a Checkpoint>,
+    /// The partners' checkpoint if one is needed, or a description of their disagreement.
+    of_partners: Result<Option<Checkpoint>, String>,
+    has_had_blocks: bool,
+}
+
+impl Outcomes {
+    /// Collects the checkpoints in the files and reports of own nodes, and in the bundles of partners.
+    pub(super) fn checkpoints<'a>(&'a self, ctx: &Context<'a>) -> Checkpoints<'a> {
+        let groups = self.groups.values().flatten();
+        groups
+            .map(|group| (group.group.name.clone(), GroupCheckpoints::of(ctx, self, group)))
+            .collect()
+    }
+}
+
+impl<'a> GroupCheckpoints<'a> {
+    fn of(ctx: &Context<'a>, outcomes: &'a Outcomes, group: &'a GroupFacts) -> Self {
+        let nodes = outcomes.validated_nodes.values();
+        let members: BTreeMap<_, _> = nodes
+            .filter_map(|node| Some((&node.name, Member::of(ctx, outcomes, group, node)?)))
+            .collect();
+        let mut of_agencies = BTreeMap::new();
+        for member in members.values() {
+            if let Some(found) = member.confirmed().reduce(newer) {
+                let known = of_agencies.entry(member.agency).or_insert(found);
+                *known = newer(known, found);
+            }
+        }
+        let staying = || members.values().filter(|it| !it.is_leaving);
+        let of_sealers = staying()
+            .filter(|it| it.is_sealer)
+            .flat_map(Member::confirmed)
+            .reduce(newer);
+        let of_namespace = of_sealers.or_else(|| staying().flat_map(Member::confirmed).reduce(newer));
+        let needs_partner = of_namespace.is_none() && staying().any(|it| !of_agencies.contains_key(it.agency));
+        Self {
+            group,
+            members,
+            of_agencies,
+            of_namespace,
+            of_partners: if needs_partner {
+                partners::first_checkpoint(ctx, outcomes, group)
+            } else {
+                Ok(None)
+            },
+            has_had_blocks: has_had_blocks(ctx, group),
+        }
+    }
+
+    /// Returns the checkpoint files that the plan gives to a node.
+    pub(super) fn files(&self, ctx: &Context<'_>, node: &NodeName) -> Vec<File> {
+        let Some(member) = self.members.get(node) else {
+            return vec![];
+        };
+        let (file, origin) = self.next_file(member);
+        let is_needed = if member.writes_own_file {
+            let is_changed = file.checkpoint.as_ref() != member.recorded.and_then(|it| it.checkpoint.as_ref());
+            match origin {
+                // Written once, because the node advances the file afterwards.
+                Some(Origin::Person) => !member.has_origin(ctx, Origin::Person, &file),
+                _ => is_changed && member.reported.is_none(),
+            }
+        } else {
+            self.has_had_blocks || origin.is_some()
+        };
+        if is_needed { member.files(&file, origin) } else { vec![] }
+    }
+
+    /// Applies the order of precedence that the module's header lists.
+    fn next_file(&self, member: &Member<'_>) -> (CheckpointFile, Option<Origin>) {
+        let empty = CheckpointFile::new(self.group.genesis.hash);
+        let mut file = member.recorded.cloned().unwrap_or(empty);
+        if let Some(pinned) = &self.group.pinned_checkpoint {
+            file.checkpoint.clone_from(&pinned.checkpoint);
+            // A greater height may have been seen on the chain that the person rejects.
+            file.seen_height = file
+                .seen_height
+                .min(pinned.checkpoint.as_ref().map_or(0, |it| it.height));
+            return (file, Some(Origin::Person));
+        }
+        // A node gets no blocks after its removal, so it could never reach a later checkpoint.
+        if member.is_leaving {
+            return (file, member.is_provisional.then_some(Origin::OtherAgency));
+        }
+        if let Some(newest) = self.of_agencies.get(member.agency) {
+            file.checkpoint.take_if(|_| member.is_provisional);
+            match member.reported {
+                Some(reported) => file.refresh_from_own_node(reported),
+                None => file.refresh_from_other_node(newest),
+            }
+            return (file, None);
+        }
+        if let Some(offered) = self.of_namespace {
+            file.checkpoint.take_if(|old| !offered.is_newer_than(old));
+            file.refresh_from_other_node(offered);
+        } else if let Ok(Some(signed)) = &self.of_partners {
+            file.checkpoint = Some(signed.clone());
+        }
+        let origin = file.checkpoint.is_some().then_some(Origin::OtherAgency);
+        (file, origin)
+    }
+
+    /// Returns the checkpoint that an agency signs for its partners. `last`, the text that it signed before, is kept until the sealers or
+    /// recoveries change. An agency whose nodes all leave the group signs none.
+    pub(super) fn text_to_sign(&self, agency: &AgencyName, last: Option<&str>) -> Option<String> {
+        self.members.values().find(|it| it.agency == agency && !it.is_leaving)?;
+        let newest = *self.of_agencies.get(agency)?;
+        let mut file = CheckpointFile::new(self.group.genesis.hash);
+        let last = last.and_then(|text| CheckpointFile::parse(text).ok());
+        let last = last
+            .filter(|it| it.genesis == file.genesis)
+            .and_then(|it| it.checkpoint);
+        let current = last.filter(|it| partners::has_same_signers(it, newest));
+        file.checkpoint = Some(match &self.group.pinned_checkpoint {
+            Some(pinned) => pinned.checkpoint.clone()?,
+            None => current.unwrap_or_else(|| newest.clone()),
+        });
+        serde_json::to_string(&file).ok()
+    }
+
+    /// Returns a note for the Group's status if a person has something to do.
+    pub(super) fn note(&self) -> Option<String> {
+        if self.group.pinned_checkpoint.is_some() {
+            let text = "spec.local.checkpoint keeps the operator from refreshing checkpoints; remove it when the nodes are in sync";
+            return Some(text.to_owned());
+        }
+        // A group that waits because of the disagreement reports it as its obstacle.
+        self.of_partners
+            .as_ref()
+            .err()
+            .filter(|_| self.group.unconfirmed.is_none())
+            .cloned()
+    }
+}
+
+fn newer<'a>(one: &'a Checkpoint, other: &'a Checkpoint) -> &'a Checkpoint {
+    if other.is_newer_than(one) { other } else { one }
+}
+
+/// Returns whether the group may have had blocks. Its nodes then get a file even without a checkpoint, so that they do not start the group
+/// at block 0 again (ADR 0095).
+fn has_had_blocks(ctx: &Context<'_>, group: &GroupFacts) -> bool {
+    let observed = ctx.observed;
+    let id = group.group.id;
+    let genesis = group.genesis.hash;
+    let reports = observed.reports.values().map(|it| &it.groups);
+    let mut reports = reports
+        .chain(observed.checkpoint_reports.values())
+        .filter_map(|it| it.get(&id));
+    // The record is lost with the last folder that had the group.
+    let genesis_file = format!("group.{id}.genesis");
+    let is_lost = observed.started.contains(&group.group.name)
+        && !observed.files.keys().any(|at| at.path.ends_with(&genesis_file));
+    is_lost
+        || observed.checkpoints.values().any(|it| it.genesis == genesis)
+        || reports.any(|it| it.height > 0 && it.genesis_hash == Some(genesis))
+}

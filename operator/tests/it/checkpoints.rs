@@ -1,0 +1,143 @@
+//! spec/manifests.md 11: the checkpoints of one namespace. Those that partners sign are tested in `travel`.
+//!
+//! In group 1 of the sample, node-0 to node-2 belong to agency-a, and node-3 belongs to agency-b.
+
+use althing_operator::manifest::Manifests;
+use althing_operator::status::ConditionType;
+use althing_types::{B256, Checkpoint, CheckpointFile, NodeId};
+use serde_json::json;
+
+use crate::support::{MemoryEdge, changed, now, running, running_in_cluster};
+
+/// Returns a checkpoint of a chain with one block a minute.
+pub(crate) fn checkpoint(height: u64) -> Checkpoint {
+    Checkpoint {
+        height,
+        hash: B256::repeat_byte(1),
+        unix_ms: height * 60_000,
+        sealers: vec![NodeId::new([1; 64])].into(),
+        recoveries: vec![],
+    }
+}
+
+/// Sets the heights that node-0 to node-3 report. With 0, a node is not in sync, and reports a block that must be ignored.
+fn report(edge: &mut MemoryEdge, heights: [u64; 4]) {
+    for (number, height) in heights.into_iter().enumerate() {
+        let report = edge.group_report(&format!("node-{number}"), 1);
+        report.in_sync = height > 0;
+        report.history.latest_checkpoint = Some(checkpoint(if height > 0 { height } else { 99_999 }));
+    }
+}
+
+/// Converges, which must write nothing but checkpoints. Returns the checkpoint's height and the seen height in each file of group 1.
+fn settle(edge: &mut MemoryEdge, all: &Manifests) -> Vec<(u64, u64)> {
+    let (steps, plan) = edge.converge(all, "trade", now());
+    assert!(
+        steps.iter().all(|it| it == "--" || it.contains(".checkpoint")),
+        "{steps:?}"
+    );
+    assert_eq!(plan.disruptions, []);
+    let files = edge
+        .observed
+        .checkpoints
+        .iter()
+        .filter(|(at, _)| at.path.ends_with("group.1.checkpoint"));
+    files
+        .map(|(_, file)| (file.checkpoint.as_ref().map_or(0, |it| it.height), file.seen_height))
+        .collect()
+}
+
+fn with_pin(all: &Manifests, genesis: B256, height: u64) -> Manifests {
+    let file = CheckpointFile {
+        genesis,
+        checkpoint: Some(checkpoint(height)),
+        seen_height: height,
+    };
+    changed(all, "trade", |namespace| {
+        let spec = &mut namespace.groups.get_mut("group-1").unwrap().spec;
+        spec.local.get_or_insert_default().checkpoint = Some(file.render());
+    })
+}
+
+#[test]
+fn checkpoints_advance_hourly_and_only_from_the_own_agency() {
+    let (all, mut edge) = running_in_cluster();
+    report(&mut edge, [10, 11, 0, 12]);
+    let first = [(10, 10), (11, 11), (11, 0), (12, 12)];
+    assert_eq!(settle(&mut edge, &all), first);
+    report(&mut edge, [50, 50, 0, 50]);
+    assert_eq!(settle(&mut edge, &all), first);
+    report(&mut edge, [100, 0, 0, 0]);
+    let statuses = edge.plan(&all, "trade", now()).statuses;
+    assert!(
+        statuses
+            .iter()
+            .any(|it| it.object.name() == "node-0" && it.is(ConditionType::Ready))
+    );
+    let later = [(100, 100), (100, 11), (100, 0), (12, 12)];
+    assert_eq!(settle(&mut edge, &all), later);
+    edge.observed.reports.clear();
+    assert_eq!(settle(&mut edge, &all), later);
+}
+
+#[test]
+fn checkpoint_of_another_agency_lasts_only_until_an_own_node_is_in_sync() {
+    let (all, mut edge) = running_in_cluster();
+    for height in [900, 901] {
+        report(&mut edge, [0, 0, 0, height]);
+        assert_eq!(settle(&mut edge, &all), [(900, 0), (900, 0), (900, 0), (900, 900)]);
+    }
+    report(&mut edge, [10, 0, 0, 901]);
+    assert_eq!(settle(&mut edge, &all), [(10, 10), (10, 0), (10, 0), (900, 900)]);
+    // The copies remain the agency's own when the node that confirmed them loses everything.
+    edge.observed.checkpoints.retain(|at, _| at.node.as_str() != "node-0");
+    report(&mut edge, [0, 0, 0, 901]);
+    assert_eq!(settle(&mut edge, &all), [(10, 0), (10, 0), (10, 0), (900, 900)]);
+}
+
+#[test]
+fn leaving_node_keeps_its_checkpoint_and_gives_none_to_another_agency() {
+    let (all, mut edge) = running_in_cluster();
+    let all = changed(&all, "trade", |namespace| {
+        let members = ["node-2", "node-3"].map(|node| json!({"node": node, "role": "Free", "change": 1}));
+        namespace.groups.get_mut("group-1").unwrap().spec.agreed =
+            serde_json::from_value(json!({"members": members})).unwrap();
+    });
+    report(&mut edge, [0, 0, 0, 900]);
+    assert_eq!(settle(&mut edge, &all), [(0, 0); 4]);
+    report(&mut edge, [10, 0, 0, 900]);
+    assert_eq!(settle(&mut edge, &all), [(10, 10), (10, 0), (0, 0), (0, 0)]);
+}
+
+#[test]
+fn person_replaces_a_newer_checkpoint_of_the_same_genesis() {
+    let (all, mut edge) = running_in_cluster();
+    report(&mut edge, [900; 4]);
+    assert_eq!(settle(&mut edge, &with_pin(&all, B256::ZERO, 10)), [(900, 900); 4]);
+    let genesis = edge.group_report("node-0", 1).genesis_hash.unwrap();
+    assert_eq!(settle(&mut edge, &with_pin(&all, genesis, 10)), [(10, 10); 4]);
+    report(&mut edge, [100; 4]);
+    assert_eq!(settle(&mut edge, &all), [(100, 100); 4]);
+}
+
+#[test]
+fn on_one_machine_a_node_in_sync_writes_its_own_file() {
+    let (all, mut edge) = running();
+    edge.observed.keeps_group_files = true;
+    edge.report_healthy(&all);
+    report(&mut edge, [100, 100, 0, 100]);
+    let genesis = edge.group_report("node-0", 1).genesis_hash.unwrap();
+    let reports = std::mem::take(&mut edge.observed.reports).into_iter();
+    edge.observed.checkpoint_reports = reports.map(|(node, it)| (node, it.groups)).collect();
+    assert_eq!(settle(&mut edge, &all), [(100, 0)]);
+    let pinned = with_pin(&all, genesis, 10);
+    assert_eq!(settle(&mut edge, &pinned), [(10, 0); 4]);
+    for (at, file) in &mut edge.observed.checkpoints {
+        file.refresh_from_own_node(&checkpoint(500));
+        edge.observed
+            .files
+            .insert(at.clone(), althing_operator::plan::ObservedFile::Other);
+    }
+    assert_eq!(settle(&mut edge, &pinned), [(500, 500); 4]);
+    assert_eq!(settle(&mut edge, &all), [(500, 500); 4]);
+}
