@@ -177,7 +177,7 @@ impl Starter {
         );
         let group = started.with_context(|| format!("group {id}: its threads cannot be started"))?;
         if self.config.backup.is_set() {
-            let schedule = Schedule::start(location, group.ledger().clone(), self.data(id));
+            let schedule = Schedule::start(location, &group, self.data(id));
             let schedule = schedule.inspect_err(|_| group.stop());
             group.set_backups(schedule.with_context(|| format!("group {id}: its threads cannot be started"))?);
         }

@@ -49,6 +49,17 @@ pub enum OtherBranch {
     NotInstalled(B256),
 }
 
+impl OtherBranch {
+    /// Compares the digest of the recovery that a block must carry with that of the one which it carries.
+    pub fn check(required: Option<B256>, carried: Option<B256>) -> Result<(), Self> {
+        match (required, carried) {
+            (Some(required), _) if carried != Some(required) => Err(Self::Without(required)),
+            (None, Some(carried)) => Err(Self::NotInstalled(carried)),
+            _ => Ok(()),
+        }
+    }
+}
+
 impl RecoveryFacts<'_> {
     pub fn adoption(&self) -> Adoption {
         let Some(installed) = self.installed else {
@@ -68,11 +79,7 @@ impl RecoveryFacts<'_> {
 
     /// Decides on a peer's next block, given the digest of the recovery that it carries. The caller verifies the block and that recovery.
     pub fn check_import(&self, carried: Option<B256>) -> Result<(), OtherBranch> {
-        match (self.vouched_for().or(self.adopted), carried) {
-            (Some(required), _) if carried != Some(required) => Err(OtherBranch::Without(required)),
-            (None, Some(carried)) => Err(OtherBranch::NotInstalled(carried)),
-            _ => Ok(()),
-        }
+        OtherBranch::check(self.vouched_for().or(self.adopted), carried)
     }
 
     /// The recovery of the next height according to the installed document. It goes before the vote log, whose recovery may have been

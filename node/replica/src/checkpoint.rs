@@ -8,7 +8,7 @@ use althing_ledger::Ledger;
 use althing_replication::snapshot::Ancestors;
 use althing_replication::trust::Trust;
 use althing_types::genesis::genesis_hash;
-use althing_types::{Checkpoint, Genesis, HaltCause};
+use althing_types::{Checkpoint, CheckpointFile, Genesis, HaltCause};
 
 use crate::context::Context;
 use crate::halt_reason::HaltReason;
@@ -39,6 +39,11 @@ pub fn is_unconfirmed(ledger: &Ledger, trust: &Trust) -> bool {
     trust.anchor().is_some_and(|anchor| {
         (1..anchor.height).contains(&height) && ledger.sealers(height).ok().flatten().as_ref() != Some(&anchor.sealers)
     })
+}
+
+/// Returns the height at which the node was seen, or 0 if a recovery that is installed or recorded has abandoned that block.
+pub(crate) fn seen_height(file: &CheckpointFile, trust: &Trust, ledger: &Ledger) -> Result<u64, HaltReason> {
+    Ok(file.seen_height_after(&[trust.recoveries(), &recorded_recoveries(ledger)?].concat()))
 }
 
 /// A group's checkpoint and recovery file, and what follows from them.
@@ -89,11 +94,11 @@ impl Trusted {
         let own = ledger.header(height).ok().flatten();
         match own.zip(self.ancestors.hash(height)) {
             Some((own, proved)) if own.hash != proved => Err(HaltReason::new(
-                HaltCause::Configuration,
+                HaltCause::Checkpoint,
                 format!(
                     "its ledger contradicts its checkpoint at block {}: block {height} is {} in the ledger, and {proved} according to the \
-                     checkpoint. Compare both with the other agencies, then move the ledger away or replace the checkpoint, and restart \
-                     the node (docs/operations/checkpoints.md)",
+                     checkpoint. A recovery may have abandoned this ledger. Compare both hashes with the other agencies; then give the node an \
+                     empty ledger (and an empty database, if it has one) or replace the checkpoint, and restart it (docs/operations/checkpoints.md)",
                     checkpoint.height, own.hash
                 ),
             )),
@@ -110,6 +115,25 @@ impl Context {
     /// Returns the height of the checkpoint while the ledger ends below it.
     pub(crate) fn awaited_checkpoint(&self) -> Option<u64> {
         Some(self.trusted.lock().trust.height()).filter(|height| *height > self.ledger.head().height)
+    }
+
+    /// Returns whether the ledger [is unconfirmed](is_unconfirmed), and no peer's headers have confirmed it since.
+    pub(crate) fn is_unconfirmed(&self) -> bool {
+        let head = self.ledger.head();
+        let trusted = self.trusted.lock();
+        trusted.ancestors.hash(head.height) != Some(head.hash) && is_unconfirmed(&self.ledger, &trusted.trust)
+    }
+
+    /// Returns a height above the head that this node had reached before its start, unless a recovery has abandoned that block.
+    pub(crate) fn lost_height(&self) -> Option<u64> {
+        let head = self.ledger.head().height;
+        let file = self
+            .checkpoint_at_start
+            .as_ref()
+            .filter(|file| file.seen_height > head)?;
+        seen_height(file, &self.trust(), &self.ledger)
+            .ok()
+            .filter(|seen| *seen > head)
     }
 
     /// Applies the current contents of the checkpoint file and the recovery file.

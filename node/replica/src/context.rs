@@ -53,6 +53,7 @@ pub(crate) struct Context {
     pub(crate) forks: Forks,
     pub(crate) joining: Joining,
     pub(crate) trusted: Mutex<Trusted>,
+    pub(crate) checkpoint_at_start: Option<althing_types::CheckpointFile>,
     pub(crate) pruning: Pruning,
 
     pub(crate) driver: Queue<DriverEvent>,

@@ -97,16 +97,11 @@ impl Context {
             nodes.sort_unstable();
             nodes
         };
-        let head = self.ledger.head();
-        let trusted = self.trusted.lock();
-        let unconfirmed = trusted.ancestors.hash(head.height) != Some(head.hash)
-            && crate::is_unconfirmed(&self.ledger, &trusted.trust);
-        let trusted_checkpoint = trusted.checkpoint.clone();
-        drop(trusted);
+        let trusted_checkpoint = self.trusted.lock().checkpoint.clone();
         HistoryStatus {
             latest_checkpoint: self.latest_checkpoint(),
             trusted_checkpoint,
-            unconfirmed,
+            unconfirmed: self.is_unconfirmed(),
             archive_nodes: nodes_that(|holdings| holdings.is_archive),
             with_all_states: nodes_that(|holdings| holdings.oldest.is_whole()),
         }

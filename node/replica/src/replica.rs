@@ -55,6 +55,20 @@ impl Replica {
         self.context.awaited_checkpoint()
     }
 
+    /// A height above the head that this node has had before, as after a restore or with an old copy of its disk.
+    pub fn lost_height(&self) -> Option<u64> {
+        self.context.lost_height()
+    }
+
+    /// Whether the ledger contradicts the checkpoint, or is [unconfirmed](HistoryStatus::unconfirmed). Such a ledger must reach neither
+    /// clients nor backups.
+    pub fn may_be_forged(&self) -> bool {
+        self.context.is_unconfirmed()
+            || self
+                .halted()
+                .is_some_and(|why| why.cause == althing_types::HaltCause::Checkpoint)
+    }
+
     /// The newest block that can serve as a checkpoint; see [`HistoryStatus::latest_checkpoint`].
     pub fn latest_checkpoint(&self) -> Option<Checkpoint> {
         self.context.latest_checkpoint()

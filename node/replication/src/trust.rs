@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use althing_consensus::{Domains, Protocol, RecoveredHeight};
+use althing_consensus::{Domains, OtherBranch, Protocol, RecoveredHeight};
 use althing_crypto::Suite;
 use althing_types::{B256, Checkpoint, CommitCertificate, HashFn, Recovery, SealerSet};
 
@@ -99,11 +99,10 @@ impl Trust {
     /// of the one in the block.
     pub fn check_recovery(&self, height: u64, carried: Option<B256>) -> Result<(), Unproven> {
         let installed = self.recoveries.iter().find(|it| it.height == height);
-        match (installed, carried) {
-            (Some(installed), _) if carried != Some(installed.digest) => Err(Unproven::Without(*installed)),
-            (None, Some(digest)) => Err(Unproven::NotInstalled(RecoveredHeight { height, digest })),
-            _ => Ok(()),
-        }
+        OtherBranch::check(installed.map(|it| it.digest), carried).map_err(|other| match other {
+            OtherBranch::Without(digest) => Unproven::Without(RecoveredHeight { height, digest }),
+            OtherBranch::NotInstalled(digest) => Unproven::NotInstalled(RecoveredHeight { height, digest }),
+        })
     }
 
     /// Requires that a quorum of `sealers` has signed the certificate, and that it does not contradict the checkpoint. `recovered` is

@@ -85,9 +85,12 @@ impl GroupRpc {
         found.iter().filter_map(name).take(HOLDERS_MAX).collect()
     }
 
-    /// Returns whether the node is joining its group, or is far behind it.
+    /// Returns whether the node is joining its group, is far behind it, or has lost blocks.
     fn lacks_new_blocks(&self) -> bool {
-        self.group.join_progress().is_some() || gaps::is_far_behind(self.head().height, &self.group.sync())
+        self.group.join_progress().is_some()
+            || self.group.lost_height().is_some()
+            || self.group.may_be_forged()
+            || gaps::is_far_behind(self.head().height, &self.group.sync())
     }
 
     /// Returns the highest block that this node knows of: that of its peers, of its checkpoint or of its own ledger.
@@ -105,7 +108,15 @@ impl GroupRpc {
             hash: it.hash,
         });
         let higher = |best: Head, other: Head| if other.height > best.height { other } else { best };
-        announced.into_iter().chain(awaited).fold(self.head(), higher)
+        let lost = self.group.lost_height().map(|height| Head {
+            height,
+            hash: B256::ZERO,
+        });
+        announced
+            .into_iter()
+            .chain(awaited)
+            .chain(lost)
+            .fold(self.head(), higher)
     }
 
     /// Fails if an unknown hash may belong to a block of which this node lacks `part`.
@@ -164,7 +175,8 @@ impl GroupBackend for GroupRpc {
     }
 
     fn is_member(&self) -> bool {
-        self.group.is_member()
+        // A forged ledger can list any members.
+        self.group.is_member() && !self.group.may_be_forged()
     }
 
     fn allows(&self, public_key: Option<&NodeId>) -> bool {

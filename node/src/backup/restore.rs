@@ -7,13 +7,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use althing_ledger::files::OsFileSystem;
-use althing_ledger::storage::{Storage, StorageError};
+use althing_ledger::storage::StorageError;
 use althing_ledger::vote_log::VoteLogError;
 use althing_ledger::{Head, Ledger, OpenError};
 use althing_replica::env::Environment;
 use althing_replica::folder::{LEDGER, lacks_ledger};
 use althing_replica::join::{JoinError, Joiner, Progress, Scope, Source};
-use althing_replica::{GroupSpec, restore};
+use althing_replica::{GroupSpec, is_unconfirmed, restore};
 use althing_types::Block;
 use anyhow::{Context, anyhow, bail, ensure};
 use tracing::{error, warn};
@@ -159,17 +159,25 @@ impl Restore<'_> {
         };
         // An unreadable vote log is reported before the long work.
         restore::keeps_votes(self.spec, self.env, 0)?;
-        let scope = if self.spec.config.archive {
-            Scope::AllStates
-        } else {
-            Scope::AllBlocks
-        };
+        let scope = Scope::of(&self.spec.config);
         let Some((ledger, series)) = self.build(folder, scope)? else {
             return Ok(None);
         };
         let head = ledger.head();
         let first = first_block(&ledger);
+        // Its damage may be the reason for the restore.
+        let open =
+            |storage| Ledger::open_reader(storage, &self.spec.genesis, self.spec.own, Arc::clone(&self.env.suite)).ok();
+        let former = former.and_then(open);
+        let is_unconfirmed = is_unconfirmed(&ledger, &self.spec.trust(&self.env.suite));
         drop(ledger);
+        let own = former.as_ref().and_then(|former| former.header(head.height).ok()?);
+        ensure!(
+            !is_unconfirmed || own.is_none_or(|own| own.hash == head.hash),
+            "the backup in {} is refused: the checkpoint cannot confirm its block {}, and this node's ledger has another one",
+            self.archive.shown(""),
+            head.height
+        );
         let lost_file = folder.join(LOST_FILE);
         let mut lost = Lost::begin(&lost_file)?;
         self.note_lost(series, head.height, former, &mut lost)?;
@@ -191,13 +199,7 @@ impl Restore<'_> {
     }
 
     /// Notes the blocks above `height` in the restored series, in all later ones, and in the former ledger.
-    fn note_lost(
-        &self,
-        restored: u64,
-        height: u64,
-        former: Option<Arc<dyn Storage>>,
-        lost: &mut Lost,
-    ) -> anyhow::Result<()> {
+    fn note_lost(&self, restored: u64, height: u64, former: Option<Ledger>, lost: &mut Lost) -> anyhow::Result<()> {
         for (&series, numbers) in self.archive.list()?.range(restored..) {
             let noted = Series::open(self.archive, series, numbers).and_then(|series| {
                 let (first, last) = series.heights().into_inner();
@@ -209,10 +211,7 @@ impl Restore<'_> {
             ensure!(!self.archive.stop.is_cancelled(), "the group was stopped");
             lost.is_partial |= noted.is_err();
         }
-        // Its damage may be the reason for the restore.
-        let open =
-            |storage| Ledger::open_reader(storage, &self.spec.genesis, self.spec.own, Arc::clone(&self.env.suite)).ok();
-        if let Some(ledger) = former.and_then(open) {
+        if let Some(ledger) = former {
             let mut later = (height + 1..=ledger.head().height).filter_map(|height| ledger.block(height).ok()?);
             later.try_for_each(|stored| lost.note(&stored.block))?;
         }
@@ -221,37 +220,38 @@ impl Restore<'_> {
 
     /// Builds a ledger below `folder`, and returns it with the number of its series. Returns `None` if the target has no backup.
     pub(super) fn build(&self, folder: &Path, scope: Scope) -> anyhow::Result<Option<(Ledger, u64)>> {
-        let listing = self.archive.list()?;
-        let mut chosen = None;
-        for (&number, numbers) in listing.iter().rev() {
-            let mut series = Series::open(self.archive, number, numbers)?;
-            let usable = self
-                .joiner(&series, scope)
-                .last_height()
-                .map_err(|error| self.named(&series, error))?;
-            let last = chosen
-                .as_ref()
-                .map_or_else(|| self.height.unwrap_or(usable), |(_, last)| *last);
-            // A full backup also has the blocks before its snapshot, but an older one reaches them with less work.
-            if chosen.is_some() && usable < last {
-                break;
-            }
-            if chosen.is_none() {
-                self.require_height(&mut series, last)?;
-            }
-            let has_earlier_snapshot =
-                self.spec.genesis.snapshots().newest(last).unwrap_or(0) >= *series.states().end();
-            chosen = Some((series, last));
-            if has_earlier_snapshot {
-                break;
-            }
-        }
-        let Some((series, last)) = chosen else {
+        let Some((series, last)) = self.choose_series(scope)? else {
             return Ok(None);
         };
         let ledger =
             restore::build(&self.joiner(&series, scope), last, folder).map_err(|error| self.named(&series, error))?;
         Ok(Some((ledger, series.full.name.series)))
+    }
+
+    /// Returns the series to restore from, and the height to restore.
+    fn choose_series(&self, scope: Scope) -> anyhow::Result<Option<(Series<'_>, u64)>> {
+        let mut all = self.archive.list()?.into_iter().rev().map(|(number, numbers)| {
+            let series = Series::open(self.archive, number, &numbers)?;
+            let usable = self
+                .joiner(&series, scope)
+                .last_height()
+                .map_err(|error| self.named(&series, error))?;
+            anyhow::Ok((series, usable))
+        });
+        let Some((mut newest, usable)) = all.next().transpose()? else {
+            return Ok(None);
+        };
+        let last = self.height.unwrap_or(usable);
+        self.require_height(&mut newest, last)?;
+        // A full backup also has the blocks before its snapshot, but an older one reaches them with less work.
+        let marked = self.spec.genesis.snapshots().newest(last).unwrap_or(0);
+        if *newest.states().end() <= marked {
+            return Ok(Some((newest, last)));
+        }
+        let older = all
+            .flatten()
+            .find(|(series, usable)| *usable >= last && *series.states().end() <= marked);
+        Ok(Some((older.map_or(newest, |(series, _)| series), last)))
     }
 
     /// Requires that no wanted block is missing from the end of the newest series.

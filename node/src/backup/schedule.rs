@@ -1,4 +1,4 @@
-//! The thread that backs one running group up: at its start, at intervals, and when a file asks for it.
+//! The thread that backs one running group up: at its start, at intervals, when the sealers change, and when a file asks for it.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -20,6 +20,7 @@ use super::lock;
 use super::take::Backup;
 use crate::clock::{Clock, unix_seconds};
 use crate::durable;
+use crate::group::Group;
 use crate::one_line::one_line;
 use crate::pause::{GLANCE, pause};
 
@@ -63,13 +64,14 @@ pub(crate) struct Schedule {
 
 impl Schedule {
     /// `folder` holds the group's data.
-    pub(crate) fn start(location: Location, ledger: Ledger, folder: PathBuf) -> io::Result<Self> {
+    pub(crate) fn start(location: Location, group: &Arc<Group>, folder: PathBuf) -> io::Result<Self> {
         let place = [&location.config.endpoint, &location.config.target].map(String::clone);
         let worker = Worker {
             record: Arc::new(Mutex::new(Record::resume(read_record(&folder), place, unix_seconds()))),
             stop: CancellationToken::new(),
             location,
-            ledger,
+            ledger: group.ledger().clone(),
+            group: Arc::downgrade(group),
             folder,
         };
         let thread = std::thread::Builder::new().name(format!("backup-{}", worker.location.group));
@@ -102,6 +104,8 @@ impl Schedule {
 struct Worker {
     location: Location,
     ledger: Ledger,
+    /// The group owns this thread.
+    group: std::sync::Weak<Group>,
     folder: PathBuf,
     record: Arc<Mutex<Record>>,
     stop: CancellationToken,
@@ -113,6 +117,7 @@ impl Worker {
         let _span = tracing::error_span!("ledger", chain = self.ledger.genesis().chain_id, %group).entered();
         let interval = Duration::from_secs(self.location.config.interval_seconds);
         let (mut held, mut due, mut retry) = (None, Instant::now(), RETRY);
+        let mut sealers = None;
         let begun = self.folder.join(BEGUN_FILE);
         // A restore that was killed has left it. None runs, because the group has the ledger open.
         let _ = fs::remove_dir_all(self.folder.join(RESTORING));
@@ -122,7 +127,10 @@ impl Worker {
             // Also a request that a killed process has left.
             let asked = fs::read(&begun).ok();
             let began = Instant::now();
-            if asked.is_none() && began < due {
+            // A backup from before a change of sealers cannot be verified against the new checkpoint.
+            let present = self.ledger.head().section.next_sealers;
+            let has_new_sealers = sealers.replace(present).is_some_and(|before| before != present);
+            if asked.is_none() && began < due && !has_new_sealers {
                 continue;
             }
             // A panic in a library must not end the backups without a word.
@@ -143,6 +151,11 @@ impl Worker {
     }
 
     fn take(&self, is_full: bool) -> anyhow::Result<GoodBackup> {
+        let may_be_forged = self.group.upgrade().is_some_and(|group| group.may_be_forged());
+        ensure!(
+            !may_be_forged,
+            "its checkpoint does not confirm the ledger; backups go on when it does (docs/operations/checkpoints.md)"
+        );
         let backup = Backup {
             archive: &Archive::open(&self.location, self.stop.clone())?,
             ledger: &self.ledger,

@@ -87,9 +87,10 @@ impl Group {
     pub fn status(&self) -> GroupStatus {
         let (consensus, sync, head) = (self.consensus(), self.sync(), self.ledger().head());
         let halted = self.halted().map(ToString::to_string);
-        let behind = sync
-            .highest
-            .is_some_and(|highest| highest.height > head.height + LAG_BLOCKS_MAX);
+        let behind = self.awaited_checkpoint().is_some()
+            || sync
+                .highest
+                .is_some_and(|highest| highest.height > head.height + LAG_BLOCKS_MAX);
         let abstains = abstention(&consensus);
         let in_sync = halted.is_none() && !behind && abstains.is_none();
         let live = live(

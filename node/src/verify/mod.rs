@@ -111,7 +111,7 @@ impl Node<'_> {
         let open = |name| Ledger::open_folder(&scratch.path.join(name), env.engines.select(&spec.config));
         let last = stored.head().height;
         let comparison = Arc::new(Comparison::new(stored, open(LEDGER)?, joiner.first_state(last)?)?);
-        let built = joiner.run(last, comparison.clone(), &*open(SCRATCH)?)?;
+        let built = joiner.build(last, comparison.clone(), &*open(SCRATCH)?)?;
         require_confirmed(&spec, &built, "the store")?;
         Ok(Some(comparison.finish(&built, &|rows| {
             lines.show(format_args!("{rows} rows are compared"))

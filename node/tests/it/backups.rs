@@ -12,6 +12,7 @@ use althing_servers::{Engine, Server};
 use serde_json::{Value, json};
 
 use crate::suite::account::Account;
+use crate::suite::client::Client;
 use crate::suite::folder::{Folder, genesis, identity};
 use crate::suite::running::{PATIENCE, Running, names_in};
 use crate::suite::surroundings::program_on;
@@ -348,6 +349,70 @@ fn node_with_a_new_key_restores_the_backup_of_its_predecessor() {
         String::from_utf8_lossy(&unnamed.stderr).contains("--from must name the node"),
         "{unnamed:?}"
     );
+}
+
+/// Starts the group anew, backs this many blocks up in a new series, and stops.
+fn back_up_new_chain(folder: &Folder, blocks: u64) {
+    let _ = fs::remove_dir_all(folder.file("data"));
+    let _ = fs::remove_file(folder.file("conf/group.1.checkpoint"));
+    let running = start(folder);
+    is_ready(&running);
+    let height = load(&mut Account::new(&running, 1), blocks, blocks);
+    reaches(folder, "now --full", height);
+    running.stop();
+}
+
+#[test]
+fn short_chain_of_former_sealers_replaces_no_ledger_and_reaches_no_client() {
+    let folder = backed_up(Folder::new(), None, "");
+    back_up_new_chain(&folder, 3);
+    fs::rename(folder.file("target"), folder.file("forged")).unwrap();
+    fs::create_dir(folder.file("target")).unwrap();
+    back_up_new_chain(&folder, 5);
+    folder.replace("config.ini", "target=target", "target=forged");
+    let mut file: Value = serde_json::from_slice(&fs::read(folder.file("conf/group.1.checkpoint")).unwrap()).unwrap();
+    file["checkpoint"]["height"] = json!(40);
+    file["checkpoint"]["sealers"] = json!([folder.beside().node_id]);
+    folder.write("conf/group.1.checkpoint", file.to_string());
+    refuses(&folder, "verify", "cannot be confirmed");
+    refuses(&folder, "restore", "this node's ledger has another one");
+
+    fs::remove_dir_all(folder.file("data")).unwrap();
+    let running = start(&folder);
+    running.until("the restore", |it| {
+        status(it)["groups"]["1"]["history"]["unconfirmed"] == true
+    });
+    let answer = Client::plain(folder.ports.rpc)
+        .ask("eth_getBlockByNumber", json!(["0x2", false]))
+        .unwrap();
+    assert!(answer["error"].to_string().contains("this node is syncing"), "{answer}");
+    refuses(&folder, "now", "does not confirm the ledger");
+}
+
+#[test]
+fn restore_to_an_old_height_skips_a_damaged_series_and_denies_no_later_block() {
+    let folder = backed_up(Folder::new(), None, "");
+    let running = start(&folder);
+    is_ready(&running);
+    let mut account = Account::new(&running, 1);
+    reaches(&folder, "now", load(&mut account, 1, 1));
+    running.until("a checkpoint", |it| {
+        status(it)["groups"]["1"]["history"]["trustedCheckpoint"]["height"] == 1
+    });
+    reaches(&folder, "now --full", load(&mut account, 60, 1));
+    running.stop();
+    let oldest = files(&folder.file("target"))
+        .into_iter()
+        .find(|it| it.ends_with("index/00000001-00000000"));
+    fs::write(oldest.unwrap(), "damaged").unwrap();
+    reaches(&folder, "restore --height 30", 30);
+
+    let running = start_at(&folder, 30);
+    assert_eq!(
+        running.ask("eth_getBlockByNumber", json!(["0x28", false]))["error"]["data"],
+        "Syncing"
+    );
+    assert_eq!(running.ask("eth_syncing", json!([]))["result"]["highestBlock"], "0x3d");
 }
 
 #[test]

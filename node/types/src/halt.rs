@@ -29,6 +29,8 @@ pub enum HaltCause {
     ProtocolVersion,
     /// The group's files are refused.
     Configuration,
+    /// The ledger or the database has another chain than the checkpoint or the installed recovery.
+    Checkpoint,
     /// A certified block has another result on this node.
     Divergence,
     /// A bug, such as a panic.
@@ -36,7 +38,7 @@ pub enum HaltCause {
 }
 
 impl HaltCause {
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 15] = [
         Self::DiskFull,
         Self::DiskReadOnly,
         Self::TooManyOpenFiles,
@@ -49,6 +51,7 @@ impl HaltCause {
         Self::Format,
         Self::ProtocolVersion,
         Self::Configuration,
+        Self::Checkpoint,
         Self::Divergence,
         Self::Internal,
     ];
@@ -67,6 +70,7 @@ impl HaltCause {
             Self::Format => "format",
             Self::ProtocolVersion => "protocol_version",
             Self::Configuration => "configuration",
+            Self::Checkpoint => "checkpoint",
             Self::Divergence => "divergence",
             Self::Internal => "internal",
         }

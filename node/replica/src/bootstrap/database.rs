@@ -89,16 +89,7 @@ impl Database<'_> {
                 let why = "the ledger cannot leave the store before it has the block that marks its snapshot; set the engine back until the node is in sync";
                 return Err(self.failed(StorageError::Refused(why.to_owned())));
             }
-            let keeps_states = self.spec.config.archive && stored.oldest().receipt <= 1;
-            self.join(
-                stored,
-                if keeps_states {
-                    Scope::AllStates
-                } else {
-                    Scope::AllBlocks
-                },
-                Arc::clone(&target),
-            )?;
+            self.join(stored, Scope::of(&self.spec.config), Arc::clone(&target))?;
         }
         claimed.release(&*target).map_err(|error| self.failed(error))?;
         drop(target);
@@ -132,8 +123,8 @@ impl Database<'_> {
             stopped: monitor.stopped(),
         };
         let joined = match Ledger::stored_height(&*target)? {
-            Some(_) => joiner.execute(last, target),
-            None => joiner.run(last, target, &*scratch),
+            Some(_) => joiner.extend(last, target),
+            None => joiner.build(last, target, &*scratch),
         };
         joined.map_err(|error| match error {
             JoinError::Local(reason) => reason,
@@ -142,7 +133,7 @@ impl Database<'_> {
             JoinError::Refused(why) => {
                 let address = monitor.status().address;
                 let text = format!("the ledger in the store at {address} is refused: {why}. If this node's files are right, connect an empty database");
-                HaltReason::new(HaltCause::Configuration, monitor.fail(StorageError::Refused(text)))
+                HaltReason::new(HaltCause::Checkpoint, monitor.fail(StorageError::Refused(text)))
             }
             JoinError::Unreadable(why) => self.failed(
                 why.downcast()

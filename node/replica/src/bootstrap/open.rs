@@ -21,11 +21,10 @@ use crate::block::parallel::Parallelism;
 use crate::bootstrap::database::Database;
 use crate::bootstrap::folder::{LEDGER, VOTES_FILE, lacks_ledger, open_ledger_folder};
 use crate::bootstrap::spec::GroupSpec;
-use crate::checkpoint::Trusted;
+use crate::checkpoint::{Trusted, seen_height};
 use crate::conflicts::LocalSettings;
 use crate::env::{Environment, Metrics};
 use crate::halt_reason::{HaltReason, cause_of};
-use crate::recovery::recorded_recoveries;
 
 /// Why a group does not start. The node's other groups do.
 #[derive(Debug, thiserror::Error)]
@@ -259,11 +258,10 @@ impl OpenReplica {
 
 /// Returns whether the node must abstain as if it had lost its vote log, although the log would let it vote.
 fn may_lack_votes(spec: &GroupSpec, ledger: &Ledger, trusted: &Trusted, log: &[Record]) -> Result<bool, HaltReason> {
-    let recoveries = [trusted.trust.recoveries(), &recorded_recoveries(ledger)?].concat();
     let seen_height = spec
         .checkpoint
         .as_ref()
-        .map_or(0, |file| file.seen_height_after(&recoveries));
+        .map_or(Ok(0), |file| seen_height(file, &trusted.trust, ledger))?;
     let height = ledger.head().height;
     if !Abstention::is_open(log) && Abstention::is_old_copy(log, height, seen_height) {
         error!(

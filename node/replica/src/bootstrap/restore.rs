@@ -22,7 +22,7 @@ pub fn build(joiner: &Joiner<'_>, last: u64, folder: &Path) -> Result<Ledger, Jo
         _ => Ok(()),
     };
     let create = |name| remove(name).and_then(|()| Ok(Ledger::open_folder(&folder.join(name), engine)?));
-    let built = joiner.run(last, create(RESTORING)?, &*create(SCRATCH)?);
+    let built = joiner.build(last, create(RESTORING)?, &*create(SCRATCH)?);
     remove(SCRATCH)?;
     built.inspect_err(|_| drop(remove(RESTORING)))
 }

@@ -147,6 +147,7 @@ fn connect(
         pruning: Pruning::new(&spec.config),
         forks: span.in_scope(|| Forks::open(engines.files(), spec.folder.clone(), forks, metrics.clone())),
         joining: Joining::new(may_join, ledger.genesis().snapshots()),
+        checkpoint_at_start: spec.checkpoint.clone(),
         trusted: open.trusted.clone().into(),
         driver,
         jobs,

@@ -115,6 +115,16 @@ fn judge(context: &Context, peer: &NodeId, other: &Certified) -> Option<Certifie
         context.metrics.message_refused("no_fork");
         return None;
     }
+    if is_refuted_by_checkpoint(context, &own, other) {
+        context.metrics.message_refused("former_sealers");
+        let source = context.outlet.network().describe(peer);
+        warn!(
+            alarm = "checkpoint_missed",
+            "{source} has another block {height}, which former sealers have certified; tell its agency"
+        );
+        // A member that was led onto that chain needs this block to notice it.
+        return context.outlet.audience().receives(peer).then_some(own.block);
+    }
     // Otherwise each block of a settled fork would raise the alarm anew, and so would each block that an expelled sealer goes on to sign.
     let is_direct =
         other.header.parent_hash == own.block.header.parent_hash && context.outlet.audience().receives(peer);
@@ -130,6 +140,28 @@ fn judge(context: &Context, peer: &NodeId, other: &Certified) -> Option<Certifie
         );
     }
     Some(own.block)
+}
+
+/// Returns whether a conflicting block is below the checkpoint, and no more of the checkpoint's sealers have signed it than may be faulty.
+/// Former sealers can make such a block at any time, so it says nothing about the group.
+fn is_refuted_by_checkpoint(context: &Context, own: &Decided, other: &Certified) -> bool {
+    let trust = context.trust();
+    let Some(anchor) = trust.anchor().filter(|anchor| own.height() <= anchor.height) else {
+        return false;
+    };
+    let signers = other
+        .certificate
+        .signatures
+        .iter()
+        .filter_map(|it| own.sealers.get(it.sealer as usize));
+    let tolerated = context
+        .ledger
+        .genesis()
+        .consensus
+        .kind
+        .fault_model()
+        .liars_tolerated(anchor.sealers.len());
+    signers.filter(|signer| anchor.sealers.contains(signer)).count() <= tolerated
 }
 
 fn certified(context: &Context, height: u64) -> Option<Certified> {

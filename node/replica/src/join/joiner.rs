@@ -33,15 +33,28 @@ pub enum Scope {
     Recent,
     /// The newest snapshot, and all blocks.
     AllBlocks,
-    /// All states, for which every block is executed. The source must have block 1.
+    /// All states, for which every block is executed. If the source lacks block 1, this is the same as `AllBlocks`.
     AllStates,
     /// All blocks and states that the source has, but they are pruned again soon after they are written.
     Audit,
 }
 
+impl Scope {
+    /// Returns the scope of a ledger that a node with these settings keeps on its disk.
+    pub const fn of(config: &althing_types::config::GroupConfig) -> Self {
+        if config.archive {
+            Self::AllStates
+        } else {
+            Self::AllBlocks
+        }
+    }
+}
+
 /// How far a join has come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Progress {
+    /// Parent hashes are followed down from the checkpoint, and have reached this height.
+    Ancestors { height: u64 },
     /// This many bytes of the snapshot's state are stored.
     State { bytes: u64 },
     /// The blocks up to the snapshot are being checked.
@@ -54,6 +67,7 @@ impl Progress {
     /// Estimates the share of the work that is done, from 0 to 1. The size of the state is not known in advance.
     pub fn share(self) -> f64 {
         match self {
+            Self::Ancestors { .. } => 0.0,
             Self::State { bytes } => 0.4 * bytes as f64 / (bytes as f64 + 1e8),
             Self::Checked { done, total } => 0.4 + 0.2 * done as f64 / total as f64,
             Self::Executed { done, total } => 0.6 + 0.4 * done as f64 / total as f64,
@@ -64,6 +78,7 @@ impl Progress {
 impl fmt::Display for Progress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::Ancestors { height } => write!(f, "block {height} is compared with the checkpoint"),
             Self::State { bytes } => write!(f, "{} MiB of the state are read", bytes >> 20),
             Self::Checked { done, total } => write!(f, "{done} of {total} old blocks are checked"),
             Self::Executed { done, total } => write!(f, "{done} of {total} blocks are executed"),
@@ -112,8 +127,8 @@ impl Joiner<'_> {
         let (oldest, newest) = self.source.states().into_inner();
         let marked = genesis.snapshots().newest(last).unwrap_or(0);
         let base = match self.scope {
-            Scope::Recent | Scope::AllBlocks => marked.min(newest),
-            Scope::AllStates => 0,
+            Scope::AllStates if first_block == 1 => 0,
+            Scope::Recent | Scope::AllBlocks | Scope::AllStates => marked.min(newest),
             Scope::Audit => {
                 let lowest = if first_block > 1 {
                     oldest.max(first_block.saturating_add(althing_types::BLOCK_LIMIT_BLOCKS - 1))
@@ -127,10 +142,6 @@ impl Joiner<'_> {
             Ok(base)
         } else if first_block == 1 {
             Ok(0)
-        } else if self.scope == Scope::AllStates {
-            Err(JoinError::refused(format!(
-                "it begins at block {first_block}, and an archive node needs all blocks"
-            )))
         } else {
             Err(JoinError::refused(format!(
                 "it begins at block {first_block}, and has no snapshot that is certified by block {last}"
@@ -145,7 +156,7 @@ impl Joiner<'_> {
     ///
     /// # Errors
     /// After any error, `target` may hold false data and must be discarded.
-    pub fn run(&self, last: u64, target: Arc<dyn Storage>, scratch: &dyn Storage) -> Result<Ledger, JoinError> {
+    pub fn build(&self, last: u64, target: Arc<dyn Storage>, scratch: &dyn Storage) -> Result<Ledger, JoinError> {
         let base = self.first_state(last)?;
         let ancestor = self.ancestor_of_checkpoint(last)?;
         if base > 0 {
@@ -159,7 +170,7 @@ impl Joiner<'_> {
     }
 
     /// Executes the source's blocks up to `last` on the ledger in `target`. Each block is verified before it is written.
-    pub fn execute(&self, last: u64, target: Arc<dyn Storage>) -> Result<Ledger, JoinError> {
+    pub fn extend(&self, last: u64, target: Arc<dyn Storage>) -> Result<Ledger, JoinError> {
         let ledger = self.open(target)?;
         // This ledger is not discarded after an error, so a false chain must be noticed before its first block is written.
         if ledger.head().height < self.trust().height() {
@@ -230,7 +241,7 @@ impl Joiner<'_> {
         };
         let mut due = anchor.hash;
         for height in (anchor.height.min(last + 1)..=anchor.height).rev() {
-            self.report(Progress::State { bytes: 0 })?;
+            self.report(Progress::Ancestors { height })?;
             let block = self.block(height)?;
             if block.hash(self.env.suite.hash_fn()) != due {
                 return Err(Unproven::MissesCheckpoint(anchor.height).into());

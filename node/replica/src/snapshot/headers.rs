@@ -35,7 +35,8 @@ pub(super) async fn ancestor(fetch: &mut Fetch, height: u64) -> Result<Option<B2
         let suits = |status: &Status| (status.holdings.oldest.header..=status.height).contains(&last);
         if fetch.peers(suits).is_empty() {
             return Err(Break::Stalled(format!(
-                "no connected member has block {last}; if it is lost, the group needs a recovery (docs/operations/ledger-backups.md)"
+                "no connected member has block {last}; either its holders are down, or the checkpoint is wrong, or the block is lost \
+                 (docs/operations/checkpoints.md)"
             )));
         }
         fetch.downloads.want(item);

@@ -202,7 +202,11 @@ impl BlockSync {
             hash: local.head.hash,
             begun: local.has_begun(),
             unix_ms,
-            abstains_through: local.abstaining_through.unwrap_or(0),
+            abstains_through: if local.is_below_checkpoint {
+                u64::MAX
+            } else {
+                local.abstaining_through.unwrap_or(0)
+            },
             holdings: local.holdings,
             distance: distance.filter(|_| !is_behind && !local.halted),
         }

@@ -22,7 +22,8 @@ pub struct Status {
     pub begun: bool,
     /// Its wall clock, milliseconds since 1970.
     pub unix_ms: u64,
-    /// The last height at which it does not vote; 0 if there is none, and `u64::MAX` until its vote log says which.
+    /// The last height at which it does not vote; 0 if there is none, and `u64::MAX` until its vote log says which, or while it is
+    /// below its checkpoint.
     pub abstains_through: u64,
     pub holdings: Holdings,
     /// 1 if it is connected to a quorum, and for an observer that is not, one more than its uplink's. `None` if it is cut off, behind or halted.

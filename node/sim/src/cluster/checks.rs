@@ -81,11 +81,7 @@ impl Cluster {
     pub(super) fn check_whole_ledger(&mut self, n: usize) {
         let fork = self.nodes[n].replica().and_then(|replica| replica.forked_at());
         self.inspect(n, |cluster, ledger| {
-            require(
-                fork.is_none() || cluster.reached.faults.contains(&Fault::FalseChain),
-                "no false accusation",
-                "it reports a fork",
-            )?;
+            require(fork.is_none(), "no false accusation", "it reports a fork")?;
             cluster.check_state(n, ledger)?;
             ledgers::check_contents(&cluster.plan, &cluster.history, ledger)
         });
@@ -345,9 +341,7 @@ impl Cluster {
         let may_differ =
             node.record.has_false_chain || !self.signed_recoveries.is_empty() || !node.record.vouched.is_empty();
         let is_refused = match reason.cause {
-            HaltCause::Configuration => {
-                may_differ && (reason.message.contains("recovery") || reason.message.contains("checkpoint"))
-            }
+            HaltCause::Checkpoint => may_differ,
             HaltCause::StoreRefused => {
                 self.reached.faults.contains(&Fault::DatabaseRollback)
                     && reason.message.contains("was restored to block")

@@ -183,12 +183,11 @@ impl Cluster {
                 self.say(format_args!(
                     "node {n} does not restore a backup of node {writer}: {why}"
                 ));
-                // A true backup may be of another branch, or lack the blocks that an archive node needs.
+                // A true backup may be of another branch.
                 let has_reason = !matches!(why, JoinError::Refused(_))
                     || self.offers_false_chain(writer)
                     || !self.signed_recoveries.is_empty()
-                    || self.nodes[n].recovery_file != RecoveryFile::None
-                    || self.plan.configs[n].archive;
+                    || self.nodes[n].recovery_file != RecoveryFile::None;
                 self.judge(
                     format_args!("node {n}"),
                     require(has_reason, "no false accusation", "it refuses a true backup"),
@@ -214,11 +213,7 @@ impl Cluster {
                 ledger: ledger.map_err(HaltReason::from)?,
                 scratch: None,
             },
-            scope: if spec.config.archive {
-                Scope::AllStates
-            } else {
-                Scope::AllBlocks
-            },
+            scope: Scope::of(&spec.config),
             topic_salt: None,
             progress: &|_| {},
             stopped: &AtomicBool::new(false),

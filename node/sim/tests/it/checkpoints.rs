@@ -65,7 +65,7 @@ fn checkpoint_that_no_chain_contains_changes_no_ledger_and_can_be_corrected() {
         assert_eq!((group.heights()[3], group.violation()), (height, None));
 
         group.edit_checkpoint(0, |file| file.checkpoint = Some(wrong));
-        assert_eq!(group.replica(0).halted().unwrap().cause, HaltCause::Configuration);
+        assert_eq!(group.replica(0).halted().unwrap().cause, HaltCause::Checkpoint);
         assert_eq!(group.heights()[0], height);
     }
 }
