@@ -171,7 +171,7 @@ pub(crate) fn note(backup: &BackupStatus) -> (Style, String) {
         let time = Timestamp::from_second(it.taken_at.try_into().ok()?).ok()?;
         Some(format!("was backed up at {time}, to block {}", it.height))
     });
-    let text = last.unwrap_or_else(|| "has no backup yet".to_owned());
+    let text = last.unwrap_or_else(|| "has recorded no backup of its present ledger".to_owned());
     match &backup.error {
         None => (Style::Plain, text),
         Some(why) => (

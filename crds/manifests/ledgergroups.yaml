@@ -781,6 +781,9 @@ spec:
                 maxLength: 66
                 nullable: true
                 type: string
+              hadArchiveNode:
+                description: Whether the group has had an archive node.
+                type: boolean
               observedGeneration:
                 description: The generation this status was computed from.
                 format: int64

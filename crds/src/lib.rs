@@ -50,6 +50,8 @@ pub const KEEP_LABEL: &str = "althing.dev/keep";
 
 /// The annotation that allows the deletion of a live or irreplaceable object.
 pub const ALLOW_DELETE_ANNOTATION: &str = "althing.dev/allow-delete";
+/// `true` on a Group: it needs no archive node, so its status forgets that it has had one.
+pub const NO_ARCHIVE_ANNOTATION: &str = "althing.dev/no-archive";
 /// On a Consortium: its keys exist, so that an empty namespace waits for their restore instead of making new ones.
 pub const HAS_BACKUP_ANNOTATION: &str = "althing.dev/has-backup";
 

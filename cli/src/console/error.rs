@@ -6,8 +6,10 @@ use super::codes;
 use super::parse::ParseError;
 use crate::outcome::describe_error;
 
-/// The code of a node's error about old blocks that it lacks.
-const PRUNED: i64 = 4_444;
+/// The code of a node's error about old blocks that it lacks. The error's data is its oldest block.
+pub const PRUNED: i64 = 4_444;
+/// The code of the error from a node that does not serve a method, such as one whose traces are switched off.
+pub const NOT_SERVED: i64 = -32_601;
 
 /// Returns whether a JSON-RPC error object says that the node lacks a block or a state, which another member may have
 /// (docs/json-rpc.md, "History that a node lacks").

@@ -1,6 +1,7 @@
 //! Groups: quorum, forks, halted ledgers.
 
 use althing_types::HaltCause;
+use althing_types::store::StoreState;
 
 use super::finding::{Finding, UP};
 use super::manifests::Admission;
@@ -121,8 +122,9 @@ fn quorum_advice(scene: &Scene, group: &GroupState) -> String {
         let step = match (node.pid, member.height) {
             _ if node.state == NodeHealth::Suspended => "is suspended: remove spec.suspend, then althing up",
             (None, _) => "is stopped: althing up starts it",
+            _ if member.is_below_checkpoint() && !member.halted => "is below its checkpoint, and does not vote until a peer supplies the missing blocks or a recovery gives them up (docs/operations/checkpoints.md)",
             _ if member.abstains && !awaited.is_empty() => return None,
-            _ if member.abstains && member.store.is_some() => "has lost its votes, as after a restore of its store, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has committed a transaction that it submits",
+            _ if member.abstains && member.store.as_ref().is_some_and(|it| it.state != StoreState::MovedOut) => "has lost its votes, as after a restore of its store, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has committed a transaction that it submits",
             _ if member.abstains => "has lost its votes, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has committed a transaction that it submits. If it had a data folder, put that back; if no quorum has one, see docs/operations/ledger-backups.md",
             _ if member.lacks_store() => "cannot write to its store: see the finding about it",
             (Some(_), Some(_)) if !member.halted => return None,
@@ -145,7 +147,7 @@ fn quorum_advice(scene: &Scene, group: &GroupState) -> String {
         "If too many are permanently lost, the committee can recover the group with the others: althing recover",
     );
     let mut hosts = scene.hosts(group.id);
-    if hosts.any(|(_, member)| member.abstains) {
+    if hosts.any(|(_, member)| member.abstains || member.is_below_checkpoint()) {
         let sealers = scene
             .hosts(group.id)
             .filter(|(_, it)| it.role == ChainRole::Sealer && it.height.is_some());
@@ -235,6 +237,7 @@ fn halted(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
             Some(HaltCause::Format) => "run the version of althing-node that wrote the ledger, or a newer one; the data are sound, leave them where they are".to_owned(),
             Some(HaltCause::ProtocolVersion) => "install the release that the group's sealers run, and run althing up; the data are sound, leave them where they are".to_owned(),
             Some(HaltCause::Configuration) => format!("remove the cause, and the group goes on by itself; if it does not, {restart}. The data are sound: move them only as the message or its page says"),
+            Some(HaltCause::Checkpoint) => format!("ask other members which chain is right. If the checkpoint or recovery is wrong, correct or remove spec.local.checkpoint or spec.recovery. If the ledger is wrong, give the node an empty disk, and an empty database if it uses one; {BACKUPS_ASIDE}. Either way it needs a restart: {restart} (docs/operations/checkpoints.md)"),
             Some(HaltCause::TooManyOpenFiles | HaltCause::Locked) => format!("remove the cause, and the group goes on by itself; if it does not, {restart}. The data are sound, leave them where they are"),
             Some(HaltCause::KeyUnavailable) => "correct the Secret of spec.encryption and run althing up, or bring Vault back; the group then starts by itself. The data are sound, leave them where they are".to_owned(),
             Some(HaltCause::StoreUnavailable) => store::UNAVAILABLE.to_owned(),
@@ -328,6 +331,32 @@ mod tests {
         let findings = halted(&case.snapshot());
         assert_eq!(findings.len(), 1);
         findings.into_iter().next().unwrap()
+    }
+
+    #[test]
+    fn contradicted_checkpoint_needs_a_restart_and_may_need_an_empty_ledger() {
+        let advice = halted_by(HaltCause::Checkpoint, "").advice;
+        assert!(advice.contains("empty database") && advice.contains("kill 4711") && !advice.contains("sound"));
+    }
+
+    #[test]
+    fn sealer_below_its_checkpoint_is_not_said_to_have_lost_votes() {
+        let checkpoint = althing_types::Checkpoint {
+            height: 9,
+            hash: Default::default(),
+            unix_ms: 0,
+            sealers: vec![].into(),
+            recoveries: vec![],
+        };
+        let mut scene = scene(vec![
+            node("a", Some(7), &["a"]).with(|it| it.history.trusted_checkpoint = Some(checkpoint)),
+        ]);
+        scene.nodes[0].groups[0].abstains = true;
+        let advice = quorum_advice(&scene, &scene.groups[0]);
+        assert!(
+            advice.starts_with("a is below its checkpoint") && advice.contains("--restored"),
+            "{advice}"
+        );
     }
 
     #[test]

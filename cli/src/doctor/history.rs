@@ -1,5 +1,7 @@
 //! Finds outdated checkpoints and missing old states. The checks are the same on this machine and on a cluster.
 
+use althing_crds::NO_ARCHIVE_ANNOTATION;
+use althing_operator::controller::node::is_archive;
 use althing_operator::status::abridge_list;
 
 use super::finding::Finding;
@@ -58,15 +60,11 @@ fn is_declared_archive(scene: &Scene, node: &NodeState, member: &MemberState) ->
     let Some(manifests) = scene.manifests.as_ref().filter(|_| node.is_own) else {
         return false;
     };
-    let of_node = manifests
+    let group = member.name.as_ref().and_then(|name| manifests.groups.get(name));
+    manifests
         .nodes
         .get(&node.name)
-        .and_then(|it| it.spec.storage.as_ref()?.archive);
-    let of_group = || {
-        let local = manifests.groups.get(member.name.as_ref()?)?.spec.local.as_ref()?;
-        Some(local.settings.get("storage.archive")?.eq_ignore_ascii_case("true"))
-    };
-    of_node.or_else(of_group).unwrap_or(false)
+        .is_some_and(|node| is_archive(&node.spec, group.map(|it| &it.spec)))
 }
 
 fn incomplete_archive(scene: &Scene, node: &NodeState, member: &MemberState) -> Option<Finding> {
@@ -95,19 +93,26 @@ fn missing_states(scene: &Scene, group: &GroupState) -> Option<Finding> {
     })
 }
 
-/// Warns if the manifests declare an archive node that is down or has left, and no other is connected.
+/// Warns if no archive node is connected, although the manifests declare one or the group has had one.
 fn lost_archive(scene: &Scene, group: &GroupState) -> Option<Finding> {
     running_members(scene, group).next()?;
     let mut absent = scene
         .members(group.id)
         .filter(|(_, it)| it.history.is_none() || it.is_outside());
-    let (node, _) = absent.find(|(node, member)| is_declared_archive(scene, node, member))?;
+    let (what, dismissal) = match absent.find(|(node, member)| is_declared_archive(scene, node, member)) {
+        Some((node, _)) => (format!("{} is down or not a member", node.name), String::new()),
+        None if group.had_archive_node => (
+            "its former archive nodes are disconnected, removed or ordinary nodes now".to_owned(),
+            format!("; if the group needs none, annotate the Group with {NO_ARCHIVE_ANNOTATION}=true"),
+        ),
+        None => return None,
+    };
     scene.archive_nodes(group.id).is_empty().then(|| {
         Finding::warning(
             location(scene, format!("group {}", group.id)),
             Symptom::NoArchiveNode,
-            format!("{} is down or not a member, and the other members lose their old states with their disks", node.name),
-            "bring it back, or set spec.storage.archive: true on a member that still has all states (docs/operations/archive.md)",
+            format!("{what}, and the other members lose their old states with their disks"),
+            format!("bring it back, or set spec.storage.archive: true on a member that still has all states{dismissal} (docs/operations/archive.md)"),
         )
     })
 }
@@ -160,6 +165,14 @@ mod tests {
                 "{trusted:?}"
             );
         }
+    }
+
+    #[test]
+    fn undeclared_archive_node_is_missed_if_the_status_remembers_it() {
+        let mut scene = scene(vec![sealer("node-1")]);
+        assert_eq!(symptoms(&scene), []);
+        scene.groups[0].had_archive_node = true;
+        assert_eq!(symptoms(&scene), [Symptom::NoArchiveNode]);
     }
 
     #[test]

@@ -146,6 +146,7 @@ impl Observation {
             leader: None,
             view: None,
             height: self.by_height(id).first().map(|(_, group)| group.height),
+            had_archive_node: self.group_status(id).is_some_and(|it| it.facts.had_archive_node),
             raised: chain.and_then(RaisedVersion::of),
             forked: false,
             stands_still: false,

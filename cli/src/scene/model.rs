@@ -9,6 +9,7 @@ use althing_governance::{PROTOCOL_VERSION, Role};
 use althing_operator::governance::ChainView;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
+use althing_operator::plan::report::is_below_checkpoint;
 use althing_types::genesis::{ConsensusKind, Cryptography};
 use althing_types::holdings::HistoryStatus;
 use althing_types::store::{StoreState, StoreStatus};
@@ -221,6 +222,9 @@ pub struct GroupState {
     /// `None` while the group has the protocol version of its genesis, or if no node gave the governance state.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub raised: Option<RaisedVersion>,
+    /// Whether its status records that it has had an archive node.
+    #[serde(skip)]
+    pub had_archive_node: bool,
     /// Whether an own node holds two certified blocks of one height.
     pub forked: bool,
     /// Whether a member at the newest block reports that transactions wait and no block is made.
@@ -346,6 +350,14 @@ impl MemberState {
     /// Whether the node can vote on the next block, if it seals.
     pub const fn can_vote(&self) -> bool {
         self.height.is_some() && !self.halted && !self.abstains && !self.lacks_store()
+    }
+
+    /// Returns whether its ledger has yet to reach its checkpoint.
+    pub fn is_below_checkpoint(&self) -> bool {
+        self.history
+            .as_ref()
+            .zip(self.height)
+            .is_some_and(|(history, height)| is_below_checkpoint(history, height))
     }
 
     /// Whether its votes cannot be written, which halts the group only after a while.

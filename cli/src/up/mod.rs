@@ -121,7 +121,20 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
         Format::Json => status::json(&scenes)?,
         Format::Table => summary(&scenes),
     })?;
+    check_not_halted(&scenes)?;
     Ok(remaining.stalled.is_empty())
+}
+
+/// Fails if a declared group has halted on an own node.
+fn check_not_halted(scenes: &[Scene]) -> anyhow::Result<()> {
+    let halted = status::own_nodes(scenes).filter(|node| node.groups.iter().any(|it| it.declared && it.halted));
+    let names: Vec<_> = halted.map(|node| node.name.as_str()).collect();
+    anyhow::ensure!(
+        names.is_empty(),
+        "a group has halted on {}; althing doctor says why",
+        names.join(", ")
+    );
+    Ok(())
 }
 
 /// The groups, and where to look next.
@@ -176,4 +189,23 @@ fn declares_changes(manifests: &Manifests) -> bool {
     let namespaces = manifests.namespaces.values();
     let mut groups = namespaces.flat_map(|namespace| namespace.groups.values());
     groups.any(|group| group.spec.agreed.is_some())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scene::tests::{node, scene};
+
+    #[test]
+    fn halted_node_fails_the_command() {
+        let mut scenes = [scene(vec![node("a", Some(7), &["a"])])];
+        check_not_halted(&scenes).unwrap();
+        scenes[0].nodes[0].groups[0].halted = true;
+        assert!(
+            check_not_halted(&scenes)
+                .unwrap_err()
+                .to_string()
+                .contains("halted on a;")
+        );
+    }
 }

@@ -510,6 +510,9 @@ pub struct GroupStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     pub voted_out_by: Vec<String>,
+    /// Whether the group has had an archive node.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub had_archive_node: bool,
     /// The number of sealers that can fail without stopping the group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults_tolerated: Option<i32>,

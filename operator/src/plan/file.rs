@@ -24,10 +24,10 @@ impl fmt::Display for FileRef {
     }
 }
 
-/// Returns whether a path names a `group.N.checkpoint` or a `group.N.checkpoint-origin`. Unlike a node's other files, these cannot be
+/// Returns whether a path names a `group.N.checkpoint` or one of the two files beside it. Unlike a node's other files, these cannot be
 /// derived from manifests.
 pub fn is_checkpoint_record(path: &str) -> bool {
-    path.ends_with(".checkpoint") || path.ends_with(".checkpoint-origin")
+    path.ends_with(".checkpoint") || path.ends_with(".checkpoint-origin") || path.ends_with(".checkpoint-former")
 }
 
 /// A file as it should be.

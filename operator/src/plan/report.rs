@@ -106,6 +106,11 @@ impl GroupReport {
     }
 }
 
+/// Returns whether a ledger of this height has yet to reach its node's checkpoint.
+pub fn is_below_checkpoint(history: &althing_types::holdings::HistoryStatus, height: u64) -> bool {
+    history.latest_checkpoint.is_none() && history.trusted_checkpoint.as_ref().is_some_and(|it| height < it.height)
+}
+
 /// The role of a node in a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -403,6 +403,9 @@ pub struct StatusFacts {
     /// Group: the agencies or accounts that voted for those removals.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub voted_out_by: Vec<String>,
+    /// Group: whether it has had an archive node.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub had_archive_node: bool,
     /// Group: how many sealers may fail.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults_tolerated: Option<u32>,

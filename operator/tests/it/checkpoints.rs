@@ -3,7 +3,7 @@
 //! In group 1 of the sample, node-0 to node-2 belong to agency-a, and node-3 belongs to agency-b.
 
 use althing_operator::manifest::Manifests;
-use althing_operator::status::ConditionType;
+use althing_operator::status::{ConditionType, StatusFacts};
 use althing_types::{B256, Checkpoint, CheckpointFile, NodeId};
 use serde_json::json;
 
@@ -117,6 +117,13 @@ fn person_replaces_a_newer_checkpoint_of_the_same_genesis() {
     let genesis = edge.group_report("node-0", 1).genesis_hash.unwrap();
     assert_eq!(settle(&mut edge, &with_pin(&all, genesis, 10)), [(10, 10); 4]);
     report(&mut edge, [100; 4]);
+    for node in ["node-0", "node-3"] {
+        edge.group_report(node, 1).history.trusted_checkpoint = Some(checkpoint(10));
+    }
+    settle(&mut edge, &with_pin(&all, genesis, 10));
+    report(&mut edge, [0; 4]);
+    assert_eq!(settle(&mut edge, &all), [(10, 10); 4], "the confirmation is remembered");
+    report(&mut edge, [100; 4]);
     assert_eq!(settle(&mut edge, &all), [(100, 100); 4]);
 }
 
@@ -140,4 +147,77 @@ fn on_one_machine_a_node_in_sync_writes_its_own_file() {
     }
     assert_eq!(settle(&mut edge, &pinned), [(500, 500); 4]);
     assert_eq!(settle(&mut edge, &all), [(500, 500); 4]);
+}
+
+#[test]
+fn removing_an_unconfirmed_pin_brings_back_the_former_checkpoint() {
+    for is_one_machine in [false, true] {
+        let (all, mut edge) = running_in_cluster();
+        report(&mut edge, [900; 4]);
+        settle(&mut edge, &all);
+        edge.observed.keeps_group_files = is_one_machine;
+        let genesis = edge.group_report("node-0", 1).genesis_hash.unwrap();
+        for heights in [[10, 5_000], [5_000, 10]] {
+            for height in heights {
+                assert_eq!(
+                    settle(&mut edge, &with_pin(&all, genesis, height)),
+                    [(height, height.min(900)); 4]
+                );
+            }
+            report(&mut edge, [0; 4]);
+            assert_eq!(settle(&mut edge, &all), [(900, 900); 4]);
+        }
+    }
+}
+
+#[test]
+fn malformed_file_of_a_node_in_sync_is_repaired_on_one_machine() {
+    let (all, mut edge) = running_in_cluster();
+    report(&mut edge, [900; 4]);
+    settle(&mut edge, &all);
+    edge.observed.keeps_group_files = true;
+    let (at, _) = edge.observed.checkpoints.pop_first().unwrap();
+    edge.observed
+        .files
+        .insert(at, althing_operator::plan::ObservedFile::Other);
+    assert_eq!(settle(&mut edge, &all), [(900, 900); 4]);
+}
+
+fn group_facts(edge: &mut MemoryEdge, all: &Manifests) -> StatusFacts {
+    let (_, plan) = edge.converge(all, "trade", now());
+    plan.statuses
+        .into_iter()
+        .find(|it| it.object.name() == "group-1")
+        .unwrap()
+        .facts
+}
+
+#[test]
+fn ledger_below_its_checkpoint_removes_no_member() {
+    for (height, removed) in [(5, 0), (900, 1)] {
+        let (all, mut edge) = running_in_cluster();
+        let sealers = group_facts(&mut edge, &all).sealers;
+        for number in 0..4 {
+            let report = edge.group_report(&format!("node-{number}"), 1);
+            report.height = height;
+            report.sealers = sealers[1..].to_vec();
+            report.history.trusted_checkpoint = Some(checkpoint(900));
+        }
+        assert_eq!(group_facts(&mut edge, &all).voted_out.len(), removed);
+    }
+}
+
+#[test]
+fn archive_node_is_remembered_until_a_person_dismisses_it() {
+    let (all, mut edge) = running_in_cluster();
+    assert!(!group_facts(&mut edge, &all).had_archive_node);
+    for nodes in [vec![NodeId::new([7; 64])], vec![]] {
+        edge.group_report("node-0", 1).history.archive_nodes = nodes;
+        assert!(group_facts(&mut edge, &all).had_archive_node);
+    }
+    let dismissed = changed(&all, "trade", |namespace| {
+        let metadata = &mut namespace.groups.get_mut("group-1").unwrap().metadata;
+        metadata.annotations = Some([("althing.dev/no-archive".to_owned(), "true".to_owned())].into());
+    });
+    assert!(!group_facts(&mut edge, &dismissed).had_archive_node);
 }

@@ -332,6 +332,7 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
                 sealers: ids.1,
                 observers: ids.2,
                 voted_out: vec![node("node-1")],
+                had_archive_node: true,
                 voted_out_by: vec!["agency-b".to_owned()],
                 faults_tolerated: faults,
                 permissions: vec![althing_crds::v1alpha1::PermissionStatus {
@@ -434,6 +435,7 @@ fn only(object: &ObjectRef, all: StatusFacts) -> StatusFacts {
             genesis_hash: all.genesis_hash,
             sealers: all.sealers,
             observers: all.observers,
+            had_archive_node: all.had_archive_node,
             voted_out: all.voted_out,
             changes: all.changes,
             permissions: all.permissions,

@@ -417,6 +417,11 @@ fn bundle_supplies_and_corrects_a_checkpoint_until_an_own_node_confirms_it() {
     b.hear(first.clone());
     assert_eq!(b.trusted_height(), Some(100));
     assert!(!b.bundle("b").body.contains("checkpoint"), "b has not confirmed it");
+    let status = format!("{:?}", b.status("Group/shared"));
+    assert!(
+        status.contains("that a has signed") && status.contains("checkpoints.md"),
+        "{status}"
+    );
     a.reach("a-0", 900, "a-0");
     assert_eq!(a.bundle("a"), first, "the sealers are the same");
     a.reach("a-0", 50, "b-0");
@@ -457,5 +462,6 @@ fn new_member_waits_for_a_person_when_a_former_founder_contradicts_its_successor
             b.add_joined_group(&["a-0"], &json!({}));
         }
         assert_eq!(b.trusted_height(), Some(50));
+        assert!(!b.bundle("b").body.contains("checkpoint"), "b has not confirmed it");
     }
 }

@@ -10,10 +10,7 @@ use crate::console::answer::{Answer, Reply};
 use crate::console::argument::Argument;
 use crate::console::backend::{Access, ConsoleBackend, RunningNode};
 use crate::console::call_tree::call_tree;
-use crate::console::error::Refusal;
-
-/// The code of the error from a node whose traces are switched off.
-const NO_TRACES: i64 = -32_601;
+use crate::console::error::{NOT_SERVED, Refusal};
 
 impl<P: ConsoleBackend> Session<P> {
     /// Traces a transaction at the first node that has its block and the state before that block.
@@ -24,7 +21,7 @@ impl<P: ConsoleBackend> Session<P> {
         let mut refusals = Vec::new();
         for node in self.candidates()? {
             match self.trace_at(&node, hash).await {
-                Err(refusal @ Refusal::Node { code, .. }) if code != NO_TRACES && !TRY_NEXT_NODE.contains(&code) => {
+                Err(refusal @ Refusal::Node { code, .. }) if code != NOT_SERVED && !TRY_NEXT_NODE.contains(&code) => {
                     return Err(refusal);
                 }
                 Err(refusal) => refusals.push(refusal),

@@ -3,16 +3,13 @@
 use std::collections::VecDeque;
 use std::fmt;
 
-use althing_cli::console::is_missing_history;
+use althing_cli::console::{NOT_SERVED, is_missing_history};
 use anyhow::{Context, bail};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 /// A method with its parameters.
 pub(super) type Request = (&'static str, Value);
-
-/// The code of the error from a node that does not serve a method, such as one whose traces are switched off.
-const NOT_SERVED: i64 = -32_601;
 
 /// The error for a block or a state that no node could provide. It holds a node's message, which names the members that have the data.
 #[derive(Debug)]

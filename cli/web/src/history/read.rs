@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_sol_types::SolEvent;
+use althing_cli::console::PRUNED;
 use althing_governance::{ChangeId, ChangeRequest, abi, logs};
 use althing_types::B256;
 use anyhow::bail;
@@ -18,8 +19,6 @@ const GROWTH: u64 = 16;
 const SEARCHES_MAX: usize = 12;
 /// The node's code for a search that finds too much.
 const TOO_MUCH: i64 = -32_005;
-/// Its code for blocks that it has pruned. The error's data is its oldest block.
-const PRUNED: i64 = 4_444;
 
 /// The height of a block and the index of an event in it.
 pub(super) type Position = (u64, u64);

@@ -3,7 +3,7 @@
 mod confirm;
 pub(crate) mod inventory;
 pub mod plan;
-mod settings;
+pub(super) mod settings;
 pub mod validate;
 
 pub(crate) use plan::has_another_genesis;

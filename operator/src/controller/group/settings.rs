@@ -9,7 +9,7 @@ use crate::controller::settings::{ini_text, refusal};
 use crate::controller::{Hold, Outcome};
 
 /// The settings as the node will understand them: written as a file by the typed writer and read by the node's own reader.
-pub(super) fn group_config(settings: &BTreeMap<String, String>) -> Outcome<GroupConfig> {
+pub(crate) fn group_config(settings: &BTreeMap<String, String>) -> Outcome<GroupConfig> {
     // Every reconciliation asks, and describing the table renders all of its rows.
     static SECTIONS: LazyLock<Vec<&str>> = LazyLock::new(|| {
         let mut sections: Vec<_> = group_settings().iter().map(|setting| setting.section).collect();

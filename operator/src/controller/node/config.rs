@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use althing_crds::v1alpha1::{LogLevel as SpecLogLevel, NodeBackup, NodeSpec, NodeStorage};
+use althing_crds::v1alpha1::{GroupSpec, LogLevel as SpecLogLevel, NodeBackup, NodeSpec, NodeStorage};
 use althing_types::NodeId;
 use althing_types::backup::{BackupConfig, INTERVALS};
 use althing_types::config::{GroupConfig, LogLevel, NodeConfig, StorageEngine};
@@ -11,7 +11,7 @@ use jiff::SignedDuration;
 
 use super::settings::node_config;
 use super::store::connection_folder;
-use crate::controller::{Hold, Outcome, duration};
+use crate::controller::{Hold, Outcome, duration, group};
 use crate::plan::Endpoint;
 
 /// The node's defaults, overridden by the manifest.
@@ -59,10 +59,22 @@ fn backup_config(backup: &NodeBackup) -> Outcome<BackupConfig> {
 
 /// A Group's settings apply to all own nodes, so the storage of one Node takes precedence.
 pub fn group_config(storage: &NodeStorage, endpoint: &Endpoint, mut config: GroupConfig) -> GroupConfig {
-    set(&mut config.storage, engine(storage));
     if storage.connection.is_some() {
         connection_folder(storage, endpoint.container.is_some()).clone_into(&mut config.store.connection);
     }
+    with_storage(storage, config)
+}
+
+/// Returns whether the manifests make an own node an archive node of a group. Invalid settings count as absent.
+pub fn is_archive(node: &NodeSpec, group: Option<&GroupSpec>) -> bool {
+    let local = group.and_then(|it| it.local.as_ref());
+    let config = local.and_then(|it| group::settings::group_config(&it.settings).ok());
+    with_storage(&node.storage.clone().unwrap_or_default(), config.unwrap_or_default()).archive
+}
+
+/// Applies the fields of a Node's storage that do not depend on where it runs.
+fn with_storage(storage: &NodeStorage, mut config: GroupConfig) -> GroupConfig {
+    set(&mut config.storage, engine(storage));
     set(&mut config.store.local_blocks, storage.local_blocks);
     set(&mut config.store.restored, storage.restored);
     set(&mut config.archive, storage.archive);

@@ -8,7 +8,7 @@ mod settings;
 pub mod store;
 pub mod validate;
 
-pub use config::group_config;
+pub use config::{group_config, is_archive};
 pub use external::{Acceptance, accept};
 pub use plan::{Listener, NodeFacts, OwnNode, identity, plan};
 pub use settings::is_setting;

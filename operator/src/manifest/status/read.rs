@@ -57,6 +57,7 @@ impl From<&GroupStatus> for StatusFacts {
             genesis_hash: parsed(status.genesis_hash.as_ref()),
             sealers: members(&status.sealers),
             observers: members(&status.observers),
+            had_archive_node: status.had_archive_node,
             voted_out_by: status.voted_out_by.clone(),
             voted_out: status
                 .voted_out

@@ -76,6 +76,7 @@ impl From<&StatusFacts> for GroupStatus {
             genesis_hash: facts.genesis_hash.map(|hash| hash.to_string()),
             sealers: members(&facts.sealers),
             observers: members(&facts.observers),
+            had_archive_node: facts.had_archive_node,
             voted_out_by: facts.voted_out_by.iter().take(MEMBERS_MAX).cloned().collect(),
             voted_out: facts
                 .voted_out

@@ -7,13 +7,14 @@
 //! 3. the newest checkpoint of its own agency;
 //! 4. a checkpoint of another agency in this namespace, or else one that a partner has signed.
 //!
-//! The last kind is *provisional*: it can be replaced by any other, and is not passed on, until a node of the agency is in sync. A second
-//! file, `group.N.checkpoint-origin`, identifies a checkpoint of the first or last kind. Nodes do not read that file.
+//! The first and last kinds are *provisional* until a node of the agency is in sync with them: they can be replaced by any other, and are
+//! not passed on. `group.N.checkpoint-origin` identifies them, and `group.N.checkpoint-former` keeps what a person's checkpoint has
+//! replaced. Nodes read neither file.
 
 mod member;
 mod partners;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use althing_types::{Checkpoint, CheckpointFile};
 
@@ -22,7 +23,8 @@ use super::outcomes::Outcomes;
 use crate::controller::Context;
 use crate::controller::group::GroupFacts;
 use crate::name::{AgencyName, GroupName, NodeName};
-use crate::plan::File;
+use crate::plan::report::is_below_checkpoint;
+use crate::plan::{File, GroupReport};
 
 /// The checkpoints of every group whose genesis is known.
 pub(crate) type Checkpoints<'a> = BTreeMap<GroupName, GroupCheckpoints<'a>>;
@@ -36,7 +38,9 @@ pub(crate) struct GroupCheckpoints<'a> {
     /// The checkpoint that these agencies give to an own agency without one.
     of_namespace: Option<&'a Checkpoint>,
     /// The partners' checkpoint if one is needed, or a description of their disagreement.
-    of_partners: Result<Option<Checkpoint>, String>,
+    of_partners: Result<Option<partners::Offer>, String>,
+    /// The agencies that have been in sync with `spec.local.checkpoint`.
+    pin_confirmed_by: BTreeSet<&'a AgencyName>,
     has_had_blocks: bool,
 }
 
@@ -53,9 +57,15 @@ impl Outcomes {
 impl<'a> GroupCheckpoints<'a> {
     fn of(ctx: &Context<'a>, outcomes: &'a Outcomes, group: &'a GroupFacts) -> Self {
         let nodes = outcomes.validated_nodes.values();
-        let members: BTreeMap<_, _> = nodes
+        let mut members: BTreeMap<_, _> = nodes
             .filter_map(|node| Some((&node.name, Member::of(ctx, outcomes, group, node)?)))
             .collect();
+        set_unconfirmed_pins_aside(ctx, &mut members);
+        let pin = group.pinned_checkpoint.as_ref();
+        let confirming = members
+            .values()
+            .filter(|it| pin.is_some_and(|pin| it.confirms(ctx, pin)));
+        let pin_confirmed_by = confirming.map(|it| it.agency).collect();
         let mut of_agencies = BTreeMap::new();
         for member in members.values() {
             if let Some(found) = member.confirmed().reduce(newer) {
@@ -80,6 +90,7 @@ impl<'a> GroupCheckpoints<'a> {
             } else {
                 Ok(None)
             },
+            pin_confirmed_by,
             has_had_blocks: has_had_blocks(ctx, group),
         }
     }
@@ -89,14 +100,10 @@ impl<'a> GroupCheckpoints<'a> {
         let Some(member) = self.members.get(node) else {
             return vec![];
         };
-        let (file, origin) = self.next_file(member);
+        let (file, mut origin) = self.next_file(member);
         let is_needed = if member.writes_own_file {
-            let is_changed = file.checkpoint.as_ref() != member.recorded.and_then(|it| it.checkpoint.as_ref());
-            match origin {
-                // Written once, because the node advances the file afterwards.
-                Some(Origin::Person) => !member.has_origin(ctx, Origin::Person, &file),
-                _ => is_changed && member.reported.is_none(),
-            }
+            origin = origin.or_else(|| member.pending_pin(ctx).map(|_| Origin::OwnAgency));
+            member.needs_write(ctx, &file, origin)
         } else {
             self.has_had_blocks || origin.is_some()
         };
@@ -106,14 +113,19 @@ impl<'a> GroupCheckpoints<'a> {
     /// Applies the order of precedence that the module's header lists.
     fn next_file(&self, member: &Member<'_>) -> (CheckpointFile, Option<Origin>) {
         let empty = CheckpointFile::new(self.group.genesis.hash);
-        let mut file = member.recorded.cloned().unwrap_or(empty);
+        let mut file = member.kept.cloned().unwrap_or(empty);
         if let Some(pinned) = &self.group.pinned_checkpoint {
             file.checkpoint.clone_from(&pinned.checkpoint);
             // A greater height may have been seen on the chain that the person rejects.
             file.seen_height = file
                 .seen_height
                 .min(pinned.checkpoint.as_ref().map_or(0, |it| it.height));
-            return (file, Some(Origin::Person));
+            let origin = if self.pin_confirmed_by.contains(member.agency) {
+                Origin::PersonConfirmed
+            } else {
+                Origin::Person
+            };
+            return (file, Some(origin));
         }
         // A node gets no blocks after its removal, so it could never reach a later checkpoint.
         if member.is_leaving {
@@ -131,7 +143,7 @@ impl<'a> GroupCheckpoints<'a> {
             file.checkpoint.take_if(|old| !offered.is_newer_than(old));
             file.refresh_from_other_node(offered);
         } else if let Ok(Some(signed)) = &self.of_partners {
-            file.checkpoint = Some(signed.clone());
+            file.checkpoint = Some(signed.checkpoint.clone());
         }
         let origin = file.checkpoint.is_some().then_some(Origin::OtherAgency);
         (file, origin)
@@ -149,10 +161,24 @@ impl<'a> GroupCheckpoints<'a> {
             .and_then(|it| it.checkpoint);
         let current = last.filter(|it| partners::has_same_signers(it, newest));
         file.checkpoint = Some(match &self.group.pinned_checkpoint {
-            Some(pinned) => pinned.checkpoint.clone()?,
+            Some(pinned) => pinned
+                .checkpoint
+                .clone()
+                .filter(|_| self.pin_confirmed_by.contains(agency))?,
             None => current.unwrap_or_else(|| newest.clone()),
         });
         serde_json::to_string(&file).ok()
+    }
+
+    /// Returns whether the highest own ledger is below its checkpoint. The members that it lists are then those of the past.
+    pub(super) fn is_ledger_outdated(&self) -> bool {
+        let highest = self.reports().max_by_key(|it| it.height);
+        highest.is_some_and(|it| is_below_checkpoint(&it.history, it.height))
+    }
+
+    /// Returns the reports of the own nodes that have opened the ledger.
+    pub(super) fn reports(&self) -> impl Iterator<Item = &'a GroupReport> {
+        self.members.values().filter_map(|it| it.report)
     }
 
     /// Returns a note for the Group's status if a person has something to do.
@@ -161,12 +187,31 @@ impl<'a> GroupCheckpoints<'a> {
             let text = "spec.local.checkpoint keeps the operator from refreshing checkpoints; remove it when the nodes are in sync";
             return Some(text.to_owned());
         }
+        if let Ok(Some(offer)) = &self.of_partners {
+            let height = offer.checkpoint.height;
+            let waits = |it: &Member<'_>| it.is_provisional && it.report.is_none_or(|report| report.height < height);
+            return self.members.values().any(waits).then(|| format!(
+"your nodes have yet to reach block {height}, the checkpoint that {} has signed; if they do not, see docs/operations/checkpoints.md", offer.agency));
+        }
         // A group that waits because of the disagreement reports it as its obstacle.
         self.of_partners
             .as_ref()
             .err()
             .filter(|_| self.group.unconfirmed.is_none())
             .cloned()
+    }
+}
+
+/// Makes the former checkpoint count for each node that has a person's checkpoint, unless its agency has been in sync with that.
+fn set_unconfirmed_pins_aside<'a>(ctx: &Context<'a>, members: &mut BTreeMap<&'a NodeName, Member<'a>>) {
+    let is_confirmed = |agency, pin| members.values().any(|it| it.agency == agency && it.confirms(ctx, pin));
+    let unconfirmed: BTreeSet<_> = members
+        .iter()
+        .filter(|(_, it)| it.pending_pin(ctx).is_some_and(|pin| !is_confirmed(it.agency, pin)))
+        .map(|(name, _)| *name)
+        .collect();
+    for (_, member) in members.iter_mut().filter(|(name, _)| unconfirmed.contains(*name)) {
+        member.kept = member.former(ctx);
     }
 }
 

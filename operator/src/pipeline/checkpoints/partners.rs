@@ -1,11 +1,10 @@
 //! Chooses a new member's first checkpoint among those that its partners have signed.
 //!
-//! A founder that was voted out can sign any height and any sealers, and a new member's manifests may list only the founders. So a partner
-//! can supply the checkpoint only if every partner's checkpoint lists one of its nodes as a sealer. One current bundle of an honest member
-//! is then enough to rule a former sealer out. If no partner qualifies, a person decides.
+//! Any partner, even one that was voted out, can sign any height and any sealers, and can claim any nodeID. So a greater height is no
+//! advantage, and an offer needs either a majority or sealers that its authors do not control. If no offer qualifies, a person decides.
 
 use althing_crds::v1alpha1::MemberRole;
-use althing_types::{Checkpoint, CheckpointFile, NodeId};
+use althing_types::{Checkpoint, CheckpointFile, FaultModel, NodeId};
 
 use crate::controller::Context;
 use crate::controller::agency::AgencyFacts;
@@ -15,13 +14,12 @@ use crate::pipeline::outcomes::Outcomes;
 use crate::status::{Obstacle, Reason, abridge_list};
 
 /// A checkpoint that a partner has signed.
-struct Offer {
-    agency: AgencyName,
-    /// The partner's nodes, except those that our manifests remove from the group.
+#[derive(Clone)]
+pub(super) struct Offer {
+    pub(super) agency: AgencyName,
+    /// The nodes that the partner claims, except those that our manifests remove from the group.
     nodes: Vec<NodeId>,
-    /// Whether our manifests make one of them a sealer.
-    has_declared_sealer: bool,
-    checkpoint: Checkpoint,
+    pub(super) checkpoint: Checkpoint,
 }
 
 impl Outcomes {
@@ -55,14 +53,14 @@ pub(super) fn first_checkpoint(
     ctx: &Context<'_>,
     outcomes: &Outcomes,
     group: &GroupFacts,
-) -> Result<Option<Checkpoint>, String> {
+) -> Result<Option<Offer>, String> {
     let agencies = outcomes.agencies.values().flatten();
     let offers: Vec<_> = agencies
         .filter_map(|agency| offer(ctx, outcomes, group, agency))
         .collect();
-    let chosen = choose(&offers);
+    let chosen = choose(&offers, group.genesis.genesis.consensus.kind.fault_model());
     if chosen.is_some() || offers.is_empty() {
-        return Ok(chosen.map(|it| it.checkpoint.clone()));
+        return Ok(chosen.cloned());
     }
     let claims = offers.iter().map(|it| {
         format!(
@@ -71,7 +69,7 @@ pub(super) fn first_checkpoint(
         )
     });
     Err(format!(
-        "the partners' checkpoints contradict each other: {}. Ask the members who has left, and give those nodes the role Free in \
+        "the partners' checkpoints contradict each other: {}. Import their current bundles, give the nodes that have left the role Free in \
          spec.agreed.members, or set spec.local.checkpoint (docs/operations/checkpoints.md)",
         abridge_list(claims).join(", ")
     ))
@@ -105,34 +103,86 @@ fn offer(ctx: &Context<'_>, outcomes: &Outcomes, group: &GroupFacts, agency: &Ag
         nodes: staying
             .filter_map(|(name, _)| outcomes.node_ids.get(*name).copied())
             .collect(),
-        has_declared_sealer: has(MemberRole::Sealer),
         checkpoint: file.checkpoint?,
     })
 }
 
 /// Returns the offer to believe, or `None` if there is no offer or the offers contradict each other.
-fn choose(offers: &[Offer]) -> Option<&Offer> {
+fn choose(offers: &[Offer], model: FaultModel) -> Option<&Offer> {
     let all = || offers.iter().map(|it| &it.checkpoint);
-    let same_signers = |offer: &Offer| all().filter(|it| has_same_signers(it, &offer.checkpoint)).count();
-    let identical = |offer: &Offer| all().filter(|it| **it == offer.checkpoint).count();
-    let seals_in_all = |offer: &Offer| all().all(|it| offer.nodes.iter().any(|node| it.sealers.contains(node)));
-    // Without this, one sealer could disqualify all others by leaving them out of its checkpoint.
-    let most = offers.iter().map(same_signers).max()?;
-    let qualified = offers
-        .iter()
-        .filter(|it| same_signers(it) == most && (seals_in_all(it) || identical(it) == offers.len()));
-    let best = qualified.max_by_key(|it| {
+    let rank = |offer: &Offer| {
         (
-            it.has_declared_sealer,
-            identical(it),
-            it.checkpoint.recoveries.len(),
-            it.checkpoint.height,
+            all().filter(|it| **it == offer.checkpoint).count(),
+            seals_in_all(offer, offers),
         )
-    })?;
+    };
+    let mut qualified: Vec<_> = offers.iter().filter(|it| has_majority(it, offers)).collect();
+    if qualified.is_empty() {
+        // A former sealer that claims to be in office looks exactly like a new sealer beside an outdated bundle, so neither is believed.
+        qualified.extend(offers.iter().filter(|it| {
+            seals_in_all(it, offers) && (shares_control(it, offers, model) || has_quorum_in_all(it, offers, model))
+        }));
+    }
+    let best_rank = qualified.iter().map(|it| rank(it)).max()?;
+    qualified.retain(|it| rank(it) == best_rank);
+    qualified.sort_by_key(|it| it.checkpoint.height);
+    let best = *qualified.get(qualified.len().saturating_sub(1) / 2)?;
     let chosen = &best.checkpoint;
     let is_contradicted =
         all().any(|it| it.height == chosen.height && it.recoveries == chosen.recoveries && it != chosen);
     (!is_contradicted).then_some(best)
+}
+
+/// Returns, for each offer, its number of sealers and how many of them only this offer's agency claims.
+fn own_sealers(offer: &Offer, offers: &[Offer]) -> impl Iterator<Item = (usize, usize)> {
+    let is_uncontested = move |node: &&NodeId| offers.iter().filter(|it| it.nodes.contains(node)).count() == 1;
+    offers.iter().map(move |it| {
+        let sealers = &it.checkpoint.sealers;
+        (
+            sealers.len(),
+            offer
+                .nodes
+                .iter()
+                .filter(is_uncontested)
+                .filter(|node| sealers.contains(node))
+                .count(),
+        )
+    })
+}
+
+/// Returns whether every offer lists a sealer of this offer's agency.
+fn seals_in_all(offer: &Offer, offers: &[Offer]) -> bool {
+    own_sealers(offer, offers).all(|(_, own)| own > 0)
+}
+
+/// Returns whether all offers agree that this offer's agency is a quorum by itself. It could then certify any chain anyway.
+fn has_quorum_in_all(offer: &Offer, offers: &[Offer], model: FaultModel) -> bool {
+    own_sealers(offer, offers).all(|(all, own)| own >= model.quorum(all))
+}
+
+/// Returns whether most offers have the signers of this one. Former members may be the majority, so any minority must list the agency as a
+/// sealer too.
+fn has_majority(offer: &Offer, offers: &[Offer]) -> bool {
+    let count = offers
+        .iter()
+        .filter(|it| has_same_signers(&it.checkpoint, &offer.checkpoint))
+        .count();
+    count == offers.len() || (count * 2 > offers.len() && seals_in_all(offer, offers))
+}
+
+/// Returns whether an offer lists every agency that claims to seal, and its authors cannot form its quorum. The authors are all agencies
+/// that offer these signers. A sealer counts as theirs unless only other agencies claim it.
+fn shares_control(offer: &Offer, offers: &[Offer], model: FaultModel) -> bool {
+    let seals_in = |agency: &Offer, of: &Offer| agency.nodes.iter().any(|node| of.checkpoint.sealers.contains(node));
+    let (authors, others): (Vec<_>, Vec<_>) = offers
+        .iter()
+        .partition(|it| has_same_signers(&it.checkpoint, &offer.checkpoint));
+    let claims = |agencies: &[&Offer], node: &NodeId| agencies.iter().any(|it| it.nodes.contains(node));
+    let sealers = offer.checkpoint.sealers.as_slice();
+    let controlled = sealers
+        .iter()
+        .filter(|node| claims(&authors, node) || !claims(&others, node));
+    controlled.count() < model.quorum(sealers.len()) && others.iter().all(|it| seals_in(it, offer) || !seals_in(it, it))
 }
 
 /// Returns whether two checkpoints have the same sealers and the same signing domain.
@@ -146,14 +196,13 @@ mod tests {
 
     use super::*;
 
-    /// Parses `agency:sealers:height`. Each agency is a letter, and has one node. Our manifests do not know that `n` seals.
+    /// Parses `agency:sealers:height`. Each node is a letter, and an agency's name lists the nodes that it claims.
     fn parse(text: &str) -> Offer {
         let parts: Vec<_> = text.split(':').collect();
         let ids = |letters: &str| letters.bytes().map(|it| NodeId::new([it; 64])).collect::<Vec<_>>();
         Offer {
             agency: AgencyName::new(parts[0]).unwrap(),
             nodes: ids(parts[0]),
-            has_declared_sealer: parts[0] != "n",
             checkpoint: Checkpoint {
                 height: parts[2].parse().unwrap(),
                 hash: B256::ZERO,
@@ -165,22 +214,43 @@ mod tests {
     }
 
     #[test]
-    fn only_an_undisputed_sealer_supplies_the_first_checkpoint() {
+    fn no_partner_wins_by_height_or_by_naming_its_own_quorum() {
         for (case, offers, height) in [
             ("the only partner is an observer", "o:ab:5", Some(5)),
-            ("one bundle is out of date", "a:ab:9 b:abf:5", Some(9)),
-            ("a former sealer claims to be in office", "n:n:9 f:nf:999", Some(9)),
+            ("one bundle is out of date", "a:ab:9 b:abf:5", Some(5)),
+            ("the founder's bundle is out of date", "a:a:5 b:ab:9", None),
+            (
+                "the invited member's bundle is out of date",
+                "acde:abcde:9 b:acde:5",
+                Some(9),
+            ),
+            ("one of three bundles is out of date", "a:abc:9 b:ab:5 c:abc:9", Some(9)),
+            ("one of two sealers denies the other", "a:abc:9 c:c:999", None),
+            ("it does so at a low height", "a:abc:9 c:c:1", None),
+            ("it invents a quorum", "a:abc:9 c:acxy:1", Some(9)),
+            ("one of three invents a height", "a:abc:9 b:abc:8 c:abc:999", Some(9)),
+            ("one of two invents a height", "a:abc:9 b:abc:999", Some(9)),
+            ("a former sealer claims a true one's node", "a:abx:9 fx:fx:999", None),
+            (
+                "former sealers share a quorum",
+                "a:a:9 f:afgh:1 g:afgh:1 h:afgh:1",
+                None,
+            ),
+            ("a former sealer claims to be in office", "n:n:9 f:nf:999", None),
             ("a former sealer copies the true sealers", "a:ab:9 f:ab:999", Some(9)),
             ("a former sealer denies the others", "n:n:9 f:f:999", None),
             ("former sealers outnumber the others", "a:a:9 f:fg:999 g:fg:999", None),
             ("a sealer denies the others", "a:abc:9 b:abc:8 c:c:999", None),
-            ("a sealer invents sealers", "a:abc:9 b:abc:8 c:abcxyz:999", Some(9)),
+            ("a sealer invents sealers", "a:abc:9 b:abc:8 c:abcxyz:999", Some(8)),
             ("a sealer invents a block", "a:abc:9 b:abc:9 c:abc:999", Some(9)),
-            ("the manifests list only one as a sealer", "a:an:9 n:an:999", Some(9)),
             ("two checkpoints differ at one height", "a:ab:9 b:abc:9", None),
         ] {
             let offers: Vec<_> = offers.split(' ').map(parse).collect();
-            assert_eq!(choose(&offers).map(|it| it.checkpoint.height), height, "{case}");
+            assert_eq!(
+                choose(&offers, FaultModel::Byzantine).map(|it| it.checkpoint.height),
+                height,
+                "{case}"
+            );
         }
     }
 }

@@ -56,15 +56,17 @@ impl StatusContext<'_> {
         if let (Ok(group), Some(snapshot)) = (group, snapshot) {
             facts.genesis_hash = Some(group.genesis.hash);
             self.record_attestations(name, &mut facts);
+            self.record_archive(name, &mut facts);
             facts.wishes = self.signed.wishes.get(name).cloned().unwrap_or_default();
             // A vote plan exists only if the reported chain has this Group's genesis.
             let chain = vote_plan.and_then(|_| self.ctx.observed.chains.get(name));
-            if let Some(chain) = chain {
+            let is_current = !self.checkpoints.get(name).is_some_and(|it| it.is_ledger_outdated());
+            if let Some(chain) = chain.filter(|_| is_current) {
                 // Asked after the reports, of the node with the most blocks: what it says is the newest.
                 facts.sealers = chain.governance.sealers().as_slice().to_vec();
                 facts.observers = chain.governance.observers();
                 facts.permissions = crate::permissions::in_force(&chain.governance, &self.outcomes.accounts);
-            } else if snapshot.is_reported {
+            } else if snapshot.is_reported && is_current {
                 facts.sealers = snapshot.sealers.iter().filter_map(|sealer| sealer.id).collect();
                 facts.observers = snapshot.observers.clone();
             } else if facts.sealers.is_empty() {
@@ -87,6 +89,20 @@ impl StatusContext<'_> {
         let of_checkpoint = self.checkpoints.get(name).and_then(|it| it.note());
         note.iter().chain(&of_checkpoint).for_each(|note| status.add_note(note));
         status
+    }
+
+    /// Remembers that the group has had an archive node, unless a person has declared that it needs none.
+    fn record_archive(&self, name: &GroupName, facts: &mut StatusFacts) {
+        let object = self.ctx.manifests.groups.get(name);
+        let annotation = object.and_then(|it| {
+            it.metadata
+                .annotations
+                .as_ref()?
+                .get(althing_crds::NO_ARCHIVE_ANNOTATION)
+        });
+        let mut reports = self.checkpoints.get(name).into_iter().flat_map(|it| it.reports());
+        facts.had_archive_node |= reports.any(|it| !it.history.archive_nodes.is_empty());
+        facts.had_archive_node &= annotation.is_none_or(|it| it != "true");
     }
 
     /// Records each attestation together with the checkpoint that it covers. While a new signature is pending, the previous pair stays.
