@@ -177,7 +177,9 @@ impl Starter {
         );
         let group = started.with_context(|| format!("group {id}: its threads cannot be started"))?;
         if self.config.backup.is_set() {
-            let schedule = Schedule::start(location, &group, self.data(id));
+            let owner = Arc::downgrade(&group);
+            let may_be_forged = move || owner.upgrade().is_some_and(|group| group.may_be_forged());
+            let schedule = Schedule::start(location, group.ledger().clone(), self.data(id), may_be_forged);
             let schedule = schedule.inspect_err(|_| group.stop());
             group.set_backups(schedule.with_context(|| format!("group {id}: its threads cannot be started"))?);
         }

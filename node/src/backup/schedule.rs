@@ -20,7 +20,6 @@ use super::lock;
 use super::take::Backup;
 use crate::clock::{Clock, unix_seconds};
 use crate::durable;
-use crate::group::Group;
 use crate::one_line::one_line;
 use crate::pause::{GLANCE, pause};
 
@@ -63,15 +62,20 @@ pub(crate) struct Schedule {
 }
 
 impl Schedule {
-    /// `folder` holds the group's data.
-    pub(crate) fn start(location: Location, group: &Arc<Group>, folder: PathBuf) -> io::Result<Self> {
+    /// Starts the thread. `folder` holds the group's data. No backup is written while `may_be_forged` returns true.
+    pub(crate) fn start(
+        location: Location,
+        ledger: Ledger,
+        folder: PathBuf,
+        may_be_forged: impl Fn() -> bool + Send + 'static,
+    ) -> io::Result<Self> {
         let place = [&location.config.endpoint, &location.config.target].map(String::clone);
         let worker = Worker {
             record: Arc::new(Mutex::new(Record::resume(read_record(&folder), place, unix_seconds()))),
             stop: CancellationToken::new(),
             location,
-            ledger: group.ledger().clone(),
-            group: Arc::downgrade(group),
+            ledger,
+            may_be_forged: Box::new(may_be_forged),
             folder,
         };
         let thread = std::thread::Builder::new().name(format!("backup-{}", worker.location.group));
@@ -104,8 +108,7 @@ impl Schedule {
 struct Worker {
     location: Location,
     ledger: Ledger,
-    /// The group owns this thread.
-    group: std::sync::Weak<Group>,
+    may_be_forged: Box<dyn Fn() -> bool + Send>,
     folder: PathBuf,
     record: Arc<Mutex<Record>>,
     stop: CancellationToken,
@@ -151,9 +154,8 @@ impl Worker {
     }
 
     fn take(&self, is_full: bool) -> anyhow::Result<GoodBackup> {
-        let may_be_forged = self.group.upgrade().is_some_and(|group| group.may_be_forged());
         ensure!(
-            !may_be_forged,
+            !(self.may_be_forged)(),
             "its checkpoint does not confirm the ledger; backups go on when it does (docs/operations/checkpoints.md)"
         );
         let backup = Backup {
