@@ -140,6 +140,7 @@ values:
     external.certificateSigningRequest: {wrong: *nothing}
     "external.genesis[].attestation.sequence": {usual: 2}
     "external.genesis[].attestation.signature": {wrong: *signature}
+    "external.genesis[].checkpoint": {wrong: "{}"}
     "external.genesis[].document": {wrong: "{}"}
     "external.genesis[].group": {wrong: nothing, others: group-2}
     "external.genesis[].hash": {wrong: *hash}
@@ -216,6 +217,7 @@ values:
     genesis.state: {usual: MPT}
     genesis.timestamp: {usual: "2026-02-02T00:00:00Z", small: "1969-01-01T00:00:00Z", large: "9999-12-31T23:59:59Z", wrong: soon}
     groupId: {usual: 78, others: 1}
+    local.checkpoint: {wrong: block 5120}
     local.pauseUntil: {usual: "2030-01-01T00:00:00Z", small: "1970-01-01T00:00:00Z", large: "9999-12-31T23:59:59Z", wrong: soon}
     local.service.clientNamespaces: {usual: [shop]}
     local.service.clientNetworks: {usual: [192.0.2.0/24]}
@@ -259,11 +261,13 @@ values:
     backup.fullEvery: {wrong: weekly, small: 1s, large: 366d}
     backup.keep: {small: 1, large: 1000}
     backup.region: {wrong: nowhere}
+    backup.restoreFrom: {wrong: "2222222222222222"}
     backup.secretName: {wrong: nothing}
     backup.target: {wrong: /mnt/backups}
     storage.connection.caSecretName: {wrong: nothing}
     storage.connection.secretName: {wrong: nothing}
     storage.engine: {usual: RocksDB, wrong: PostgreSQL}
+    storage.archive: {usual: true}
     storage.indexAccounts: {usual: true}
     storage.localBlocks: {usual: 5000, small: 16, large: 1000000000}
     storage.restored: {usual: 1, large: 1000000}
