@@ -225,3 +225,11 @@ fn snapshot_does_not_replace_a_ledger_that_has_passed_it() {
     assert!(scenario.replica(WIPED).ledger().head().height > 10);
     assert_eq!(scenario.violation(), None);
 }
+
+#[test]
+fn idle_group_makes_no_block_and_keeps_its_view_for_ten_minutes() {
+    let mut scenario = Setup::new(Pbft, 4).start();
+    scenario.run(600_000);
+    assert_eq!(scenario.heights(), [0; 4]);
+    assert_eq!(scenario.status(0).view, 0);
+}
