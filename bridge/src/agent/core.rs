@@ -16,6 +16,9 @@ use crate::change::{SafeTransaction, next_change};
 use crate::deployment::Deployment;
 use crate::key::{Key, Signature, Unsigned};
 
+/// The longest pause before a failed job is tried again.
+const RETRY_MS_MAX: u64 = 30_000;
+
 /// Signatures in one transaction: about a million gas.
 const ENTRIES_MAX: usize = 200;
 
@@ -93,7 +96,7 @@ impl Core {
         }
     }
 
-    /// A job's simulation has failed. It is not tried again for a turn.
+    /// A job's simulation has failed. It is tried again after a turn, or after [`RETRY_MS_MAX`] if that is shorter.
     pub(super) fn refuse(&mut self, job: &Job, reason: &str, now_ms: u64) {
         let failure = |purpose: &Purpose| (*purpose, (now_ms, Some(reason.to_owned())));
         self.failures.extend(job.purposes.iter().map(failure));
@@ -178,7 +181,9 @@ impl Plan<'_> {
     fn want(&mut self, purpose: Purpose) -> bool {
         self.wanted.insert(purpose);
         let failure = self.core.failures.get(&purpose);
-        !self.carried.contains(&purpose) && failure.is_none_or(|it| self.now_ms.saturating_sub(it.0) >= self.turn_ms)
+        // An endpoint can fail a simulation by chance, which must not delay a transfer for a whole long turn.
+        let pause_ms = self.turn_ms.min(RETRY_MS_MAX);
+        !self.carried.contains(&purpose) && failure.is_none_or(|it| self.now_ms.saturating_sub(it.0) >= pause_ms)
     }
 
     /// Publishes the agent's signature, unless it is among those `signed`.
