@@ -1,5 +1,6 @@
 //! The operator that refreshes checkpoints, and the former founders against whom checkpoints protect.
 
+use althing_governance::Role;
 use althing_replica::env::Module;
 use althing_replication::snapshot::{Ask, Item};
 use althing_replication::sync::SyncMessage;
@@ -92,7 +93,8 @@ impl Cluster {
         }
     }
 
-    /// Replaces a checkpoint that has crossed a recovery which the committee has withdrawn since.
+    /// Replaces a checkpoint that has crossed a recovery which the committee has withdrawn since, or whose block is lost while only
+    /// former members have the newest remaining one. A member must fetch that block before it can be the sealer of a recovery.
     pub(super) fn correct_checkpoint(&mut self, n: usize) {
         let vouched = self
             .recoveries
@@ -104,7 +106,14 @@ impl Cluster {
             .as_ref()
             .and_then(|file| file.checkpoint.as_ref());
         let is_wrong = trusted.is_some_and(|it| !vouched.starts_with(&it.recoveries) && !it.is_abandoned_by(&vouched));
-        if let Some(head) = self.best_head().filter(|_| is_wrong) {
+        let Some(head) = self.best_head() else { return };
+        let is_member_with_head = |other: usize| {
+            head.governance.role(&self.id(other)) != Role::Free
+                && self.trusted_head(other).is_some_and(|own| own.hash == head.hash)
+        };
+        let is_lost =
+            trusted.is_some_and(|it| it.height > head.height()) && !(0..self.nodes.len()).any(is_member_with_head);
+        if is_wrong || is_lost {
             self.stop(n);
             self.edit_checkpoint(n, |file| {
                 file.checkpoint = Some(checkpoint_at(&head));
