@@ -175,6 +175,11 @@ fn essence(object: &Value) -> Value {
             spec.remove(chosen);
         }
     }
+    // A checkpoint that was lost is replaced by a newer one of the same group.
+    if let Some(found) = essence["data"].get_mut("group.1.checkpoint") {
+        let file: Value = serde_json::from_str(found.as_str().unwrap_or_default()).unwrap_or_default();
+        *found = file["genesis"].clone();
+    }
     // A certificate that was lost is another one, for the same key.
     for certificate in ["node.crt", "tls.crt"] {
         if let Some(found) = essence["data"].get_mut(certificate) {
