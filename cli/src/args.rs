@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::output::Format;
+use crate::terminal::output::Format;
 
 /// The heading under which `--help` lists the options of every command.
 pub const GLOBAL_OPTIONS: &str = "Global options";

@@ -7,9 +7,9 @@ use clap::{Args, Subcommand};
 use jiff::Timestamp;
 
 use crate::args::GlobalArgs;
-use crate::output::Format;
-use crate::paint::Style;
 use crate::store::{Machine, MachineArgs, Scratch, StoreBackend, run_on_nodes};
+use crate::terminal::output::Format;
+use crate::terminal::paint::Style;
 
 /// The ledgers that a command is about.
 #[derive(Debug, Default, Args)]

@@ -3,7 +3,7 @@
 use std::env;
 use std::path::{Path, PathBuf};
 
-use althing_operator::edge::local::NODE_BINARY;
+use althing_local_edge::NODE_BINARY;
 use anyhow::{Context, bail};
 
 /// The named one, else the one beside this program, else the first on PATH.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use althing_operator::edge::local::{LocalNode, LocalView};
+use althing_local_edge::{LocalNode, LocalView};
 use althing_operator::governance::{Act, ChainView, by_account, keep_newest, rpc, sign_acts};
 use althing_operator::name::{GroupName, Namespace, NodeName};
 use althing_operator::pki::PrivateKey;

@@ -5,16 +5,16 @@ use std::io::{BufRead, IsTerminal, Write, stderr, stdin};
 use std::num::NonZeroUsize;
 use std::path::Path;
 
-use althing_operator::edge::local::{LocalEdge, LocalSettings, LocalView};
+use althing_local_edge::{LocalEdge, LocalSettings, LocalView};
 use althing_operator::name::AgentName;
 use anyhow::{Context, bail};
 use clap::Args;
 use serde::Serialize;
 
 use crate::args::GlobalArgs;
-use crate::output::{self, Format};
-use crate::progress::Progress;
 use crate::state;
+use crate::terminal::output::{self, Format};
+use crate::terminal::progress::Progress;
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
@@ -55,10 +55,7 @@ pub(crate) fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool
     let mut progress = Progress::new();
     progress.waiting("stopping nodes");
     // Stopping starts nothing, so which binary it would be does not matter.
-    let mut edge = LocalEdge::open(LocalSettings::new(
-        &directory,
-        althing_operator::edge::local::NODE_BINARY,
-    ))?;
+    let mut edge = LocalEdge::open(LocalSettings::new(&directory, althing_local_edge::NODE_BINARY))?;
     let stopped = edge.stop_all()?;
     let mut stores = vec![];
     if options.delete {

@@ -19,14 +19,13 @@
 //! Results go to standard output, progress and errors to standard error. Exit codes: 0 success, 1 failure,
 //! 2 an invalid command line or console line.
 //!
-//! The public modules are those that `kubectl-althing` builds on, which asks a cluster: it implements the traits [`scene::Backend`], [`founding::Site`], [`recover::RecoveryBackend`] and
+//! The public modules are those that `kubectl-althing` builds on, which asks a cluster: it implements the traits [`status::Backend`], [`founding::Site`], [`recover::RecoveryBackend`] and
 //! [`console::ConsoleBackend`], and hands [`bundle`] the manifests of a namespace.
 
 mod args;
 pub mod backup;
 mod binary;
 pub mod bridge;
-pub mod bridge_table;
 pub mod bundle;
 mod chain;
 pub mod console;
@@ -41,24 +40,19 @@ pub mod logs;
 pub mod manual;
 pub mod metrics;
 mod outcome;
-pub mod output;
-pub mod paint;
 mod privacy;
 mod program;
-mod progress;
 pub mod recover;
 mod rpc;
-pub mod scene;
 pub mod sdk;
 mod state;
 pub mod status;
 pub mod store;
-mod table;
+pub mod terminal;
 #[cfg(test)]
 mod testing;
 mod up;
 pub mod vote;
-pub mod wrap;
 pub mod yaml_text;
 
 pub use args::{GLOBAL_OPTIONS, GlobalArgs};

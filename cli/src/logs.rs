@@ -5,14 +5,15 @@ use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use althing_operator::edge::local::LocalView;
+use althing_local_edge::LocalView;
 use althing_operator::name::NodeName;
 use anyhow::{Context, bail};
 use clap::Args;
 
 use crate::args::GlobalArgs;
 use crate::doctor::log::{files, written_last};
-use crate::{output, state};
+use crate::state;
+use crate::terminal::output;
 
 /// The pause between two reads of `--follow`.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);

@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use crate::output;
+use crate::terminal::output;
 
 /// As clap exits when the command line is wrong.
 const USAGE_EXIT_CODE: u8 = 2;

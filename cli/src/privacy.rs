@@ -13,7 +13,7 @@ use clap::{Subcommand, ValueEnum};
 
 use crate::args::GlobalArgs;
 use crate::key_file;
-use crate::output::{self, Format};
+use crate::terminal::output::{self, Format};
 
 const PAILLIER_KEY: &str = "paillier-key";
 const RING_KEY: &str = "ring-key";

@@ -4,9 +4,10 @@ use clap::Subcommand;
 
 use crate::args::GlobalArgs;
 use crate::outcome::ExitStatus;
+use crate::status::command;
 use crate::{
-    backup, bridge, bundle, console, doctor, down, founding, genesis, import, logs, privacy, recover, sdk, status,
-    store, up, vote,
+    backup, bridge, bundle, console, doctor, down, founding, genesis, import, logs, privacy, recover, sdk, store, up,
+    vote,
 };
 
 // A doc comment here would replace the description of the program in its help.
@@ -20,7 +21,7 @@ pub enum Command {
     /// Stop every node, keeping keys and data
     Down(down::Options),
     /// Show each node and group: state, height, leader, and whether a failure would stop it
-    Status(status::Options),
+    Status(command::Options),
     /// Diagnose problems and suggest fixes
     Doctor,
     /// Print the log of a node
@@ -67,7 +68,7 @@ impl Command {
             Self::Founding(command) => Box::pin(founding::run_on_machine(global, command)).await,
             Self::Up(options) => up::run(global, options).await,
             Self::Down(options) => down::run(global, options),
-            Self::Status(options) => status::run(global, options).await,
+            Self::Status(options) => command::run(global, options).await,
             Self::Doctor => doctor::run(global).await,
             Self::Logs(options) => logs::run(global, options).await,
             Self::Approvals(args) => vote::approvals(global, args).await,

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use althing_operator::edge::local::LocalNode;
+use althing_local_edge::LocalNode;
 use althing_types::GroupId;
 use althing_types::config::ADMIN_TOKEN_FILE;
 use anyhow::{Context, bail};

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use althing_operator::edge::local::LocalView;
+use althing_local_edge::LocalView;
 use althing_operator::name::Namespace;
 use anyhow::{Context, bail};
 

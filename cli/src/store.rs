@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
-use althing_operator::edge::local::LocalView;
+use althing_local_edge::LocalView;
 use althing_operator::name::{Namespace, NodeName};
 use althing_types::backup::{KEY_FILE, SECRET_FOLDER};
 use anyhow::{Context, bail, ensure};
@@ -12,7 +12,7 @@ use clap::{Args, Subcommand};
 use serde_json::Value;
 
 use crate::args::GlobalArgs;
-use crate::output::{self, Format};
+use crate::terminal::output::{self, Format};
 use crate::{binary, state};
 
 /// The options of `store verify`.

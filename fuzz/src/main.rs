@@ -7,7 +7,7 @@ use std::sync::Arc;
 use althing_consensus::{BlockSummary, Limits, PROTOCOLS};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_operator::name::Namespace;
-use althing_operator::{manifest, pki, travel};
+use althing_operator::{manifest, pki, bundle_gossip};
 use althing_types::{
     Block, Bytes, CheckpointFile, CommitCertificate, Recovery, Transaction, config, genesis, recovery,
 };
@@ -133,5 +133,5 @@ fn bundle(text: &str) {
 /// Bundles between nodes, and the operator's record of one.
 fn travel(data: &[u8]) {
     althing_node::fuzzing::bundle_message(data);
-    text(data, |text| drop(travel::manifests_of(text)));
+    text(data, |text| drop(bundle_gossip::manifests_of(text)));
 }

@@ -19,21 +19,22 @@ use tracing::{error, info};
 
 use crate::VERSION;
 use crate::admin::Admin;
+use crate::admin::sampler::Sampler;
+use crate::backend::client_threads::ClientThreads;
 use crate::backend::{NodeFacts, NodeRpc};
-use crate::bundles::Bundles;
-use crate::client_threads::ClientThreads;
-use crate::clock::Clock;
 use crate::encryption::DiskKey;
 use crate::files::NodeFiles;
-use crate::groups::Groups;
-use crate::lifecycle::GroupLifecycles;
 use crate::metrics::NodeMetrics;
+use crate::os::clock::Clock;
+use crate::os::descriptors;
+use crate::relay::bundles::Bundles;
 use crate::release::Release;
-use crate::reload::{ReloadContext, Watcher};
-use crate::rpc_tls::{JsonRpc, RpcListenerTls};
-use crate::sampler::Sampler;
-use crate::starter::Starter;
-use crate::{channel_tls, descriptors, token_file};
+use crate::supervisor::groups::Groups;
+use crate::supervisor::lifecycle::GroupLifecycles;
+use crate::supervisor::reload::{ReloadContext, Watcher};
+use crate::supervisor::starter::Starter;
+use crate::tls::rpc::{JsonRpc, RpcListenerTls};
+use crate::tls::{channel, token_file};
 
 /// How long connections may take to end once the node stops.
 const GRACE: Duration = Duration::from_secs(5);
@@ -109,7 +110,7 @@ impl Node {
         let mut unless_started = StopGroups(Some(Arc::clone(&groups)));
         groups.follow_peers(network.clone(), stop.clone());
 
-        let (amop, amop_task) = crate::amop::connect(&network, &mut registry, stop.clone());
+        let (amop, amop_task) = crate::relay::amop::connect(&network, &mut registry, stop.clone());
         let backend = NodeRpc::new(NodeFacts {
             amop,
             disk_key,
@@ -123,7 +124,7 @@ impl Node {
             lifecycle: (!config.rpc.disable_dynamic_group).then(|| GroupLifecycles::new(Arc::clone(&starter))),
         });
         let tls = rpc_tls(&files, &config)?;
-        let channel_tls = channel_tls::load(&files, &config, &mut registry)?;
+        let channel_tls = channel::load(&files, &config, &mut registry)?;
         let serve = serve_config(&config, tls.clone(), channel_tls.clone(), connections);
         if tls.is_none() {
             token_file::publish(&serve.token, &files.data_folder(&config));

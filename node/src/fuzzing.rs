@@ -6,7 +6,7 @@ use althing_crypto::{StandardSuite, Suite};
 use althing_execution::{SenderError, recover};
 use althing_replica::ForkMessage;
 use althing_replication::sync::SyncMessage;
-use althing_replication::{bundles, compact, gossip, snapshot, takeover};
+use althing_replication::{bundles, compact, gossip, rollback_check, snapshot};
 use althing_types::{Header, NodeId, RecoveredTransaction, Transaction};
 
 /// Statuses, block requests, blocks, the search for a fork, and the parts of a snapshot.
@@ -22,7 +22,7 @@ pub fn sync_message(data: &[u8]) {
 /// Compact consensus messages, and the requests and answers for their transactions; marks.
 pub fn compact_message(data: &[u8]) {
     let _ = compact::Message::decode(data);
-    let _ = takeover::Message::decode(data);
+    let _ = rollback_check::Message::decode(data);
 }
 
 /// Transactions as peers send them.

@@ -10,45 +10,25 @@
 //! as input and never reads a clock.
 
 pub mod admin;
-mod amop;
 pub mod app;
 pub mod backend;
 mod backup;
-pub mod bundles;
-mod channel_tls;
-mod client_threads;
-pub mod clock;
-mod cpu;
-mod descriptors;
-mod durable;
+mod commands;
 pub mod encryption;
 pub mod files;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
 pub mod group;
-pub mod groups;
 mod https;
-mod lifecycle;
-mod log_limit;
 pub mod metrics;
-mod one_line;
-mod openings;
-mod pause;
+pub mod os;
 pub mod program;
 #[cfg(test)]
 mod recorded_frames_tests;
+pub mod relay;
 pub mod release;
-pub mod reload;
-mod rpc_tls;
-pub mod sampler;
-mod scratch;
-mod secp256k1_tls;
-mod starter;
-mod store_metrics;
-mod stores;
-pub mod telemetry;
-mod token_file;
-mod verify;
+pub mod supervisor;
+mod tls;
 
 /// The version of this program.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");

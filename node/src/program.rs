@@ -11,11 +11,13 @@ use althing_types::config::{PORTS_VARIABLE, Ports};
 use clap::{Parser, Subcommand};
 
 use crate::admin::AdminError;
+use crate::commands::backup;
+use crate::commands::verify;
 use crate::files::NodeFiles;
-use crate::one_line::one_line;
+use crate::os::one_line::one_line;
+use crate::os::telemetry;
 use crate::release::Release;
-use crate::telemetry;
-use crate::{VERSION, app, backup, verify};
+use crate::{VERSION, app};
 
 /// The ledger node of Althing.
 #[derive(Debug, Parser)]
@@ -38,7 +40,7 @@ enum Mode {
     /// Check the node's stores against the certified headers instead of running it; `althing store verify` starts this
     VerifyStore(verify::Options),
     /// Make, list, check or restore the backups of the node's ledgers; `althing backup` and `althing restore` start this
-    Backup(backup::command::Options),
+    Backup(backup::Options),
 }
 
 /// Runs a node until SIGTERM. A start-up error is written as one line to standard error and to the log.
@@ -50,7 +52,7 @@ pub fn main(release: Release) -> ExitCode {
             .map(|()| true)
             .map_err(Into::into),
         Some(Mode::VerifyStore(options)) => verify::run(&NodeFiles::new(&arguments.config), options),
-        Some(Mode::Backup(options)) => backup::command::run(&NodeFiles::new(&arguments.config), options),
+        Some(Mode::Backup(options)) => backup::run(&NodeFiles::new(&arguments.config), options),
         None => start(&arguments).map(|()| true),
     };
     match ended {

@@ -7,7 +7,7 @@ use althing_consensus::{BlockSummary, Domains, Limits, RecoveredHeight, open_env
 use althing_crypto::{StandardSuite, Suite};
 use althing_replica::ForkMessage;
 use althing_replication::sync::SyncMessage;
-use althing_replication::{bundles, compact, gossip, snapshot, takeover};
+use althing_replication::{bundles, compact, gossip, rollback_check, snapshot};
 use althing_types::genesis::ConsensusKind;
 use althing_types::recovery::parse_recovery;
 use althing_types::{B256, Block, Bytes, Header, Transaction};
@@ -20,7 +20,7 @@ fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 /// Also verifies the signatures, so that a change of what is signed shows.
 fn consensus(folder: &Path, payload: &[u8]) -> anyhow::Result<()> {
     let (envelope, payload) = &open_envelope(&Bytes::copy_from_slice(payload));
-    if compact::Message::decode(payload)?.is_some() || takeover::Message::decode(payload)?.is_some() {
+    if compact::Message::decode(payload)?.is_some() || rollback_check::Message::decode(payload)?.is_some() {
         return Ok(());
     }
     let hash = StandardSuite.hash_fn();

@@ -12,8 +12,8 @@
 //! Invariant: nothing outside [`edge`] knows a socket, a disk, a process, a clock or a client.
 
 pub mod accounts;
+pub mod bundle_gossip;
 pub mod clients;
-pub mod concern;
 pub mod controller;
 pub mod edge;
 pub mod genesis;
@@ -28,10 +28,10 @@ pub mod plan;
 pub mod quantity;
 pub mod recovery;
 pub mod sdk;
+pub mod severity;
 pub mod status;
 pub mod suite;
 pub mod transaction;
-pub mod travel;
 
 pub use controller::group::inventory::id_of as group_id;
 pub use pipeline::{EffectiveManifests, in_force, plan, plan_namespace};

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use alloy_primitives::{Address, B256, U256};
 use althing_bridge_types::{Cause, Config, Problem, Side, Sides, Sums};
 
-use super::board::{Board, Subject};
 use super::history::View;
 use super::reading::BlockId;
+use super::signature_pool::{Board, Subject};
 
 /// A message names at most so many transfers.
 const NAMED_MAX: usize = 3;

@@ -6,11 +6,11 @@ use alloy_primitives::{Address, B256};
 use althing_bridge_types::{Change, Config, Side, Sides, Status};
 
 use super::audit::Audit;
-use super::board::{self, Board};
 use super::history::{self, History, View};
 use super::outbox::{Job, Outbox, Purpose};
 use super::reading::Sent;
 use super::report::Report;
+use super::signature_pool::{self, Board};
 use crate::abi::{Call, Hook};
 use crate::change::{SafeTransaction, next_change};
 use crate::deployment::Deployment;
@@ -242,7 +242,11 @@ impl Plan<'_> {
         let (hash, needed) = (transaction.hash, settings.owners_threshold);
         let signed = core.board.approvals(hash, &settings.owners);
         if settings.owners.contains(&core.key.address()) {
-            self.sign(&signed, (board::CHANGE, settings.safe_nonce as u32, hash), || hash);
+            self.sign(
+                &signed,
+                (signature_pool::CHANGE, settings.safe_nonce as u32, hash),
+                || hash,
+            );
             let purpose = Purpose::Execute(hash);
             if self.has_turn(purpose, &signed, needed, settings.safe_nonce) && self.has_room(side) {
                 let call = transaction.execution(settings, &signed.iter().copied().collect());
@@ -268,7 +272,7 @@ impl Plan<'_> {
         for sent in view.under_way(origin).filter(|sent| view.is_final(origin, sent)) {
             let (message, purpose) = (&sent.message, Purpose::Deliver(sent.id));
             let signed = core.board.signatures(origin, sent, &settings.validators);
-            let entry = (board::kind(origin), message.nonce, sent.id);
+            let entry = (signature_pool::kind(origin), message.nonce, sent.id);
             self.sign(&signed, entry, || deployment.digest(origin, message, settings.era));
             let is_due = !settings.paused
                 && self.has_turn(purpose, &signed, settings.threshold, message.nonce.into())

@@ -6,10 +6,10 @@ use alloy_primitives::Address;
 use althing_bridge_types::{Cause, ChainStatus, Change, Config, Problem, Side, Sides, Stage, Status, Transfer};
 
 use super::audit::Verdict;
-use super::board::Board;
 use super::history::View;
 use super::outbox::{Outbox, Purpose};
 use super::reading::Sent;
+use super::signature_pool::Board;
 use crate::deployment::Deployment;
 
 pub(super) struct Report<'a> {

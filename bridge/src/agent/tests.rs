@@ -7,10 +7,10 @@ use alloy_sol_types::SolCall;
 use althing_bridge_types::{Cause, Chain, Config, Endpoints, Finality, Side, Sides, Status, Timing};
 use proptest::prelude::*;
 
-use super::board::{self, UNKNOWN_MAX};
 use super::core::Core;
 use super::outbox::{Job, Outbox, Purpose};
 use super::reading::{BlockId, Events, Reading, Sent, Snapshot};
+use super::signature_pool::{self, UNKNOWN_MAX};
 use crate::abi::{Call, Hook, Mailbox};
 use crate::testing::{key, settings};
 use crate::{Deployment, Fees, Key, Message, OnChain, Signature, Unsigned};
@@ -396,7 +396,7 @@ fn junk_of_a_validator_is_bounded_and_that_of_others_dropped() {
     let mut world = World::new();
     let (junk, stranger) = (world.keys[2].address(), Address::repeat_byte(5));
     let entry = |nonce| Hook::Entry {
-        kind: board::kind(Side::Foreign),
+        kind: signature_pool::kind(Side::Foreign),
         nonce,
         ..Hook::Entry::default()
     };

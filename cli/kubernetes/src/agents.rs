@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use althing_bridge_types::{PORT, STATUS_PATH};
-use althing_cli::scene::{Agents, Answers, BridgeState, OwnAgent, Scene};
+use althing_cli::status::{Agents, Answers, BridgeState, OwnAgent, Scene};
 use althing_kubernetes::names;
 use futures::future::join_all;
 

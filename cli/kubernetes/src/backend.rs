@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use althing_cli::describe_error;
 use althing_cli::doctor::Finding;
-use althing_cli::scene::{AbiFile, Backend, Gap, Lookout, Observation, Pending, Scene, Silence};
+use althing_cli::status::{AbiFile, Backend, Gap, Lookout, Observation, Pending, Scene, Silence};
 use althing_cli::vote::NamespaceIndex;
 use althing_kubernetes::node_client::{AdminCredentials, tls_over};
 use althing_kubernetes::{names, secrets};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use althing_cli::bridge::Options;
-use althing_cli::output::Format;
+use althing_cli::terminal::output::Format;
 use althing_kubernetes::secrets;
 use althing_operator::plan::agent::URLS_FILE;
 use anyhow::Context;

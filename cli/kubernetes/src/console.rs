@@ -2,8 +2,8 @@
 
 use althing_cli::ExitStatus;
 use althing_cli::console::{Access, ConsoleArgs, ConsoleBackend, RunningNode, run};
-use althing_cli::output::Format;
-use althing_cli::scene::Backend;
+use althing_cli::status::Backend;
+use althing_cli::terminal::output::Format;
 use althing_cli::vote::NamespaceIndex;
 use althing_crds::v1alpha1::Cryptography as Declared;
 use althing_kubernetes::names;

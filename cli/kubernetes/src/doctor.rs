@@ -1,8 +1,8 @@
 //! `kubectl althing doctor`: the answers of `why`, and the causes that only the nodes' metrics and logs show.
 
 use althing_cli::doctor::{self, Finding, Symptom, examine_remote};
-use althing_cli::output::Format;
-use althing_cli::scene::{Answer, Answers};
+use althing_cli::status::{Answer, Answers};
+use althing_cli::terminal::output::Format;
 use althing_crds::KEEP_LABEL;
 use althing_kubernetes::lower::CONTAINER;
 use althing_kubernetes::names;

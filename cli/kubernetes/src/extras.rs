@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use althing_cli::scene::{ABI_FILES_MAX, AbiFile, Gap, Observation};
+use althing_cli::status::{ABI_FILES_MAX, AbiFile, Gap, Observation};
 use althing_kubernetes::{names, secrets};
 use althing_operator::name::AgencyName;
 use althing_operator::plan::{Identity, IdentityKind};

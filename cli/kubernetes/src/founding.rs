@@ -3,14 +3,14 @@
 use std::path::Path;
 
 use althing_cli::founding::{self, Command, Site};
-use althing_cli::output::Format;
-use althing_cli::scene::{Lookout, Place};
+use althing_cli::status::{Lookout, Place};
+use althing_cli::terminal::output::Format;
 use althing_crds::v1alpha1::{Agency, Consortium, Group, Node};
 use althing_kubernetes::names;
+use althing_operator::bundle_gossip::manifests_of;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, Namespace};
 use althing_operator::plan::Ports;
-use althing_operator::travel::manifests_of;
 use anyhow::{Context, anyhow, bail};
 use clap::Args;
 use k8s_openapi::api::core::v1::ConfigMap;

@@ -3,7 +3,7 @@
 use std::pin::pin;
 
 use althing_cli::logs::{LogsArgs, printable};
-use althing_cli::output;
+use althing_cli::terminal::output;
 use althing_kubernetes::lower::CONTAINER;
 use althing_kubernetes::names;
 use althing_operator::name::NodeName;

@@ -4,9 +4,9 @@ use std::process::ExitCode;
 
 use althing_cli::console::ConsoleArgs;
 use althing_cli::logs::LogsArgs;
-use althing_cli::output::Format;
 use althing_cli::recover::RecoverArgs;
-use althing_cli::scene::{Lookout, Place};
+use althing_cli::status::{Lookout, Place};
+use althing_cli::terminal::output::Format;
 use althing_cli::vote::{self, VoteArgs};
 use althing_cli::{ExitStatus, GLOBAL_OPTIONS, manual, run_to_exit_code};
 use clap::{Parser, Subcommand};

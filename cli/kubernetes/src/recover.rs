@@ -1,8 +1,8 @@
 //! `kubectl althing recover`: survivors are asked by port-forward, and the agency's key comes from its Secret.
 
-use althing_cli::output::Format;
 use althing_cli::recover::{self, RecoverArgs, RecoveryBackend, Survivor};
-use althing_cli::scene::Backend;
+use althing_cli::status::Backend;
+use althing_cli::terminal::output::Format;
 use althing_operator::governance::rpc;
 use althing_operator::group_id;
 use althing_operator::name::GroupName;

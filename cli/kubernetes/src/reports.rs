@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use althing_cli::metrics::sample;
-use althing_cli::scene::{
+use althing_cli::status::{
     Answer, Answers, Gap, KnownGroup, Listeners, NodeHealth, Observation, OwnNode, Place, Silence,
 };
 use althing_crds::v1alpha1::{ConsensusType, Node};
@@ -163,7 +163,7 @@ fn own_node(snapshot: &NamespaceSnapshot, name: &NodeName, node: &Node, answer: 
 
 #[cfg(test)]
 mod tests {
-    use althing_cli::scene::{ChainRole, Scene, Verdict};
+    use althing_cli::status::{ChainRole, Scene, Verdict};
     use althing_crds::v1alpha1::ChangeStatus;
 
     use super::*;

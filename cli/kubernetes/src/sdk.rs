@@ -3,8 +3,8 @@
 
 use std::path::PathBuf;
 
-use althing_cli::output::{self, Format};
 use althing_cli::sdk::{SdkArgs, SdkFolder};
+use althing_cli::terminal::output::{self, Format};
 use althing_kubernetes::names::{self, label};
 use althing_kubernetes::secrets;
 use althing_operator::manifest::NamespaceManifests;

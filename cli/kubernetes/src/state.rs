@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use althing_cli::paint::Style;
+use althing_cli::terminal::paint::Style;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde::Serialize;
 

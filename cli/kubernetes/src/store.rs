@@ -1,7 +1,7 @@
 //! `kubectl althing store verify`: the node's program runs in the node's pod, which has the credentials and may reach the server.
 
-use althing_cli::output::{self, Format};
 use althing_cli::store::{self, StoreBackend, VerifyArgs};
+use althing_cli::terminal::output::{self, Format};
 use althing_kubernetes::lower::CONTAINER;
 use althing_kubernetes::names;
 use althing_operator::name::NodeName;

@@ -4,7 +4,7 @@
 #[path = "../../src/testing.rs"]
 mod manifests;
 
-use althing_cli::scene::{Answer, Answers};
+use althing_cli::status::{Answer, Answers};
 use althing_operator::name::NodeName;
 use althing_operator::plan::{GroupReport, GroupRole, NodeReport};
 use althing_types::{GroupId, NodeId};

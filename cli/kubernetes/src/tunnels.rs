@@ -5,7 +5,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use althing_cli::describe_error;
-use althing_cli::scene::{Gap, Silence};
+use althing_cli::status::{Gap, Silence};
 use althing_kubernetes::names;
 use althing_operator::name::NodeName;
 use http_body_util::{BodyExt, Full, Limited};

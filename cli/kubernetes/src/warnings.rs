@@ -1,12 +1,12 @@
 //! Findings that `status` and `why` print beside their answer: statuses that no operator keeps true, and notes of objects that are Ready.
 
-use althing_cli::output;
-use althing_cli::scene::{Answer, Answers};
+use althing_cli::status::{Answer, Answers};
+use althing_cli::terminal::output;
 use althing_kubernetes::leader::LEASE;
 use althing_kubernetes::mark;
-use althing_operator::concern::Concern;
 use althing_operator::manifest::{NamespaceManifests, status};
 use althing_operator::name::Namespace;
+use althing_operator::severity::Concern;
 use althing_operator::status::{Condition, ConditionStatus, ObjectRef};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::coordination::v1::Lease;
@@ -157,7 +157,7 @@ pub(crate) fn notes(manifests: &NamespaceManifests) -> Vec<(ObjectRef, Condition
 
 #[cfg(test)]
 mod tests {
-    use althing_cli::scene::Silence;
+    use althing_cli::status::Silence;
     use serde_json::json;
 
     use super::*;

@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use althing_cli::scene::{LocalBackend, Lookout, Place};
+use althing_cli::status::{LocalBackend, Lookout, Place};
 use althing_cli::{GlobalArgs, manual, run_to_exit_code};
 use clap::{Parser, Subcommand};
 

@@ -4,7 +4,7 @@ use althing_bridge::state::Bridge;
 use althing_bridge_types::Side;
 
 use super::site::Site;
-use crate::scene::BridgeVerdict;
+use crate::status::BridgeVerdict;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Closure {

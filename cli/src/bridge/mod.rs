@@ -22,8 +22,8 @@ use serde_json::json;
 use self::site::{Choice, Site};
 use crate::args::GlobalArgs;
 use crate::key_file;
-use crate::output::{self, Format};
-use crate::scene::{Backend, LocalBackend};
+use crate::status::{Backend, LocalBackend};
+use crate::terminal::output::{self, Format};
 
 #[derive(Debug, Args)]
 pub struct Options {

@@ -18,7 +18,7 @@ use futures::future::BoxFuture;
 use serde_json::Value;
 
 use crate::describe_error;
-use crate::scene::{Backend, BridgeVerdict, Scene};
+use crate::status::{Backend, BridgeVerdict, Scene};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Choice {

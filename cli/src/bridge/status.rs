@@ -8,8 +8,8 @@ use serde_json::json;
 use super::amount;
 use super::closure::Closure;
 use super::site::Site;
-use crate::output::{self, Format};
-use crate::table::{Table, or_dash};
+use crate::terminal::output::{self, Format};
+use crate::terminal::table::{Table, or_dash};
 
 const COIN_DECIMALS: u8 = 18;
 

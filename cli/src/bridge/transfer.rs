@@ -15,8 +15,8 @@ use super::closure::Closure;
 use super::site::Site;
 use super::{TransferArgs, amount, read_key};
 use crate::describe_error;
-use crate::output::{self, Format};
-use crate::progress::Progress;
+use crate::terminal::output::{self, Format};
+use crate::terminal::progress::Progress;
 
 /// A final transfer that waits for longer may need a person.
 const PATIENCE: Duration = Duration::from_secs(60);

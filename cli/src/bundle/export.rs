@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::args::ExportArgs;
 use super::facts::{external_agency, external_node, unknown_address};
-use crate::output::{self, Format};
+use crate::terminal::output::{self, Format};
 
 /// A bundle must never contain this text.
 pub(crate) const PRIVATE_KEY_MARKER: &str = "PRIVATE KEY";

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use althing_operator::edge::local::LocalView;
+use althing_local_edge::LocalView;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::manifest::status;
 use althing_operator::name::Namespace;
@@ -173,7 +173,7 @@ fn replace(path: &Path, text: &str) -> anyhow::Result<()> {
 mod tests {
     use super::super::testing::certified;
     use super::*;
-    use crate::output::Format;
+    use crate::terminal::output::Format;
 
     fn fixture() -> (tempfile::TempDir, GlobalArgs, FolderArgs, PathBuf) {
         let folder = tempfile::tempdir().unwrap();

@@ -11,7 +11,7 @@ use super::args::ImportArgs;
 use super::diff::{Change, FieldChange, ImportContext, Outcome, diff, differences, fields, text};
 use super::export::document;
 use super::read;
-use crate::output::{self, Format};
+use crate::terminal::output::{self, Format};
 
 /// A bundle with the outcome for each of its objects.
 pub struct ImportPlan {

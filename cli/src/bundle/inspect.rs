@@ -17,8 +17,8 @@ use serde::Serialize;
 
 use super::args::InspectArgs;
 use super::read;
-use crate::output::{self, Format};
-use crate::wrap::{WIDTH, wrap};
+use crate::terminal::output::{self, Format};
+use crate::terminal::wrap::{WIDTH, wrap};
 
 /// Columns of a label.
 const MARGIN: usize = 16;

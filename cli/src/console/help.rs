@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::answer::Answer;
 use super::table::{self, Arity, CommandSpec, Section};
-use crate::wrap::{WIDTH, wrap};
+use crate::terminal::wrap::{WIDTH, wrap};
 
 /// In spaces.
 const INDENT: usize = 2;
@@ -83,7 +83,7 @@ fn value(row: &CommandSpec) -> Value {
 mod tests {
     use super::*;
     use crate::console::render;
-    use crate::output::Format;
+    use crate::terminal::output::Format;
 
     #[test]
     fn help_lists_every_command_under_one_heading() {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use althing_operator::edge::local::{LocalNode, LocalView};
+use althing_local_edge::{LocalNode, LocalView};
 use althing_operator::name::{AgencyName, Namespace};
 use althing_operator::pki::PrivateKey;
 use althing_types::genesis::Cryptography;
@@ -16,8 +16,8 @@ use super::run::run;
 use crate::args::GlobalArgs;
 use crate::outcome::ExitStatus;
 use crate::rpc::NodeClient;
-use crate::scene::local::read_index;
 use crate::state;
+use crate::status::local::read_index;
 use crate::vote::NamespaceIndex;
 
 /// How long a node may take to change one of its groups: it waits for the requests under way.

@@ -13,7 +13,7 @@ use rustyline::{CompletionType, Config, Context, Editor, Helper};
 
 use super::complete::{Completions, complete};
 use super::history;
-use crate::output;
+use crate::terminal::output;
 
 /// Lines that are remembered.
 const HISTORY_LINES: usize = 1_000;

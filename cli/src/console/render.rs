@@ -7,8 +7,8 @@ use super::answer::{Answer, SentTransaction, Tally};
 use super::contract::Grant;
 use super::error::Refusal;
 use super::escape::{plain, quoted};
-use crate::output::Format;
-use crate::table::Table;
+use crate::terminal::output::Format;
+use crate::terminal::table::Table;
 
 /// Spaces per level of nesting.
 const INDENT: usize = 4;

@@ -15,7 +15,7 @@ use super::render;
 use super::session::Session;
 use super::table::Action;
 use crate::outcome::ExitStatus;
-use crate::output::{self, Format};
+use crate::terminal::output::{self, Format};
 
 /// Bytes that a line of a pipe may have: the largest value that a transaction can store, in hex, and more.
 const LINE_MAX: usize = 1024 * 1024;

@@ -3,7 +3,7 @@
 use super::finding::Finding;
 use super::store::location;
 use super::symptom::Symptom;
-use crate::scene::Scene;
+use crate::status::Scene;
 
 pub(crate) fn examine(scene: &Scene) -> Vec<Finding> {
     let members = scene

@@ -6,7 +6,7 @@ use althing_bridge_types::Cause;
 
 use super::finding::{Finding, UP};
 use super::symptom::Symptom;
-use crate::scene::{AgentHealth, BridgeState, BridgeVerdict, Place, Scene, SignerState, Silence};
+use crate::status::{AgentHealth, BridgeState, BridgeVerdict, Place, Scene, SignerState, Silence};
 
 /// None on a cluster, where the operator keeps all this in the Bridge's conditions, which are findings already.
 pub(crate) fn examine(scene: &Scene) -> Vec<Finding> {
@@ -98,7 +98,7 @@ fn differences<'a>(place: &'a str, bridge: &'a BridgeState) -> impl Iterator<Ite
 mod tests {
     use super::super::Severity::{Problem, Warning};
     use super::*;
-    use crate::scene::bridge::tests::scene;
+    use crate::status::bridge::tests::scene;
 
     #[test]
     fn suspension_is_a_finding_only_below_the_threshold() {

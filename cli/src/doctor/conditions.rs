@@ -4,7 +4,7 @@ use althing_operator::status::{Condition, ConditionType, ObjectRef, ObjectStatus
 
 use super::finding::{Finding, UP};
 use super::symptom::Symptom;
-use crate::scene::{GroupState, Scene, Verdict};
+use crate::status::{GroupState, Scene, Verdict};
 
 /// Whether the other checks measure this anew. A status on a machine is as old as the last `up`, which often ends while nodes start.
 const fn is_measured(reason: Reason) -> bool {
@@ -128,7 +128,7 @@ mod tests {
 
     use super::*;
     use crate::doctor::Severity;
-    use crate::scene::tests::{node, scene};
+    use crate::status::tests::{node, scene};
     use crate::testing::variants;
 
     #[test]

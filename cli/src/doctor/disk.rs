@@ -10,7 +10,7 @@ use super::finding::Finding;
 use super::snapshot::NodeSnapshot;
 use super::symptom::Symptom;
 use crate::metrics::Sample;
-use crate::scene::DiskForecast;
+use crate::status::DiskForecast;
 
 /// Below this a node is about to stop: RocksDB needs room for compactions.
 const LOW_BYTES: u64 = 512 * 1024 * 1024;

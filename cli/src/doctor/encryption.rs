@@ -3,7 +3,7 @@
 use super::finding::Finding;
 use super::store::location;
 use super::symptom::Symptom;
-use crate::scene::{NodeState, Place, Scene};
+use crate::status::{NodeState, Place, Scene};
 
 pub(crate) fn examine(scene: &Scene) -> Vec<Finding> {
     let arrives = match scene.place {
@@ -40,7 +40,7 @@ mod tests {
     use althing_types::encryption::EncryptionStatus;
 
     use super::*;
-    use crate::scene::tests::{node, observation};
+    use crate::status::tests::{node, observation};
 
     #[test]
     fn a_waiting_node_and_one_at_risk_are_told_apart() {

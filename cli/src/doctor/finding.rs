@@ -5,8 +5,8 @@ use std::fmt;
 use serde::Serialize;
 
 use super::symptom::Symptom;
-use crate::paint::{Painter, Style};
-use crate::wrap::{field, wrap};
+use crate::terminal::paint::{Painter, Style};
+use crate::terminal::wrap::{field, wrap};
 
 /// The command that mends most problems of this machine.
 pub(super) const UP: &str = "althing up";

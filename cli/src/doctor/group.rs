@@ -9,7 +9,7 @@ use super::snapshot::NodeSnapshot;
 use super::symptom::Symptom;
 use super::{genesis, log, store, undeclared};
 use crate::metrics::{FORK, HALTED, RECOVERY_REFUSED, Sample, named};
-use crate::scene::{ChainRole, GroupState, MemberState, NodeHealth, Place, Scene};
+use crate::status::{ChainRole, GroupState, MemberState, NodeHealth, Place, Scene};
 
 /// Ends an advice to give up a ledger: a node with backups would restore the same one.
 const BACKUPS_ASIDE: &str = "with spec.backup, move the group's backups aside too (docs/operations/ledger-backups.md)";
@@ -314,7 +314,7 @@ pub(super) fn clock_skew(node: &str, metrics: &[Sample]) -> Option<Finding> {
 mod tests {
     use super::super::testing::NodeFixture;
     use super::*;
-    use crate::scene::tests::{node, scene};
+    use crate::status::tests::{node, scene};
 
     fn halted_by(cause: HaltCause, message: &str) -> Finding {
         let log = format!(

@@ -7,7 +7,7 @@ use althing_operator::status::abridge_list;
 use super::finding::Finding;
 use super::store::location;
 use super::symptom::Symptom;
-use crate::scene::{GroupState, MemberState, NodeState, Place, Scene};
+use crate::status::{GroupState, MemberState, NodeState, Place, Scene};
 
 /// Returns the warnings about the checkpoints and archive nodes of every group.
 pub(crate) fn examine(scene: &Scene) -> Vec<Finding> {
@@ -125,7 +125,7 @@ mod tests {
     use althing_types::{B256, Checkpoint, NodeId};
 
     use super::*;
-    use crate::scene::tests::{TestNode, node, scene};
+    use crate::status::tests::{TestNode, node, scene};
 
     const FORMER: NodeId = NodeId::new([0xaa; 64]);
 

@@ -1,11 +1,11 @@
 //! The checks of this machine, in their order.
 
-use althing_operator::edge::local::LocalView;
+use althing_local_edge::LocalView;
 
 use super::finding::Finding;
 use super::snapshot::NodeSnapshot;
 use super::{certificate, conditions, disk, group, manifests, network, process};
-use crate::scene::{Observation, Scene};
+use crate::status::{Observation, Scene};
 
 /// Runs every check on a namespace of this machine.
 pub(crate) fn examine_local(

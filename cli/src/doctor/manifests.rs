@@ -7,7 +7,7 @@ use althing_operator::status::{ConditionType, ObjectStatus, Reason};
 
 use super::finding::{Finding, UP};
 use super::symptom::Symptom;
-use crate::scene::{Gap, Scene};
+use crate::status::{Gap, Scene};
 
 pub(super) fn examine(statuses: &[ObjectStatus]) -> Vec<Finding> {
     let mut findings = vec![];
@@ -131,7 +131,7 @@ mod tests {
 
     #[test]
     fn manifests_that_cannot_be_read_are_a_finding() {
-        let mut scene = crate::scene::tests::scene(vec![]);
+        let mut scene = crate::status::tests::scene(vec![]);
         assert!(unreadable(&scene).is_none());
         scene.gaps.push(Gap::Manifests("declared twice".into()));
         assert_eq!(unreadable(&scene).unwrap().why, "declared twice");

@@ -27,7 +27,7 @@ mod undeclared;
 
 use std::io::{IsTerminal, stdout};
 
-use althing_operator::edge::local::LocalView;
+use althing_local_edge::LocalView;
 use futures::future::try_join_all;
 
 pub use finding::{Finding, Severity};
@@ -36,18 +36,19 @@ pub use remote::examine_remote;
 pub use symptom::Symptom;
 
 use crate::args::GlobalArgs;
-use crate::output::{self, Format};
-use crate::paint::Painter;
-use crate::scene::Lookout;
-use crate::wrap::COLUMNS;
-use crate::{state, status};
+use crate::state;
+use crate::status::Lookout;
+use crate::status::command;
+use crate::terminal::output::{self, Format};
+use crate::terminal::paint::Painter;
+use crate::terminal::wrap::COLUMNS;
 
 /// Examines every node; false when a problem was found.
 pub(crate) async fn run(global: &GlobalArgs) -> anyhow::Result<bool> {
     let directory = state::directory(global)?;
-    let lookouts = status::lookouts(&LocalView::new(&directory))?;
+    let lookouts = command::lookouts(&LocalView::new(&directory))?;
     let scenes = try_join_all(lookouts.iter().map(Lookout::look)).await?;
-    let otherwise = match status::own_nodes(&scenes).count() {
+    let otherwise = match command::own_nodes(&scenes).count() {
         0 => format!(
             "no node runs from {}; start nodes with althing up -f DIR",
             directory.display()

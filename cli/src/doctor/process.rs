@@ -1,13 +1,13 @@
 //! Checks that the process runs, responds and is ready, and that the ports of a stopped node are free.
 
-use althing_operator::edge::local::listener_on;
+use althing_local_edge::listener_on;
 
 use super::finding::{Finding, UP};
 use super::log;
 use super::snapshot::NodeSnapshot;
 use super::symptom::Symptom;
 use crate::metrics::{FORK, HALTED};
-use crate::scene::NodeHealth;
+use crate::status::NodeHealth;
 
 const LAST_LINES: usize = 8;
 

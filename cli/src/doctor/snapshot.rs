@@ -1,9 +1,9 @@
 //! The input of the checks of one local node.
 
-use althing_operator::edge::local::{Layout, LocalNode};
+use althing_local_edge::{Layout, LocalNode};
 
 use crate::metrics::{Sample, named};
-use crate::scene::{Answer, NodeState};
+use crate::status::{Answer, NodeState};
 
 /// A node under examination.
 pub(super) struct NodeSnapshot<'a> {

@@ -7,7 +7,7 @@ use althing_types::store::{StoreState, StoreStatus};
 
 use super::finding::Finding;
 use super::symptom::Symptom;
-use crate::scene::{ChainRole, GroupState, MemberState, NodeState, Place, Scene};
+use crate::status::{ChainRole, GroupState, MemberState, NodeState, Place, Scene};
 
 pub(super) const UNAVAILABLE: &str = "bring the database server back, give it room, or correct its address in the Secret; the group then goes on by itself. Keep the node's data";
 
@@ -126,7 +126,7 @@ fn shared(scene: &Scene, group: &GroupState) -> Vec<Finding> {
 mod tests {
     use super::super::Severity;
     use super::*;
-    use crate::scene::tests::{first_group, node, observation};
+    use crate::status::tests::{first_group, node, observation};
 
     /// Four sealers and the observer `c`, of which some have a store on a server.
     fn findings(stores: &[(&str, &str, StoreState)]) -> Vec<Finding> {

@@ -3,11 +3,11 @@
 use std::fs;
 use std::path::Path;
 
-use althing_operator::edge::local::{Layout, LocalNode};
+use althing_local_edge::{Layout, LocalNode};
 
 use super::snapshot::NodeSnapshot;
 use crate::metrics::sample;
-use crate::scene::{Answer, NodeState, Silence, tests};
+use crate::status::{Answer, NodeState, Silence, tests};
 
 /// A node whose log and metrics are these.
 pub(super) struct NodeFixture {

@@ -2,7 +2,7 @@
 
 use super::finding::Finding;
 use super::symptom::Symptom;
-use crate::scene::{ChainRole, GroupState, MemberHealth, Scene};
+use crate::status::{ChainRole, GroupState, MemberHealth, Scene};
 
 /// Nodes that run the group without a manifest, and nodes that its chain lists and that do not run it.
 pub(super) fn examine(scene: &Scene, group: &GroupState) -> Vec<Finding> {

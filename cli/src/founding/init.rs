@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::args::{InitArgs, NodeArgs, Nodes};
 use super::folder::{DRAFT, Folder, name_of};
 use super::view::View;
-use crate::scene::Place;
+use crate::status::Place;
 
 pub(super) const FIRST_GROUP: &str = "group-1";
 /// With fewer sealers, one failure stops a group.

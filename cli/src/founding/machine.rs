@@ -3,17 +3,17 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use althing_operator::edge::local::{LocalSettings, LocalView};
+use althing_local_edge::{LocalSettings, LocalView};
+use althing_operator::bundle_gossip::manifests_of;
 use althing_operator::manifest::{NamespaceManifests, status};
 use althing_operator::name::{AgencyName, Namespace};
 use althing_operator::plan::Ports;
-use althing_operator::travel::manifests_of;
 use clap::Args;
 use serde_json::Value;
 
 use super::{Command, Site, run};
 use crate::args::GlobalArgs;
-use crate::scene::{LocalBackend, Lookout, Place};
+use crate::status::{LocalBackend, Lookout, Place};
 use crate::{binary, state, up};
 
 #[derive(Debug, Args)]

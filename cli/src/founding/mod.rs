@@ -35,7 +35,7 @@ pub use args::Command;
 pub(crate) use machine::{MachineArgs, run_on_machine};
 pub use run::run;
 
-use crate::scene::{Lookout, Place};
+use crate::status::{Lookout, Place};
 
 /// The input and output that differ between this machine and a cluster.
 #[allow(async_fn_in_trait, reason = "a command runs on one task")]

@@ -19,10 +19,10 @@ use super::letter::{Invitation, Letter};
 use super::phrase::{APPLICATION_PHRASE_FILE, Phrase};
 use super::view::View;
 use super::{Site, applicant, approve, init, registrar};
-use crate::output::{self, Format};
-use crate::progress::Progress;
-use crate::scene::{Approval, Place};
-use crate::wrap::{WIDTH, wrap};
+use crate::status::{Approval, Place};
+use crate::terminal::output::{self, Format};
+use crate::terminal::progress::Progress;
+use crate::terminal::wrap::{WIDTH, wrap};
 use crate::yaml_text::documents;
 use crate::{describe_error, vote};
 

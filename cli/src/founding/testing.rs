@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use althing_operator::edge::local::{LocalEdge, LocalSettings, LocalView};
+use althing_local_edge::{LocalEdge, LocalSettings, LocalView};
 use althing_operator::edge::{Apply, WriteStatus, plan_once};
 use althing_operator::manifest::{NamespaceManifests, status};
 use althing_operator::name::{AgencyName, Namespace};
@@ -19,7 +19,7 @@ use super::letter::Letter;
 use super::run::carry_out;
 use super::{Command, MachineArgs, Site};
 use crate::bundle::{ExportArgs, export};
-use crate::scene::{Lookout, Place};
+use crate::status::{Lookout, Place};
 use crate::yaml_text::to_yaml;
 use crate::{describe_error, up};
 

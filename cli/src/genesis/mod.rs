@@ -12,7 +12,7 @@ use althing_types::genesis::{AccountText, Accounts};
 use anyhow::{Context, ensure};
 use clap::Subcommand;
 
-use crate::output::{self, Format};
+use crate::terminal::output::{self, Format};
 
 /// Twenty times what the accounts of a genesis may take, which leaves room for white space and comments.
 const FILE_BYTES_MAX: usize = 4 << 20;

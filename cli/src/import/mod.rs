@@ -22,7 +22,7 @@ use anyhow::{Context, anyhow, ensure};
 use clap::Subcommand;
 
 use self::chain::Chain;
-use crate::output::{self, Format};
+use crate::terminal::output::{self, Format};
 
 const NOT_CONVERTED: &str =
     "Keys and ledgers are not converted: every node and agency gets new keys, and every group begins at block 0.";

@@ -1,7 +1,7 @@
 //! The examples in `--help`, without the program's name. Each belongs to the command that it begins with, and the first three also to
 //! the program.
 
-use crate::scene::Place;
+use crate::status::Place;
 
 pub(super) const fn of(place: Place) -> &'static [&'static str] {
     match place {

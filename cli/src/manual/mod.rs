@@ -9,8 +9,9 @@ use anyhow::Context;
 use clap::{Arg, ArgMatches, Command, Parser, value_parser};
 use clap_complete::Shell;
 
-use crate::scene::Place;
-use crate::{describe_error, output};
+use crate::describe_error;
+use crate::status::Place;
+use crate::terminal::output;
 
 /// The first argument with which `kubectl_complete-althing` asks for candidates.
 const COMPLETE: &str = "__complete";

@@ -6,7 +6,7 @@ use clap::Args;
 use super::{RecoverArgs, RecoveryBackend, Survivor};
 use crate::args::GlobalArgs;
 use crate::chain;
-use crate::scene::local::{LocalBackend, read_index};
+use crate::status::local::{LocalBackend, read_index};
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {

@@ -20,8 +20,8 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::backup::lacked_height;
-use crate::output::{self, Format};
-use crate::scene::{Backend, GroupState, MemberState, Scene};
+use crate::status::{Backend, GroupState, MemberState, Scene};
+use crate::terminal::output::{self, Format};
 use crate::vote::NamespaceIndex;
 
 /// Bytes a file with a document may have: its text is at most so much longer than its bytes.

@@ -4,8 +4,8 @@ use std::fs;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
+use althing_local_edge::LocalView;
 use althing_operator::clients::ClientSet;
-use althing_operator::edge::local::LocalView;
 use althing_operator::plan::Identity;
 use althing_operator::sdk;
 use althing_types::config::{NodeConfig, parse_node_config};

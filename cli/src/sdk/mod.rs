@@ -19,7 +19,7 @@ use clap::Args;
 use serde_json::json;
 
 use crate::key_file;
-use crate::output::{self, Format};
+use crate::terminal::output::{self, Format};
 
 /// Texts by file name. One of them is a private key.
 pub type Files = BTreeMap<String, String>;

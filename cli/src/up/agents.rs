@@ -3,20 +3,20 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use althing_operator::edge::local::LocalView;
+use althing_local_edge::LocalView;
 use althing_operator::manifest::Manifests;
 
-use crate::progress::Progress;
-use crate::scene::{AgentHealth, BridgeState, Silence};
-use crate::status;
+use crate::status::command;
+use crate::status::{AgentHealth, BridgeState, Silence};
+use crate::terminal::progress::Progress;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Whether there are any agents. One that is late or has a problem is no error here: the Bridge's conditions then name it.
 pub(super) async fn wait(view: &LocalView, timeout: Duration, progress: &mut Progress) -> anyhow::Result<bool> {
-    let (started, lookouts) = (Instant::now(), status::lookouts(view)?);
+    let (started, lookouts) = (Instant::now(), command::lookouts(view)?);
     loop {
-        let scenes = status::scenes(&lookouts).await?;
+        let scenes = command::scenes(&lookouts).await?;
         let bridges = || scenes.iter().flat_map(|scene| &scene.bridges);
         let waits: Vec<_> = bridges().filter_map(awaited).collect();
         if waits.is_empty() || started.elapsed() > timeout {
@@ -60,7 +60,7 @@ mod tests {
     use althing_bridge_types::{Cause, Change};
 
     use super::*;
-    use crate::scene::bridge::tests::scene;
+    use crate::status::bridge::tests::scene;
 
     #[test]
     fn only_that_which_ends_by_itself_is_awaited() {

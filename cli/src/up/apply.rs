@@ -3,10 +3,10 @@
 use std::path::Path;
 use std::time::Duration;
 
-use althing_operator::edge::local::{LocalEdge, LocalSettings, LocalView};
+use althing_local_edge::{LocalEdge, LocalSettings, LocalView};
 
 use super::{clock, converge, manifests, source, wait};
-use crate::progress::Progress;
+use crate::terminal::progress::Progress;
 
 /// Applies a folder. Without `until_blocks` it waits for no group, whose quorum may need an agency that has yet to answer.
 pub(crate) async fn apply(

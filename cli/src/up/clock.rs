@@ -1,6 +1,6 @@
 //! After a jump of the clock, certificates are renewed only with `--accept-clock`.
 
-use althing_operator::edge::local::LocalEdge;
+use althing_local_edge::LocalEdge;
 use althing_operator::edge::plan_once;
 use althing_operator::manifest::Manifests;
 use anyhow::ensure;

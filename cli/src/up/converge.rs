@@ -3,22 +3,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use althing_local_edge::{LocalEdge, LocalReports, LocalView};
+use althing_operator::bundle_gossip::Heard;
 use althing_operator::edge;
-use althing_operator::edge::local::{LocalEdge, LocalReports, LocalView};
 use althing_operator::governance::Stage;
 use althing_operator::manifest::Manifests;
 use althing_operator::name::NodeName;
 use althing_operator::plan::disruption::Rule;
 use althing_operator::plan::{DisruptionReason, NamespacePlan, Step, Verdict};
 use althing_operator::status::{ConditionStatus, ConditionType, ObjectRef, Reason};
-use althing_operator::travel::Heard;
 use anyhow::bail;
 use jiff::Timestamp;
 
+use super::bundle_gossip;
 use super::routine::Routine;
-use super::travel;
 use crate::chain;
-use crate::progress::Progress;
+use crate::terminal::progress::Progress;
 
 /// The pause between two polls while a node waits for its turn.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -96,7 +96,7 @@ pub(super) async fn converge(
                 view.bundles(&namespace.namespace)?,
                 heard.entry(&namespace.namespace).or_default(),
             );
-            *heard = travel::exchange(&view, namespace, heard, &mut refused, progress).await?;
+            *heard = bundle_gossip::exchange(&view, namespace, heard, &mut refused, progress).await?;
             let reports = LocalReports {
                 heard: heard.clone(),
                 chains: chain::fetch_chains(&view, &namespace.namespace).await?,
@@ -117,7 +117,7 @@ pub(super) async fn converge(
                 bail!("{node} was started {STARTS_MAX} times and does not stay up; althing doctor says why");
             }
             has_new_records |= view.bundles(&namespace.namespace)? != stored;
-            founded.extend(travel::founded(&plan));
+            founded.extend(bundle_gossip::founded(&plan));
             if let Some(warning) = untried_starts(&plan) {
                 progress.done(&warning);
             }
@@ -170,7 +170,7 @@ pub(super) async fn converge(
         let passing = [unsent, in_progress, connecting, copies.clone()].concat();
         if passing.is_empty() && blocked.is_empty() {
             // The other members may take days, which is no failure of this run.
-            let partners = travel::unconfirmed(&plans, &founded);
+            let partners = bundle_gossip::unconfirmed(&plans, &founded);
             if partners.is_empty() || last_step.elapsed() > timeout {
                 return Ok(());
             }

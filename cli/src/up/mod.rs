@@ -2,18 +2,18 @@
 
 mod agents;
 mod apply;
+mod bundle_gossip;
 mod clock;
 mod converge;
 mod manifests;
 mod routine;
 mod source;
-mod travel;
 mod wait;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
-use althing_operator::edge::local::{LocalEdge, LocalSettings, LocalView};
+use althing_local_edge::{LocalEdge, LocalSettings, LocalView};
 use althing_operator::manifest::Manifests;
 use althing_operator::plan::disruption::TRIAL_SECONDS;
 use clap::Args;
@@ -25,12 +25,13 @@ pub(crate) use manifests::read;
 pub(crate) use source::last_source;
 
 use crate::args::GlobalArgs;
-use crate::output::{self, Format};
-use crate::paint::Painter;
-use crate::progress::Progress;
-use crate::scene::{NodeHealth, Scene};
-use crate::wrap::COLUMNS;
-use crate::{binary, chain, state, status};
+use crate::status::command;
+use crate::status::{NodeHealth, Scene};
+use crate::terminal::output::{self, Format};
+use crate::terminal::paint::Painter;
+use crate::terminal::progress::Progress;
+use crate::terminal::wrap::COLUMNS;
+use crate::{binary, chain, state};
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
@@ -116,9 +117,9 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
     }
     progress.finish();
     applied?;
-    let scenes = status::scenes(&status::lookouts(&view)?).await?;
+    let scenes = command::scenes(&command::lookouts(&view)?).await?;
     output::text(&match global.output {
-        Format::Json => status::json(&scenes)?,
+        Format::Json => command::json(&scenes)?,
         Format::Table => summary(&scenes),
     })?;
     check_not_halted(&scenes)?;
@@ -127,7 +128,7 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
 
 /// Fails if a declared group has halted on an own node.
 fn check_not_halted(scenes: &[Scene]) -> anyhow::Result<()> {
-    let halted = status::own_nodes(scenes).filter(|node| node.groups.iter().any(|it| it.declared && it.halted));
+    let halted = command::own_nodes(scenes).filter(|node| node.groups.iter().any(|it| it.declared && it.halted));
     let names: Vec<_> = halted.map(|node| node.name.as_str()).collect();
     anyhow::ensure!(
         names.is_empty(),
@@ -139,10 +140,10 @@ fn check_not_halted(scenes: &[Scene]) -> anyhow::Result<()> {
 
 /// The groups, and where to look next.
 fn summary(scenes: &[Scene]) -> String {
-    let ready = status::own_nodes(scenes).filter(|node| node.state == NodeHealth::Ready);
-    let (ready, all) = (ready.count(), status::own_nodes(scenes).count());
-    let mut groups = status::group_tables(scenes, COLUMNS, Painter::for_stdout());
-    let bridges = status::bridges(scenes, COLUMNS, Painter::for_stdout());
+    let ready = command::own_nodes(scenes).filter(|node| node.state == NodeHealth::Ready);
+    let (ready, all) = (ready.count(), command::own_nodes(scenes).count());
+    let mut groups = command::group_tables(scenes, COLUMNS, Painter::for_stdout());
+    let bridges = command::bridges(scenes, COLUMNS, Painter::for_stdout());
     if !bridges.is_empty() {
         groups = format!("{groups}\n{bridges}");
     }
@@ -154,7 +155,7 @@ fn summary(scenes: &[Scene]) -> String {
             );
         }
     }
-    let suspended = match status::own_nodes(scenes)
+    let suspended = match command::own_nodes(scenes)
         .filter(|node| node.state == NodeHealth::Suspended)
         .count()
     {
@@ -194,7 +195,7 @@ fn declares_changes(manifests: &Manifests) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scene::tests::{node, scene};
+    use crate::status::tests::{node, scene};
 
     #[test]
     fn halted_node_fails_the_command() {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use althing_operator::plan::Step;
 use althing_operator::status::abridge_list;
 
-use crate::progress::Progress;
+use crate::terminal::progress::Progress;
 
 /// The steps since the last report.
 #[derive(Debug, Default)]

@@ -6,7 +6,7 @@ use std::fs;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 
-use althing_operator::edge::local::LocalView;
+use althing_local_edge::LocalView;
 use althing_operator::manifest::Manifests;
 use althing_operator::name::Namespace;
 use anyhow::{Context, bail};

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use althing_operator::edge::local::LocalView;
+use althing_local_edge::LocalView;
 use anyhow::bail;
 
-use crate::progress::Progress;
+use crate::first_block;
 use crate::rpc::NodeClient;
-use crate::scene::{GroupState, Scene};
-use crate::{first_block, status};
+use crate::status::command;
+use crate::status::{GroupState, Scene};
+use crate::terminal::progress::Progress;
 
 /// The pause between two polls.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -27,10 +28,10 @@ pub(super) async fn for_first_blocks(
 ) -> anyhow::Result<()> {
     let started = Instant::now();
     let mut senders = BTreeMap::<_, Sender>::new();
-    let lookouts = status::lookouts(view)?;
+    let lookouts = command::lookouts(view)?;
     let (mut copied, mut last_copied) = (0, started);
     loop {
-        let scenes = status::scenes(&lookouts).await?;
+        let scenes = command::scenes(&lookouts).await?;
         let groups = scenes
             .iter()
             .flat_map(|scene| scene.groups.iter().map(move |it| (scene, it)));
@@ -49,7 +50,7 @@ pub(super) async fn for_first_blocks(
         }
         let missing = missing(&scenes, inside.iter().map(|(_, group)| *group));
         if missing.is_empty() {
-            let mut members = status::own_nodes(&scenes).flat_map(|node| &node.groups);
+            let mut members = command::own_nodes(&scenes).flat_map(|node| &node.groups);
             if members.all(|member| member.height.is_some() || member.is_outside() || !member.declared)
                 || started.elapsed() > GROUP_START_TIMEOUT
             {
@@ -64,7 +65,7 @@ pub(super) async fn for_first_blocks(
             continue;
         }
         // A takeover of a large state may take longer than the timeout.
-        let members = status::own_nodes(&scenes).flat_map(|node| &node.groups);
+        let members = command::own_nodes(&scenes).flat_map(|node| &node.groups);
         let percents = members.filter_map(|member| member.store.as_ref()?.percent);
         if std::mem::replace(&mut copied, percents.map(u64::from).sum::<u64>()) < copied {
             last_copied = Instant::now();
@@ -127,7 +128,7 @@ async fn send(view: &LocalView, group: &GroupState, height: u64) -> bool {
 
 /// Describes the conditions that are not met yet.
 fn missing<'a>(scenes: &[Scene], groups: impl Iterator<Item = &'a GroupState>) -> Vec<String> {
-    let nodes = status::own_nodes(scenes).filter(|node| !node.state.is_as_declared());
+    let nodes = command::own_nodes(scenes).filter(|node| !node.state.is_as_declared());
     let nodes = nodes.map(|node| match &node.not_ready {
         Some(why) if !why.is_empty() => format!("{} is not ready: {why}", node.name),
         _ => format!("{} is {}", node.name, node.state.as_str()),
@@ -149,7 +150,7 @@ fn missing<'a>(scenes: &[Scene], groups: impl Iterator<Item = &'a GroupState>) -
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scene::tests::{node, scene};
+    use crate::status::tests::{node, scene};
 
     fn group(height: u64, live: usize) -> GroupState {
         let mut group = scene(vec![node("a", Some(height), &["a", "b", "c", "d"])])

@@ -10,7 +10,7 @@ use althing_types::Address;
 use anyhow::{Context, ensure};
 use serde::Serialize;
 
-use crate::scene::{Approval, Lookout, Scene};
+use crate::status::{Approval, Lookout, Scene};
 
 /// How long a vote may take to be seen on the chain.
 const TIMEOUT: Duration = Duration::from_secs(30);

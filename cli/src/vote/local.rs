@@ -6,7 +6,7 @@ use clap::Args;
 
 use super::{VoteArgs, run, show};
 use crate::args::GlobalArgs;
-use crate::scene::{LocalBackend, Lookout};
+use crate::status::{LocalBackend, Lookout};
 
 #[derive(Debug, Args)]
 pub(crate) struct ApprovalsArgs {

@@ -12,13 +12,13 @@ use althing_operator::name::AgencyName;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 
-pub use crate::scene::NamespaceIndex;
+pub use crate::status::NamespaceIndex;
 pub use cast::{Outcome, act, cast, outcome};
 pub(crate) use local::{ApprovalsArgs, LocalVoteArgs, approvals, vote};
 
-use crate::output::{self, Format};
-use crate::paint::Painter;
-use crate::scene::{Approval, Gap, GroupState, Lookout, Scene};
+use crate::status::{Approval, Gap, GroupState, Lookout, Scene};
+use crate::terminal::output::{self, Format};
+use crate::terminal::paint::Painter;
 
 /// The fewest letters that name a change.
 const ID_LETTERS_MIN: usize = 6;

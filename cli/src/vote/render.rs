@@ -3,9 +3,9 @@
 use althing_governance::ChangeRequest;
 use althing_operator::governance::short;
 
-use crate::paint::{Painter, Style};
-use crate::scene::{Approval, Scene};
-use crate::wrap::{COLUMNS, field};
+use crate::status::{Approval, Scene};
+use crate::terminal::paint::{Painter, Style};
+use crate::terminal::wrap::{COLUMNS, field};
 
 /// Letters of an account; a longer subject is a nodeID.
 const SUBJECT_LETTERS: usize = 42;

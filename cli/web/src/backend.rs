@@ -1,6 +1,6 @@
 //! The pages' access to nodes. The backend below may show an administrator's credentials, so only reading methods pass.
 
-use althing_cli::scene::{AbiFile, Lookout, Scene};
+use althing_cli::status::{AbiFile, Lookout, Scene};
 use althing_operator::name::NodeName;
 use althing_types::GroupId;
 use anyhow::{Context, bail, ensure};

@@ -1,6 +1,6 @@
 //! The page Certificates: all of them by their end, a rollover of the chain certificate, and revocations.
 
-use althing_cli::scene::{Certificate, Gap, Place};
+use althing_cli::status::{Certificate, Gap, Place};
 use althing_crds::v1alpha1::Revocations;
 use althing_operator::plan::IdentityKind;
 use maud::{Markup, html};

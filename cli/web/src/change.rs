@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use althing_cli::scene::{Approval, ChainRole, GroupState};
+use althing_cli::status::{Approval, ChainRole, GroupState};
 use althing_governance::{ChangeRequest, GovernanceRefusal, Role};
 use althing_operator::governance::{Deployment, Effect, Majority, Tolerance, value_text};
 use althing_types::Address;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use althing_cli::scene::{GroupState, Scene};
+use althing_cli::status::{GroupState, Scene};
 use althing_types::GroupId;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;

@@ -2,7 +2,7 @@
 
 use althing_bridge_types::Cause;
 use althing_cli::doctor::{Finding, Severity, Symptom};
-use althing_cli::scene::Gap;
+use althing_cli::status::Gap;
 use maud::{Markup, html};
 
 use crate::context::Context;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use althing_cli::scene::Scene;
+use althing_cli::status::Scene;
 use althing_types::{GroupId, NodeId};
 use anyhow::Context;
 use jiff::Timestamp;

@@ -4,7 +4,7 @@ use crate::address::Fields;
 use crate::backend::Backend;
 use crate::context::Context;
 use crate::page::Answer;
-use crate::{approvals, bridges, certificates, history, make, network, overview};
+use crate::{approvals, bridges, certificates, forms, history, network, overview};
 
 /// Reads. A browser asks again for a live page whenever the consortium changes.
 pub(crate) async fn get(cx: &Context, backend: &Backend, memory: &crate::explorer::Memory) -> anyhow::Result<Answer> {
@@ -17,7 +17,7 @@ pub(crate) async fn get(cx: &Context, backend: &Backend, memory: &crate::explore
         // Votes and forms
         ["approvals", ..] => approvals::route(cx),
         ["history"] => history::route(cx, backend).await?,
-        ["make", ..] => make::route(cx)?,
+        ["make", ..] => forms::route(cx)?,
         _ => Answer::NotFound,
     })
 }

@@ -1,6 +1,6 @@
 //! The states of groups and nodes in words and tones, and the links to their pages.
 
-use althing_cli::scene::{ChainRole, GroupState, MemberHealth, MemberState, NodeHealth, NodeState, Silence, Verdict};
+use althing_cli::status::{ChainRole, GroupState, MemberHealth, MemberState, NodeHealth, NodeState, Silence, Verdict};
 use althing_types::NodeId;
 use maud::{Markup, Render, html};
 

@@ -10,7 +10,7 @@ use althing_bridge::testing::fund;
 use althing_bridge_types::{PROGRAM, Side, Stage, Transfer};
 use althing_e2e::bridge::{Bridged, SUPPLY};
 use althing_e2e::{PATIENCE, binary, repository, run, until};
-use althing_operator::edge::local::LocalView;
+use althing_local_edge::LocalView;
 use althing_operator::name::Namespace;
 use serde_json::{Value, json};
 use tokio::process::Command;

@@ -12,7 +12,6 @@
 //! is an error and never a default; only `commit` changes the head or the state.
 
 mod cipher;
-pub mod copy;
 mod error;
 pub mod files;
 pub mod format;
@@ -21,6 +20,7 @@ mod ledger;
 mod records;
 mod state;
 pub mod storage;
+pub mod store;
 mod trie;
 pub mod vote_log;
 

@@ -14,7 +14,6 @@
 //!
 //! To run a replica, call [`OpenReplica::open`] and then [`OpenReplica::start`], which returns a [`Replica`].
 
-mod audience;
 mod block;
 mod bootstrap;
 mod checkpoint;
@@ -26,13 +25,14 @@ mod event;
 mod executor;
 mod fork;
 mod gossip;
+mod group_sender;
 mod halt;
 mod halt_reason;
 mod job;
 pub mod join;
 mod latest;
 mod liveness;
-mod outlet;
+mod members;
 mod own_account;
 mod pruning;
 mod queue;

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use althing_ledger::LedgerError;
 use althing_replication::retention::{Member, keepers};
+use althing_types::available_range::HistoryStatus;
+use althing_types::available_range::PastStatus;
 use althing_types::config::{GroupConfig, Retention, StorageEngine};
-use althing_types::holdings::HistoryStatus;
-use althing_types::holdings::PastStatus;
 use althing_types::{Holdings, NodeId, Part};
 use tracing::{info, warn};
 

@@ -7,8 +7,8 @@ use althing_consensus::ConsensusStatus;
 use althing_ledger::Ledger;
 use althing_replication::gossip::GossipEvent;
 use althing_types::Checkpoint;
-use althing_types::holdings::HistoryStatus;
-use althing_types::holdings::PastStatus;
+use althing_types::available_range::HistoryStatus;
+use althing_types::available_range::PastStatus;
 use althing_types::{B256, HashFn, NodeId, Part};
 
 use crate::block::assemble::Assembler;

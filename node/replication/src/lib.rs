@@ -16,10 +16,10 @@ pub mod gossip;
 pub mod import;
 mod pool_report;
 pub mod retention;
+pub mod rollback_check;
 pub mod snapshot;
 mod start_log;
 pub mod sync;
-pub mod takeover;
 pub mod throttle;
 pub mod trust;
 

@@ -55,9 +55,9 @@ struct GroupObject {
     #[serde(skip_serializing_if = "Option::is_none")]
     ticket: Option<B256>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    past: Option<althing_types::holdings::PastStatus>,
+    past: Option<althing_types::available_range::PastStatus>,
     /// The checkpoints of this node, and the members that have all old states.
-    history: althing_types::holdings::HistoryStatus,
+    history: althing_types::available_range::HistoryStatus,
     live: Vec<NodeId>,
     peers: u64,
 }

@@ -11,8 +11,8 @@ use tokio::time::Instant;
 use crate::dispatch::{Subscriptions, admit, execute, observe, params_of, response};
 use crate::error::{RpcError, UNAVAILABLE};
 use crate::limits::Limits;
+use crate::limits::permits::{Permit, PermitPool};
 use crate::methods::Method;
-use crate::permits::{Permit, PermitPool};
 use crate::session::{Answer, Session};
 use crate::work::{Params, Work};
 

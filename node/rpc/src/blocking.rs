@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use crate::backend::{Cancel, GroupBackend, SubmitError};
 use crate::error::{INTERNAL, RpcError, UNAVAILABLE};
-use crate::permits::{Permit, PermitPool};
+use crate::limits::permits::{Permit, PermitPool};
 use crate::session::Session;
 
 /// Runs `work` once the client has a permit and its backlog allows another answer. The permit is held until the work really ends; dropping the future cancels it.

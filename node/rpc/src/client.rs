@@ -22,7 +22,7 @@ use rustls::pki_types::CertificateDer;
 
 use crate::backend::{GroupBackend, GroupUnavailable};
 use crate::error::{RpcError, UNAUTHORIZED};
-use crate::flow_control::FlowControl;
+use crate::limits::flow_control::FlowControl;
 use crate::token::AdminToken;
 
 /// TLS of a listener. It is asked at every handshake, so that certificates and lists change while connections live.

@@ -22,16 +22,16 @@ use tokio_util::sync::CancellationToken;
 use tower::{Service, ServiceExt};
 use tower_http::cors::CorsLayer;
 
-use crate::body;
 use crate::client::{Access, ClientRegistration, ListenerTls, LiveClients};
 use crate::error::{INVALID_REQUEST, RpcError, UNAVAILABLE};
-use crate::flow_control::{FlowControl, FlowControlled};
-use crate::http_error::{refusal, refuse_connection};
+use crate::http::body;
+use crate::http::error::{refusal, refuse_connection};
+use crate::http::websocket::WholeMessages;
+use crate::limits::flow_control::{FlowControl, FlowControlled};
+use crate::limits::permits::{ClientId, Permit};
 use crate::metrics::{ConnectionRefusal, Metrics};
-use crate::permits::{ClientId, Permit};
 use crate::request::prepare;
 use crate::session::ListenerContext;
-use crate::websocket::WholeMessages;
 
 /// Bytes of a request's head at most; every connection may hold an unfinished one.
 const HEAD_BYTES: usize = 32 << 10;

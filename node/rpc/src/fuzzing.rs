@@ -3,7 +3,7 @@
 use althing_types::{Address, B256, Bytes};
 
 use crate::backend::GethDebugTracingOptions;
-use crate::path::Path;
+use crate::http::path::Path;
 use crate::types::{Arguments, BlockSelector, CallArguments, LogQuery, SimulationArguments, check_shape};
 
 /// The parameters of a request, as each of the types that methods take; and a path.
@@ -31,7 +31,7 @@ pub fn parameters(text: &str) {
 /// WebSocket frames that arrive in small pieces. Unless a frame is too long, the bytes come out as they went in.
 pub fn frames(data: &[u8]) {
     let pass = |limit| {
-        let (mut frames, mut out) = (crate::websocket::Frames::default(), Vec::new());
+        let (mut frames, mut out) = (crate::http::websocket::Frames::default(), Vec::new());
         for piece in data.chunks(7) {
             frames.push(piece);
             while let Ok(Some(message)) = frames.pop(limit) {

@@ -4,8 +4,8 @@ use std::collections::HashMap;
 use std::sync::LazyLock;
 
 use crate::error::{OVERSIZED, RpcError};
+use crate::http::websocket::OVER_LONG;
 use crate::session::{Answer, Call, Session};
-use crate::websocket::OVER_LONG;
 use crate::work::{Params, Work};
 use crate::{administration, eth, fisco};
 

@@ -9,10 +9,10 @@ use crate::backend::GroupUnavailable;
 use crate::connection::Connection;
 use crate::error::{INVALID_REQUEST, NOT_FOUND, RpcError};
 use crate::eth::{MissedHeads, may_cache};
-use crate::http_error::refusal;
-use crate::path::Path;
+use crate::http::error::refusal;
+use crate::http::path::Path;
+use crate::http::transport::{Transport, WebSocket};
 use crate::session::Session;
-use crate::transport::{Transport, WebSocket};
 
 /// Finds the group of the path and completes the request, or says why it cannot be served.
 pub(crate) fn prepare(

@@ -9,21 +9,21 @@ use serde_json::value::RawValue;
 
 use crate::backend::{Cancel, GroupBackend, GroupUnavailable, NodeBackend};
 use crate::client::Access;
-use crate::decode_queue::DecodeQueues;
 use crate::error::{INTERNAL, NOT_FOUND, RpcError, UNAVAILABLE};
 use crate::eth::{FilterStore, NonceQueries, ReceiptWaits};
 use crate::fisco::proof_trees::ProofTrees;
-use crate::flow_control::FlowControl;
+use crate::http::origins::Origins;
+use crate::http::transport::{Transport, WebSocket};
 use crate::limits::Limits;
+use crate::limits::decode_queue::DecodeQueues;
+use crate::limits::flow_control::FlowControl;
+use crate::limits::permits::{ClientId, PermitPool};
+use crate::limits::request_limit::RequestRates;
+use crate::limits::unread::ClientBacklogs;
 use crate::metrics::Metrics;
-use crate::origins::Origins;
-use crate::permits::{ClientId, PermitPool};
-use crate::request_limit::RequestRates;
 use crate::result_buffer::ResultBuffers;
 use crate::token::AdminToken;
-use crate::transport::{Transport, WebSocket};
 use crate::types::{Arguments, check_shape};
-use crate::unread::ClientBacklogs;
 
 /// A result, already JSON.
 pub(crate) type Answer = Result<Box<RawValue>, RpcError>;

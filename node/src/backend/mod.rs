@@ -1,6 +1,7 @@
 //! Implements the traits of `althing_rpc::backend` for the running groups.
 
 mod calls;
+pub(crate) mod client_threads;
 mod gaps;
 mod group;
 mod node;

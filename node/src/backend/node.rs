@@ -13,10 +13,10 @@ use althing_types::{B256, GroupId, NodeId};
 
 use super::group::GroupRpc;
 use crate::VERSION;
-use crate::bundles::Bundles;
 use crate::encryption::DiskKey;
-use crate::groups::{Groups, describe_inactive};
-use crate::lifecycle::{GroupLifecycles, RequestedState};
+use crate::relay::bundles::Bundles;
+use crate::supervisor::groups::{Groups, describe_inactive};
+use crate::supervisor::lifecycle::{GroupLifecycles, RequestedState};
 
 /// The inputs for constructing a node's backend.
 #[derive(Debug)]

@@ -28,7 +28,7 @@ use tokio_util::sync::CancellationToken;
 use zeroize::Zeroizing;
 
 use super::target::{self, OBJECT_BYTES_MAX};
-use crate::one_line::one_line;
+use crate::os::one_line::one_line;
 
 /// The key is only hashed, so a word that a person remembers could be guessed.
 const KEY_BYTES_MIN: usize = 32;
@@ -40,14 +40,14 @@ const LISTED_MAX: usize = 2_000_000;
 /// One ledger of one node, and where its backups are.
 #[derive(Clone, Debug)]
 pub(crate) struct Location {
-    pub(super) config: BackupConfig,
+    pub(crate) config: BackupConfig,
     /// The node's folder.
-    pub(super) base: PathBuf,
-    pub(super) suite: Arc<dyn Suite>,
+    pub(crate) base: PathBuf,
+    pub(crate) suite: Arc<dyn Suite>,
     /// The ID of the node that writes them, or its first digits.
-    pub(super) node: String,
-    pub(super) group: GroupId,
-    pub(super) genesis: B256,
+    pub(crate) node: String,
+    pub(crate) group: GroupId,
+    pub(crate) genesis: B256,
 }
 
 impl Location {
@@ -65,9 +65,9 @@ impl Location {
 
 /// A full backup begins a series, and its increments count up from it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Name {
-    pub(super) series: u64,
-    pub(super) number: u64,
+pub(crate) struct Name {
+    pub(crate) series: u64,
+    pub(crate) number: u64,
 }
 
 impl Name {
@@ -83,58 +83,58 @@ impl Name {
 /// One whole backup. Times are in milliseconds since 1970.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Index {
+pub(crate) struct Index {
     /// That of the ledger at the time: backups have no number of their own.
-    pub(super) format: u32,
-    pub(super) name: Name,
+    pub(crate) format: u32,
+    pub(crate) name: Name,
     /// Random, and sealed with each part: a failed attempt leaves parts of the same names.
-    pub(super) attempt: B256,
+    pub(crate) attempt: B256,
     /// Of an increment: the `attempt` of its full backup.
-    pub(super) base: Option<B256>,
-    pub(super) parts: u64,
-    pub(super) bytes: u64,
-    pub(super) taken_ms: u64,
+    pub(crate) base: Option<B256>,
+    pub(crate) parts: u64,
+    pub(crate) bytes: u64,
+    pub(crate) taken_ms: u64,
     /// Its last block.
-    pub(super) height: u64,
-    pub(super) hash: B256,
-    pub(super) block_ms: u64,
+    pub(crate) height: u64,
+    pub(crate) hash: B256,
+    pub(crate) block_ms: u64,
     /// The digests of the recoveries up to that block.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(super) recoveries: Vec<B256>,
+    pub(crate) recoveries: Vec<B256>,
     /// The height and the time of the series' full backup.
-    pub(super) full_height: u64,
-    pub(super) full_ms: u64,
+    pub(crate) full_height: u64,
+    pub(crate) full_ms: u64,
     /// The first block of that backup, if it lacks older ones.
-    pub(super) first: Option<u64>,
+    pub(crate) first: Option<u64>,
     /// Of a full backup: its snapshot, unless the chain had none.
-    pub(super) snapshot: Option<SavedSnapshot>,
+    pub(crate) snapshot: Option<SavedSnapshot>,
     /// The height of the first block in each of the last parts, which are lists of blocks with their certificates and receipts.
-    pub(super) block_parts: Vec<u64>,
+    pub(crate) block_parts: Vec<u64>,
 }
 
 /// The parts of a full backup that hold its snapshot. Each is a list of byte strings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct SavedSnapshot {
-    pub(super) height: u64,
+pub(crate) struct SavedSnapshot {
+    pub(crate) height: u64,
     /// The encoded changes of sealers.
-    pub(super) changes: Range<u64>,
-    pub(super) chunks: Range<u64>,
+    pub(crate) changes: Range<u64>,
+    pub(crate) chunks: Range<u64>,
     /// Contract code and the rows of tables, each after its hash.
-    pub(super) values: Range<u64>,
+    pub(crate) values: Range<u64>,
 }
 
 /// The numbers in each series, ascending.
-pub(super) type Listing = BTreeMap<u64, Vec<u64>>;
+pub(crate) type Listing = BTreeMap<u64, Vec<u64>>;
 
 /// Its calls block, and must come from a thread outside any runtime.
-pub(super) struct Archive {
+pub(crate) struct Archive {
     store: Box<dyn ObjectStore>,
     cipher: Cipher,
     /// The ledger's place in the target.
     folder: String,
     /// For messages.
     target: String,
-    pub(super) stop: CancellationToken,
+    pub(crate) stop: CancellationToken,
     /// None only while it is dropped.
     runtime: Option<Runtime>,
 }
@@ -147,7 +147,7 @@ impl Drop for Archive {
 }
 
 impl Archive {
-    pub(super) fn open(location: &Location, stop: CancellationToken) -> anyhow::Result<Self> {
+    pub(crate) fn open(location: &Location, stop: CancellationToken) -> anyhow::Result<Self> {
         let Location {
             config,
             group,
@@ -180,7 +180,7 @@ impl Archive {
     }
 
     /// Opens the backups from which a node restores: its own, or if it has none, those of `[backup] restore_from`.
-    pub(super) fn to_restore(location: &Location, stop: &CancellationToken) -> anyhow::Result<Self> {
+    pub(crate) fn to_restore(location: &Location, stop: &CancellationToken) -> anyhow::Result<Self> {
         let own = Self::open(location, stop.clone())?;
         let node = location.config.restore_from.clone();
         if node.is_empty() || !own.list()?.is_empty() {
@@ -209,11 +209,11 @@ impl Archive {
     }
 
     /// An object as a person finds it.
-    pub(super) fn shown(&self, object: &str) -> String {
+    pub(crate) fn shown(&self, object: &str) -> String {
         format!("{}/{}/{object}", self.target, self.folder)
     }
 
-    pub(super) fn shown_index(&self, name: Name) -> String {
+    pub(crate) fn shown_index(&self, name: Name) -> String {
         self.shown(&name.index())
     }
 
@@ -233,7 +233,7 @@ impl Archive {
         })
     }
 
-    pub(super) fn list(&self) -> anyhow::Result<Listing> {
+    pub(crate) fn list(&self) -> anyhow::Result<Listing> {
         let names = self
             .store
             .list(Some(&self.path("index")))
@@ -281,24 +281,24 @@ impl Archive {
         Ok(lz4_flex::block::decompress_size_prepended(&packed)?)
     }
 
-    pub(super) fn add_part(&self, index: &mut Index, part: &[u8]) -> anyhow::Result<()> {
+    pub(crate) fn add_part(&self, index: &mut Index, part: &[u8]) -> anyhow::Result<()> {
         index.bytes += self.put(&index.name.part(index.parts), index.attempt, part)?;
         index.parts += 1;
         Ok(())
     }
 
     /// Deletes the parts of a backup that gets no index.
-    pub(super) fn abandon(&self, index: &Index) -> anyhow::Result<()> {
+    pub(crate) fn abandon(&self, index: &Index) -> anyhow::Result<()> {
         self.delete_each((0..index.parts).map(|part| index.name.part(part)))
     }
 
     /// With this, the backup exists.
-    pub(super) fn finish(&self, index: &Index) -> anyhow::Result<()> {
+    pub(crate) fn finish(&self, index: &Index) -> anyhow::Result<()> {
         self.put(&index.name.index(), B256::ZERO, &serde_json::to_vec(index)?)
             .map(drop)
     }
 
-    pub(super) fn index(&self, name: Name) -> anyhow::Result<Index> {
+    pub(crate) fn index(&self, name: Name) -> anyhow::Result<Index> {
         let index: serde_json::Value = serde_json::from_slice(&self.get(&name.index(), B256::ZERO)?)?;
         let (oldest, newest) = format::readable().into_inner();
         ensure!(
@@ -310,12 +310,12 @@ impl Archive {
         Ok(serde_json::from_value(index)?)
     }
 
-    pub(super) fn part(&self, index: &Index, part: u64) -> anyhow::Result<Vec<u8>> {
+    pub(crate) fn part(&self, index: &Index, part: u64) -> anyhow::Result<Vec<u8>> {
         self.get(&index.name.part(part), index.attempt)
     }
 
     /// Deletes all series but these, with the parts that an earlier deletion has left.
-    pub(super) fn retain(&self, listing: &Listing, kept: &[u64]) -> anyhow::Result<()> {
+    pub(crate) fn retain(&self, listing: &Listing, kept: &[u64]) -> anyhow::Result<()> {
         for (&series, numbers) in listing.iter().filter(|(series, _)| !kept.contains(series)) {
             self.delete_each(numbers.iter().map(|&number| Name { series, number }.index()))?;
         }
@@ -330,7 +330,7 @@ impl Archive {
         Ok(())
     }
 
-    pub(super) fn delete_parts(&self, series: u64) -> anyhow::Result<()> {
+    pub(crate) fn delete_parts(&self, series: u64) -> anyhow::Result<()> {
         let parts = self.store.list(Some(&self.path(&format!("parts/{series:08}"))));
         self.delete(parts.map_ok(|found| found.location).boxed())
     }
@@ -348,7 +348,7 @@ impl Archive {
 /// The target has answered, and the object is of no use.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub(super) struct Unusable(String);
+pub(crate) struct Unusable(String);
 
 fn context(object: &str, attempt: B256) -> Vec<u8> {
     [attempt.as_slice(), object.as_bytes()].concat()

@@ -9,23 +9,23 @@ use alloy_primitives::keccak256;
 use althing_types::{B256, Block};
 
 /// In the group's data folder.
-pub(super) const LOST_FILE: &str = "lost-transactions.txt";
+pub(crate) const LOST_FILE: &str = "lost-transactions.txt";
 
 /// The transactions of known blocks that the restored ledger lacks.
 #[derive(Default)]
-pub(super) struct Lost {
+pub(crate) struct Lost {
     /// The new list and its path. None if they are only counted.
     draft: Option<(BufWriter<File>, PathBuf)>,
     /// Several backups and the replaced ledger may have a block, or different ones of a height.
     noted: HashSet<B256>,
-    pub(super) count: u64,
+    pub(crate) count: u64,
     /// Some later backup could not be read.
-    pub(super) is_partial: bool,
+    pub(crate) is_partial: bool,
 }
 
 impl Lost {
     /// Goes on from the earlier list, whose blocks may be nowhere else by now.
-    pub(super) fn begin(file: &Path) -> io::Result<Self> {
+    pub(crate) fn begin(file: &Path) -> io::Result<Self> {
         let path = file.with_extension("new");
         let mut draft = File::create(&path)?;
         if file.exists() {
@@ -39,7 +39,7 @@ impl Lost {
         })
     }
 
-    pub(super) fn note(&mut self, block: &Block) -> io::Result<()> {
+    pub(crate) fn note(&mut self, block: &Block) -> io::Result<()> {
         let hashes = block.transactions.iter().map(|it| it.hash());
         let lines: String = hashes.map(|hash| format!("{} {hash}\n", block.height())).collect();
         if self.noted.insert(keccak256(&lines)) {
@@ -51,7 +51,7 @@ impl Lost {
         Ok(())
     }
 
-    pub(super) fn finish(&mut self) -> io::Result<()> {
+    pub(crate) fn finish(&mut self) -> io::Result<()> {
         let Some((draft, path)) = self.draft.as_mut().filter(|_| self.count > 0) else {
             return Ok(());
         };
@@ -61,7 +61,7 @@ impl Lost {
     }
 
     /// Deletes a list that was not finished.
-    pub(super) fn discard(&self) {
+    pub(crate) fn discard(&self) {
         if let Some((_, path)) = &self.draft {
             let _ = fs::remove_file(path);
         }

@@ -8,12 +8,11 @@
 //! Invariants: a backup exists once its index does, which is written last. A ledger takes its place only whole, and never beside an old
 //! vote log.
 
-mod archive;
-pub(crate) mod command;
+pub(crate) mod archive;
 mod lost;
 mod metrics;
-mod restore;
-mod schedule;
+pub(crate) mod restore;
+pub(crate) mod schedule;
 mod series;
 mod take;
 mod target;
@@ -42,17 +41,17 @@ pub(crate) fn lock(folder: &Path) -> anyhow::Result<Option<File>> {
 }
 
 /// The first block of a ledger that is pruned or began with a snapshot.
-fn first_block(ledger: &Ledger) -> Option<u64> {
+pub(crate) fn first_block(ledger: &Ledger) -> Option<u64> {
     Some(ledger.oldest().receipt).filter(|first| *first > 1)
 }
 
 /// Such a block, as a clause to append.
-fn from_block(first: Option<u64>) -> String {
+pub(crate) fn from_block(first: Option<u64>) -> String {
     first.map_or_else(String::new, |first| format!(", and only from block {first} on"))
 }
 
 /// A time as RFC 3339, in whole seconds.
-fn date(unix_ms: u64) -> String {
+pub(crate) fn date(unix_ms: u64) -> String {
     let time = jiff::Timestamp::from_second(i64::try_from(unix_ms / 1_000).unwrap_or_default());
     time.unwrap_or_default().to_string()
 }

@@ -23,9 +23,9 @@ use super::lost::{LOST_FILE, Lost};
 use super::schedule::STATUS_FILE;
 use super::series::Series;
 use super::{date, first_block, from_block, lock};
-use crate::one_line::one_line;
-use crate::openings::Preparation;
-use crate::pause::pause;
+use crate::os::one_line::one_line;
+use crate::os::pause::pause;
+use crate::supervisor::startup_tasks::Preparation;
 
 /// The pauses between the attempts of a starting node. Each may fetch the whole backup.
 const RETRY_FIRST: Duration = Duration::from_secs(2);
@@ -85,19 +85,19 @@ pub(crate) fn restore_missing(
     }
 }
 
-pub(super) struct Restored {
-    pub(super) head: Arc<Head>,
+pub(crate) struct Restored {
+    pub(crate) head: Arc<Head>,
     /// None if it has all blocks.
-    pub(super) first: Option<u64>,
-    pub(super) lost: Lost,
-    pub(super) lost_file: PathBuf,
-    pub(super) keeps_votes: bool,
+    pub(crate) first: Option<u64>,
+    pub(crate) lost: Lost,
+    pub(crate) lost_file: PathBuf,
+    pub(crate) keeps_votes: bool,
     /// Where the former files are.
-    pub(super) replaced: Option<PathBuf>,
+    pub(crate) replaced: Option<PathBuf>,
 }
 
 impl Restored {
-    pub(super) fn sentences(&self) -> String {
+    pub(crate) fn sentences(&self) -> String {
         let mut text = format!(
             "restored to block {} of {}, with {} transactions{}. Every later transaction is lost unless another member has it",
             self.head.height,
@@ -129,21 +129,21 @@ impl Restored {
     }
 }
 
-pub(super) struct Restore<'a> {
-    pub(super) archive: &'a Archive,
-    pub(super) spec: &'a GroupSpec,
-    pub(super) env: &'a Environment,
+pub(crate) struct Restore<'a> {
+    pub(crate) archive: &'a Archive,
+    pub(crate) spec: &'a GroupSpec,
+    pub(crate) env: &'a Environment,
     /// The last block; without it the newest, unless the installed recovery ends the chain earlier.
-    pub(super) height: Option<u64>,
+    pub(crate) height: Option<u64>,
     /// The height of the last backup that this node's disk remembers. The backups must reach it.
-    pub(super) last_written: Option<u64>,
-    pub(super) progress: &'a dyn Fn(Progress),
-    pub(super) stopped: &'a AtomicBool,
+    pub(crate) last_written: Option<u64>,
+    pub(crate) progress: &'a dyn Fn(Progress),
+    pub(crate) stopped: &'a AtomicBool,
 }
 
 impl Restore<'_> {
     /// Replaces the group's ledger. Returns `None`, and changes nothing, if the target has no backup of it.
-    pub(super) fn install(&self) -> anyhow::Result<Option<Restored>> {
+    pub(crate) fn install(&self) -> anyhow::Result<Option<Restored>> {
         const RUNS: &str = "the group runs; stop the node first, with `althing down` or spec.suspend";
         // The sentences name files in it, and their reader is in another folder.
         let folder = &std::path::absolute(&self.spec.folder)?;
@@ -219,7 +219,7 @@ impl Restore<'_> {
     }
 
     /// Builds a ledger below `folder`, and returns it with the number of its series. Returns `None` if the target has no backup.
-    pub(super) fn build(&self, folder: &Path, scope: Scope) -> anyhow::Result<Option<(Ledger, u64)>> {
+    pub(crate) fn build(&self, folder: &Path, scope: Scope) -> anyhow::Result<Option<(Ledger, u64)>> {
         let Some((series, last)) = self.choose_series(scope)? else {
             return Ok(None);
         };

@@ -18,15 +18,15 @@ use tracing::error;
 use super::archive::{Archive, Location};
 use super::lock;
 use super::take::Backup;
-use crate::clock::{Clock, unix_seconds};
-use crate::durable;
-use crate::one_line::one_line;
-use crate::pause::{GLANCE, pause};
+use crate::os::clock::{Clock, unix_seconds};
+use crate::os::durable;
+use crate::os::one_line::one_line;
+use crate::os::pause::{GLANCE, pause};
 
 /// In the group's data folder: the last status, for the next start and for [`request`].
-pub(super) const STATUS_FILE: &str = "backup.json";
+pub(crate) const STATUS_FILE: &str = "backup.json";
 /// The hash of the block that a person has chosen for the last restore.
-pub(super) const CHOSEN_FILE: &str = "backup.chosen";
+pub(crate) const CHOSEN_FILE: &str = "backup.chosen";
 /// A request, and the name that it has while it is carried out.
 const ASKED_FILE: &str = "backup.asked";
 const BEGUN_FILE: &str = "backup.begun";
@@ -56,7 +56,7 @@ impl Record {
 #[derive(Debug)]
 pub(crate) struct Schedule {
     record: Arc<Mutex<Record>>,
-    pub(super) interval_seconds: u64,
+    pub(crate) interval_seconds: u64,
     stop: CancellationToken,
     thread: Mutex<Option<JoinHandle<()>>>,
 }
@@ -92,7 +92,7 @@ impl Schedule {
     }
 
     /// Seconds since the last good backup; without one, since the first attempt.
-    pub(super) fn age_seconds(&self) -> u64 {
+    pub(crate) fn age_seconds(&self) -> u64 {
         unix_seconds().saturating_sub(self.record.lock().since)
     }
 
@@ -193,7 +193,7 @@ impl Worker {
 }
 
 /// Returns the height of the last backup that this node has written to its present target, if its disk still says so.
-pub(super) fn last_written(folder: &Path, config: &althing_types::backup::BackupConfig) -> Option<u64> {
+pub(crate) fn last_written(folder: &Path, config: &althing_types::backup::BackupConfig) -> Option<u64> {
     let record = read_record(folder).filter(|it| it.place == [config.endpoint.as_str(), config.target.as_str()])?;
     Some(record.status.last_good?.height)
 }
@@ -203,7 +203,7 @@ fn read_record(folder: &Path) -> Option<Record> {
 }
 
 /// From another process: asks for a backup that begins now, and waits for its end.
-pub(super) fn request(folder: &Path, is_full: bool) -> anyhow::Result<GoodBackup> {
+pub(crate) fn request(folder: &Path, is_full: bool) -> anyhow::Result<GoodBackup> {
     const DOES_NOT_RUN: &str = "the group does not run on this node; `status` says why";
     let (asked, begun) = (folder.join(ASKED_FILE), folder.join(BEGUN_FILE));
     // One request at a time: a second would replace the first, and take its glance at the lock for the node's.

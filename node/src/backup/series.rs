@@ -14,19 +14,19 @@ use super::archive::{Archive, Index, Name, SavedSnapshot, Unusable};
 /// An honest part has 4 MiB, and no shorter elements than a hash.
 const ELEMENTS_MAX: usize = 1 << 18;
 
-pub(super) struct Series<'a> {
+pub(crate) struct Series<'a> {
     archive: &'a Archive,
-    pub(super) full: Index,
+    pub(crate) full: Index,
     increments: Vec<Index>,
     /// Why the next increment cannot be read. The series ends before it.
-    pub(super) damage: Option<anyhow::Error>,
+    pub(crate) damage: Option<anyhow::Error>,
     /// The blocks of the part that was read last, and the height of the first.
     cached: RefCell<(u64, Vec<WholeBlock>)>,
 }
 
 impl<'a> Series<'a> {
     /// Reads the indexes of a series. `numbers` are those that the target lists.
-    pub(super) fn open(archive: &'a Archive, series: u64, numbers: &[u64]) -> anyhow::Result<Self> {
+    pub(crate) fn open(archive: &'a Archive, series: u64, numbers: &[u64]) -> anyhow::Result<Self> {
         let name = |number| Name { series, number };
         let full = archive
             .index(name(0))

@@ -15,8 +15,8 @@ use tracing::info;
 
 use super::archive::{Archive, Index, Listing, Name, SavedSnapshot, Unusable};
 use super::first_block;
-use crate::cpu::thread_time;
-use crate::pause::pause;
+use crate::os::cpu::thread_time;
+use crate::os::pause::pause;
 
 const PART_BYTES: usize = 4 << 20;
 /// While blocks come, a backup rests so many times as long as it works: it takes a fifth of one core.

@@ -9,7 +9,7 @@ use althing_replica::folder::VOTES_FILE;
 use anyhow::{Context, bail, ensure};
 
 use super::provider::{Key, Provider, read_text, wrapper_of};
-use crate::durable;
+use crate::os::durable;
 
 pub(super) struct DataKey {
     file: PathBuf,

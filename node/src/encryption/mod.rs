@@ -30,7 +30,7 @@ use tracing::{error, info};
 use self::data_key::DataKey;
 use self::provider::{Entries, Provider};
 use crate::files::NodeFiles;
-use crate::one_line::one_line;
+use crate::os::one_line::one_line;
 
 /// Between two looks at the key folder.
 const POLL: Duration = Duration::from_secs(1);

@@ -7,8 +7,8 @@ use althing_replica::Replica;
 use althing_types::{B256, CheckpointFile};
 use tracing::warn;
 
-use crate::durable;
 use crate::files::read_checkpoint;
+use crate::os::durable;
 
 #[derive(Debug)]
 pub(super) struct CheckpointWriter {

@@ -8,8 +8,8 @@ use althing_ledger::{Engines, OpenOptions};
 use althing_replica::GroupSpec;
 use althing_replica::env::{Environment, Metrics};
 
-use crate::clock::Clock;
-use crate::cpu::thread_time;
+use crate::os::clock::Clock;
+use crate::os::cpu::thread_time;
 use crate::release::Release;
 
 /// The threads for parallel execution, which all groups share. The number of cores respects a container's limit.

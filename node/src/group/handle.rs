@@ -4,7 +4,7 @@ use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
 
 use althing_crypto::NodeKey;
-use althing_ledger::copy::{KeeperThread, Monitor};
+use althing_ledger::store::{KeeperThread, Monitor};
 use althing_network::{NetworkHandle, ServedGroup};
 use althing_replica::{HaltReason, OpenReplica, Replica};
 use althing_types::events::GroupEvent;
@@ -19,8 +19,8 @@ use super::network::GroupNetwork;
 use super::status::unreadiness;
 use super::threads::ThreadHost;
 use crate::backup::Schedule;
-use crate::clock::Clock;
 use crate::metrics::Metrics;
+use crate::os::clock::Clock;
 
 /// A running group: its [`Replica`], whose methods it shares, with its threads, store and backups.
 ///

@@ -7,10 +7,10 @@ mod close;
 mod environment;
 mod handle;
 mod network;
-mod pulse;
 mod status;
 mod store;
 mod subscribers;
+mod synthetic_views;
 #[cfg(test)]
 mod testing;
 mod threads;

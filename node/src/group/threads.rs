@@ -12,7 +12,7 @@ use crossbeam_channel::{Receiver, Sender, bounded};
 use parking_lot::Mutex;
 
 use super::subscribers::Subscribers;
-use crate::clock::Clock;
+use crate::os::clock::Clock;
 
 /// The [`Host`] of a replica in a node.
 #[derive(Debug)]

@@ -9,6 +9,7 @@
 //! Invariant: nothing here uses a clock, a socket, a disk, a runtime or a cryptographic library. Where a hash is needed
 //! the caller passes its edition's [`HashFn`].
 
+pub mod available_range;
 pub mod backup;
 pub mod block;
 pub mod bucket;
@@ -22,7 +23,6 @@ pub mod fault_model;
 pub mod fisco;
 pub mod genesis;
 pub mod halt;
-pub mod holdings;
 pub mod identity;
 pub mod ini_file;
 mod lane;
@@ -39,6 +39,7 @@ pub mod transaction;
 
 pub use alloy_consensus::Header;
 pub use alloy_primitives::{Address, B256, Bloom, Bytes, Log, U256};
+pub use available_range::{Holdings, Oldest, Part};
 pub use block::{Block, Section};
 pub use certificate::CommitCertificate;
 pub use checkpoint::{Checkpoint, CheckpointFile};
@@ -47,7 +48,6 @@ pub use fault_model::FaultModel;
 pub use fisco::{BLOCK_LIMIT_BLOCKS, FiscoRequest, FiscoSignature, FiscoTransaction};
 pub use genesis::Genesis;
 pub use halt::HaltCause;
-pub use holdings::{Holdings, Oldest, Part};
 pub use identity::{GroupId, NodeId};
 pub use lane::Lane;
 pub use proof::{FiscoReceipt, ProofRoots, ProofTree};

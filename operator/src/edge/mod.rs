@@ -9,7 +9,6 @@
 //! Two edges exist: this machine (folders and processes) and Kubernetes (objects). Both pass one conformance suite.
 
 pub mod entropy;
-pub mod local;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

@@ -12,8 +12,8 @@ use jiff::Timestamp;
 use crate::controller::agency::Orders;
 use crate::controller::{Context, Hold, Outcome};
 use crate::manifest::NamespaceManifests;
+use crate::pipeline::bundle_gossip::{Overlaid, overlay};
 use crate::pipeline::outcomes::Outcomes;
-use crate::pipeline::travel::{Overlaid, overlay};
 use crate::plan::{Observed, Placement};
 use crate::status::{ObjectRef, Obstacle, Reason};
 

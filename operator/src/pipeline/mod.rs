@@ -17,19 +17,19 @@
 
 mod accepted;
 mod bridges;
+mod bundle_gossip;
 mod checkpoints;
 mod conflicts;
-mod cut_off;
 mod desired;
+mod genesis_size;
 mod membership;
 mod outcomes;
-mod places;
+mod peer_limits;
 mod processes;
 mod report;
-mod room;
+mod revocations;
 mod runtimes;
 mod signing;
-mod travel;
 mod votes;
 
 pub use accepted::{EffectiveManifests, in_force};
@@ -71,11 +71,11 @@ pub fn plan(
     };
     let mut orders = Orders::default();
     let outcomes = &Outcomes::evaluate(ctx, &mut orders);
-    let mut arrivals = travel::admit(ctx, outcomes);
+    let mut arrivals = bundle_gossip::admit(ctx, outcomes);
     let checkpoints = outcomes.checkpoints(ctx);
     let signed = outcomes.sign(ctx, &checkpoints, &arrivals.echoes, &mut orders);
     arrivals.keep_own(outcomes, &signed.bundles);
-    let cut_offs = cut_off::cut_offs(ctx, outcomes);
+    let cut_offs = revocations::cut_offs(ctx, outcomes);
     let runtimes = outcomes.runtimes(ctx, &cut_offs, &checkpoints);
     let mut desired = outcomes.desired(ctx, &runtimes);
     let mut steps = desired::writes(ctx, outcomes, &desired, orders);
@@ -106,7 +106,7 @@ pub fn plan(
     };
     let mut statuses = report.statuses();
     for status in &mut statuses {
-        report::travel::describe(ctx, &in_force.overlaid, &arrivals, &signed, status);
+        report::bundle_gossip::describe(ctx, &in_force.overlaid, &arrivals, &signed, status);
     }
     desired.bundles = arrivals.records;
     NamespacePlan {

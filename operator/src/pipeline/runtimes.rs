@@ -14,11 +14,11 @@ use crate::controller::{Context, Hold, Outcome};
 use crate::name::NodeName;
 use crate::node_files::{NodeFiles, node_files};
 use crate::pipeline::checkpoints::Checkpoints;
-use crate::pipeline::cut_off::{self, CutOffs};
+use crate::pipeline::genesis_size::NODE_KIB_MAX;
 use crate::pipeline::membership;
 use crate::pipeline::outcomes::Outcomes;
-use crate::pipeline::places::{GroupSealers, lack_of_places};
-use crate::pipeline::room::NODE_KIB_MAX;
+use crate::pipeline::peer_limits::{GroupSealers, lack_of_places};
+use crate::pipeline::revocations::{self, CutOffs};
 use crate::pipeline::signing::internal_address;
 use crate::plan::{FileContent, NodeNetwork, Peer, Process, ProcessGroup, ProcessState};
 use crate::status::{Obstacle, Reason};
@@ -285,7 +285,7 @@ impl Outcomes {
         for group in groups {
             let name = &group.group.name;
             let before = notes.len();
-            for sealer in cut_off::sealers_of(ctx, self, name) {
+            for sealer in revocations::sealers_of(ctx, self, name) {
                 let is_denied = config.blacklist.node_ids.remove(&sealer);
                 let is_missing = !config.whitelist.is_empty() && config.whitelist.insert(sealer);
                 let field = match (is_denied, is_missing) {

@@ -111,7 +111,7 @@ pub struct Desired {
     pub trust: BTreeMap<ConsortiumName, Vec<String>>,
     /// The records of travelling bundles ([`Observed::bundles`]).
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub bundles: BTreeMap<crate::name::AgencyName, crate::travel::Record>,
+    pub bundles: BTreeMap<crate::name::AgencyName, crate::bundle_gossip::Record>,
     /// The specs that hold, as JSON, to go back to ([`Observed::accepted`]).
     #[serde(serialize_with = "by_text")]
     pub accepted: BTreeMap<ObjectRef, String>,

@@ -97,10 +97,10 @@ pub struct Observed {
     pub problems: BTreeMap<NodeName, PodProblem>,
     /// The specs that were accepted last, as JSON: they hold where a manifest was changed into one that does not work.
     pub accepted: BTreeMap<ObjectRef, String>,
-    /// The stored records of travelling bundles ([`crate::travel::Record`]), verbatim.
+    /// The stored records of travelling bundles ([`crate::bundle_gossip::Record`]), verbatim.
     pub bundles: BTreeMap<AgencyName, String>,
     /// The bundles that own nodes hold beyond those.
-    pub heard: crate::travel::Heard,
+    pub heard: crate::bundle_gossip::Heard,
     /// The statuses written last.
     pub statuses: Vec<ObjectStatus>,
 }

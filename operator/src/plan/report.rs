@@ -86,9 +86,9 @@ pub struct GroupReport {
     /// While it abstains: the ticket by which a recovery lets it vote.
     pub ticket: Option<B256>,
     /// None for a whole ledger without a retention.
-    pub past: Option<althing_types::holdings::PastStatus>,
+    pub past: Option<althing_types::available_range::PastStatus>,
     /// The checkpoints of this node, and the members that have all old states.
-    pub history: althing_types::holdings::HistoryStatus,
+    pub history: althing_types::available_range::HistoryStatus,
     /// The sealers it sees connected and in sync, itself included when it is.
     pub live: BTreeSet<NodeId>,
 }
@@ -107,7 +107,7 @@ impl GroupReport {
 }
 
 /// Returns whether a ledger of this height has yet to reach its node's checkpoint.
-pub fn is_below_checkpoint(history: &althing_types::holdings::HistoryStatus, height: u64) -> bool {
+pub fn is_below_checkpoint(history: &althing_types::available_range::HistoryStatus, height: u64) -> bool {
     history.latest_checkpoint.is_none() && history.trusted_checkpoint.as_ref().is_some_and(|it| height < it.height)
 }
 

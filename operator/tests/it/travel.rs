@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use alloy_primitives::B512;
 use althing_crds::v1alpha1::FactSource;
+use althing_operator::bundle_gossip::{BUNDLE_BYTES_MAX, Record, SignedBundle, manifests_of};
 use althing_operator::manifest::{Manifests, SourceFile};
 use althing_operator::name::AgencyName;
 use althing_operator::pki::signature;
 use althing_operator::plan::{FileRef, Identity, NamespacePlan};
 use althing_operator::status::{ConditionStatus, ConditionType, ObjectStatus, Reason};
-use althing_operator::travel::{BUNDLE_BYTES_MAX, Record, SignedBundle, manifests_of};
 use althing_types::{Checkpoint, CheckpointFile};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};

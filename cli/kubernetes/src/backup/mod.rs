@@ -7,7 +7,7 @@ use std::fs::{self, File};
 use std::io::Write;
 use std::path::PathBuf;
 
-use althing_cli::output::{self, Format};
+use althing_cli::terminal::output::{self, Format};
 use althing_crds::HAS_BACKUP_ANNOTATION;
 use althing_kubernetes::names::{MANAGER, label};
 use anyhow::{Context, anyhow, bail, ensure};

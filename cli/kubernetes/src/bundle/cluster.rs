@@ -3,7 +3,7 @@
 use althing_cli::bundle::export::{self, GenesisDocuments, signed_groups};
 use althing_cli::bundle::import::{Document, plan_import};
 use althing_cli::bundle::{ExportArgs, ImportArgs};
-use althing_cli::output::Format;
+use althing_cli::terminal::output::Format;
 use althing_kubernetes::names;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{GroupName, Namespace};

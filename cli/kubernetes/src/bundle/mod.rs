@@ -4,7 +4,7 @@ mod balancers;
 pub(crate) mod cluster;
 
 use althing_cli::bundle::{ExportArgs, ImportArgs, InspectArgs, inspect};
-use althing_cli::output::Format;
+use althing_cli::terminal::output::Format;
 use clap::Subcommand;
 
 use crate::target::Target;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_cli::scene::{Answers, BridgeState, ChainRole, MemberHealth, MemberState, NodeHealth, Scene, Verdict};
+use althing_cli::status::{Answers, BridgeState, ChainRole, MemberHealth, MemberState, NodeHealth, Scene, Verdict};
 use althing_crds::v1alpha1::{Agency, Group, Node};
 use althing_operator::name::{GroupName, NodeName};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -49,7 +49,7 @@ pub(crate) fn tree(snapshot: &NamespaceSnapshot, reports: &Answers) -> Tree {
             .map(|name| builder.consortium(name, first == Some(*name)))
             .collect(),
         bridges: vec![],
-        space: althing_cli::status::space_notes(&builder.scene)
+        space: althing_cli::status::command::space_notes(&builder.scene)
             .into_iter()
             .map(|(node, _, text)| format!("{}: {text}", node.name))
             .collect(),
@@ -244,7 +244,7 @@ fn timestamp(time: Option<&Time>) -> Option<jiff::Timestamp> {
 
 #[cfg(test)]
 mod tests {
-    use althing_cli::scene::{Answer, Silence};
+    use althing_cli::status::{Answer, Silence};
     use althing_operator::plan::GroupReport;
 
     use super::*;

@@ -8,9 +8,9 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use althing_cli::output::{self, Format};
-use althing_cli::paint::Painter;
-use althing_cli::status;
+use althing_cli::status::command;
+use althing_cli::terminal::output::{self, Format};
+use althing_cli::terminal::paint::Painter;
 use futures::future::join_all;
 
 use crate::snapshot::{self, NamespaceSnapshot};
@@ -57,6 +57,6 @@ pub(crate) async fn run(target: &Target, watch: bool, output: Format) -> anyhow:
         };
         Ok((text, trees.iter().all(Tree::is_healthy)))
     };
-    let is_healthy = status::show(watch, look).await?;
+    let is_healthy = command::show(watch, look).await?;
     Ok(warnings::print(&client, &first).await && is_healthy)
 }

@@ -1,11 +1,11 @@
 //! The data of the tree, as `-o json` prints it.
 
-use althing_cli::scene::{BridgeState, MemberHealth, RaisedVersion, Verdict};
+use althing_cli::status::{BridgeState, MemberHealth, RaisedVersion, Verdict};
 use althing_types::B256;
+use althing_types::available_range::PastStatus;
 use althing_types::backup::BackupStatus;
 use althing_types::encryption::EncryptionStatus;
 use althing_types::genesis::ConsensusKind;
-use althing_types::holdings::PastStatus;
 use jiff::Timestamp;
 use serde::Serialize;
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use althing_cli::paint::{Painter, Style};
-use althing_cli::scene::{MemberHealth, protocol_name};
-use althing_cli::status::verdict_style;
-use althing_cli::wrap::{COLUMNS as WIDTH, shortened, wrap};
+use althing_cli::status::command::verdict_style;
+use althing_cli::status::{MemberHealth, protocol_name};
+use althing_cli::terminal::paint::{Painter, Style};
+use althing_cli::terminal::wrap::{COLUMNS as WIDTH, shortened, wrap};
 
 use super::model::{AgencyBranch, ConsortiumBranch, GroupBranch, Membership, NodeBranch, Tree};
 use crate::state::ObjectState;
@@ -316,7 +316,7 @@ fn group_lines(tree: &Tree, paint: Painter, lines: &mut Vec<String>) {
 
 fn bridge_lines(tree: &Tree, paint: Painter, lines: &mut Vec<String>) {
     let named = tree.bridges.iter().map(|it| (it.seen.name.to_string(), &it.seen));
-    let table = althing_cli::bridge_table::text(named, WIDTH, paint);
+    let table = althing_cli::status::bridge_table::text(named, WIDTH, paint);
     if !table.is_empty() {
         lines.push(format!("\n{}", table.trim_end()));
     }
@@ -346,7 +346,7 @@ fn unknown_lines(tree: &Tree, paint: Painter, lines: &mut Vec<String>) {
 
 #[cfg(test)]
 mod tests {
-    use althing_cli::scene::{Answer, Silence};
+    use althing_cli::status::{Answer, Silence};
     use althing_operator::name::{GroupName, NodeName};
 
     use super::super::build;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use althing_cli::metrics::RECOVERY_REFUSED;
-use althing_cli::scene::Answers;
+use althing_cli::status::Answers;
 use althing_crds::Kind;
 use althing_crds::v1alpha1::Group;
 use althing_operator::manifest::NamespaceManifests;
@@ -366,7 +366,7 @@ impl EvidenceContext<'_> {
 #[cfg(test)]
 mod tests {
     use althing_cli::metrics::sample;
-    use althing_cli::scene::{Answer, Silence};
+    use althing_cli::status::{Answer, Silence};
     use althing_operator::status::{ConditionStatus, ConditionType};
 
     use super::super::subject::subjects;

@@ -13,9 +13,9 @@ mod render;
 mod subject;
 
 use althing_cli::doctor::{Finding, Symptom};
-use althing_cli::output::{self, Format};
-use althing_cli::paint::Painter;
-use althing_cli::scene::Answers;
+use althing_cli::status::Answers;
+use althing_cli::terminal::output::{self, Format};
+use althing_cli::terminal::paint::Painter;
 use clap::Args;
 use futures::future::join_all;
 use kube::Client;

@@ -1,7 +1,7 @@
 //! Explanations → text of at most 100 columns. Pure.
 
-use althing_cli::paint::{Painter, Style};
-use althing_cli::wrap::{WIDTH, field, wrap};
+use althing_cli::terminal::paint::{Painter, Style};
+use althing_cli::terminal::wrap::{WIDTH, field, wrap};
 
 use super::explain::{Explanation, Verdict};
 

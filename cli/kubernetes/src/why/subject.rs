@@ -1,8 +1,8 @@
 //! Which object is meant.
 
 use althing_crds::Kind;
-use althing_operator::concern::Concern;
 use althing_operator::manifest::NamespaceManifests;
+use althing_operator::severity::Concern;
 use althing_operator::status::ObjectRef;
 use anyhow::bail;
 

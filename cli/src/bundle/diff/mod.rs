@@ -15,7 +15,7 @@ pub(super) use fields::{differences, fields};
 
 use self::check::Checks;
 use self::fields::Field;
-use crate::wrap::{WIDTH, wrap};
+use crate::terminal::wrap::{WIDTH, wrap};
 
 /// Columns a value has at least, however long its field's name is.
 const VALUE_WIDTH_MIN: usize = 40;

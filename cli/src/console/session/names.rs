@@ -14,7 +14,7 @@ use crate::console::backend::ConsoleBackend;
 use crate::console::contract::Call;
 use crate::console::error::Refusal;
 use crate::console::escape::plain;
-use crate::table::Table;
+use crate::terminal::table::Table;
 
 /// The command that lists the accounts that may register.
 const MANAGERS: &str = "listCNSManager";

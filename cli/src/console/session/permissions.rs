@@ -74,7 +74,7 @@ impl<P: ConsoleBackend> Session<P> {
             return Ok(Answer::Text(text.to_owned(), json!([])));
         }
         let lines = found.iter().map(|it| {
-            let allow = crate::status::allowed(it);
+            let allow = crate::status::command::allowed(it);
             format!("{} (change {}): {allow}", of_name(it.permission), it.change)
         });
         Ok(Answer::Text(lines.collect::<Vec<_>>().join("\n"), json!(found)))

@@ -1,6 +1,6 @@
 //! The panels that describe an open change.
 
-use althing_cli::scene::Gap;
+use althing_cli::status::Gap;
 use althing_governance::{VOTE_MS, Vote};
 use althing_types::Address;
 use jiff::Timestamp;

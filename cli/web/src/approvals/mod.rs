@@ -8,7 +8,7 @@ mod card;
 mod offer;
 mod vote;
 
-use althing_cli::scene::{Approval, GroupState};
+use althing_cli::status::{Approval, GroupState};
 use althing_governance::{BlockedReason, ChangeId, ChangeRequest, PendingChange};
 use axum::http::StatusCode;
 use maud::{Markup, html};

@@ -1,6 +1,6 @@
 //! The votes that this user can cast on a change, or the reason why there is none. Pure.
 
-use althing_cli::scene::{Approval, GroupState, Verdict};
+use althing_cli::status::{Approval, GroupState, Verdict};
 use althing_governance::{ChangeId, ChangeRequest, GovernanceRefusal};
 use althing_operator::governance::short;
 use althing_operator::name::AgencyName;

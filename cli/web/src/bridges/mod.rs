@@ -9,7 +9,7 @@ mod transfers;
 mod view;
 
 use althing_bridge_types::Side;
-use althing_cli::scene::{AgentHealth, BridgeState, BridgeVerdict};
+use althing_cli::status::{AgentHealth, BridgeState, BridgeVerdict};
 use maud::{Markup, html};
 
 use self::view::View;

@@ -7,7 +7,7 @@ use althing_bridge::abi::Hook::checkCall;
 use althing_bridge::abi::Router::transferRemoteCall;
 use althing_bridge_types::{Cause, Side, Transfer, is_mistyped};
 use althing_cli::bridge::amount;
-use althing_cli::scene::BridgeVerdict;
+use althing_cli::status::BridgeVerdict;
 use serde_json::{Value, json};
 
 use super::view::View;

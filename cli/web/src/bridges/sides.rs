@@ -2,7 +2,7 @@
 
 use althing_bridge_types::{Finality, Side};
 use althing_cli::doctor::Symptom;
-use althing_cli::scene::{AgentHealth, BridgeState, BridgeVerdict, SignerState};
+use althing_cli::status::{AgentHealth, BridgeState, BridgeVerdict, SignerState};
 use maud::{Markup, html};
 
 use super::view::View;

@@ -3,7 +3,7 @@
 use alloy_primitives::{Address, U256};
 use althing_bridge_types::{ChainStatus, Side, Sides, Token};
 use althing_cli::bridge::amount;
-use althing_cli::scene::{BridgeState, GroupState};
+use althing_cli::status::{BridgeState, GroupState};
 use maud::{Markup, html};
 
 use crate::context::Context;

@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use althing_cli::console::decoding::{Log, hashes, system_contract};
-use althing_cli::scene::{GroupState, Scene};
+use althing_cli::status::{GroupState, Scene};
 use althing_operator::name::NodeName;
 use althing_types::{Address, B256, Bytes, NodeId, U256};
 use anyhow::Context;

@@ -1,7 +1,7 @@
 //! The contracts that have names: in FISCO's name service, in ABI files, and the ledger's own.
 
 use althing_cli::console::decoding::system_contracts;
-use althing_cli::scene::Place;
+use althing_cli::status::Place;
 use althing_governance::fisco_abi::CNS;
 use althing_types::Address;
 use maud::{Markup, html};

@@ -20,7 +20,7 @@ mod tables;
 mod transaction;
 mod view;
 
-use althing_cli::scene::GroupState;
+use althing_cli::status::GroupState;
 use maud::html;
 
 pub(crate) use known::Memory;

@@ -3,8 +3,8 @@
 //! Anybody who may send a transaction chooses the texts here. Each is escaped by [`plain`], cut, and counted against its page's size.
 
 use althing_cli::console::decoding::{Decoded, Field, Log, plain, system_contract};
-use althing_cli::scene::GroupState;
-use althing_cli::wrap::shortened;
+use althing_cli::status::GroupState;
+use althing_cli::terminal::wrap::shortened;
 use althing_types::{Address, B256, Bytes, NodeId};
 use axum::http::StatusCode;
 use jiff::Timestamp;

@@ -3,7 +3,7 @@
 mod events;
 mod read;
 
-use althing_cli::scene::GroupState;
+use althing_cli::status::GroupState;
 use althing_governance::{ChangeId, ChangeRequest};
 use maud::{Markup, html};
 

@@ -3,7 +3,7 @@
 mod symbols;
 pub(crate) mod troubles;
 
-use althing_cli::scene::Place;
+use althing_cli::status::Place;
 use jiff::Timestamp;
 use maud::{DOCTYPE, Markup, html};
 

@@ -1,6 +1,6 @@
 //! The states that any page can be in: loading, nodes that do not answer, a missing right, an error.
 
-use althing_cli::scene::{BridgeVerdict, Gap, NodeState, Place, Silence};
+use althing_cli::status::{BridgeVerdict, Gap, NodeState, Place, Silence};
 use axum::http::StatusCode;
 use maud::{Markup, html};
 

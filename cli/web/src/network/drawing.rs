@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use althing_cli::scene::{ChainRole, GroupState, MemberState, NodeState, Scene};
+use althing_cli::status::{ChainRole, GroupState, MemberState, NodeState, Scene};
 use maud::{Markup, html};
 
 use super::ring::{Point, Ring, Sector, hubs};

@@ -1,6 +1,6 @@
 //! The page of one group: its consensus, its members and its committee.
 
-use althing_cli::scene::{GroupState, protocol_name};
+use althing_cli::status::{GroupState, protocol_name};
 use althing_types::genesis::ConsensusKind;
 use maud::{Markup, html};
 

@@ -8,7 +8,7 @@ mod signers;
 #[cfg(test)]
 pub(crate) mod tests;
 
-use althing_cli::scene::{AgencyState, GroupState, NodeState, Verdict, protocol_name};
+use althing_cli::status::{AgencyState, GroupState, NodeState, Verdict, protocol_name};
 use maud::{Markup, html};
 
 pub(crate) use drawing::{Size, drawing};

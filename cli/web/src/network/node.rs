@@ -1,6 +1,6 @@
 //! The page of one node: its identity, groups, peers and certificates.
 
-use althing_cli::scene::NodeState;
+use althing_cli::status::NodeState;
 use maud::{Markup, html};
 
 use super::signers;

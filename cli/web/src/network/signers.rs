@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use althing_cli::scene::{ChainRole, GroupState, MemberState};
+use althing_cli::status::{ChainRole, GroupState, MemberState};
 use althing_governance::Role;
 use althing_types::NodeId;
 use maud::{Markup, html};

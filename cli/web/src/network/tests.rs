@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_cli::scene::{Answer, Gap, KnownGroup, Listeners, NodeHealth, Observation, OwnNode, Place, Scene, Silence};
+use althing_cli::status::{
+    Answer, Gap, KnownGroup, Listeners, NodeHealth, Observation, OwnNode, Place, Scene, Silence,
+};
 use althing_cli::vote::NamespaceIndex;
 use althing_operator::governance::{Deployment, Effect};
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};

@@ -12,8 +12,9 @@ use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
-use althing_cli::scene::Lookout;
-use althing_cli::{ExitStatus, output};
+use althing_cli::ExitStatus;
+use althing_cli::status::Lookout;
+use althing_cli::terminal::output;
 use anyhow::Context;
 use clap::Args;
 use futures::StreamExt;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use althing_cli::describe_error;
-use althing_cli::scene::Scene;
+use althing_cli::status::Scene;
 use althing_types::GroupId;
 use futures::FutureExt;
 use futures::future::join_all;

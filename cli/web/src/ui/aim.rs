@@ -1,6 +1,6 @@
 //! Makes a command act on the consortium that the console shows. Pure.
 
-use althing_cli::scene::Place;
+use althing_cli::status::Place;
 
 /// The commands of `althing` that pages offer and that take `-n`. Others, such as `up`, act on the whole state directory.
 const NAMESPACED: [&str; 6] = ["approvals", "bridge", "console", "logs", "recover", "vote"];

@@ -10,9 +10,9 @@ use althing_types::Oldest;
 use althing_types::snapshot::Snapshots;
 
 use super::Ledger;
-use crate::copy::height_of;
 use crate::error::StorageResultExt;
 use crate::storage::{Batch, Column};
+use crate::store::height_of;
 use crate::{LedgerError, keys};
 
 /// The indexes come first, so that none points at a deleted row for long.

@@ -19,7 +19,6 @@ use althing_types::{
     Transaction,
 };
 
-use crate::audience::members;
 use crate::block::active_config::ActiveConfig;
 use crate::block::parallel::{ExecutionTime, Parallelism};
 use crate::block::roots::Roots;
@@ -28,6 +27,7 @@ use crate::block::time_budget::TimeBudget;
 use crate::block::used_ids::UsedIds;
 use crate::env::Clock;
 use crate::halt_reason::HaltReason;
+use crate::members::members;
 use crate::recovery::BlockRecovery;
 use crate::txpool::Offer;
 

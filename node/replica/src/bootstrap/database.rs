@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use althing_ledger::copy::{Claimed, OpenedCopy, Opening};
 use althing_ledger::storage::{Storage, StorageError};
+use althing_ledger::store::{Claimed, OpenedCopy, Opening};
 use althing_ledger::{Ledger, OpenError};
 use althing_replication::trust::Unproven;
 use althing_types::HaltCause;

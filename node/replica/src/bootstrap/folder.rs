@@ -6,9 +6,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use althing_ledger::copy::inherit_claim;
 use althing_ledger::files::FileSystem;
 use althing_ledger::storage::{Engine, Storage};
+use althing_ledger::store::inherit_claim;
 use althing_ledger::{Engines, Ledger, OpenError};
 
 /// The folder of the ledger in use.

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use althing_consensus::{Protocol, Record, protocol_of};
 use althing_execution::{UnknownProtocolVersion, Versions, genesis_changes};
-use althing_ledger::copy::{Keeper, Votes, is_occupied, refuse_copy};
 use althing_ledger::storage::Engine;
 use althing_ledger::storage::StorageError;
+use althing_ledger::store::{Keeper, Votes, is_occupied, refuse_copy};
 use althing_ledger::vote_log::VoteLogError;
 use althing_ledger::{Ledger, OpenError, VoteLog, vote_log};
 use althing_replication::Abstention;

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use althing_crypto::Suite;
-use althing_ledger::copy::Monitor;
 use althing_ledger::storage::{Store, StoreError};
+use althing_ledger::store::Monitor;
 use althing_replication::trust::Trust;
 use althing_types::config::{GroupConfig, NodeConfig, StorageEngine};
 use althing_types::{B256, Genesis, NodeId};

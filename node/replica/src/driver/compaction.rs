@@ -2,7 +2,7 @@
 
 use althing_consensus::{MessageRefusal, Settings, Timer, To, open_envelope};
 use althing_replication::compact::{Answer, Compact, Enclosed, Message, Named, Request, SAVING_MIN, Source, Step};
-use althing_replication::takeover;
+use althing_replication::rollback_check;
 use althing_types::{Block, Bytes, DecodeError, NodeId};
 
 use super::Driver;
@@ -40,7 +40,7 @@ impl Driver {
     /// Handles any frame of the consensus's module.
     pub(super) fn receive(&mut self, peer: &NodeId, payload: &Bytes) -> Result<(), HaltReason> {
         let taken = match Message::decode(payload) {
-            Ok(None) => match takeover::Message::decode(payload) {
+            Ok(None) => match rollback_check::Message::decode(payload) {
                 Ok(None) => return self.message(peer, payload, None),
                 Ok(Some(message)) => return self.take_mark(peer, message),
                 Err(error) => Err(malformed(error)),

@@ -19,9 +19,9 @@ use std::sync::Arc;
 
 use althing_consensus::{Consensus, Domains, Head, Input, Now, Record, Settings, Start, WorkReason};
 use althing_crypto::NodeKey;
-use althing_ledger::copy::Votes;
+use althing_ledger::store::Votes;
 use althing_replication::compact::{Offers, Rebuilds};
-use althing_replication::takeover::{Signer, Takeover};
+use althing_replication::rollback_check::{Signer, Takeover};
 use althing_replication::throttle::Throttle;
 use althing_replication::{Abstention, LostVotes, PoolReport, PoolState, StartLog, WAITING_REPORTED};
 use althing_types::NodeId;

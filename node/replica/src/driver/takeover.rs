@@ -1,7 +1,7 @@
-//! Connects [`althing_replication::takeover`] to the network and to the abstention.
+//! Connects [`althing_replication::rollback_check`] to the network and to the abstention.
 
 use althing_consensus::{MessageRefusal, Output};
-use althing_replication::takeover::{Message, Reaction};
+use althing_replication::rollback_check::{Message, Reaction};
 use althing_types::NodeId;
 use tracing::info;
 

@@ -7,14 +7,14 @@
 
 mod ancestors;
 mod downloads;
-mod lineage;
+mod sealer_history;
 #[cfg(test)]
 mod tests;
 mod wire;
 
 pub use ancestors::Ancestors;
 pub use downloads::Downloads;
-pub use lineage::{Candidate, Choice, Lineage, choose};
+pub use sealer_history::{Candidate, Choice, Lineage, choose};
 pub use wire::{
     Ask, BLOCKS_MAX, CHANGES_MAX, CHUNKS_MAX, Certified, Change, HEADERS_MAX, Item, PAGE_BYTES, Page, VALUES_MAX,
     WholeBlock, list,

@@ -201,9 +201,9 @@ pub struct GroupStatus {
     /// While it abstains: the ticket of its vote log, by which a recovery lets it vote.
     pub ticket: Option<B256>,
     /// None for a whole ledger without a retention.
-    pub past: Option<althing_types::holdings::PastStatus>,
+    pub past: Option<althing_types::available_range::PastStatus>,
     /// The checkpoints of this node, and the members that have all old states.
-    pub history: althing_types::holdings::HistoryStatus,
+    pub history: althing_types::available_range::HistoryStatus,
     /// The sealers that this node sees connected and in sync, ascending; itself included when it is.
     pub live: Vec<NodeId>,
     /// The connected members of the group, whatever their role, without this node.

@@ -17,9 +17,9 @@ use super::reader::{Arrival, End, Reader};
 use super::requests::{self, Requests};
 use super::topics::{self, Topics};
 use super::transactions::InFlight;
-use crate::body::SHORT_BODY_BYTES;
+use crate::http::body::SHORT_BODY_BYTES;
+use crate::limits::permits::Permit;
 use crate::metrics::ChannelFault;
-use crate::permits::Permit;
 use crate::session::Session;
 
 /// The interval of the node's own heartbeats while it reads nothing. An SDK disconnects after 10 s without a frame.

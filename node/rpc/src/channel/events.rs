@@ -17,7 +17,7 @@ use crate::error::RpcError;
 use crate::eth::next_logs;
 use crate::fisco::Decimal;
 use crate::limits::Limits;
-use crate::permits::Permit;
+use crate::limits::permits::Permit;
 use crate::session::{Session, json};
 use crate::types::{Quantity, check_shape};
 

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::frame::{Frame, HEADER_BYTES, kind};
 use super::handshake::Dialect;
-use crate::flow_control::FlowControlled;
+use crate::limits::flow_control::FlowControlled;
 use crate::session::Session;
 
 /// Frames that may wait ahead of the queue. More are dropped: their client reads nothing.

@@ -13,9 +13,9 @@ use super::connection;
 use super::reader::End;
 use crate::client::{Access, ClientRegistration, ListenerTls, LiveClients};
 use crate::connection::close_when_unread;
-use crate::flow_control::FlowControl;
+use crate::limits::flow_control::FlowControl;
+use crate::limits::permits::ClientId;
 use crate::metrics::ConnectionRefusal;
-use crate::permits::ClientId;
 use crate::session::{ListenerContext, Session};
 
 /// The port for FISCO's channel protocol.

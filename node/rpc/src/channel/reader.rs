@@ -7,11 +7,11 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use super::frame::{Frame, HEADER_BYTES, Header};
 use super::link::Link;
-use crate::body::{SHORT_BODY_BYTES, permits_for};
-use crate::decode_queue::DecodeQueue;
 use crate::error::{OVERSIZED, RpcError, UNAVAILABLE};
+use crate::http::body::{SHORT_BODY_BYTES, permits_for};
+use crate::limits::decode_queue::DecodeQueue;
+use crate::limits::permits::Permit;
 use crate::metrics::ChannelFault;
-use crate::permits::Permit;
 
 /// Why a connection ends.
 #[derive(Debug, thiserror::Error)]

@@ -14,9 +14,9 @@ use super::frame::{Frame, Seq, kind};
 use super::link::Link;
 use super::transactions::{InFlight, Transactions};
 use crate::batch::answer_batch;
-use crate::body::check_commas;
 use crate::dispatch::answer;
 use crate::error::RpcError;
+use crate::http::body::check_commas;
 use crate::limits::Limits;
 
 /// The requests of one connection.

@@ -20,7 +20,7 @@ use crate::blocking::{self, submit_to_pool};
 use crate::dispatch::{observe, params_of, response};
 use crate::error::RpcError;
 use crate::fisco::{self, Submitted};
-use crate::permits::Permit;
+use crate::limits::permits::Permit;
 use crate::session::{Answer, Call, Session, json};
 
 /// The methods whose receipt is pushed.

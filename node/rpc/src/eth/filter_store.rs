@@ -14,7 +14,7 @@ use tokio::sync::broadcast::Receiver;
 use crate::backend::{GroupEvent, LogCursor, LogFilter};
 use crate::error::{RpcError, SERVER};
 use crate::limits::Limits;
-use crate::permits::{ClientId, Permit, PermitPool};
+use crate::limits::permits::{ClientId, Permit, PermitPool};
 use crate::types::RangeQuery;
 
 /// The time without a poll after which any filter may be evicted.

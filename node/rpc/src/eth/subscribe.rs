@@ -16,7 +16,7 @@ use crate::blocking;
 use crate::error::{INTERNAL, RpcError};
 use crate::eth::logs::next_logs;
 use crate::eth::objects::{HeaderObject, LogObject, TransactionObject};
-use crate::permits::Permit;
+use crate::limits::permits::Permit;
 use crate::session::{Call, Session, json};
 use crate::types::LogQuery;
 

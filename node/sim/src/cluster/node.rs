@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use althing_ledger::Engines;
-use althing_ledger::copy::Keeper;
+use althing_ledger::store::Keeper;
 use althing_replica::task::{Task, TaskKind};
 use althing_replica::{RecoveryFile, Replica};
 use althing_types::B256;

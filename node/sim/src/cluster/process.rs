@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use althing_execution::{PROTOCOL_VERSION_MAX, Revision, Versions};
-use althing_ledger::copy::Monitor;
+use althing_ledger::store::Monitor;
 use althing_ledger::vote_log::VoteLogError;
 use althing_ledger::{Cipher, Engines, OpenOptions};
 use althing_replica::StoreSpec;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use althing_ledger::copy::Meter;
 use althing_ledger::storage::{Batch, Column, Entry, InMemory, Lane, Owner, Server, Storage, Store, StoreError};
+use althing_ledger::store::Meter;
 use althing_replica::Connector;
 use parking_lot::Mutex;
 

@@ -2,7 +2,7 @@
 
 use alloy_primitives::{B256, B512};
 use althing_consensus::{Mark, raft};
-use althing_replication::takeover::{Message, SignedMark};
+use althing_replication::rollback_check::{Message, SignedMark};
 use althing_sim::byzantine::Silent;
 use althing_sim::{Random, Scenario, Setup};
 use althing_types::genesis::ConsensusKind::{self, Aura, Pbft, Raft};

@@ -1,8 +1,8 @@
 //! The part of a poll that hands nodes the stored bundles, and fetches those that peers have sent.
 
+use althing_operator::bundle_gossip::{Exchange, Heard};
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::NodeName;
-use althing_operator::travel::{Exchange, Heard};
 
 use super::polling::{NodeClient, collect_concurrently};
 use crate::cache::NamespaceObjects;

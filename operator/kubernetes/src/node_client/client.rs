@@ -137,12 +137,12 @@ pub async fn fetch_removals(
     Ok(rpc::parse_removals(&answer)?)
 }
 
-/// Sends a request of [`althing_operator::travel::Exchange`].
+/// Sends a request of [`althing_operator::bundle_gossip::Exchange`].
 pub async fn exchange_bundles(
     tls: Arc<ClientConfig>,
     address: &RpcAddress,
     request: &Value,
-) -> Result<althing_operator::travel::Answer, RequestError> {
+) -> Result<althing_operator::bundle_gossip::Answer, RequestError> {
     post(tls, address, "/", request).await
 }
 

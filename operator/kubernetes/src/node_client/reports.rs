@@ -7,7 +7,7 @@ use althing_governance::logs::Removals;
 use althing_operator::governance::ChainView;
 use althing_operator::name::{GroupName, NodeName};
 use althing_operator::plan::report::{GroupReport, NodeReport};
-use althing_types::holdings::HistoryStatus;
+use althing_types::available_range::HistoryStatus;
 use althing_types::{B256, Checkpoint};
 
 use super::agents::AgentAnswers;
@@ -21,7 +21,7 @@ pub struct PollResult {
     /// The removals in the ledgers of nodes that were voted out, until a status names the voters.
     pub removals: BTreeMap<GroupName, Removals>,
     /// The bundles that nodes hold and no ConfigMap does.
-    pub heard: althing_operator::travel::Heard,
+    pub heard: althing_operator::bundle_gossip::Heard,
     /// The uid of the pod that answered last for each node, in this round or an earlier one.
     pub pods: BTreeMap<NodeName, String>,
     /// Nodes that were polled and did not answer in this round.

@@ -3,11 +3,11 @@
 mod alarms;
 mod backup;
 mod bridge;
+pub(super) mod bundle_gossip;
 mod group;
 mod node;
 mod store;
 mod suspension;
-pub(super) mod travel;
 mod voted_out;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,8 +23,8 @@ use crate::governance::VotePlan;
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::pipeline::accepted::Refusals;
 use crate::pipeline::checkpoints::Checkpoints;
-use crate::pipeline::cut_off::CutOffs;
 use crate::pipeline::outcomes::Outcomes;
+use crate::pipeline::revocations::CutOffs;
 use crate::pipeline::runtimes::NodeRuntimes;
 use crate::pipeline::signing::Signatures;
 use crate::pki::{renewal, request};

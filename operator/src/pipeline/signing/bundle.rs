@@ -7,6 +7,7 @@ use alloy_primitives::B512;
 use althing_crds::v1alpha1::{Attestation, ExternalAgency, ExternalNode, Group, SignedGenesis};
 
 use super::Signatures;
+use crate::bundle_gossip::{BUNDLE_BYTES_MAX, Contents, GROUPS_MAX, SignedBundle};
 use crate::controller::Context;
 use crate::controller::agency::AgencyFacts;
 use crate::controller::attestation::{AttestationPlanner, Statement};
@@ -14,7 +15,6 @@ use crate::name::{AgencyName, GroupName};
 use crate::pipeline::outcomes::Outcomes;
 use crate::plan::Identity;
 use crate::status::ObjectRef;
-use crate::travel::{BUNDLE_BYTES_MAX, Contents, GROUPS_MAX, SignedBundle};
 
 fn object(agency: &AgencyName) -> String {
     format!("Bundle/{agency}")

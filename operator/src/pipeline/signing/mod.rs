@@ -14,6 +14,7 @@ use althing_crds::v1alpha1::{
 use althing_types::Address;
 use althing_types::config::PeerAddress;
 
+use crate::bundle_gossip::{Contents, SignedBundle};
 use crate::controller::Context;
 use crate::controller::agency::{AgencyFacts, Orders};
 use crate::controller::attestation::{AttestationPlanner, Statement};
@@ -25,7 +26,6 @@ use crate::pipeline::checkpoints::Checkpoints;
 use crate::pipeline::outcomes::Outcomes;
 use crate::plan::{Identity, ProcessState};
 use crate::status::ObjectRef;
-use crate::travel::{Contents, SignedBundle};
 
 /// The bytes of all checkpoints that one agency signs, so that its bundle stays small enough to travel. The schemas have the same bound.
 const CHECKPOINT_BYTES_MAX: usize = 48 << 10;

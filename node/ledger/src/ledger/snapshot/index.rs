@@ -5,10 +5,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use althing_types::Bytes;
 use althing_types::{B256, Part};
 
-use crate::copy::copy_history;
 use crate::error::StorageResultExt;
 use crate::state::{chunk_entries, each_chunk, read_chunk};
 use crate::storage::{Column, Storage};
+use crate::store::copy_history;
 use crate::{Ledger, LedgerError};
 
 /// The hash and the first key of each chunk of one snapshot: about 100 bytes for every 64 KiB.

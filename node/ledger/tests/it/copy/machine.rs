@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use althing_ledger::copy::{Claimed, Keeper, Meter, Monitor, OpenedCopy, Opening, Votes, inherit_claim, refuse_copy};
 use althing_ledger::storage::{Column, InMemory, Lane, Storage};
+use althing_ledger::store::{Claimed, Keeper, Meter, Monitor, OpenedCopy, Opening, Votes, inherit_claim, refuse_copy};
 use althing_ledger::vote_log::Record;
 use althing_ledger::{
     Engines, Ledger, LogFilter, LogQuery, OpenError, OpenOptions, ProvenSealers, Staging, TransactionQuery, VoteLog,

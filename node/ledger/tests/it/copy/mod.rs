@@ -22,8 +22,8 @@ mod support {
     use std::path::{Path, PathBuf};
     use std::sync::Arc;
 
-    use althing_ledger::copy::Keeper;
     use althing_ledger::storage::{Batch, Column, Entries, Entry, Storage, StorageError};
+    use althing_ledger::store::Keeper;
     use althing_ledger::{Ledger, RocksDb};
     use althing_types::genesis::StateKind;
     use parking_lot::Mutex;

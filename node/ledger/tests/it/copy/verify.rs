@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use althing_ledger::Ledger;
-use althing_ledger::copy::{Comparison, StoreReader, Verdict};
 use althing_ledger::storage::{Batch, Column, Entries, Entry, InMemory, Storage, StorageError};
+use althing_ledger::store::{Comparison, StoreReader, Verdict};
 use althing_types::genesis::StateKind;
 
 use super::machine::{Machine, Process, Setting, reference};

@@ -1,0 +1,341 @@
+//! The bridges of a scene, from the reports of the own agents. Nothing here asks a foreign chain, so its URLs are never known. Pure.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use althing_bridge_types::{Cause, ChainStatus, Change, Problem, Sides, Status, Sums, Token, Transfer};
+use althing_operator::name::{AgencyName, AgentName, BridgeName, Namespace};
+use althing_operator::status::{ConditionStatus, ConditionType, ObjectRef, Reason};
+use althing_types::Address;
+use serde::Serialize;
+
+use super::observation::{Observation, Silence};
+use crate::console::decoding::plain;
+use crate::terminal::wrap::shortened;
+
+const SYMBOL_CHARS_MAX: usize = 12;
+const NAME_CHARS_MAX: usize = 48;
+const SENTENCE_CHARS_MAX: usize = 600;
+
+/// A bridge, over all own agents. Its texts are escaped and cut, because contracts and endpoints choose them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct BridgeState {
+    pub namespace: Namespace,
+    pub name: BridgeName,
+    /// The Group with the twin; `None` without the Bridge's manifest.
+    pub group: Option<String>,
+    /// The Group that locks the token, if the foreign chain is one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub foreign_group: Option<String>,
+    pub verdict: BridgeVerdict,
+    /// That of the group's contracts, else that of the manifest.
+    pub threshold: usize,
+    /// Ascending by agency.
+    pub signers: Vec<SignerState>,
+    /// The message of its condition `Ready`, if that was last recorded as not true.
+    #[serde(skip)]
+    pub obstacle: Option<String>,
+    /// This and all below is the view of the agent with the mildest problems.
+    pub token: Option<Token>,
+    pub sums: Option<Sums>,
+    pub chains: Option<Sides<ChainStatus>>,
+    pub changes: Vec<Change>,
+    #[serde(skip)]
+    pub transfers: Vec<Transfer>,
+}
+
+/// Whether a bridge carries transfers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub enum BridgeVerdict {
+    /// All own agents work, apart from suspended ones.
+    Well,
+    /// An own agent does not, and the others may suffice.
+    Impaired,
+    /// The agents that lack are still reading the chains.
+    Starting,
+    Paused,
+    /// Too few agents sign, the contracts are wrong, or the agencies have yet to reconcile.
+    Stopped,
+    /// An agent finds less locked than there are twins.
+    Deficit,
+    NotDeployed,
+    /// All own agents are suspended.
+    Suspended,
+    Unknown,
+}
+
+/// An agency that signs, and its agent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct SignerState {
+    pub agency: AgencyName,
+    pub account: Option<Address>,
+    pub state: AgentHealth,
+    /// The gravest first.
+    pub problems: Vec<Problem>,
+    /// The reason why an own agent gave no report.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub silence: Option<Silence>,
+    /// The operator's words about an agent that cannot be asked from here.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
+    #[serde(skip)]
+    pub log: Option<PathBuf>,
+}
+
+/// The gravest fact about an agent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub enum AgentHealth {
+    Works,
+    /// It has not yet read both chains.
+    Starting,
+    /// It is not ready, and may still sign.
+    Impaired,
+    /// It runs, and signs nothing.
+    Halted,
+    /// It has no process, or does not answer.
+    Down,
+    /// `spec.suspend` of its Agency or Consortium has stopped it.
+    Suspended,
+    /// Another operator runs it.
+    External,
+    Unknown,
+}
+
+impl BridgeVerdict {
+    /// Whether the contracts would take a transfer that no agent carries on.
+    pub const fn is_stop(self) -> bool {
+        matches!(self, Self::Stopped | Self::Deficit | Self::Suspended)
+    }
+
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Well => "well",
+            Self::Impaired => "an agent fails",
+            Self::Starting => "starting",
+            Self::Paused => "paused",
+            Self::Stopped => "stopped",
+            Self::Deficit => "deficit",
+            Self::NotDeployed => "not deployed",
+            Self::Suspended => "suspended",
+            Self::Unknown => "unknown",
+        }
+    }
+}
+
+impl BridgeState {
+    pub fn own_signers(&self) -> impl Iterator<Item = &SignerState> {
+        self.signers.iter().filter(|it| it.state != AgentHealth::External)
+    }
+
+    /// The number of own agents in a state.
+    pub fn count(&self, state: AgentHealth) -> usize {
+        self.signers.iter().filter(|it| it.state == state).count()
+    }
+
+    fn judge(&self, best: Option<&Status>, needed: usize, is_recorded_ready: bool) -> BridgeVerdict {
+        let mut problems = self.signers.iter().flat_map(|it| &it.problems);
+        // These causes lie in the chains, so that the partners' agents have them too.
+        let is_common = |it: &Problem| matches!(it.cause, Cause::Unreconciled | Cause::WrongContracts);
+        let suspended = self.count(AgentHealth::Suspended);
+        let able = self.signers.len() - self.count(AgentHealth::Halted) - self.count(AgentHealth::Down) - suspended;
+        let (own, working) = (self.own_signers().count() - suspended, self.count(AgentHealth::Works));
+        let starting = self.count(AgentHealth::Starting);
+        if problems.any(|it| it.cause == Cause::Deficit) {
+            BridgeVerdict::Deficit
+        } else if own == 0 && suspended > 0 {
+            BridgeVerdict::Suspended
+        } else if able < needed || best.is_some_and(|it| it.problems.iter().any(is_common)) {
+            BridgeVerdict::Stopped
+        } else if self.chains.iter().any(|it| it.foreign.paused || it.home.paused) {
+            BridgeVerdict::Paused
+        } else if working == own && (best.is_some() || (own > 0 && is_recorded_ready)) {
+            BridgeVerdict::Well
+        } else if starting > 0 && working + starting == own {
+            BridgeVerdict::Starting
+        } else if working + self.count(AgentHealth::Unknown) == own {
+            BridgeVerdict::Unknown
+        } else {
+            BridgeVerdict::Impaired
+        }
+    }
+}
+
+/// The declared bridges, and those whose agents run without a manifest; ascending by name.
+pub(super) fn all(observation: &Observation) -> Vec<BridgeState> {
+    let declared = observation.manifests.iter().flat_map(|it| it.bridges.keys());
+    let running = observation.agents.keys().map(AgentName::bridge);
+    let names: BTreeSet<_> = declared.chain(running).collect();
+    names.into_iter().map(|name| bridge(observation, name)).collect()
+}
+
+fn bridge(observation: &Observation, name: &BridgeName) -> BridgeState {
+    let spec = (observation.manifests.as_ref()).and_then(|it| Some(&it.bridges.get(name)?.spec));
+    let agents = || observation.agents.iter().filter(|(it, _)| it.bridge() == name);
+    let declared = spec.iter().flat_map(|spec| &spec.signers);
+    let declared = declared.filter_map(|it| AgencyName::new(&*it.agency).ok());
+    let agencies: BTreeSet<_> = declared.chain(agents().map(|(it, _)| it.agency().clone())).collect();
+    let reports = agents().filter_map(|(_, agent)| agent.report.as_ref().ok());
+    // The first of equals, so that the page does not jump between agents that are a block apart.
+    let best = reports.rev().max_by_key(|it| {
+        let cause = it.obstacle().map(|it| it.cause);
+        (it.chains.is_some(), cause.is_none(), cause)
+    });
+    let status = observation.status(&ObjectRef::Bridge(name.clone()));
+    let ready = status.and_then(|it| it.condition(ConditionType::Ready));
+    let is_ready = ready.is_some_and(|it| it.status == ConditionStatus::True);
+    let seen = best.cloned().unwrap_or_default();
+    let in_force = seen.chains.as_ref().map(|it| it.home.threshold.into());
+    let mut state = BridgeState {
+        namespace: observation.index.namespace.clone(),
+        name: name.clone(),
+        group: spec.map(|it| it.group.clone()),
+        foreign_group: spec.and_then(|it| it.foreign.group.clone()),
+        verdict: BridgeVerdict::NotDeployed,
+        threshold: (in_force.or_else(|| spec?.threshold.try_into().ok())).unwrap_or_default(),
+        signers: agencies.into_iter().map(|it| signer(observation, name, it)).collect(),
+        obstacle: ready.filter(|_| !is_ready).map(|it| sentence(&it.message)),
+        token: seen.token.map(|token| Token {
+            name: shortened(&plain(&token.name), NAME_CHARS_MAX),
+            symbol: shortened(&plain(&token.symbol), SYMBOL_CHARS_MAX),
+            ..token
+        }),
+        sums: seen.sums,
+        chains: seen.chains,
+        changes: seen.changes,
+        transfers: seen.transfers,
+    };
+    state.transfers.truncate(Status::TRANSFERS_MAX);
+    for change in &mut state.changes {
+        change.summary = sentence(&change.summary);
+    }
+    if spec.is_none_or(|it| it.contracts.is_some()) {
+        // Without the manifest, the partners are unknown, and the own agents alone prove no lack.
+        state.verdict = state.judge(best, spec.map_or(1, |_| state.threshold), is_ready);
+    }
+    state
+}
+
+fn signer(observation: &Observation, bridge: &BridgeName, agency: AgencyName) -> SignerState {
+    let manifests = observation.manifests.as_ref();
+    let is_external = manifests.is_some_and(|it| it.agencies.get(&agency).is_some_and(|it| it.spec.external.is_some()));
+    let status = observation.status(&ObjectRef::Bridge(bridge.clone()));
+    let recorded = status.and_then(|it| it.facts.signers.iter().find(|it| it.agency == agency.as_str()));
+    let agent = observation.agents.get(&AgentName::new(bridge.clone(), agency.clone()));
+    let report = agent.map(|it| it.report.as_ref());
+    let is_hidden = report.is_some_and(|it| it.is_err_and(|silence| !silence.is_conclusive()));
+    let reason = recorded.and_then(|it| it.reason.as_deref());
+    let state = match report {
+        None if is_external => AgentHealth::External,
+        Some(Ok(report)) => match report.obstacle().map(|it| it.cause) {
+            None => AgentHealth::Works,
+            Some(Cause::CatchingUp) => AgentHealth::Starting,
+            Some(cause) if cause.stops() => AgentHealth::Halted,
+            Some(_) => AgentHealth::Impaired,
+        },
+        _ if reason == Some(Reason::Suspended.as_str()) => AgentHealth::Suspended,
+        _ if !is_hidden => AgentHealth::Down,
+        _ => match reason {
+            Some(reason) if reason == Reason::Done.as_str() => AgentHealth::Works,
+            Some(_) => AgentHealth::Impaired,
+            None => AgentHealth::Unknown,
+        },
+    };
+    let answered = report.and_then(Result::ok);
+    let escaped = |it: &Problem| Problem {
+        cause: it.cause,
+        message: sentence(&it.message),
+        remedy: sentence(&it.remedy),
+    };
+    let message = recorded.filter(|_| is_hidden).and_then(|it| it.message.as_deref());
+    SignerState {
+        account: (recorded.and_then(|it| it.account.parse().ok())).or_else(|| Some(answered?.account)),
+        agency,
+        state,
+        problems: answered.iter().flat_map(|it| &it.problems).map(escaped).collect(),
+        silence: report.and_then(|it| it.err().cloned()),
+        message: message.map(sentence),
+        log: agent.and_then(|it| it.log.clone()),
+    }
+}
+
+fn sentence(text: &str) -> String {
+    shortened(&plain(text), SENTENCE_CHARS_MAX)
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use std::sync::Arc;
+
+    use althing_operator::manifest::NamespaceManifests;
+    use serde_json::json;
+
+    use super::*;
+    use crate::status::{OwnAgent, Scene};
+
+    /// A bridge of three own agents, of which two must sign. Each reports these causes, or is stopped.
+    pub(crate) fn scene(causes: [Option<&[Cause]>; 3]) -> Scene {
+        let mut seen = crate::status::tests::observation(vec![]);
+        let (name, agencies) = (BridgeName::new("rlc").unwrap(), ["a", "b", "c"]);
+        let spec = json!({
+            "group": "group-1", "foreign": {"group": "group-2"}, "token": {"address": ""}, "threshold": 2,
+            "signers": agencies.map(|it| json!({"agency": it})), "contracts": {"foreign": "", "home": ""},
+        });
+        let mut manifests = NamespaceManifests::new(seen.index.namespace.clone());
+        let manifest = althing_crds::v1alpha1::Bridge::new("rlc", serde_json::from_value(spec).unwrap());
+        manifests.bridges.insert(name.clone(), manifest);
+        seen.manifests = Some(Arc::new(manifests));
+        for (agency, causes) in agencies.into_iter().zip(causes) {
+            let problem = |cause: &Cause| json!({"cause": cause, "message": "it \u{1b}says", "remedy": "mend it"});
+            let report = causes.map(|causes| {
+                let problems: Vec<_> = causes.iter().map(problem).collect();
+                let token = json!({"symbol": "R\u{202e}C", "decimals": 9});
+                serde_json::from_value(json!({"problems": problems, "token": token, "sums": {}})).unwrap()
+            });
+            let report = report.ok_or_else(|| Silence::Stopped(String::new()));
+            let key = AgentName::new(name.clone(), AgencyName::new(agency).unwrap());
+            seen.agents.insert(key, OwnAgent { log: None, report });
+        }
+        Scene::of(&seen)
+    }
+
+    #[test]
+    fn verdict_follows_the_agents_that_can_sign() {
+        use Cause::{CatchingUp, Deficit, EndpointFaulty, NoGas, Unreachable, Unreconciled};
+        let fine: Option<&[Cause]> = Some(&[]);
+        for (causes, verdict) in [
+            ([fine, fine, Some(&[EndpointFaulty])], BridgeVerdict::Well),
+            (
+                [fine, Some(&[CatchingUp]), Some(&[CatchingUp])],
+                BridgeVerdict::Starting,
+            ),
+            ([fine, Some(&[NoGas]), None], BridgeVerdict::Impaired),
+            ([fine, Some(&[Unreachable]), None], BridgeVerdict::Stopped),
+            ([Some(&[Unreconciled]); 3], BridgeVerdict::Stopped),
+            ([fine, fine, Some(&[Deficit])], BridgeVerdict::Deficit),
+        ] {
+            assert_eq!(scene(causes).bridges[0].verdict, verdict, "{causes:?}");
+        }
+    }
+
+    #[test]
+    fn suspended_agents_sign_nothing_and_are_no_fault() {
+        let mut bridge = scene([Some(&[]); 3]).bridges.remove(0);
+        let verdicts = [BridgeVerdict::Well, BridgeVerdict::Stopped, BridgeVerdict::Suspended];
+        for (index, verdict) in verdicts.into_iter().enumerate() {
+            bridge.signers[index].state = AgentHealth::Suspended;
+            assert_eq!(bridge.judge(None, 2, true), verdict);
+        }
+    }
+
+    #[test]
+    fn texts_of_contracts_and_endpoints_are_escaped() {
+        let scene = scene([Some(&[Cause::NoGas]); 3]);
+        let bridge = &scene.bridges[0];
+        assert_eq!(bridge.token.as_ref().unwrap().symbol, "R\\u202eC");
+        assert_eq!(bridge.signers[0].problems[0].message, "it \\u001bsays");
+    }
+}

@@ -1,0 +1,55 @@
+//! The bridges in `status` and `up`, on this machine and on a cluster. Pure.
+
+use crate::bridge::amount;
+use crate::status::{AgentHealth, BridgeState, BridgeVerdict};
+use crate::terminal::paint::{Painter, Style};
+use crate::terminal::table::{Table, or_dash};
+
+/// A row for each bridge, under the name that is given with it. Empty without any.
+pub fn text<'a>(bridges: impl Iterator<Item = (String, &'a BridgeState)>, width: usize, paint: Painter) -> String {
+    let mut table = Table::new(&["BRIDGE", "AGENTS", "THRESHOLD", "LOCKED", "UNDER WAY", "VERDICT"]);
+    for (name, bridge) in bridges {
+        let locked = bridge.sums.zip(bridge.token.as_ref());
+        let locked = locked.map(|(sums, it)| format!("{} {}", amount::number(sums.locked, it.decimals), it.symbol));
+        let under_way = (bridge.chains.as_ref()).map(|it| it.foreign.under_way.saturating_add(it.home.under_way));
+        let style = match bridge.verdict {
+            BridgeVerdict::Well => Style::Good,
+            BridgeVerdict::Stopped | BridgeVerdict::Deficit => Style::Bad,
+            BridgeVerdict::Suspended => Style::Dim,
+            _ => Style::Waiting,
+        };
+        let (working, own) = (bridge.count(AgentHealth::Works), bridge.own_signers().count());
+        let cells = vec![
+            name,
+            format!("{working} of {own}"),
+            format!("{} of {}", bridge.threshold, bridge.signers.len()),
+            or_dash(locked),
+            or_dash(under_way),
+            bridge.verdict.as_str().to_owned(),
+        ];
+        table.painted_row(cells, 5, style);
+    }
+    table.fitted(width, paint)
+}
+
+/// Whether all own agents work or are suspended. None runs before the deployment.
+pub(crate) fn is_ready(bridge: &BridgeState) -> bool {
+    bridge.verdict == BridgeVerdict::NotDeployed
+        || bridge
+            .own_signers()
+            .all(|it| matches!(it.state, AgentHealth::Works | AgentHealth::Suspended))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::status::bridge::tests::scene;
+
+    #[test]
+    fn row_counts_the_agents_that_work() {
+        let scene = scene([Some(&[]), Some(&[]), None]);
+        let text = text(scene.bridges.iter().map(|it| ("rlc".to_owned(), it)), 80, Painter::OFF);
+        assert!(text.contains("rlc     2 of 3  2 of 3     0 R"), "{text}");
+        assert!(text.ends_with("an agent fails\n") && !is_ready(&scene.bridges[0]));
+    }
+}

@@ -1,0 +1,531 @@
+//! `althing status`: tables of the nodes and groups of this machine.
+
+use std::collections::BTreeMap;
+use std::io::{IsTerminal, stdout};
+use std::time::Duration;
+
+use althing_crds::v1alpha1::PermissionStatus;
+use althing_local_edge::LocalView;
+use althing_operator::name::Namespace;
+use althing_operator::permissions::of_name;
+use althing_types::store::StoreState;
+use clap::Args;
+use futures::future::try_join_all;
+use serde::Serialize;
+
+use crate::args::GlobalArgs;
+use crate::state;
+use crate::status::bridge_table;
+use crate::status::{
+    BridgeState, GroupState, LocalBackend, Lookout, MemberHealth, MemberState, NodeHealth, NodeState, Scene, Verdict,
+    protocol_name,
+};
+use crate::terminal::output::{self, Format};
+use crate::terminal::paint::{Painter, Style};
+use crate::terminal::table::{Table, or_dash};
+use crate::terminal::wrap::{COLUMNS, wrap};
+
+/// The pause between two looks of `--watch`.
+const WATCH_INTERVAL: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Args)]
+pub(crate) struct Options {
+    /// Keep running, and show the status again whenever it changes
+    #[arg(short, long)]
+    watch: bool,
+    /// Also show each node's view, nodeID, addresses and program
+    #[arg(long)]
+    wide: bool,
+}
+
+/// The output of `-o json`.
+#[derive(Serialize)]
+struct Report<'a> {
+    nodes: Vec<&'a NodeState>,
+    groups: Vec<&'a GroupState>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    permissions: Vec<Permission<'a>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    bridges: Vec<&'a BridgeState>,
+}
+
+/// A permission in force in a group.
+#[derive(Serialize)]
+struct Permission<'a> {
+    namespace: &'a Namespace,
+    group: String,
+    #[serde(flatten)]
+    status: &'a PermissionStatus,
+}
+
+/// Prints facts; false when a node or an agent of a bridge is not ready.
+pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
+    let directory = state::directory(global)?;
+    let view = LocalView::new(&directory);
+    let look = async || {
+        let scenes = scenes(&lookouts(&view)?).await?;
+        let text = match global.output {
+            Format::Json => json(&scenes)?,
+            Format::Table => tables(&scenes, options.wide, Painter::for_stdout()),
+        };
+        let is_ready = own_nodes(&scenes).all(|node| node.state.is_as_declared());
+        let mut bridges = scenes.iter().flat_map(|scene| &scene.bridges);
+        Ok((text, is_ready && bridges.all(bridge_table::is_ready)))
+    };
+    if global.output == Format::Table
+        && view
+            .namespaces()?
+            .iter()
+            .all(|it| view.processes(it).is_ok_and(|it| it.is_empty()))
+    {
+        let found = scenes(&lookouts(&view)?).await?;
+        let advice = if own_nodes(&found).any(|node| node.state == NodeHealth::Suspended) {
+            "to resume, remove spec.suspend and run"
+        } else {
+            "start some with"
+        };
+        output::line_to_stderr(&format!(
+            "no node runs from {}; {advice} althing up -f DIR",
+            directory.display()
+        ));
+    }
+    show(options.watch, look).await
+}
+
+/// Prints the text of one look and returns its verdict. With `watch` it goes on until the process is ended, and prints each text that differs.
+pub async fn show(watch: bool, look: impl AsyncFn() -> anyhow::Result<(String, bool)>) -> anyhow::Result<bool> {
+    let (mut shown, is_well) = look().await?;
+    let clear = if watch && stdout().is_terminal() {
+        "\u{1b}[H\u{1b}[2J"
+    } else {
+        ""
+    };
+    output::text(&format!("{clear}{shown}"))?;
+    if !watch {
+        return Ok(is_well);
+    }
+    loop {
+        tokio::time::sleep(WATCH_INTERVAL).await;
+        // A failure may pass, as when the API server restarts.
+        let failed = |error| format!("{}\n", crate::describe_error(&error));
+        let text = look().await.map_or_else(failed, |(text, _)| text);
+        if text != shown {
+            let before = if clear.is_empty() { "\n" } else { clear };
+            if !output::is_read(&format!("{before}{text}"))? {
+                return Ok(true);
+            }
+            shown = text;
+        }
+    }
+}
+
+/// One for each namespace of this machine.
+pub(crate) fn lookouts(view: &LocalView) -> anyhow::Result<Vec<Lookout>> {
+    Ok(LocalBackend::all(view)?.into_iter().map(Lookout::new).collect())
+}
+
+/// Looks at all namespaces at once, without findings.
+pub(crate) async fn scenes(lookouts: &[Lookout]) -> anyhow::Result<Vec<Scene>> {
+    try_join_all(lookouts.iter().map(Lookout::glance)).await
+}
+
+pub(crate) fn own_nodes(scenes: &[Scene]) -> impl Iterator<Item = &NodeState> {
+    scenes.iter().flat_map(Scene::own_nodes)
+}
+
+/// The groups that own nodes run or should.
+fn groups(scenes: &[Scene]) -> impl Iterator<Item = (&Scene, &GroupState)> {
+    let all = scenes
+        .iter()
+        .flat_map(|scene| scene.groups.iter().map(move |group| (scene, group)));
+    all.filter(|(scene, group)| scene.hosts(group.id).next().is_some())
+}
+
+fn permissions(scenes: &[Scene]) -> impl Iterator<Item = Permission<'_>> {
+    let read = groups(scenes).filter(|(_, group)| group.chain.is_some());
+    read.flat_map(|(_, group)| {
+        group.permissions.iter().map(|status| Permission {
+            namespace: &group.namespace,
+            group: group.label(),
+            status,
+        })
+    })
+}
+
+pub(crate) fn json(scenes: &[Scene]) -> anyhow::Result<String> {
+    let report = Report {
+        nodes: own_nodes(scenes).collect(),
+        groups: groups(scenes).map(|(_, group)| group).collect(),
+        permissions: permissions(scenes).collect(),
+        bridges: scenes.iter().flat_map(|scene| &scene.bridges).collect(),
+    };
+    Ok(serde_json::to_string_pretty(&report)? + "\n")
+}
+
+fn tables(scenes: &[Scene], is_wide: bool, paint: Painter) -> String {
+    let width = if is_wide { usize::MAX } else { COLUMNS };
+    let nodes = node_table(scenes, is_wide).fitted(width, paint);
+    let all = [
+        nodes,
+        group_tables(scenes, width, paint),
+        bridges(scenes, width, paint),
+        store_table(scenes).fitted(width, paint),
+        space_lines(scenes, width, paint),
+        program_table(scenes, is_wide).fitted(width, paint),
+        permission_table(scenes).fitted(usize::MAX, paint),
+    ];
+    all.into_iter()
+        .filter(|it| !it.is_empty())
+        .collect::<Vec<_>>()
+        .join("\n")
+}
+
+/// The bridges with their verdicts; empty without any.
+pub(crate) fn bridges(scenes: &[Scene], width: usize, paint: Painter) -> String {
+    let all = scenes.iter().flat_map(|scene| &scene.bridges);
+    let named = all.map(|it| (qualified(scenes, &it.namespace, it.name.as_str()), it));
+    bridge_table::text(named, width, paint)
+}
+
+/// Without `is_wide` it is empty unless an upgrade is under way, or has stopped.
+fn program_table(scenes: &[Scene], is_wide: bool) -> Table {
+    let mut programs: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for node in own_nodes(scenes).filter(|node| node.pid.is_some()) {
+        if let Some(program) = &node.image {
+            programs
+                .entry(program)
+                .or_default()
+                .push(qualified(scenes, &node.namespace, node.name.as_str()));
+        }
+    }
+    let mut table = Table::new(&["PROGRAM", "NODES"]);
+    if is_wide || programs.len() > 1 {
+        for (program, nodes) in programs {
+            table.row(vec![program.to_owned(), nodes.join(", ")]);
+        }
+    }
+    table
+}
+
+/// For each own node, how it joins, how long its disk lasts and which blocks it lacks; empty if there is nothing to say.
+fn space_lines(scenes: &[Scene], width: usize, paint: Painter) -> String {
+    let notes = scenes.iter().flat_map(|scene| {
+        let named = move |(node, style, text): (&NodeState, Style, String)| {
+            (
+                style,
+                format!("{}: {text}", qualified(scenes, &node.namespace, node.name.as_str())),
+            )
+        };
+        first_steps(scene).chain(space_notes(scene)).map(named)
+    });
+    let lines = notes.flat_map(|(style, text)| wrap(&text, width).into_iter().map(move |line| (style, line)));
+    lines
+        .map(|(style, line)| format!("{}\n", paint.paint(style, &line)))
+        .collect()
+}
+
+/// A node that joins from a snapshot stays at height 0, so only its own sentence shows that it goes on.
+fn first_steps(scene: &Scene) -> impl Iterator<Item = (&NodeState, Style, String)> {
+    scene.own_nodes().flat_map(|node| {
+        let behind = node.groups.iter().filter(|it| it.height == Some(0) && it.lag > Some(1));
+        let steps = behind.filter_map(|it| it.message.as_ref());
+        steps.map(move |step| (node, Style::Waiting, step.replace(char::is_control, " ")))
+    })
+}
+
+/// Says from which block a node has states, and which members have the older ones; `None` if the node has them all.
+fn states_note(scene: &Scene, member: &crate::status::MemberState) -> Option<String> {
+    let first = member.states_from()?;
+    let others = match scene.nodes_with_all_states(member.group).as_slice() {
+        [] => "no connected member has all states".to_owned(),
+        names => format!("all states are on {}", names.join(", ")),
+    };
+    Some(format!(
+        "group {} has states from block {first}; {others}",
+        member.group
+    ))
+}
+
+/// The sentences of both programs' status about disks, backups, old blocks and old states.
+pub fn space_notes(scene: &Scene) -> Vec<(&NodeState, Style, String)> {
+    let mut notes = Vec::new();
+    for node in scene.own_nodes() {
+        if let Some(disk) = node.disk {
+            let style = if disk.runs_out() { Style::Waiting } else { Style::Plain };
+            notes.push((node, style, format!("the disk lasts {disk}")));
+        }
+        for (group, backup) in node
+            .groups
+            .iter()
+            .filter_map(|it| Some((it.group, it.backup.as_ref()?)))
+        {
+            let (style, text) = crate::backup::note(backup);
+            notes.push((node, style, format!("group {group} {text}")));
+        }
+        let states = node.groups.iter().filter_map(|member| states_note(scene, member));
+        notes.extend(states.map(|text| (node, Style::Plain, text)));
+        for (group, past) in node.groups.iter().filter_map(|it| Some((it.group, it.past.as_ref()?))) {
+            if past.oldest.receipt > 1 {
+                let names: Vec<String> = past.kept_by.iter().map(|id| scene.node_label(id)).collect();
+                let first = past.oldest.receipt;
+                let others = if names.is_empty() {
+                    format!("no connected member has blocks 1 to {}", first - 1)
+                } else {
+                    format!("all blocks are on {}", names.join(", "))
+                };
+                notes.push((
+                    node,
+                    Style::Plain,
+                    format!("group {group} from block {first}; {others}"),
+                ));
+            }
+            if let Some(why) = &past.waits {
+                let why = why.replace(char::is_control, " ");
+                notes.push((
+                    node,
+                    Style::Plain,
+                    format!("group {group} keeps more than its retention: {why}"),
+                ));
+            }
+        }
+    }
+    notes
+}
+
+fn store_table(scenes: &[Scene]) -> Table {
+    let mut table = Table::new(&["NODE", "GROUP", "STORE", "ENGINE", "ADDRESS"]);
+    for node in own_nodes(scenes) {
+        for (group, store) in node.groups.iter().filter_map(|it| Some((it.group, it.store.as_ref()?))) {
+            let (state, style) = match store.state {
+                StoreState::Ready => ("ready", Style::Good),
+                StoreState::MovedOut => ("moved out", Style::Good),
+                StoreState::Slow => ("slow", Style::Waiting),
+                StoreState::TakingOver => ("taking over", Style::Waiting),
+                StoreState::MovingIn => ("moving in", Style::Waiting),
+                StoreState::MovingOut => ("moving out", Style::Waiting),
+                StoreState::Unreachable => ("unreachable", Style::Bad),
+                StoreState::Refused => ("refused", Style::Bad),
+                StoreState::Fenced => ("fenced", Style::Bad),
+            };
+            let percent = store.percent.map(|percent| format!(" {percent} %")).unwrap_or_default();
+            let name = qualified(scenes, &node.namespace, node.name.as_str());
+            let cells = vec![
+                name,
+                group.to_string(),
+                format!("{state}{percent}"),
+                store.engine.clone(),
+                store.address.clone(),
+            ];
+            table.painted_row(cells, 2, style);
+        }
+    }
+    table
+}
+
+fn permission_table(scenes: &[Scene]) -> Table {
+    let mut table = Table::new(&["GROUP", "PERMISSION", "CHANGE", "ALLOWS"]);
+    for Permission { group, status, .. } in permissions(scenes) {
+        let permission = of_name(status.permission).to_string();
+        table.row(vec![group, permission, status.change.to_string(), allowed(status)]);
+    }
+    table
+}
+
+/// A permission's entries on one line.
+pub(crate) fn allowed(status: &PermissionStatus) -> String {
+    match status.allow.as_slice() {
+        [] => "nobody".to_owned(),
+        entries => entries.join(", "),
+    }
+}
+
+fn node_table(scenes: &[Scene], is_wide: bool) -> Table {
+    const HEADERS: [&str; 13] = [
+        "NODE",
+        "AGENCY",
+        "STATE",
+        "GROUP",
+        "ROLE",
+        "HEIGHT",
+        "LAG",
+        "PEERS",
+        "CERT UNTIL",
+        "VIEW",
+        "NODEID",
+        "RPC",
+        "P2P",
+    ];
+    const NARROW: &[&str] = HEADERS.split_at(9).0;
+    let headers = if is_wide { &HEADERS } else { NARROW };
+    let mut table = Table::new(headers);
+    for node in own_nodes(scenes) {
+        let members = node.groups.iter().map(Some);
+        for member in members.chain(node.groups.is_empty().then_some(None)) {
+            let (state, style) = node_state(node, member);
+            let mut cells = vec![
+                qualified(scenes, &node.namespace, node.name.as_str()),
+                or_dash(node.agency.as_ref()),
+                state.to_owned(),
+                or_dash(member.map(|it| it.group)),
+                member.map_or("free", |it| it.role.into()).to_owned(),
+                or_dash(member.and_then(|it| it.height)),
+                or_dash(member.and_then(|it| it.lag)),
+                or_dash(node.peers.as_ref().map(|peers| peers.len())),
+                or_dash(node.certificate_not_after.map(|moment| moment.strftime("%Y-%m-%d"))),
+                or_dash(member.and_then(|it| it.view)),
+                or_dash(node.node_id.map(|id| id.short())),
+                or_dash(node.listeners.rpc.as_ref()),
+                or_dash(node.listeners.p2p.as_ref()),
+            ];
+            cells.truncate(headers.len());
+            table.painted_row(cells, 2, style);
+        }
+    }
+    table
+}
+
+/// The gravest fact about a node in one of its groups.
+fn node_state(node: &NodeState, member: Option<&MemberState>) -> (&'static str, Style) {
+    match (member.map(|member| member.health), node.state) {
+        (Some(health @ (MemberHealth::Forked | MemberHealth::Halted | MemberHealth::StandsStill)), _) => {
+            (health.into(), Style::Bad)
+        }
+        (Some(health @ (MemberHealth::Abstains | MemberHealth::NotRunning)), _) => (health.into(), Style::Waiting),
+        (Some(MemberHealth::NotMember), NodeHealth::Ready) => ("not serving", Style::Waiting),
+        (_, state @ NodeHealth::Ready) => (state.as_str(), Style::Good),
+        (_, state @ NodeHealth::Stopped) => (state.as_str(), Style::Bad),
+        (_, state @ NodeHealth::Suspended) => (state.as_str(), Style::Dim),
+        (_, state) => (state.as_str(), Style::Waiting),
+    }
+}
+
+/// The groups with their verdicts, and their addresses for clients.
+pub(crate) fn group_tables(scenes: &[Scene], width: usize, paint: Painter) -> String {
+    let mut table = Table::new(&["GROUP", "NAME", "PROTOCOL", "LEADER", "LIVE", "HEIGHT", "VERDICT"]);
+    let mut endpoints = Table::new(&["GROUP", "ETHEREUM ENDPOINT"]);
+    let mut notes = String::new();
+    for (scene, group) in groups(scenes) {
+        let id = qualified(scenes, &group.namespace, &group.id.to_string());
+        let cells = vec![
+            id.clone(),
+            or_dash(group.name.as_ref()),
+            or_dash(group.protocol.map(protocol_name)),
+            or_dash(group.leader.map(|leader| scene.node_label(&leader))),
+            format!("{} of {}", group.live.len(), group.sealers.len()),
+            or_dash(group.height),
+            group.verdict.as_str().to_owned(),
+        ];
+        table.painted_row(cells, 6, verdict_style(group.verdict));
+        if let Some(raised) = group.raised {
+            notes += &format!("group {id}: {raised}\n");
+        }
+        let archives = scene.archive_nodes(group.id);
+        if !archives.is_empty() {
+            notes += &format!("group {id}: archive nodes: {}\n", archives.join(", "));
+        }
+        if let Some(endpoint) = &group.endpoint {
+            endpoints.row(vec![id, endpoint.clone()]);
+        }
+    }
+    let all = [table.fitted(width, paint), notes, endpoints.fitted(usize::MAX, paint)];
+    all.into_iter()
+        .filter(|it| !it.is_empty())
+        .collect::<Vec<_>>()
+        .join("\n")
+}
+
+pub const fn verdict_style(verdict: Verdict) -> Style {
+    match verdict {
+        Verdict::Well => Style::Good,
+        Verdict::AtRisk | Verdict::Unknown => Style::Waiting,
+        Verdict::StandsStill => Style::Bad,
+        Verdict::Suspended => Style::Dim,
+    }
+}
+
+/// The namespace is shown only if there are several.
+fn qualified(scenes: &[Scene], namespace: &Namespace, name: &str) -> String {
+    if own_nodes(scenes).all(|node| node.namespace == *namespace) {
+        name.to_owned()
+    } else {
+        format!("{namespace}/{name}")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::metrics::sample;
+    use crate::status::tests::{node, observation, scene};
+
+    #[test]
+    fn status_tells_the_days_of_a_disk_and_the_pruned_blocks() {
+        let nodes = ["a", "b"].map(|name| node(name, Some(9_000), &["a", "b"]));
+        let [pruned, keeper] = nodes;
+        let pruned = pruned.with(|report| {
+            let past = report.past.insert(Default::default());
+            (past.oldest.receipt, past.kept_by) = (7_001, vec![report.sealers[1]]);
+            past.waits = Some("a\nreason".to_owned());
+        });
+        let keeper = keeper.with(|report| report.past.insert(Default::default()).oldest.receipt = 801);
+        let mut seen = observation(vec![pruned, keeper]);
+        let metrics = [
+            "althing_data_free_bytes 10737418240",
+            "althing_data_growth_bytes_per_second 50000",
+        ];
+        seen.answers.values_mut().last().unwrap().samples = metrics.into_iter().filter_map(sample).collect();
+        let text = tables(&[Scene::of(&seen)], false, Painter::OFF);
+        let lines = "
+a: group 1 from block 7001; all blocks are on b
+a: group 1 keeps more than its retention: a reason
+b: the disk lasts 2 days (10240 MiB free, 4120 MiB more a day)
+b: group 1 from block 801; no connected member has blocks 1 to 800
+";
+        assert!(text.contains(lines), "{text}");
+    }
+
+    #[test]
+    fn status_names_the_archive_nodes_and_tells_of_missing_states() {
+        let joined = node("a", Some(90), &["a", "b"]).with(|it| it.past.insert(Default::default()).oldest.state = 30);
+        let text = tables(&[scene(vec![joined.clone()])], false, Painter::OFF);
+        assert!(
+            text.contains("a: group 1 has states from block 30; no connected member has all states"),
+            "{text}"
+        );
+        let archive = node("b", Some(90), &["a", "b"]).with(|it| {
+            it.history.archive_nodes.extend(&it.live);
+            it.history.with_all_states.extend(&it.live);
+        });
+        let text = tables(&[scene(vec![joined, archive])], false, Painter::OFF);
+        assert!(text.contains("from block 30; all states are on b\n"), "{text}");
+        assert!(text.contains("group 1: archive nodes: b\n"), "{text}");
+    }
+
+    #[test]
+    fn status_tells_the_step_of_a_node_that_joins() {
+        let joiner = node("b", Some(0), &["a", "b"]).with(|it| it.not_ready = Some("group 1 joins".into()));
+        let seen = observation(vec![node("a", Some(9_000), &["a", "b"]), joiner]);
+        let text = tables(&[Scene::of(&seen)], false, Painter::OFF);
+        assert!(text.contains("\nb: group 1 joins\n"), "{text}");
+    }
+
+    #[test]
+    fn node_outside_its_group_is_not_shown_as_ready() {
+        let scenes = [scene(vec![node("a", Some(7), &["a"]), node("new", Some(0), &["a"])])];
+        let table = node_table(&scenes, false).to_string();
+        let ready: Vec<_> = table.lines().skip(1).map(|row| row.contains("ready")).collect();
+        assert_eq!(ready, [true, false], "{table}");
+    }
+
+    #[test]
+    fn tables_fit_80_columns_and_keep_the_verdict_whole() {
+        let long = "node-with-the-longest-name-of-them-all";
+        let scenes = [scene(vec![node(long, Some(12_345_678), &[long])])];
+        let text = tables(&scenes, false, Painter::OFF);
+        assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
+        for words in ["PBFT", "1 of 1", "12345678", "one more failure stops it"] {
+            assert!(text.contains(words), "{text}");
+        }
+        assert!(tables(&scenes, true, Painter::OFF).contains(long));
+    }
+}

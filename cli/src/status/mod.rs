@@ -1,0 +1,39 @@
+//! The one model of status: how a namespace is at one moment, for the terminal and for the web console.
+//!
+//! ```text
+//! Backend::observe ─▶ Observation ─▶ Scene::of ─▶ Scene ─▶ status, up, approvals, recover, pages
+//! this machine or     each node's      pure         ▲
+//! a cluster           althing_status                └ Lookout adds the chains' state and the findings of doctor
+//! ```
+
+mod approval;
+mod backend;
+pub(crate) mod bridge;
+pub mod bridge_table;
+mod build;
+mod certificate;
+mod client;
+pub mod command;
+mod disk;
+mod index;
+pub(crate) mod local;
+mod model;
+mod observation;
+#[cfg(test)]
+pub(crate) mod tests;
+
+pub use approval::Approval;
+pub use backend::{ABI_FILE_BYTES_MAX, ABI_FILES_MAX, AbiFile, Backend, Pending};
+pub use bridge::{AgentHealth, BridgeState, BridgeVerdict, SignerState};
+pub use certificate::Certificate;
+pub use client::Lookout;
+pub use disk::DiskForecast;
+pub use index::NamespaceIndex;
+pub use local::LocalBackend;
+pub use model::{
+    AgencyState, ChainRole, GroupState, MemberHealth, MemberState, NodeState, RaisedVersion, Scene, Verdict,
+    protocol_name,
+};
+pub use observation::{
+    Agents, Answer, Answers, Gap, KnownGroup, Listeners, NodeHealth, Observation, OwnAgent, OwnNode, Place, Silence,
+};

@@ -1,0 +1,7 @@
+//! Output for people at a terminal: tables, line wrapping, colours and progress.
+
+pub mod output;
+pub mod paint;
+pub(crate) mod progress;
+pub(crate) mod table;
+pub mod wrap;

@@ -1,0 +1,237 @@
+//! The file that a form writes, and its check by the rules of `althing up`.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use althing_cli::status::{Place, Scene};
+use althing_crds::v1alpha1::Agreed;
+use althing_operator::controller::{self, Hold, edition, group, node};
+use althing_operator::genesis::{self, GenesisDocument, GenesisInputs};
+use althing_operator::manifest::{self, NamespaceManifests, SourceFile};
+use althing_operator::name::{GroupName, Namespace};
+use althing_operator::plan::{Observed, Placement};
+use anyhow::Context as _;
+use jiff::Timestamp;
+use serde::Serialize;
+use serde_json::Value;
+
+use super::yaml;
+
+/// The namespace of objects that name none.
+const DEFAULT_NAMESPACE: &str = "default";
+
+/// The part of a file that a draft is. Of a file with a Secret it is one document, since the cookie alone reads these pages.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Extent {
+    File,
+    NewDocument,
+    /// The document of this Group.
+    Document(GroupName),
+}
+
+/// A text, before and after the change.
+#[derive(Debug)]
+pub(super) struct Draft {
+    /// On this machine, the path of a file that exists. For a cluster, only a name.
+    pub(super) path: PathBuf,
+    pub(super) extent: Extent,
+    pub(super) before: String,
+    pub(super) after: String,
+}
+
+/// The declared objects, and on this machine their files.
+pub(super) struct Sources<'a> {
+    pub(super) scene: &'a Scene,
+    pub(super) manifests: &'a NamespaceManifests,
+    files: Vec<(PathBuf, String)>,
+}
+
+impl<'a> Sources<'a> {
+    /// `None` if the scene has no manifests.
+    pub(super) fn read(scene: &'a Scene) -> anyhow::Result<Option<Self>> {
+        let Some(manifests) = scene.manifests.as_deref() else {
+            return Ok(None);
+        };
+        let paths = scene.source.as_deref().map(althing_cli::manifest_files).transpose()?;
+        let read = |path: PathBuf| {
+            let text = std::fs::read_to_string(&path).with_context(|| format!("read {}", path.display()))?;
+            anyhow::Ok((path, text))
+        };
+        let files = paths.into_iter().flatten().map(read).collect::<Result<_, _>>()?;
+        Ok(Some(Self {
+            scene,
+            manifests,
+            files,
+        }))
+    }
+
+    fn is_of(&self, kind: &str, object: &Value) -> bool {
+        let namespace = object["metadata"]["namespace"].as_str().unwrap_or(DEFAULT_NAMESPACE);
+        object["kind"] == kind && namespace == self.scene.namespace.as_str()
+    }
+
+    /// Adds an object to the file that has others of its kind. A new file would be missing from a kustomization.
+    pub(super) fn add(&self, kind: &str, name: &str, object: &impl Serialize) -> anyhow::Result<Draft> {
+        let holding = |kind| {
+            // Partners' objects are in files that the import of a bundle rewrites.
+            let is_own = |it: &Value| self.is_of(kind, it) && it["spec"]["external"].is_null();
+            self.files
+                .iter()
+                .rfind(|(_, text)| yaml::documents(text).iter().any(|(_, it)| is_own(it)))
+        };
+        let (path, before) = match self.scene.place {
+            Place::Cluster => (format!("{name}.yaml").into(), String::new()),
+            Place::Machine => holding(kind)
+                .or_else(|| holding("Consortium"))
+                .context("no file declares the Consortium")?
+                .clone(),
+        };
+        let (extent, before) = if !before.is_empty() && yaml::may_hold_secret(&before) {
+            (Extent::NewDocument, String::new())
+        } else {
+            (Extent::File, before)
+        };
+        let after = yaml::append(&before, object)?;
+        Ok(Draft {
+            path,
+            extent,
+            before,
+            after,
+        })
+    }
+
+    /// Changes `spec.agreed` of a Group.
+    pub(super) fn edit(&self, name: &GroupName, edit: impl FnOnce(&mut Agreed)) -> anyhow::Result<Draft> {
+        let written;
+        let files = match (self.scene.place, self.manifests.groups.get(name)) {
+            (Place::Cluster, Some(group)) => {
+                written = [(format!("{name}.yaml").into(), yaml::manifest_of(group)?)];
+                &written[..]
+            }
+            _ => &self.files,
+        };
+        let is_it = |it: &Value| self.is_of("Group", it) && it["metadata"]["name"] == name.as_str();
+        let found = files.iter().find_map(|(path, text)| {
+            let (range, group) = yaml::documents(text).into_iter().find(|(_, it)| is_it(it))?;
+            Some((path, text, range, group))
+        });
+        let (path, text, range, group) = found.with_context(|| format!("no file declares Group {name}"))?;
+        let (extent, range, before) = if self.scene.place == Place::Machine && yaml::may_hold_secret(text) {
+            // Written anew, because a comment beside it may belong to the Secret.
+            let alone = yaml::append("", &group)?;
+            (Extent::Document(name.clone()), 0..alone.len(), alone)
+        } else {
+            (Extent::File, range, text.clone())
+        };
+        Ok(Draft {
+            after: yaml::edit_agreed(&before, range, edit)?,
+            path: path.clone(),
+            extent,
+            before,
+        })
+    }
+
+    /// The refusals of the schemas and of the controllers, in their words. Objects that the draft leaves as they are do not count.
+    pub(super) fn check(&self, draft: &Draft, now: Timestamp) -> anyhow::Result<Vec<String>> {
+        let file = SourceFile {
+            name: draft.name(),
+            text: draft.after.clone(),
+        };
+        let mut read = match manifest::read(&[file], &Namespace::new(DEFAULT_NAMESPACE)?) {
+            Ok(read) => read,
+            Err(errors) => return Ok(errors.iter().map(|it| it.what.to_string()).collect()),
+        };
+        let mut read = read
+            .namespaces
+            .remove(&self.scene.namespace)
+            .context("the file is of another namespace")?;
+        let old = self.manifests;
+        read.nodes
+            .retain(|name, it| old.nodes.get(name).is_none_or(|old| old.spec != it.spec));
+        read.groups
+            .retain(|name, it| old.groups.get(name).is_none_or(|old| old.spec != it.spec));
+        let mut manifests = old.clone();
+        manifests.nodes.extend(read.nodes.clone());
+        manifests.groups.extend(read.groups.clone());
+        // These checks ask only whether a group has a record: one that has keeps its number against a new one.
+        let recorded: BTreeSet<_> = self.scene.groups.iter().filter_map(|it| it.name.clone()).collect();
+        let ctx = controller::Context {
+            manifests: &manifests,
+            observed: &Observed {
+                genesis: recorded.iter().map(|it| (it.clone(), String::new())).collect(),
+                ..Observed::default()
+            },
+            placement: &Placement::new(),
+            now,
+        };
+        let nodes = read.nodes.iter().map(|(name, it)| node::validate(name, it).map(drop));
+        let groups = read.groups.iter().map(|(name, it)| {
+            let valid = group::validate(&ctx, name, it)?;
+            let consortium = manifests.consortiums.get(&valid.consortium);
+            let Some(consortium) = consortium.filter(|_| !recorded.contains(name)) else {
+                return Ok(());
+            };
+            let inputs = GenesisInputs {
+                chain_id: u64::try_from(consortium.spec.chain_id).unwrap_or_default(),
+                cryptography: edition::declared(consortium),
+                group_id: valid.id,
+                sealers: &self.scene.index.nodes,
+                accounts: &self.scene.index.accounts,
+            };
+            GenesisDocument::of(genesis::make(&valid.genesis, &inputs)?).map(drop)
+        });
+        // A pending object only waits, as for the key of a Node that is declared and not applied yet.
+        let stalled = nodes.chain(groups).filter_map(|outcome| match outcome {
+            Err(Hold::Stalled(obstacle)) => Some(obstacle.message),
+            _ => None,
+        });
+        Ok(stalled.collect())
+    }
+}
+
+impl Draft {
+    /// A single document must not be saved over its file, nor be read as a further one.
+    pub(super) fn name(&self) -> String {
+        let ending = if self.extent == Extent::File { "" } else { ".part" };
+        format!("{}{ending}", self.path.file_name().unwrap_or_default().display())
+    }
+
+    /// The line that applies it, once it is saved.
+    pub(super) fn command(&self, scene: &Scene) -> String {
+        let quoted = |path: &Path| {
+            shlex::try_quote(&path.display().to_string())
+                .unwrap_or_default()
+                .into_owned()
+        };
+        match (scene.place, &scene.source) {
+            (Place::Machine, Some(source)) => format!("althing up -f {}", quoted(source)),
+            _ => format!("kubectl apply -f {}", quoted(&self.path)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_with_a_secret_gives_only_one_document() {
+        let groups = include_str!("../../../../deploy/samples/four-agencies/groups.yaml");
+        let mut group = yaml::documents(groups).remove(0).1;
+        group["metadata"]["namespace"] = "trade".into();
+        let file = yaml::append("kind: Secret\nstringData: {uri: hunter2}\n", &group).unwrap();
+        let scene = crate::network::tests::consortium(3);
+        let sources = Sources {
+            scene: &scene,
+            manifests: &NamespaceManifests::new(scene.namespace.clone()),
+            files: vec![("all.yaml".into(), file + "# hunter2\n")],
+        };
+        let name = GroupName::new("group-1").unwrap();
+        for draft in [sources.add("Group", "more", &group), sources.edit(&name, |_| {})] {
+            let draft = draft.unwrap();
+            assert!(!format!("{draft:?}").contains("hunter2"), "{draft:?}");
+            assert_eq!(yaml::documents(&draft.after).len(), 1);
+            assert_eq!(draft.name(), "all.yaml.part");
+        }
+    }
+}

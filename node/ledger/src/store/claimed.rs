@@ -1,0 +1,153 @@
+//! A store between its claim and the start of its group.
+
+use std::sync::Arc;
+
+use althing_types::store::StoreState;
+
+use super::disk::Tie;
+use super::link::{Claim, Link};
+use super::local_copy::{Blocks, LocalCopy};
+use super::maintenance::{Keeper, Probes};
+use super::move_state::Standing;
+use super::open::Opening;
+use super::reader::head;
+use super::votes::{StoredVotes, Votes, file_error};
+use crate::storage::{Batches, Column, Engine, Storage, StorageError};
+use crate::vote_log::Record;
+use crate::{Ledger, OpenError, VoteLog, format, keys};
+
+/// A store that no other process can write any more, and that has every block of the disk.
+///
+/// If the disk [is behind](Self::is_disk_behind), the caller verifies and executes the blocks of [`Self::stored`] on [`Self::disk`], and
+/// calls [`Self::adopt`]. Then it calls [`Self::run`]. To leave the store, it builds another ledger instead, and calls [`Self::release`].
+pub struct Claimed<'a> {
+    pub(super) opening: &'a Opening<'a>,
+    pub(super) link: Arc<Link>,
+    pub(super) votes: StoredVotes,
+    pub(super) blocks: Claim,
+    pub(super) is_disk_behind: bool,
+}
+
+/// A claimed store with its copy.
+#[derive(Debug)]
+pub struct OpenedCopy {
+    /// For [`Ledger::open_storage`].
+    pub storage: Arc<dyn Storage>,
+    pub votes: Votes,
+    /// The vote log's records, in the order they were appended.
+    pub records: Vec<Record>,
+    pub keeper: Keeper,
+}
+
+impl Claimed<'_> {
+    /// Returns whether the store has blocks that the disk lacks, because the disk is empty or a crash came between a block's two writes.
+    pub const fn is_disk_behind(&self) -> bool {
+        self.is_disk_behind
+    }
+
+    /// Opens the store's ledger for reading. Nothing in it is verified. Returns `None` if the store has no ledger.
+    pub fn stored(&self) -> Result<Option<Ledger>, StorageError> {
+        let Opening {
+            genesis, node, suite, ..
+        } = self.opening;
+        let open = |_| Ledger::open_reader(Arc::new(self.link.reader.clone()), genesis, *node, Arc::clone(suite));
+        head(&self.link.reader)?
+            .map(open)
+            .transpose()
+            .map_err(|error| match error {
+                OpenError::Storage { source, .. } => source,
+                OpenError::Damaged { source, .. } => source.into(),
+                other => StorageError::Corrupt(other.to_string()),
+            })
+    }
+
+    /// Returns the storage of the local copy. Its writes do not reach the store.
+    pub fn disk(&self) -> Arc<dyn Storage> {
+        Arc::new(LocalCopy {
+            link: Arc::clone(&self.link),
+            blocks: Blocks::Joining.into(),
+        })
+    }
+
+    /// Makes the ledger that was built on [`Self::disk`] the local copy. Until then, a crash leaves a disk that was empty without a ledger.
+    pub fn adopt(&self, built: &Ledger) -> Result<(), StorageError> {
+        let link = &*self.link;
+        if !link.disk.tie().is_copying {
+            return Ok(());
+        }
+        let stored_format = format::of(&link.reader)?;
+        while built.due_format()?.is_some_and(|due| due <= stored_format) {
+            built.migrate()?;
+        }
+        // Proofs of old states read their trie nodes from the disk. A node is harmless if it has its hash.
+        let mut batches = Batches::new(|batch| link.monitor.go_on().and_then(|()| link.disk.storage.write(batch)));
+        for entry in link.reader.iterate(Column::Trie, &[]) {
+            let (key, node) = entry?;
+            if link.suite.hash_fn()(&node)[..] == *key {
+                batches.add(Column::Trie, &key, Some(&node))?;
+            }
+        }
+        batches.flush()?;
+        copy_records(link, &[keys::MIGRATION, keys::OLDEST, keys::INDEXED_BLOCKS])?;
+        self.opening
+            .horizon()
+            .begin(&link.disk, built.head().height, built.oldest().header)
+    }
+
+    /// Returns the storage and the vote log on which the group runs.
+    pub fn run(self) -> OpenedCopy {
+        self.link.monitor.settled(StoreState::Ready);
+        let records = self.votes.records();
+        let votes = Votes::in_store(self.votes);
+        let copy = Arc::new(LocalCopy {
+            link: self.link,
+            blocks: Blocks::Claimed(self.blocks).into(),
+        });
+        let keeper = Keeper {
+            copy: Arc::clone(&copy),
+            votes: votes.clone(),
+            horizon: self.opening.horizon(),
+            probes: Probes::default(),
+        };
+        OpenedCopy {
+            storage: copy,
+            votes,
+            records,
+            keeper,
+        }
+    }
+
+    /// Writes the vote log to its file, and marks the store as out of date, so that no successor takes over its votes. The node has left the
+    /// store once the caller has replaced the local copy with `successor`.
+    pub fn release(mut self, successor: &dyn Storage) -> Result<(), StorageError> {
+        let Opening {
+            engines, votes_file, ..
+        } = self.opening;
+        let mut log = VoteLog::open_in(engines.files(), votes_file, engines.cipher())
+            .map_err(file_error)?
+            .log;
+        for record in self.votes.records() {
+            log.append(record.height, &record.payload).map_err(file_error)?;
+        }
+        log.sync().map_err(file_error)?;
+        self.blocks.write(&Standing::MovedOut.batch())?;
+        Tie {
+            epoch: self.link.disk.tie().epoch,
+            ..Tie::default()
+        }
+        .write(successor)
+    }
+}
+
+/// Copies records that say which rows the store has to the disk.
+pub(super) fn copy_records(link: &Link, keys: &[&[u8]]) -> Result<(), StorageError> {
+    let local = &*link.disk.storage;
+    let mut batches = Batches::new(|batch| local.write(batch));
+    for key in keys {
+        let stored = link.reader.get(Column::Meta, key)?;
+        if stored != local.get(Column::Meta, key)? {
+            batches.add(Column::Meta, key, stored.as_deref())?;
+        }
+    }
+    batches.flush()
+}

@@ -1,0 +1,42 @@
+//! A ledger and a vote log that a store holds, with a disposable copy on the local disk (spec/ledger.md 9, ADR 0078).
+//!
+//! ```text
+//! open:    decide (pure) ─▶ claim both lanes ─▶ vote log ─▶ give the store what only the disk has ─▶ the caller joins from the store
+//! commit ─▶ store (fenced, with the block's Changes) ─▶ local disk        vote ─▶ store (fenced) ─▶ network
+//! read   ─▶ local disk ─▶ store, for heights below the floor
+//! keeper:  asks for the owner records; drops the rows beyond the horizon
+//! ```
+//!
+//! Invariants: the store has every block that the local disk has, unless it was restored. The local disk has every row of the heights from
+//! its *floor* on. A disk that has lost its claim never claims again. Nothing here copies a block or a state from the store to the disk.
+
+mod changes;
+mod claimed;
+mod compare;
+mod disk;
+mod horizon;
+mod link;
+mod local_copy;
+mod maintenance;
+mod monitor;
+mod move_state;
+mod open;
+mod open_mode;
+mod proven;
+mod reader;
+mod tally;
+mod upload;
+mod votes;
+
+pub(crate) use changes::copy_history;
+pub use changes::{Changes, MetaRow, StateChange};
+pub use claimed::{Claimed, OpenedCopy};
+pub use compare::{Comparison, Finding, Verdict};
+pub use disk::{inherit_claim, refuse_copy};
+pub use maintenance::{Keeper, KeeperThread};
+pub use monitor::{Meter, Monitor};
+pub use move_state::{is_occupied, is_whole};
+pub use open::{Opening, PATIENCE};
+pub use reader::StoreReader;
+pub(crate) use reader::height_of;
+pub use votes::{Votes, is_intact_vote};

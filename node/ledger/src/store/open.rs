@@ -1,0 +1,317 @@
+//! Opens a group that has a store. Each write is ordered so that a crash after it is harmless: the next opening decides anew.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use althing_crypto::Suite;
+use althing_types::config::StoreConfig;
+use althing_types::genesis::genesis_hash;
+use althing_types::store::StoreState;
+use althing_types::{Genesis, NodeId};
+use tracing::{error, info};
+
+use super::claimed::{Claimed, copy_records};
+use super::disk::Disk;
+use super::horizon::Horizon;
+use super::link::{Claim, Lineage, Link, fenced, lineage};
+use super::monitor::Monitor;
+use super::move_state::Standing;
+use super::open_mode::{Facts, Way};
+use super::reader::{StoreReader, head, record};
+use super::upload;
+use super::votes::{FoundVotes, StoredVotes, file_error};
+use crate::records::Identity;
+use crate::storage::{Column, Engine, Lane, Storage, StorageError, Store, StoreError};
+use crate::{Engines, OpenError, VoteLog, format, keys, read_oldest};
+
+/// For how long a store may fail before its group halts: more than twice the failover of a MongoDB shard.
+pub const PATIENCE: Duration = Duration::from_secs(30);
+
+/// The inputs for opening a group that has a store.
+pub struct Opening<'a> {
+    /// The storage of the local disk, and its folder.
+    pub local: Arc<dyn Storage>,
+    pub folder: &'a Path,
+    /// The vote log before a move in and after a move out.
+    pub votes_file: &'a Path,
+    /// Provides the file system and the cipher for that file.
+    pub engines: &'a Engines,
+    pub connect: &'a dyn Fn() -> Result<Arc<dyn Store>, StoreError>,
+    pub config: &'a StoreConfig,
+    /// `[storage] type` is RocksDB, so the ledger moves out.
+    pub is_leaving: bool,
+    pub genesis: &'a Genesis,
+    pub node: NodeId,
+    pub suite: Arc<dyn Suite>,
+    pub monitor: Arc<Monitor>,
+    pub patience: Duration,
+    /// Milliseconds since 1970.
+    pub unix_ms: u64,
+}
+
+impl Opening<'_> {
+    /// Claims the store, and gives it what only the disk has, which may take long. Returns `None` if the group is to run on its disk and
+    /// its file of votes.
+    pub fn claim(&self) -> Result<Option<Claimed<'_>>, OpenError> {
+        let failed = |source| {
+            if matches!(source, StorageError::Unavailable(_) | StorageError::Refused(_)) {
+                self.monitor.read_failed();
+            }
+            OpenError::Storage {
+                folder: self.folder.into(),
+                source: self.monitor.fail(source),
+            }
+        };
+        let disk = Disk::open(Arc::clone(&self.local)).map_err(failed)?;
+        if !disk.tie().is_copying {
+            format::check(&*self.local, self.folder)?;
+        }
+        let opened = self.open_disk(disk).map_err(failed)?;
+        if opened.is_none() {
+            self.monitor.settled(StoreState::MovedOut);
+        }
+        Ok(opened)
+    }
+
+    fn open_disk(&self, disk: Disk) -> Result<Option<Claimed<'_>>, StorageError> {
+        let tie = disk.tie();
+        if tie.is_fenced {
+            return Err(fenced());
+        }
+        // Without asking the store: this is also the way back from one that could never be reached.
+        if self.is_leaving && !tie.is_bound && head(&*self.local)?.is_some() {
+            return Ok(None);
+        }
+        let link = self.connect(disk)?;
+        let seen = link.store.owner(Lane::Votes)?;
+        let lineage = lineage(&tie, seen.as_ref());
+        let facts = self.facts(&link, lineage)?;
+        if facts.way().inspect_err(|error| remember_fence(&link, error))? == Way::Apart {
+            return Ok(None);
+        }
+        // The claim replaces the owner record, which may be the only evidence.
+        link.disk.remember(|tie| tie.has_lost_votes = facts.is_restored())?;
+        link.store.create()?;
+        let (votes, mut blocks) = link.claim(seen.as_ref(), self.unix_ms)?;
+        // The former owner may have written until now, and even have moved out.
+        let facts = self.facts(&link, lineage)?;
+        let way = facts.way()?;
+        if way == Way::Apart {
+            return Ok(None);
+        }
+        let epoch = votes.owner().epoch;
+        let votes = self.open_votes(&link, votes, &mut blocks, &facts, way)?;
+        // Until the disk is bound, the node can go back to its own ledger and its file of votes.
+        match way {
+            Way::Upload => upload::upload(&link, &mut blocks)?,
+            Way::New => upload::clear(&link, &mut blocks)?,
+            Way::TakeOver | Way::Resume | Way::Apart => {}
+        }
+        link.disk.remember(|tie| {
+            tie.is_bound = true;
+            tie.is_copying = facts.local.is_none();
+            tie.needs_upload = way == Way::Upload;
+            tie.has_lost_votes = false;
+            tie.epoch = epoch;
+            tie.claim = std::mem::take(&mut tie.next_claim);
+            tie.sequence = 0;
+            tie.restored = self.config.restored;
+        })?;
+        self.remove_votes_file()?;
+        info!(store = link.store.address(), epoch, "the store is claimed");
+        self.settle(&link, &mut blocks, &facts, way)?;
+        let is_disk_behind = way != Way::Upload && way != Way::New && facts.local < facts.stored;
+        Ok(Some(Claimed {
+            opening: self,
+            link,
+            votes,
+            blocks,
+            is_disk_behind,
+        }))
+    }
+
+    /// Completes the opening of a bound disk, so that the store has every block that the disk has.
+    fn settle(&self, link: &Link, blocks: &mut Claim, facts: &Facts, way: Way) -> Result<(), StorageError> {
+        if Standing::read(&link.reader)? != Standing::Whole {
+            blocks.write(&Standing::Whole.batch())?;
+        }
+        match facts.local {
+            Some(height) if way == Way::Upload => {
+                info!("the ledger has moved into the store; the local disk is only a copy now");
+                self.horizon()
+                    .begin(&link.disk, height, read_oldest(&*self.local)?.header)
+            }
+            Some(_) => {
+                upload::refill(link, blocks)?;
+                // A restored store may also have lost blocks from before a snapshot, which are then fetched again.
+                copy_records(link, &[keys::OLDEST])
+            }
+            None => {
+                // An earlier takeover may have been cut short.
+                Column::ALL
+                    .into_iter()
+                    .try_for_each(|column| link.disk.clear(column, |_| true))?;
+                link.disk.remember(|tie| {
+                    tie.is_copying = way == Way::TakeOver;
+                    tie.floor = 0;
+                    tie.oldest = 0;
+                })
+            }
+        }
+    }
+
+    pub(super) fn horizon(&self) -> Horizon {
+        Horizon {
+            blocks: self.config.local_blocks,
+            snapshots: self.genesis.snapshots(),
+        }
+    }
+
+    fn remove_votes_file(&self) -> Result<(), StorageError> {
+        let files = self.engines.files();
+        if let Some(folder) = self.votes_file.parent().filter(|_| files.exists(self.votes_file)) {
+            files
+                .remove_file(self.votes_file)
+                .and_then(|()| files.sync_folder(folder))
+                .map_err(file_error)?;
+        }
+        Ok(())
+    }
+
+    /// Reads only. A store that fails here is never claimed.
+    fn connect(&self, disk: Disk) -> Result<Arc<Link>, StorageError> {
+        let mut own = Identity {
+            node_id: self.node.as_bytes().to_vec().into(),
+            chain_id: self.genesis.chain_id,
+            group_id: self.genesis.group_id.get(),
+            genesis_hash: genesis_hash(self.genesis, self.suite.hash_fn()),
+        };
+        if let Some(local) = record::<Identity>(&*self.local, keys::IDENTITY)? {
+            // Block 0 wins over an edited file.
+            own.genesis_hash = local.genesis_hash;
+            refuse_foreign(&local, &own, "this folder", "point the group at its own data folder")?;
+        }
+        let store = (self.connect)()?;
+        self.monitor.connected(store.address(), None);
+        self.monitor.connected(store.address(), Some(store.check()?.id));
+        let reader = StoreReader::new(Arc::clone(&store));
+        let marker = reader.get(Column::Meta, keys::FORMAT)?;
+        if let Some(why) = marker.and_then(|it| format::refusal(format::of_marker(&it).unwrap_or(0))) {
+            return Err(StorageError::Refused(format!("the ledger in the store {why}")));
+        }
+        if let Some(stored) = record(&reader, keys::IDENTITY)? {
+            let advice = "connect the node to its own database, or use the group's original genesis";
+            refuse_foreign(&stored, &own, "the store", advice)?;
+        }
+        Ok(Arc::new(Link {
+            store,
+            reader,
+            disk,
+            monitor: Arc::clone(&self.monitor),
+            patience: self.patience,
+            suite: Arc::clone(&self.suite),
+            voted: 0.into(),
+        }))
+    }
+
+    fn facts(&self, link: &Link, lineage: Lineage) -> Result<Facts, StorageError> {
+        let tie = link.disk.tie();
+        let local = if tie.is_copying {
+            None
+        } else {
+            head(&*self.local)?.map(|head| head.height)
+        };
+        // A ledger from a snapshot cannot be verified until it has the block that marks the snapshot. A successor joins anew instead.
+        let first_state = read_oldest(&link.reader)?.state;
+        let is_unproved =
+            |height: &u64| local.is_none() && self.genesis.snapshots().pending(*height) == Some(first_state);
+        let has_identity = link.reader.get(Column::Meta, keys::IDENTITY)?.is_some();
+        let stored = head(&link.reader)?.map(|head| head.height);
+        let standing = Standing::read(&link.reader)?;
+        // Otherwise the store would count as empty, and all its rows would be deleted.
+        if has_identity && stored.is_none() && standing == Standing::Whole {
+            return Err(StorageError::Corrupt(
+                "the store has a ledger, but its table meta lacks the row `head`; repair that row, or restore the store and raise \
+                 [storage] restored"
+                    .into(),
+            ));
+        }
+        Ok(Facts {
+            local,
+            stored: stored.filter(|height| !is_unproved(height)),
+            standing,
+            has_votes: link.reader.seek(Column::Votes, &[], &[])?.is_some(),
+            is_leaving: self.is_leaving,
+            restored: self.config.restored,
+            tie,
+            lineage,
+        })
+    }
+
+    /// Settles which vote log counts. It also marks a store whose ledger is about to be replaced.
+    fn open_votes(
+        &self,
+        link: &Link,
+        claim: Claim,
+        blocks: &mut Claim,
+        facts: &Facts,
+        way: Way,
+    ) -> Result<StoredVotes, StorageError> {
+        let found = FoundVotes::read(&link.reader)?;
+        let restored = self.config.restored;
+        // The file counts until the disk is bound, so a crash before that carries it over again.
+        let has_file = !facts.tie.is_bound && (way == Way::Upload || (way == Way::New && !found.has_records()));
+        let in_file = has_file.then(|| VoteLog::open_in(self.engines.files(), self.votes_file, self.engines.cipher()));
+        let in_file = in_file.transpose().map_err(file_error)?.map(|opened| opened.records);
+        let is_moving_in = way == Way::Upload && in_file.as_ref().is_some_and(|records| !records.is_empty());
+        if is_moving_in {
+            blocks.write(&Standing::MovingIn.batch())?;
+        }
+        let is_declared = restored > found.restored.unwrap_or(facts.tie.restored);
+        let votes = if let Some(records) = in_file {
+            found.replace(claim, records, restored)?
+        } else if is_declared || facts.is_restored() || found.is_empty() {
+            error!(
+                alarm = "votes_lost",
+                "the store was restored, so its vote log counts as lost: the node abstains until it is safe"
+            );
+            found.replace(claim, Vec::new(), restored)?
+        } else {
+            found.resume(claim)?
+        };
+        // A successor trusts the votes of a store with this mark, so outdated ones must be gone first.
+        if !is_moving_in && matches!(way, Way::Upload | Way::New) {
+            blocks.write(&Standing::Replacing.batch())?;
+        }
+        Ok(votes)
+    }
+}
+
+fn remember_fence(link: &Link, error: &StorageError) {
+    if matches!(error, StorageError::Fenced(_)) {
+        // If the disk fails, the next opening finds the other claim again.
+        let _ = link.disk.remember(|tie| tie.is_fenced = true);
+    }
+}
+
+fn refuse_foreign(found: &Identity, own: &Identity, place: &str, advice: &str) -> Result<(), StorageError> {
+    let parts = |it: &Identity| {
+        [
+            ("nodeID", alloy_primitives::hex::encode(&it.node_id)),
+            ("chain id", it.chain_id.to_string()),
+            ("group id", it.group_id.to_string()),
+            ("genesis hash", it.genesis_hash.to_string()),
+        ]
+    };
+    match parts(found)
+        .into_iter()
+        .zip(parts(own))
+        .find(|(found, own)| found != own)
+    {
+        Some(((what, found), (_, own))) => Err(StorageError::Refused(format!(
+            "{place} belongs to {what} {found}, this node is configured for {what} {own}; {advice}"
+        ))),
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,106 @@
+//! Decides from the state of disk and store how a group opens.
+
+use super::disk::Tie;
+use super::link::{Lineage, fenced};
+use super::move_state::Standing;
+use crate::storage::StorageError;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Way {
+    /// The group runs on its disk, and the store is left alone.
+    Apart,
+    /// Neither side has a ledger.
+    New,
+    /// Only the store has a ledger.
+    TakeOver,
+    /// Both sides have the ledger, and the one that is behind catches up.
+    Resume,
+    /// The disk's ledger replaces whatever the store has.
+    Upload,
+}
+
+#[derive(Debug)]
+pub(super) struct Facts {
+    pub(super) tie: Tie,
+    pub(super) lineage: Lineage,
+    /// The heads; none without a ledger.
+    pub(super) local: Option<u64>,
+    pub(super) stored: Option<u64>,
+    pub(super) standing: Standing,
+    /// The store has a vote log, which may be empty.
+    pub(super) has_votes: bool,
+    /// `[storage] type` is RocksDB.
+    pub(super) is_leaving: bool,
+    /// `[storage] restored`.
+    pub(super) restored: u64,
+}
+
+impl Facts {
+    /// Whether the disk proves that the store has lost writes.
+    pub(super) fn is_restored(&self) -> bool {
+        self.tie.is_bound
+            && (self.tie.has_lost_votes
+                || self.lineage == Lineage::Older
+                || (self.local > self.stored && !self.tie.needs_upload))
+    }
+
+    pub(super) fn way(&self) -> Result<Way, StorageError> {
+        let tie = &self.tie;
+        if tie.is_bound && (tie.is_fenced || self.lineage == Lineage::Other) {
+            return Err(fenced());
+        }
+        let refuse = |why: &str| Err(StorageError::Refused(why.to_owned()));
+        let is_own = self.lineage == Lineage::Own;
+        let standing = match self.standing {
+            // A move out has ended between marking the store and freeing the disk, so no vote has been cast since.
+            Standing::MovedOut if tie.is_bound && is_own && !tie.needs_upload => Standing::Whole,
+            standing => standing,
+        };
+        let is_whole = standing == Standing::Whole && self.stored.is_some();
+        // A store without a ledger may still have the only vote log, which must move out too.
+        let has_nothing = standing == Standing::MovedOut || (standing != Standing::MovingIn && !self.has_votes);
+        match self.local {
+            None if is_whole => Ok(Way::TakeOver),
+            None if self.is_leaving && !tie.is_bound && has_nothing => Ok(Way::Apart),
+            None if matches!(standing, Standing::Whole | Standing::Replacing) => Ok(Way::New),
+            None if standing == Standing::MovedOut => refuse(
+                "the ledger has moved out of this store, which is out of date; start the node on the disk that it moved to. If that \
+                 is lost, connect an empty database: the node fetches the ledger from its peers and abstains until it is safe",
+            ),
+            None => refuse(
+                "the ledger has not finished moving into this store; start the node on the disk that it moves from. If that is lost, \
+                 connect an empty database: the node fetches the ledger from its peers and abstains until it is safe",
+            ),
+            Some(_) if !tie.is_bound => {
+                let may_replace = match standing {
+                    Standing::Whole => !is_whole,
+                    Standing::MovingIn => is_own,
+                    Standing::Replacing => true,
+                    Standing::MovedOut => self.local >= self.stored,
+                };
+                if may_replace {
+                    return Ok(Way::Upload);
+                }
+                refuse(
+                    "this folder and the store each hold a ledger of this node, and one is out of date; to go on with the store's, \
+                     move the group's data folder away; to go on with the folder's, connect an empty database",
+                )
+            }
+            Some(_) if tie.needs_upload => Ok(Way::Upload),
+            Some(_) if is_whole => Ok(Way::Resume),
+            // An upload would lose what a disk with a floor has dropped.
+            Some(_) if tie.floor > 0 => refuse(
+                "the store does not hold this node's ledger, and this folder is a copy without the old blocks; connect the former \
+                 store again, or restore it and raise [storage] restored. To change the store, move to type=rocksdb first. If it is \
+                 lost for good, connect an empty database and move this folder away: the node fetches the ledger from its peers and \
+                 abstains until it is safe",
+            ),
+            Some(_) if self.restored > tie.restored => Ok(Way::Upload),
+            Some(_) => refuse(
+                "the store does not hold this node's ledger, and this folder is a copy without the vote log; connect the former store \
+                 again. To change the store, move to type=rocksdb first. If it is lost for good, raise [storage] restored: the node \
+                 fills this store from the folder and abstains until it is safe",
+            ),
+        }
+    }
+}

@@ -1,0 +1,166 @@
+//! Sends a group's messages to its members, by lane and module. Never blocks: full queues drop (spec/ledger.md 6).
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use althing_types::{Bytes, Lane, NodeId, SealerSet};
+
+use crate::env::{Host, Inbox, Listener, Metrics, Module, Network};
+use crate::members::Audience;
+use crate::task::TaskKind;
+
+/// One group's handle to the network.
+#[derive(Debug)]
+pub(crate) struct Outlet {
+    network: Arc<dyn Network>,
+    audience: Audience,
+    host: Arc<dyn Host>,
+    metrics: Arc<dyn Metrics>,
+}
+
+impl Outlet {
+    pub(crate) const fn new(
+        network: Arc<dyn Network>,
+        audience: Audience,
+        host: Arc<dyn Host>,
+        metrics: Arc<dyn Metrics>,
+    ) -> Self {
+        Self {
+            network,
+            audience,
+            host,
+            metrics,
+        }
+    }
+
+    pub(crate) fn network(&self) -> &dyn Network {
+        &*self.network
+    }
+
+    /// The peers that may receive this group's messages.
+    pub(crate) const fn audience(&self) -> &Audience {
+        &self.audience
+    }
+
+    pub(crate) fn consensus_to_all(&self, message: Bytes) {
+        self.to_members(Lane::Consensus, Module::Consensus, message);
+    }
+
+    pub(crate) fn consensus_to(&self, peer: &NodeId, message: Bytes) {
+        self.to_member(peer, Lane::Consensus, Module::Consensus, message);
+    }
+
+    /// Opens the inbox of a module.
+    pub(crate) fn listen(&self, module: Module) -> Box<dyn Inbox> {
+        let listener = ModuleListener {
+            module,
+            audience: self.audience.clone(),
+            host: Arc::clone(&self.host),
+            metrics: Arc::clone(&self.metrics),
+        };
+        self.network.listen(module, Box::new(listener))
+    }
+
+    /// The milliseconds for which no blocks may be sent, because of `outgoing_bandwidth_limit`.
+    pub(crate) fn bandwidth_debt_ms(&self) -> u64 {
+        let micros = self.network.bandwidth_debt().as_micros();
+        u64::try_from(micros.div_ceil(1_000)).unwrap_or(u64::MAX)
+    }
+
+    /// Reserves connection slots for the current members, of which `sealers` have precedence.
+    pub(crate) fn reserve_connections(&self, sealers: &SealerSet) {
+        self.network.reserve_connections(&self.audience.members(), sealers);
+    }
+
+    /// Releases the reserved slots.
+    pub(crate) fn release_connections(&self) {
+        self.network
+            .reserve_connections(&BTreeSet::new(), &SealerSet::new(Vec::new()));
+    }
+
+    /// Not on the bulk lane: a status that waits behind blocks makes its sender look down, and its clock slow.
+    pub(crate) fn status_to_all(&self, message: Bytes) {
+        let is_recipient = |peer: &NodeId| self.audience.receives_status(peer);
+        self.network
+            .broadcast(Lane::Consensus, Module::Sync, message, &is_recipient);
+    }
+
+    /// On the lane of [`Self::status_to_all`], so that an older status never overtakes a newer one.
+    pub(crate) fn status_to(&self, peer: &NodeId, message: Bytes) {
+        self.to(peer, Lane::Consensus, Module::Sync, message);
+    }
+
+    pub(crate) fn sync_to(&self, peer: &NodeId, message: Bytes) {
+        self.to(peer, Lane::Bulk, Module::Sync, message);
+    }
+
+    pub(crate) fn transactions_to_all(&self, message: Bytes) {
+        self.to_members(Lane::Bulk, Module::Transactions, message);
+    }
+
+    pub(crate) fn transactions_to(&self, peer: &NodeId, message: Bytes) {
+        self.to_member(peer, Lane::Bulk, Module::Transactions, message);
+    }
+
+    /// To any peer. The caller decides what a peer that is no member may learn.
+    pub(crate) fn fork_to(&self, peer: &NodeId, message: Bytes) {
+        self.to(peer, Lane::Bulk, Module::Forks, message);
+    }
+
+    /// To any peer: a node that joins does not know the members yet.
+    pub(crate) fn snapshot_ask(&self, peer: &NodeId, message: Bytes) {
+        self.to(peer, Lane::Bulk, Module::SnapshotRequests, message);
+    }
+
+    pub(crate) fn snapshot_page(&self, peer: &NodeId, message: Bytes) {
+        self.to_member(peer, Lane::Bulk, Module::SnapshotPages, message);
+    }
+
+    fn to_members(&self, lane: Lane, module: Module, message: Bytes) {
+        let is_recipient = |peer: &NodeId| self.audience.receives(peer);
+        self.network.broadcast(lane, module, message, &is_recipient);
+    }
+
+    /// The consensus sends its proposal again to every peer that connects, and any node of the consortium can connect.
+    fn to_member(&self, peer: &NodeId, lane: Lane, module: Module, message: Bytes) {
+        if self.audience.receives(peer) {
+            self.to(peer, lane, module, message);
+        }
+    }
+
+    fn to(&self, peer: &NodeId, lane: Lane, module: Module, message: Bytes) {
+        self.network.send(peer, lane, module, message);
+    }
+}
+
+/// Decides who may send to a module, and wakes the task that reads it.
+struct ModuleListener {
+    module: Module,
+    audience: Audience,
+    host: Arc<dyn Host>,
+    metrics: Arc<dyn Metrics>,
+}
+
+impl Listener for ModuleListener {
+    fn accepts(&self, peer: &NodeId) -> bool {
+        // A node that is far behind, or on a false branch, does not know the current members. It must still be able to hear them.
+        let is_open_to_all = matches!(self.module, Module::Sync | Module::Forks | Module::SnapshotPages);
+        let is_accepted = is_open_to_all || self.audience.receives(peer);
+        if !is_accepted {
+            self.metrics.message_refused("no_member");
+        }
+        is_accepted
+    }
+
+    fn wake(&self) {
+        self.host.wake(match self.module {
+            Module::Consensus => TaskKind::Consensus,
+            Module::Sync => TaskKind::Sync,
+            Module::Transactions => TaskKind::Gossip,
+            // The sync task reads these messages at its next tick.
+            Module::Forks => return,
+            Module::SnapshotRequests => TaskKind::SnapshotService,
+            Module::SnapshotPages => TaskKind::Join,
+        });
+    }
+}

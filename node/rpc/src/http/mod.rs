@@ -1,0 +1,9 @@
+//! The HTTP and WebSocket server. It accepts connections, reads requests within their limits, and writes the responses.
+
+pub(crate) mod body;
+pub(crate) mod error;
+pub(crate) mod origins;
+pub(crate) mod path;
+pub(crate) mod server;
+pub(crate) mod transport;
+pub(crate) mod websocket;

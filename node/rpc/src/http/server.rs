@@ -1,0 +1,326 @@
+//! The listener: its settings, and the admission of connections.
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use http::{HeaderValue, Method, StatusCode};
+use jsonrpsee::core::middleware::RpcServiceBuilder;
+use jsonrpsee::server::{
+    BatchRequestConfig, Methods, PingConfig, RegisterMethodError, ServerBuilder, ServerConfig, StopHandle, stop_channel,
+};
+use prometheus_client::registry::Registry;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tower_http::cors::{AllowOrigin, Any, CorsLayer};
+
+use crate::adapter::Dispatch;
+use crate::backend::NodeBackend;
+use crate::channel::{ChannelConfig, ChannelListener};
+use crate::client::{Access, ListenerTls, LiveClients};
+use crate::connection::{Connection, ConnectionPermit, TransportService};
+use crate::error::{RpcError, UNAVAILABLE};
+use crate::eth::{FilterStore, HexIds, NonceQueries, ReceiptWaits, subscriptions};
+use crate::http::body::BODY_PERMITS;
+use crate::http::error::refuse_connection;
+use crate::http::origins::Origins;
+use crate::limits::Limits;
+use crate::limits::decode_queue::DecodeQueues;
+use crate::limits::permits::{ClientId, PermitPool};
+use crate::limits::unread::ClientBacklogs;
+use crate::metrics::{ConnectionRefusal, Metrics};
+use crate::result_buffer::ResultBuffers;
+use crate::session::ListenerContext;
+use crate::token::AdminToken;
+
+/// One listener.
+#[derive(Clone, Debug)]
+pub struct ServeConfig {
+    /// The address to listen on; port 0 takes a free one.
+    pub listen: SocketAddr,
+    /// TLS 1.2 and 1.3; none is plain HTTP.
+    pub tls: Option<Arc<dyn ListenerTls>>,
+    /// A second port, for FISCO's SDKs.
+    pub channel: Option<ChannelConfig>,
+    /// The secret of administrators, where the listener is plain and on loopback.
+    pub token: AdminToken,
+    /// Which web pages may ask.
+    pub origins: Origins,
+    pub limits: Limits,
+}
+
+/// Why a listener cannot start.
+#[derive(Debug, thiserror::Error)]
+pub enum ServeError {
+    /// Another process listens there.
+    #[error("RPC cannot listen on {address}: the address is in use; stop what uses it or set another {setting}")]
+    AddressInUse { address: SocketAddr, setting: &'static str },
+    /// The system refuses the address.
+    #[error("RPC cannot listen on {address}: {source}")]
+    Listen { address: SocketAddr, source: io::Error },
+    /// An allowed origin that no header can hold.
+    #[error("RPC allowed origin {0:?} is no origin; an origin looks like https://wallet.example")]
+    Origin(String),
+    /// The method table contradicts itself.
+    #[error("RPC methods: {0}")]
+    Methods(#[from] RegisterMethodError),
+}
+
+/// A running listener.
+#[derive(Debug)]
+pub struct ServerHandle {
+    /// Where it listens, the port it was given included.
+    pub local_addr: SocketAddr,
+    tasks: TaskTracker,
+    connections: Arc<Semaphore>,
+    limit: u32,
+    tls: Option<Arc<dyn ListenerTls>>,
+    clients: Arc<LiveClients>,
+    channel: Option<Arc<ChannelListener>>,
+}
+
+impl ServerHandle {
+    /// Where the channel listens.
+    pub fn channel_addr(&self) -> Option<SocketAddr> {
+        self.channel.as_ref().map(|channel| channel.local_addr)
+    }
+
+    /// Verifies the certificates of all connected clients again, and ends the connections of those that are refused now.
+    /// Returns the reason for each.
+    pub fn recheck_clients(&self) -> Vec<String> {
+        let rpc = self.tls.iter().flat_map(|tls| self.clients.recheck(&**tls));
+        let channel = self.channel.iter().flat_map(|channel| channel.recheck_clients());
+        rpc.chain(channel).collect()
+    }
+
+    /// Waits until the listener and its connections, WebSocket sessions included, have ended after the shutdown token
+    /// was cancelled.
+    pub async fn stopped(&self) {
+        self.tasks.wait().await;
+        // All permits are free only when no connection is left.
+        let _ = self.connections.acquire_many(self.limit).await;
+    }
+}
+
+/// Starts a listener. It stops, and its connections end, when the token is cancelled; an open WebSocket is closed.
+pub async fn serve(
+    config: ServeConfig,
+    node: Arc<dyn NodeBackend>,
+    registry: &mut Registry,
+    shutdown: CancellationToken,
+) -> Result<ServerHandle, ServeError> {
+    let cors = cors(&config.origins)?;
+    let (listener, local_addr) = listen(config.listen, "jsonrpc_listen_port").await?;
+    let (channel_socket, channel) = match config.channel {
+        Some(channel) => {
+            let (socket, address) = listen(channel.listen, "channel_listen_port").await?;
+            (Some(socket), Some(Arc::new(ChannelListener::new(address, channel.tls))))
+        }
+        None => (None, None),
+    };
+    let limits = config.limits.clone();
+    let metrics = Metrics::register(registry);
+    let context = Arc::new(ListenerContext {
+        node,
+        filters: FilterStore::new(&limits),
+        proof_trees: crate::fisco::proof_trees::ProofTrees::default(),
+        nonce_queries: NonceQueries::new(limits.follow_up),
+        receipt_waits: ReceiptWaits::new(&limits, metrics.clone(), shutdown.clone()),
+        computations: PermitPool::with_half_per_client(limits.computations),
+        traces: PermitPool::with_half_per_client(limits.traces),
+        reads: PermitPool::with_half_per_client(limits.reads),
+        submissions: PermitPool::with_half_per_client(limits.submissions),
+        batches: crate::batch::memory_pool(&limits),
+        bodies: PermitPool::new(BODY_PERMITS),
+        subscriptions: PermitPool::new(limits.subscriptions),
+        request_rates: Default::default(),
+        unread: ClientBacklogs::default(),
+        results: ResultBuffers::default(),
+        decode_queues: DecodeQueues::default(),
+        client_hasher: std::hash::RandomState::new(),
+        metrics,
+        token: config.token,
+        origins: config.origins,
+        limits,
+    });
+    let limit = u32::try_from(context.limits.connections.max(1)).unwrap_or(u32::MAX >> 4);
+    let pool = PermitPool::new(limit as usize);
+    let connections = Arc::clone(pool.all());
+    let tasks = TaskTracker::new();
+    let clients = Arc::new(LiveClients::default());
+    let acceptor = Acceptor {
+        methods: subscriptions()?.into(),
+        connections: pool,
+        rejections: Arc::new(Semaphore::new(CONCURRENT_REJECTIONS)),
+        tls: config.tls.clone(),
+        plain: Access::of_plain(local_addr),
+        clients: Arc::clone(&clients),
+        next_connection: AtomicU64::new(1),
+        tasks: tasks.clone(),
+        context,
+        cors,
+        shutdown,
+    };
+    tasks.spawn(acceptor.run(listener, channel_socket.zip(channel.clone())));
+    tasks.close();
+    Ok(ServerHandle {
+        local_addr,
+        tasks,
+        connections,
+        limit,
+        tls: config.tls,
+        clients,
+        channel,
+    })
+}
+
+/// A socket and its address. `setting` names the port in an error.
+async fn listen(address: SocketAddr, setting: &'static str) -> Result<(TcpListener, SocketAddr), ServeError> {
+    let bound = TcpListener::bind(address).await;
+    let bound = bound.and_then(|listener| listener.local_addr().map(|local| (listener, local)));
+    bound.map_err(|source| match source.kind() {
+        io::ErrorKind::AddrInUse => ServeError::AddressInUse { address, setting },
+        _ => ServeError::Listen { address, source },
+    })
+}
+
+fn cors(origins: &Origins) -> Result<CorsLayer, ServeError> {
+    let origins = match origins {
+        Origins::Any => AllowOrigin::from(Any),
+        Origins::Only(list) => {
+            let header =
+                |origin: &String| HeaderValue::from_str(origin).map_err(|_| ServeError::Origin(origin.clone()));
+            AllowOrigin::list(list.iter().map(header).collect::<Result<Vec<_>, _>>()?)
+        }
+    };
+    Ok(CorsLayer::new()
+        .allow_origin(origins)
+        .allow_methods([Method::POST, Method::GET])
+        .allow_headers(Any)
+        .max_age(Duration::from_secs(3600)))
+}
+
+/// Pause after a failed accept: the process is out of file descriptors, and trying at once would only burn a core.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+struct Acceptor {
+    context: Arc<ListenerContext>,
+    methods: Methods,
+    connections: PermitPool,
+    rejections: Arc<Semaphore>,
+    tls: Option<Arc<dyn ListenerTls>>,
+    /// The access level of connections without TLS.
+    plain: Access,
+    clients: Arc<LiveClients>,
+    next_connection: AtomicU64,
+    tasks: TaskTracker,
+    cors: CorsLayer,
+    shutdown: CancellationToken,
+}
+
+impl Acceptor {
+    async fn run(self, listener: TcpListener, channel: Option<(TcpListener, Arc<ChannelListener>)>) {
+        let (stop_handle, server_handle) = stop_channel();
+        loop {
+            let on_channel = async {
+                let (socket, channel) = channel.as_ref()?;
+                Some((socket.accept().await, Some(channel)))
+            };
+            let (accepted, channel) = tokio::select! {
+                () = self.shutdown.cancelled() => break,
+                accepted = listener.accept() => (accepted, None),
+                Some(accepted) = on_channel => accepted,
+            };
+            match accepted {
+                Ok((stream, peer)) => self.admit(stream, peer, channel, &stop_handle),
+                Err(error) => {
+                    tracing::warn!(%error, "RPC could not accept a connection");
+                    tokio::time::sleep(ACCEPT_PAUSE).await;
+                }
+            }
+        }
+        drop((listener, channel));
+        // Ends WebSocket sessions; plain connections see the token.
+        let _ = server_handle.stop();
+    }
+
+    fn admit(&self, stream: TcpStream, peer: SocketAddr, channel: Option<&Arc<ChannelListener>>, stop: &StopHandle) {
+        let client_id = ClientId::at(peer.ip());
+        let Some(permit) = self.connections.try_acquire(&client_id) else {
+            self.context.metrics.refuse(ConnectionRefusal::Full);
+            if self.tls.is_none()
+                && channel.is_none()
+                && let Ok(permit) = Arc::clone(&self.rejections).try_acquire_owned()
+            {
+                self.tasks
+                    .spawn(reject(stream, self.context.limits.connections, permit));
+            }
+            return;
+        };
+        if let Err(error) = stream.set_nodelay(true) {
+            tracing::debug!(%error, %peer, "set TCP_NODELAY");
+        }
+        let number = self.next_connection.fetch_add(1, Ordering::Relaxed);
+        let permit = ConnectionPermit::new(permit, &self.context.metrics);
+        if let Some(channel) = channel.cloned() {
+            let (context, shutdown) = (Arc::clone(&self.context), self.shutdown.clone());
+            self.tasks.spawn(async move {
+                channel.serve(context, stream, number, shutdown).await;
+                drop(permit);
+            });
+            return;
+        }
+        let connection = Connection {
+            service: self.service(stop, number),
+            context: Arc::clone(&self.context),
+            shutdown: self.shutdown.clone(),
+            number,
+            access: self.plain.clone(),
+            flow: Arc::default(),
+            permit: Arc::new(permit),
+            client_id,
+        };
+        let (tls, cors, clients) = (self.tls.clone(), self.cors.clone(), Arc::clone(&self.clients));
+        self.tasks.spawn(async move {
+            match tls {
+                None => connection.serve(stream, cors).await,
+                Some(tls) => connection.handshake(tls, &clients, stream, cors, peer).await,
+            }
+        });
+    }
+
+    /// The transport of one connection; subscriptions are told apart by its number.
+    fn service(&self, stop: &StopHandle, number: u64) -> TransportService {
+        let limits = &self.context.limits;
+        let config = ServerConfig::builder()
+            .max_request_body_size(limits.body_bytes)
+            .max_response_body_size(limits.response_bytes)
+            .max_connections(u32::MAX >> 4)
+            .max_subscriptions_per_connection(limits.subscriptions_per_connection)
+            .set_message_buffer_capacity(limits.notifications_waiting.max(1))
+            .set_batch_request_config(BatchRequestConfig::Limit(limits.batch_length))
+            .enable_ws_ping(PingConfig::new())
+            .set_id_provider(HexIds)
+            .build();
+        let builder = ServerBuilder::with_config(config)
+            .to_service_builder()
+            .connection_id(number as u32);
+        let (methods, stop) = (self.methods.clone(), stop.clone());
+        let rpc = RpcServiceBuilder::new().layer_fn(Dispatch::new);
+        let service = builder.set_rpc_middleware(rpc).build(methods, stop);
+        tower::util::BoxCloneSyncService::new(service)
+    }
+}
+
+/// How many clients at once receive a 503; the others only see the connection close.
+const CONCURRENT_REJECTIONS: usize = 64;
+
+/// Answers a plain client with 503 and the connection limit.
+async fn reject(stream: TcpStream, limit: usize, _permit: OwnedSemaphorePermit) {
+    let error = RpcError::new(UNAVAILABLE, format!("too many connections, at most {limit} are served"));
+    refuse_connection(stream, StatusCode::SERVICE_UNAVAILABLE, &error).await;
+}

@@ -1,0 +1,121 @@
+//! Clients take turns in having their requests decoded, so that many connections get no more of the runtime's time than one.
+//!
+//! The transport decodes requests on the threads that also serve all other clients and the peers. Tokio lets every task read 128 times before it
+//! runs the next, so fifty full sockets kept all other clients waiting for seconds. No rate is set: turns on an idle runtime follow at once.
+
+use std::sync::Arc;
+
+use tokio::sync::Mutex;
+use tokio_util::task::AbortOnDropHandle;
+
+use crate::limits::permits::{ClientId, PerClient};
+
+/// The cost that a client may cause before the other tasks run, in bytes.
+const TURN_BYTES: usize = 32 << 10;
+/// The cost of an HTTP request or a WebSocket frame without a payload, in bytes.
+const FRAME_BYTES: usize = 512;
+
+/// The queues of all clients.
+#[derive(Debug, Default)]
+pub(crate) struct DecodeQueues(PerClient<Mutex<usize>>);
+
+impl DecodeQueues {
+    /// The queue that all connections of this client share.
+    pub(crate) fn queue(&self, client_id: &ClientId) -> DecodeQueue {
+        DecodeQueue {
+            owed: self.0.get_or_insert_with(client_id, Mutex::default),
+        }
+    }
+}
+
+/// The requests of one client, in the order of their arrival.
+#[derive(Debug)]
+pub(crate) struct DecodeQueue {
+    /// The cost that the client has not waited for yet.
+    owed: Arc<Mutex<usize>>,
+}
+
+impl DecodeQueue {
+    /// Charges a request that has arrived whole. It may be decoded when the returned task has ended, or at once without one.
+    ///
+    /// The wait is a task because the transport may stop polling a connection, which must not block the queue.
+    pub(crate) fn charge(&self, bytes: usize, frames: usize) -> Option<AbortOnDropHandle<()>> {
+        let cost = bytes + frames * FRAME_BYTES;
+        if let Ok(mut owed) = self.owed.try_lock()
+            && *owed < TURN_BYTES
+        {
+            *owed += cost;
+            return None;
+        }
+        let owed = Arc::clone(&self.owed);
+        Some(AbortOnDropHandle::new(tokio::spawn(async move {
+            let mut owed = owed.lock().await;
+            while *owed >= TURN_BYTES {
+                tokio::task::yield_now().await;
+                *owed -= TURN_BYTES;
+            }
+            *owed += cost;
+        })))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicUsize, Ordering};
+    use std::time::Duration;
+
+    use super::*;
+
+    const CONNECTIONS: usize = 50;
+    const TURNS: usize = 100;
+
+    fn queue(turns: &DecodeQueues, address: &str) -> DecodeQueue {
+        turns.queue(&ClientId::at(address.parse().unwrap()))
+    }
+
+    async fn request(queue: &DecodeQueue, bytes: usize, frames: usize) {
+        if let Some(turn) = queue.charge(bytes, frames) {
+            turn.await.unwrap();
+        }
+    }
+
+    /// The number of such requests that many connections of one client get through while another client takes [`TURNS`] turns.
+    async fn passed(bytes: usize, frames: usize) -> usize {
+        let (turns, passed) = (DecodeQueues::default(), Arc::new(AtomicUsize::new(0)));
+        for _ in 0..CONNECTIONS {
+            let (queue, passed) = (queue(&turns, "10.0.0.1"), Arc::clone(&passed));
+            tokio::spawn(async move {
+                for _ in 0..TURNS {
+                    request(&queue, bytes, frames).await;
+                    passed.fetch_add(1, Ordering::Relaxed);
+                }
+            });
+        }
+        let other = queue(&turns, "10.0.0.2");
+        for _ in 0..TURNS {
+            request(&other, TURN_BYTES, 0).await;
+        }
+        passed.load(Ordering::Relaxed)
+    }
+
+    #[tokio::test]
+    async fn client_gets_no_more_turns_when_it_has_many_connections() {
+        let passed = passed(TURN_BYTES, 0).await;
+        assert!((TURNS / 2..=2 * TURNS).contains(&passed), "{passed}");
+    }
+
+    #[tokio::test]
+    async fn client_waits_for_its_frames_when_they_are_empty() {
+        let passed = passed(0, 10 * TURN_BYTES / FRAME_BYTES).await;
+        assert!((1..=TURNS / 2).contains(&passed), "{passed}");
+    }
+
+    #[tokio::test]
+    async fn queue_moves_on_when_a_waiting_connection_is_not_polled() {
+        let queue = queue(&DecodeQueues::default(), "10.0.0.1");
+        assert!(queue.charge(TURN_BYTES, 1).is_none());
+        let _stopped = queue.charge(TURN_BYTES, 1).unwrap();
+        let next = tokio::time::timeout(Duration::from_secs(60), request(&queue, 1, 1));
+        next.await.unwrap();
+    }
+}

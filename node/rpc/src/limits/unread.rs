@@ -1,0 +1,237 @@
+//! Answers that a client has not taken yet. They lie in this node's memory, so that a client with many of them waits for the next.
+//!
+//! AMOP messages have an account of their own: others choose them, so they must not use up the room for answers.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
+
+use tokio::sync::Notify;
+
+use crate::limits::permits::{ClientId, PerClient};
+
+/// Bytes of answers that may wait for one connection before it is answered again.
+const CONNECTION_BYTES_MAX: usize = 4 << 20;
+/// The same for all connections of one client together.
+const CLIENT_BYTES_MAX: usize = 64 << 20;
+/// The same two limits for AMOP messages. The first has room for the longest message behind shorter ones.
+const CONNECTION_MESSAGE_BYTES_MAX: usize = 6 << 20;
+const CLIENT_MESSAGE_BYTES_MAX: usize = 32 << 20;
+/// A connection may always have so many bytes of messages, whatever the others of its client leave unread.
+const OWN_MESSAGE_BYTES: usize = 16 << 10;
+/// Bytes that the transport puts around answers at most.
+const FRAMING: usize = 16 << 10;
+
+/// Tracks unread responses per client.
+#[derive(Debug, Default)]
+pub(crate) struct ClientBacklogs(PerClient<ClientBacklog>);
+
+#[derive(Debug, Default)]
+struct ClientBacklog {
+    bytes: AtomicUsize,
+    message_bytes: AtomicUsize,
+    taken: Notify,
+}
+
+/// A connection's unread responses, which count against its client until this is dropped.
+#[derive(Debug, Default)]
+pub(crate) struct ConnectionBacklog {
+    bytes: AtomicUsize,
+    message_bytes: AtomicUsize,
+    /// All that was ever taken.
+    taken: AtomicUsize,
+    client: OnceLock<Arc<ClientBacklog>>,
+}
+
+impl ConnectionBacklog {
+    /// Must precede the first answer; later calls have no effect.
+    pub(crate) fn bind_client(&self, client_id: &ClientId, answers: &ClientBacklogs) {
+        self.client
+            .get_or_init(|| answers.0.get_or_insert_with(client_id, ClientBacklog::default));
+    }
+
+    fn client(&self) -> &ClientBacklog {
+        self.client.get_or_init(Arc::default)
+    }
+
+    /// How much was ever taken, while something waits.
+    pub(crate) fn progress(&self) -> Option<usize> {
+        let waits = self.bytes.load(Ordering::Acquire) > 0 || self.message_bytes.load(Ordering::Acquire) > 0;
+        waits.then(|| self.taken.load(Ordering::Acquire))
+    }
+
+    /// An answer of so many bytes is on its way.
+    pub(crate) fn add(&self, bytes: usize) {
+        self.bytes.fetch_add(bytes, Ordering::AcqRel);
+        self.client().bytes.fetch_add(bytes, Ordering::AcqRel);
+    }
+
+    /// The transport waits to write so many bytes. Its own errors were never added, and they repeat a request's id of any length. Returns
+    /// false when such an answer takes the client beyond its budget.
+    pub(crate) fn raise_to(&self, bytes: usize) -> bool {
+        let unknown = bytes.saturating_sub(self.bytes.load(Ordering::Acquire));
+        self.add(unknown);
+        unknown <= FRAMING || self.client().bytes.load(Ordering::Acquire) <= CLIENT_BYTES_MAX
+    }
+
+    /// As `add`, for notifications that may never be sent.
+    pub(crate) fn reserve(&self, bytes: usize) -> BacklogReservation<'_> {
+        self.add(bytes);
+        BacklogReservation { unread: self, bytes }
+    }
+
+    /// The client took so many bytes, with whatever the transport put around the answers.
+    pub(crate) fn release(&self, bytes: usize) {
+        let less = |held: usize| Some(held.saturating_sub(bytes));
+        let before = self.bytes.fetch_update(Ordering::AcqRel, Ordering::Acquire, less);
+        let taken = before.unwrap_or_default().min(bytes);
+        self.taken.fetch_add(taken, Ordering::AcqRel);
+        self.client().bytes.fetch_sub(taken, Ordering::AcqRel);
+        self.client().taken.notify_waiters();
+    }
+
+    /// Whether the client may be given another answer now. Half of its budget is kept for connections that have read everything.
+    pub(crate) fn has_capacity(&self) -> bool {
+        let own = self.bytes.load(Ordering::Acquire);
+        let budget = if own == 0 {
+            CLIENT_BYTES_MAX
+        } else {
+            CLIENT_BYTES_MAX / 2
+        };
+        own <= CONNECTION_BYTES_MAX && self.client().bytes.load(Ordering::Acquire) <= budget
+    }
+
+    /// Whether its answers are among those for which even the client's connections without a backlog wait.
+    pub(crate) fn is_in_the_way(&self) -> bool {
+        self.bytes.load(Ordering::Acquire) > FRAMING && self.client().bytes.load(Ordering::Acquire) > CLIENT_BYTES_MAX
+    }
+
+    /// Counts an AMOP message, or returns false if it does not fit. One that the connection asked for has twice the room.
+    pub(crate) fn add_message(&self, bytes: usize, is_answer: bool) -> bool {
+        let share = if is_answer { 2 } else { 1 };
+        let counts = [&self.message_bytes, &self.client().message_bytes];
+        let [own, all] = counts.map(|count| count.load(Ordering::Acquire) + bytes);
+        let fits = own <= OWN_MESSAGE_BYTES
+            || (own <= share * CONNECTION_MESSAGE_BYTES_MAX && all <= share * CLIENT_MESSAGE_BYTES_MAX);
+        if fits {
+            for count in counts {
+                count.fetch_add(bytes, Ordering::AcqRel);
+            }
+        }
+        fits
+    }
+
+    /// The client took so many bytes of those that `add_message` counted.
+    pub(crate) fn release_message(&self, bytes: usize) {
+        self.message_bytes.fetch_sub(bytes, Ordering::AcqRel);
+        self.client().message_bytes.fetch_sub(bytes, Ordering::AcqRel);
+        self.taken.fetch_add(bytes, Ordering::AcqRel);
+    }
+
+    /// Waits until the client may be given another answer.
+    pub(crate) async fn wait_for_capacity(&self) {
+        loop {
+            // Registered before the check, so that what is taken in between is not missed.
+            let taken = self.client().taken.notified();
+            tokio::pin!(taken);
+            taken.as_mut().enable();
+            if self.has_capacity() {
+                return;
+            }
+            taken.await;
+        }
+    }
+}
+
+/// Notifications that count as unread and that the transport does not have yet; the rest is given back when this is dropped.
+pub(crate) struct BacklogReservation<'a> {
+    unread: &'a ConnectionBacklog,
+    bytes: usize,
+}
+
+impl BacklogReservation<'_> {
+    /// The transport has so many bytes of them now.
+    pub(crate) const fn hand_over(&mut self, bytes: usize) {
+        self.bytes = self.bytes.saturating_sub(bytes);
+    }
+}
+
+impl Drop for BacklogReservation<'_> {
+    fn drop(&mut self) {
+        self.unread.release(self.bytes);
+    }
+}
+
+impl Drop for ConnectionBacklog {
+    fn drop(&mut self) {
+        self.release(usize::MAX);
+        self.release_message(self.message_bytes.load(Ordering::Acquire));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::future::poll_immediate;
+
+    use super::*;
+
+    fn of(answers: &ClientBacklogs, address: &str) -> ConnectionBacklog {
+        let unread = ConnectionBacklog::default();
+        unread.bind_client(&ClientId::at(address.parse().unwrap()), answers);
+        unread
+    }
+
+    #[tokio::test]
+    async fn connection_waits_when_its_unread_responses_exceed_limit() {
+        let answers = ClientBacklogs::default();
+        let [slow, other] = [(); 2].map(|()| of(&answers, "10.0.0.1"));
+        slow.add(CONNECTION_BYTES_MAX + 100);
+        assert!(poll_immediate(slow.wait_for_capacity()).await.is_none());
+        assert!(poll_immediate(other.wait_for_capacity()).await.is_some());
+        slow.release(100);
+        assert!(poll_immediate(slow.wait_for_capacity()).await.is_some());
+    }
+
+    #[tokio::test]
+    async fn all_connections_of_a_client_share_what_may_wait() {
+        let answers = ClientBacklogs::default();
+        let held: Vec<ConnectionBacklog> = (0..20).map(|_| of(&answers, "10.0.0.1")).collect();
+        held.iter().for_each(|connection| connection.add(CONNECTION_BYTES_MAX));
+        let next = of(&answers, "10.0.0.1");
+        assert!(poll_immediate(next.wait_for_capacity()).await.is_none());
+        assert!(
+            poll_immediate(of(&answers, "10.0.0.2").wait_for_capacity())
+                .await
+                .is_some()
+        );
+        drop(held);
+        assert!(poll_immediate(next.wait_for_capacity()).await.is_some());
+    }
+
+    #[test]
+    fn connections_with_a_backlog_leave_room_for_those_without() {
+        let answers = ClientBacklogs::default();
+        let deaf: Vec<ConnectionBacklog> = (0..20).map(|_| of(&answers, "10.0.0.1")).collect();
+        for connection in &deaf {
+            while connection.has_capacity() {
+                connection.add(1 << 20);
+            }
+        }
+        assert!(of(&answers, "10.0.0.1").has_capacity());
+    }
+
+    #[test]
+    fn messages_are_bounded_and_take_no_room_from_answers() {
+        let answers = ClientBacklogs::default();
+        let all: Vec<ConnectionBacklog> = (0..10).map(|_| of(&answers, "10.0.0.1")).collect();
+        let added = |it: &ConnectionBacklog| (0..9).filter(|_| it.add_message(4 << 20, false)).count();
+        assert_eq!(
+            all.iter().map(added).collect::<Vec<_>>(),
+            [1, 1, 1, 1, 1, 1, 1, 1, 0, 0]
+        );
+        assert!(all.iter().all(ConnectionBacklog::has_capacity));
+        assert!(all[0].progress().is_some());
+        assert!(all[0].add_message(4 << 20, true) && all[9].add_message(100, false));
+        drop(all);
+        assert_eq!(added(&of(&answers, "10.0.0.1")), 1);
+    }
+}

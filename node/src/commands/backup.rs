@@ -1,0 +1,251 @@
+//! `althing-node backup`, which the commands of `althing` and `kubectl althing` start beside a node.
+
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use althing_crypto::Suite;
+use althing_replica::GroupSpec;
+use althing_replica::join::Scope;
+use althing_types::config::NodeConfig;
+use althing_types::{GroupId, NodeId};
+use anyhow::{Context, ensure};
+use clap::{Args, Subcommand};
+use serde_json::{Value, json};
+use tokio_util::sync::CancellationToken;
+
+use crate::backup::archive::{Archive, Location, Name, Unusable};
+use crate::backup::restore::Restore;
+use crate::backup::{date, first_block, from_block, schedule};
+use crate::commands::scratch::{ProgressLines, Scratch, require_confirmed};
+use crate::files::NodeFiles;
+use crate::group::environment;
+use crate::os::clock::Clock;
+use crate::os::one_line::one_line;
+
+#[derive(Debug, Args)]
+pub(crate) struct Options {
+    #[command(subcommand)]
+    action: Action,
+    /// The group's number [default: each group]
+    #[arg(long, value_name = "NUMBER", global = true)]
+    group: Option<u32>,
+    /// Read the backups of another node in the same target: its ID, or the first 16 digits
+    #[arg(long, value_name = "NODE", global = true)]
+    from: Option<String>,
+    /// Print one JSON document
+    #[arg(long, global = true)]
+    json: bool,
+}
+
+#[derive(Debug, Subcommand)]
+enum Action {
+    /// Ask the running node for a backup, and wait for it
+    Now {
+        #[arg(long)]
+        full: bool,
+    },
+    /// List the backups in the target
+    List,
+    /// Restore into a scratch folder, which checks all blocks and the state against the node's checkpoint
+    Verify {
+        /// The folder in which the scratch folder is made [default: that of the group's data]
+        #[arg(long, value_name = "FOLDER")]
+        scratch: Option<PathBuf>,
+    },
+    /// Replace the ledger of the stopped node
+    Restore {
+        #[arg(long)]
+        height: Option<u64>,
+    },
+}
+
+/// The outcome for one group, for programs and for people.
+type Report = (Value, Vec<String>);
+
+/// Prints a report for each group, and returns whether all went well.
+pub(crate) fn run(files: &NodeFiles, options: &Options) -> anyhow::Result<bool> {
+    let config = files.config()?;
+    ensure!(
+        config.backup.is_set(),
+        "this node has no backups; spec.backup gives it a target"
+    );
+    let suite = crate::app::suite_of(config.chain.cryptography);
+    let own = match (files.key(&config, &*suite), &options.action) {
+        (Ok(key), _) => NodeId::new(key.public_key()),
+        // The ID is then only written into a scratch ledger.
+        (Err(_), Action::List | Action::Verify { .. }) if options.from.is_some() => NodeId::new([0; 64]),
+        (Err(error), Action::List | Action::Verify { .. }) => {
+            return Err(error).context("without a node key, --from must name the node");
+        }
+        (Err(error), _) => return Err(error.into()),
+    };
+    let node = Node {
+        own,
+        from: options.from.as_ref(),
+        files,
+        config,
+        suite,
+    };
+    let mut groups = files.group_ids(&node.config)?;
+    groups.retain(|group| options.group.is_none_or(|wanted| wanted == group.get()));
+    ensure!(!groups.is_empty(), "this node has no such group");
+    let (mut is_good, mut values, mut out) = (true, serde_json::Map::new(), std::io::stdout());
+    for group in groups {
+        let (value, lines) = node.act(group, &options.action).unwrap_or_else(|error| {
+            is_good = false;
+            (json!({"error": one_line(&error)}), vec![one_line(&error)])
+        });
+        values.insert(group.to_string(), value);
+        for line in lines.iter().filter(|_| !options.json) {
+            writeln!(out, "group {group}: {line}")?;
+        }
+    }
+    if options.json {
+        writeln!(out, "{:#}", Value::Object(values))?;
+    }
+    Ok(is_good)
+}
+
+struct Node<'a> {
+    files: &'a NodeFiles,
+    config: NodeConfig,
+    suite: Arc<dyn Suite>,
+    own: NodeId,
+    from: Option<&'a String>,
+}
+
+impl Node<'_> {
+    fn act(&self, group: GroupId, action: &Action) -> anyhow::Result<Report> {
+        let spec = self.files.group_spec(&self.config, group, self.own, &*self.suite)?;
+        match action {
+            Action::Now { full } => {
+                ensure!(self.from.is_none(), "a node writes only its own backups; remove --from");
+                let good = schedule::request(&spec.folder, *full)?;
+                Ok((json!(good), vec![format!("backed up to block {}", good.height)]))
+            }
+            Action::List => list(&self.archive(&spec)?),
+            Action::Verify { scratch } => {
+                let scratch = Scratch::create(&spec, scratch.as_ref())?;
+                self.restore(&spec, None, Some(&scratch), |restore| verify(restore, &scratch.path))
+            }
+            Action::Restore { height } => self.restore(&spec, *height, None, |restore| {
+                self.require_empty_store(&spec)?;
+                let restored = restore.install()?.with_context(|| none(restore.archive))?;
+                let (head, lost) = (&restored.head, restored.lost.count);
+                if height.is_some() {
+                    crate::os::durable::replace(&spec.folder.join(schedule::CHOSEN_FILE), head.hash.as_slice())?;
+                }
+                let value = json!({
+                    "height": head.height, "hash": head.hash, "time": date(head.unix_ms()), "lostTransactions": lost,
+                    "lostFile": (lost > 0).then_some(&restored.lost_file), "replaced": restored.replaced, "firstBlock": restored.first,
+                });
+                Ok((value, vec![restored.sentences()]))
+            }),
+        }
+    }
+
+    fn archive(&self, spec: &GroupSpec) -> anyhow::Result<Archive> {
+        let own = Location::of(spec, self.files.base(), &self.suite);
+        match self.from.cloned() {
+            Some(node) => Archive::open(&Location { node, ..own }, CancellationToken::new()),
+            None => Archive::to_restore(&own, &CancellationToken::new()),
+        }
+    }
+
+    /// A restored ledger is uploaded at the next start, and the node never deletes a store's ledger for that.
+    fn require_empty_store(&self, spec: &GroupSpec) -> anyhow::Result<()> {
+        let connection = &spec.config.store.connection;
+        if !connection.is_empty() {
+            let store = althing_store::connect(&self.files.base().join(connection), self.own, spec.genesis.group_id)?;
+            ensure!(
+                !althing_ledger::store::is_occupied(store)?,
+                "its store has a ledger; connect an empty database first"
+            );
+        }
+        Ok(())
+    }
+
+    fn restore(
+        &self,
+        spec: &GroupSpec,
+        height: Option<u64>,
+        scratch: Option<&Scratch>,
+        work: impl FnOnce(&Restore<'_>) -> anyhow::Result<Report>,
+    ) -> anyhow::Result<Report> {
+        let engines = crate::encryption::engines(self.files, &self.config, &self.suite)?;
+        let lines = ProgressLines::new(spec.genesis.group_id, scratch);
+        let (mut value, mut text) = work(&Restore {
+            archive: &self.archive(spec)?,
+            env: &environment(spec, &self.suite, engines, Clock::start()),
+            spec,
+            height,
+            // Read before the listing, because the running node may add a backup meanwhile.
+            last_written: schedule::last_written(&spec.folder, &self.config.backup).filter(|_| self.from.is_none()),
+            progress: &|progress| lines.show(progress),
+            stopped: &lines.stopped,
+        })?;
+        let checkpoint = spec.trust(&self.suite).height();
+        if let Some(fields) = value
+            .as_object_mut()
+            .filter(|it| it.get("height").and_then(Value::as_u64) < Some(checkpoint))
+        {
+            fields.insert("belowCheckpoint".to_owned(), checkpoint.into());
+            text.push(format!(
+                "this ledger ends below the checkpoint at block {checkpoint}. A node with it neither votes nor is ready until its peers \
+                 have led it to that block, or a recovery has replaced it"
+            ));
+        }
+        Ok((value, text))
+    }
+}
+
+fn none(archive: &Archive) -> String {
+    format!("{} has no backup", archive.shown("index"))
+}
+
+fn list(archive: &Archive) -> anyhow::Result<Report> {
+    let (mut indexes, mut lines) = (Vec::new(), Vec::new());
+    for (series, numbers) in archive.list()? {
+        for number in numbers {
+            let index = match archive.index(Name { series, number }) {
+                // The others are the choice that a person then has.
+                Err(error) if error.is::<Unusable>() => {
+                    indexes.push(json!({"error": error.to_string()}));
+                    lines.push(error.to_string());
+                    continue;
+                }
+                index => index?,
+            };
+            let kind = if number == 0 { "full" } else { "increment" };
+            let (time, height, bytes) = (date(index.taken_ms), index.height, index.bytes);
+            lines.push(format!(
+                "{time}  {kind:9}  to block {height}, {bytes} bytes{}",
+                from_block(index.first)
+            ));
+            indexes
+                .push(json!({"time": time, "full": number == 0, "height": height, "hash": index.hash, "bytes": bytes, "firstBlock": index.first}));
+        }
+    }
+    ensure!(!indexes.is_empty(), none(archive));
+    let opens = indexes.iter().any(|it| it.get("error").is_none());
+    ensure!(opens, "no backup opens: {}", lines.last().map_or("", String::as_str));
+    lines.push(format!("these are in {}", archive.shown("")));
+    Ok((indexes.into(), lines))
+}
+
+fn verify(restore: &Restore<'_>, folder: &Path) -> anyhow::Result<Report> {
+    let (ledger, _) = restore
+        .build(folder, Scope::AllBlocks)?
+        .with_context(|| none(restore.archive))?;
+    require_confirmed(restore.spec, &ledger, &restore.archive.shown(""))?;
+    let head = ledger.head();
+    let first = first_block(&ledger);
+    let (height, hash, time, count) = (head.height, head.hash, date(head.unix_ms()), head.transactions_total);
+    let line = format!(
+        "the backup is sound: it restores to certified block {height} {hash} of {time}, with {count} transactions{}",
+        from_block(first)
+    );
+    let value = json!({"height": height, "hash": hash, "time": time, "transactions": count, "firstBlock": first});
+    Ok((value, vec![line]))
+}

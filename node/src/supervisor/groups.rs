@@ -1,0 +1,304 @@
+//! The node's groups: those that run, and why others do not.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Weak};
+
+use althing_network::{NetworkEvent, NetworkHandle, ServedGroup};
+use althing_replica::HaltReason;
+use althing_types::{GroupId, HaltCause};
+use parking_lot::RwLock;
+use tokio::sync::Notify;
+use tokio::sync::broadcast::error::RecvError;
+use tokio_util::sync::CancellationToken;
+use tracing::info;
+
+use crate::backup::BackupMetrics;
+use crate::group::{Group, wait_closed};
+use crate::supervisor::lifecycle::RequestedState;
+use crate::supervisor::startup_tasks::Openings;
+use crate::supervisor::stores::Stores;
+
+/// A group that fails to open is kept with its reason while the others run. Groups can be added and stopped at run time.
+#[derive(Debug, Default)]
+pub struct Groups {
+    state: RwLock<State>,
+    /// Notified when a group is added or removed.
+    changed: Notify,
+    pub(crate) openings: Openings,
+    pub(crate) stores: Stores,
+    pub(crate) backup_metrics: BackupMetrics,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    running: BTreeMap<GroupId, Arc<Group>>,
+    failed: BTreeMap<GroupId, HaltReason>,
+    inactive: BTreeMap<GroupId, RequestedState>,
+    /// Closed to be opened on the ledger from a snapshot. That is no failure, for which the operator would restart the node.
+    joined: BTreeSet<GroupId>,
+    stopped: bool,
+}
+
+impl Groups {
+    /// Adds a started group. Returns false if the node is stopping; the caller must then stop the group.
+    pub fn add(&self, group: &Arc<Group>) -> bool {
+        let mut state = self.state.write();
+        if state.stopped {
+            return false;
+        }
+        state.failed.remove(&group.id());
+        state.inactive.remove(&group.id());
+        state.joined.remove(&group.id());
+        state.running.insert(group.id(), Arc::clone(group));
+        true
+    }
+
+    /// Refreshes each group's peers. Call it after the network has the new list of groups: the network reports no peers for a group that it
+    /// does not serve, and a peer announces a group only once.
+    pub fn served_by_network(&self) {
+        self.changed.notify_one();
+    }
+
+    /// Marks a group as stopped or removed by an administrator. The caller must still stop it.
+    pub(crate) fn deactivate(&self, id: GroupId, requested: RequestedState) {
+        self.close(id);
+        let mut state = self.state.write();
+        state.running.remove(&id);
+        state.failed.remove(&id);
+        state.joined.remove(&id);
+        state.inactive.insert(id, requested);
+    }
+
+    /// Ends a group's stop before it runs, for one that opens its store.
+    pub(crate) fn activate(&self, id: GroupId) {
+        self.state.write().inactive.remove(&id);
+    }
+
+    /// The groups that an administrator has stopped or removed.
+    pub(crate) fn inactive(&self) -> BTreeMap<GroupId, RequestedState> {
+        self.state.read().inactive.clone()
+    }
+
+    /// Records a group's failure and returns whether the reason is new. The caller must still stop a running group.
+    pub fn fail(&self, id: GroupId, failure: HaltReason) -> bool {
+        let mut state = self.state.write();
+        state.running.remove(&id);
+        state.joined.remove(&id);
+        let before = state.failed.insert(id, failure.clone());
+        drop(state);
+        before != Some(failure)
+    }
+
+    /// Takes out a group that has joined from a snapshot. The caller must still stop it, and start it again.
+    pub(crate) fn joined(&self, id: GroupId) {
+        let mut state = self.state.write();
+        state.running.remove(&id);
+        state.joined.insert(id);
+    }
+
+    /// The groups that are opening, each with a sentence on how far it is.
+    pub(crate) fn opening(&self) -> BTreeMap<GroupId, String> {
+        let joined = self.state.read().joined.clone().into_iter();
+        let joined = joined.map(|id| (id, format!("group {id} opens its ledger from a snapshot")));
+        let said = self.openings.said().into_iter();
+        let said = said.filter_map(|(id, said)| Some((id, said.or_else(|| self.stores.how_far(id))?)));
+        joined.chain(said).collect()
+    }
+
+    /// Cancels a group's opening and forgets its store.
+    pub(crate) fn close(&self, id: GroupId) {
+        self.openings.cancel(id);
+        self.stores.close(id);
+    }
+
+    /// The groups whose ledger another process holds.
+    pub(crate) fn locked(&self) -> Vec<GroupId> {
+        let state = self.state.read();
+        let locked = state
+            .failed
+            .iter()
+            .filter(|(_, failure)| failure.cause == HaltCause::Locked);
+        locked.map(|(id, _)| *id).collect()
+    }
+
+    /// Clears a group's failure and returns whether there was one.
+    pub(crate) fn forget(&self, id: GroupId) -> bool {
+        let has_failed = self.state.write().failed.remove(&id).is_some();
+        if has_failed {
+            self.close(id);
+        }
+        has_failed
+    }
+
+    /// A running group.
+    pub fn get(&self, id: GroupId) -> Option<Arc<Group>> {
+        self.state.read().running.get(&id).cloned()
+    }
+
+    /// Why a group does not run.
+    pub fn failure(&self, id: GroupId) -> Option<String> {
+        let failure = self.state.read().failed.get(&id).map(ToString::to_string);
+        failure.or_else(|| self.opening().remove(&id))
+    }
+
+    /// Every group that does not run, with its reason.
+    pub fn failures(&self) -> BTreeMap<GroupId, HaltReason> {
+        self.state.read().failed.clone()
+    }
+
+    /// The running groups, ascending.
+    pub fn running(&self) -> Vec<Arc<Group>> {
+        self.state.read().running.values().cloned().collect()
+    }
+
+    /// The lowest running group.
+    pub fn lowest(&self) -> Option<GroupId> {
+        self.state.read().running.keys().next().copied()
+    }
+
+    /// The running groups, as announced to peers.
+    pub fn served(&self) -> Vec<ServedGroup> {
+        self.running().iter().map(|group| group.served()).collect()
+    }
+
+    /// Whether every group of the node is ready, and the node is a member of one if it runs any; else why not.
+    pub fn readiness(&self) -> Result<(), String> {
+        self.readiness_among(|_| true)?;
+        let running = self.running();
+        let member = running.iter().find(|group| group.is_member());
+        member
+            .or_else(|| running.first())
+            .map_or(Ok(()), |group| group.membership())
+    }
+
+    /// Checks the groups that `counts` selects and returns the first error. Membership is not required.
+    pub fn readiness_among(&self, counts: impl Fn(GroupId) -> bool) -> Result<(), String> {
+        if let Some((_, why)) = self.failures().into_iter().find(|(id, _)| counts(*id)) {
+            return Err(why.message);
+        }
+        if let Some((_, how_far)) = self.opening().into_iter().find(|(id, _)| counts(*id)) {
+            return Err(how_far);
+        }
+        let running = self.running();
+        running
+            .iter()
+            .filter(|group| counts(group.id()))
+            .try_for_each(|group| group.readiness())
+    }
+
+    /// Succeeds if any group serves clients, even while abstaining, or if there are no groups. Otherwise returns the first group's error.
+    pub fn serves(&self) -> Result<(), String> {
+        if self.running().iter().any(|group| group.serves().is_ok()) {
+            Ok(())
+        } else {
+            self.readiness_among(|_| true)
+        }
+    }
+
+    /// Whether one group is ready.
+    pub fn readiness_of(&self, id: GroupId) -> Result<(), String> {
+        match (self.get(id), self.failure(id)) {
+            (Some(group), _) => group.membership().and_then(|()| group.readiness()),
+            (None, Some(why)) => Err(why),
+            (None, None) => Err(match self.inactive().get(&id) {
+                Some(requested) => describe_inactive(id, *requested),
+                None => format!("this node is not in group {id}"),
+            }),
+        }
+    }
+
+    /// Forwards peer connections and disconnections to the groups, until `stop`.
+    pub fn follow_peers(self: &Arc<Self>, network: NetworkHandle, stop: CancellationToken) {
+        let groups = Arc::clone(self);
+        let mut events = network.events();
+        tokio::spawn(async move {
+            let mut members = ReportedPeers::default();
+            members.refresh(&groups, &network);
+            loop {
+                let event = tokio::select! {
+                    () = stop.cancelled() => return,
+                    () = groups.changed.notified() => {
+                        members.refresh(&groups, &network);
+                        continue;
+                    }
+                    event = events.recv() => event,
+                };
+                match event {
+                    Ok(NetworkEvent::PeerUp { node_id, .. }) => info!(peer = %node_id.short(), "peer connected"),
+                    Ok(NetworkEvent::PeerDown { node_id }) => {
+                        info!(peer = %node_id.short(), "peer lost");
+                        members.down(&groups, &node_id);
+                    }
+                    Ok(NetworkEvent::GroupsChanged { .. }) | Err(RecvError::Lagged(_)) => {}
+                    Err(RecvError::Closed) => return,
+                }
+                members.refresh(&groups, &network);
+            }
+        });
+    }
+
+    /// Stops every group and closes its ledger; none is added after. Left to the task that drops the last reference, RocksDB would close
+    /// while the exit of the process destroys its globals, which aborts.
+    pub fn stop(&self) {
+        self.state.write().stopped = true;
+        self.openings.stop(|| self.stores.stop());
+        for group in self.running() {
+            group.stop();
+        }
+        let stopped = std::mem::take(&mut self.state.write().running);
+        for (id, group) in stopped {
+            if !wait_closed(group) {
+                info!(group = %id, "the ledger is still being read, and is left open");
+            }
+        }
+    }
+}
+
+/// The status text of a group that an administrator has stopped or removed.
+pub(crate) fn describe_inactive(id: GroupId, requested: RequestedState) -> String {
+    match requested {
+        RequestedState::Deleted => format!("group {id} was removed; recoverGroup and startGroup bring it back"),
+        RequestedState::Stopped | RequestedState::Running => format!("group {id} is stopped; startGroup starts it"),
+    }
+}
+
+/// The peers that have been reported to each group. A restarted group begins with none.
+#[derive(Default)]
+struct ReportedPeers(BTreeMap<GroupId, (Weak<Group>, Vec<althing_types::NodeId>)>);
+
+impl ReportedPeers {
+    fn notified(&mut self, group: &Arc<Group>) -> &mut Vec<althing_types::NodeId> {
+        let (known, notified) = self.0.entry(group.id()).or_default();
+        if !std::ptr::eq(known.as_ptr(), Arc::as_ptr(group)) {
+            *known = Arc::downgrade(group);
+            notified.clear();
+        }
+        notified
+    }
+
+    /// Reports the changes in each group's peers. A peer counts if it serves the same block 0.
+    fn refresh(&mut self, groups: &Groups, network: &NetworkHandle) {
+        for group in groups.running() {
+            let now = network.peers_of(group.id());
+            let before = self.notified(&group);
+            for lost in before.iter().filter(|peer| !now.contains(peer)) {
+                group.peer(*lost, false);
+            }
+            for added in now.iter().filter(|peer| !before.contains(peer)) {
+                group.peer(*added, true);
+            }
+            *before = now;
+        }
+    }
+
+    /// A replaced connection is reported as down and then up, so that the peer is sent this node's status again.
+    fn down(&mut self, groups: &Groups, peer: &althing_types::NodeId) {
+        for group in groups.running() {
+            let notified = self.notified(&group);
+            if notified.contains(peer) {
+                notified.retain(|other| other != peer);
+                group.peer(*peer, false);
+            }
+        }
+    }
+}

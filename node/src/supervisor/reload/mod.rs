@@ -1,0 +1,196 @@
+//! Reloads certificates, lists, peers and groups without a restart. The files are polled every second, and changes are validated and
+//! applied. An invalid change has no effect and is logged once. The network and the two ports of clients each take what they can.
+//!
+//! The files may be symbolic links that are swapped together, as in Kubernetes mounts. Each poll follows the links again.
+//!
+//! ```text
+//! every second: stamps ─changed?─▶ node files ─▶ network, RPC listener, channel
+//!                                  group files ─▶ new groups start, failed ones are tried again, other changes are logged
+//!               free space ─▶ groups that lacked space or descriptors are opened again
+//!               stores ─▶ groups halt with their store, and are opened again when it is back
+//! ```
+
+mod groups;
+mod growth;
+mod space;
+mod stamps;
+mod stores;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use althing_network::NetworkHandle;
+use althing_rpc::ServerHandle;
+use althing_types::config::NodeConfig;
+use althing_types::store::StoreState;
+use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::registry::Registry;
+use tokio_util::sync::CancellationToken;
+use tracing::{error, info, warn};
+
+use self::groups::GroupWatcher;
+use self::growth::GrowthWatcher;
+use self::space::SpaceWatcher;
+use self::stamps::{Stamps, stamps};
+use self::stores::StoreWatcher;
+use crate::files::NodeFiles;
+use crate::os::one_line::one_line;
+use crate::supervisor::starter::Starter;
+use crate::tls::rpc::RpcListenerTls;
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The components that receive reloaded settings.
+#[derive(Debug)]
+pub(crate) struct ReloadContext {
+    pub(crate) starter: Arc<Starter>,
+    pub(crate) network: NetworkHandle,
+    pub(crate) rpc: Arc<ServerHandle>,
+    pub(crate) rpc_tls: Option<Arc<RpcListenerTls>>,
+    pub(crate) channel_tls: Option<Arc<RpcListenerTls>>,
+}
+
+/// The files of a node as they were last seen.
+#[derive(Debug)]
+pub(crate) struct Watcher {
+    files: NodeFiles,
+    seen: Stamps,
+    groups: GroupWatcher,
+    space: SpaceWatcher,
+    growth: GrowthWatcher,
+    stores: StoreWatcher,
+    has_left: bool,
+    /// The active `config.ini`, without the reloadable settings.
+    static_config: NodeConfig,
+    failed: Gauge,
+}
+
+impl Watcher {
+    /// Records the current state of the files as the baseline.
+    pub(crate) fn new(files: &NodeFiles, config: &NodeConfig) -> Self {
+        Self {
+            files: files.clone(),
+            seen: stamps(files.watched(config)),
+            groups: GroupWatcher::new(files, config),
+            space: SpaceWatcher::default(),
+            growth: GrowthWatcher::default(),
+            stores: StoreWatcher::default(),
+            has_left: false,
+            static_config: static_config(config),
+            failed: Gauge::default(),
+        }
+    }
+
+    pub(crate) fn register(&self, registry: &mut Registry) {
+        let help = "1 while the node's changed certificates, lists or peers are not all applied";
+        registry.register("althing_reload_failed", help, self.failed.clone());
+    }
+
+    /// Watches until `stop`.
+    pub(crate) fn watch(mut self, reloaded: ReloadContext, stop: CancellationToken) {
+        let reloaded = Arc::new(reloaded);
+        tokio::spawn(async move {
+            let mut ticks = tokio::time::interval(POLL_INTERVAL);
+            ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+            loop {
+                tokio::select! {
+                    () = stop.cancelled() => return,
+                    _ = ticks.tick() => {}
+                }
+                let reloaded = Arc::clone(&reloaded);
+                // Opening a group waits for the disk.
+                let polled = tokio::task::spawn_blocking(move || {
+                    self.poll(&reloaded);
+                    self
+                });
+                match polled.await {
+                    Ok(watcher) => self = watcher,
+                    Err(failed) => {
+                        return error!(
+                            alarm = "reload_failed",
+                            "changed files are no longer reloaded: {failed}; restart"
+                        );
+                    }
+                }
+            }
+        });
+    }
+
+    /// Peers admit one process for each nodeID, so a replaced one that stays connected keeps its successor out.
+    fn leave_if_replaced(&mut self, starter: &Starter) {
+        let stores = starter.groups.stores.statuses();
+        let is_replaced = !stores.is_empty() && stores.values().all(|it| it.state == StoreState::Fenced);
+        if is_replaced && !std::mem::replace(&mut self.has_left, true) {
+            tracing::warn!("another process has taken this node over: this one leaves its peers until it is restarted");
+            starter.runtime.block_on(starter.network.shutdown());
+        }
+    }
+
+    fn poll(&mut self, reloaded: &ReloadContext) {
+        let now = stamps(self.files.watched(&reloaded.starter.config));
+        if now != self.seen {
+            self.seen = now;
+            let outcome = self.reload(reloaded);
+            self.failed.set(i64::from(outcome.is_err()));
+            if let Err(why) = outcome {
+                let why = one_line(&why);
+                error!(alarm = "reload_failed", "the changed files are not all applied: {why}");
+            }
+        }
+        self.groups.poll(&reloaded.starter);
+        self.space.poll(&reloaded.starter);
+        self.growth.poll(
+            &self.files.data_folder(&reloaded.starter.config),
+            &reloaded.starter.metrics,
+        );
+        self.stores.poll(&reloaded.starter);
+        let joined = reloaded
+            .starter
+            .groups
+            .running()
+            .into_iter()
+            .filter(|it| it.has_joined());
+        // Only the ids are kept, because a group is closed when its last reference is dropped.
+        for id in joined.map(|group| group.id()).collect::<Vec<_>>() {
+            reloaded.starter.reopen(id);
+        }
+        self.leave_if_replaced(&reloaded.starter);
+    }
+
+    fn reload(&mut self, to: &ReloadContext) -> anyhow::Result<()> {
+        let config = self.files.config()?;
+        let static_config = static_config(&config);
+        if static_config != self.static_config {
+            warn!("config.ini has changed settings that cannot be reloaded: they apply at the next restart");
+            self.static_config = static_config;
+        }
+        // A listener may show the node's own certificate, which the network has to accept first.
+        let settings = self.files.network_settings(&config).map_err(anyhow::Error::new);
+        let network = settings.and_then(|settings| Ok(to.network.reload(settings)?));
+        let listeners = to.rpc_tls.iter().chain(&to.channel_tls);
+        let faults = listeners.flat_map(|tls| tls.reload(&self.files, &config, network.is_ok()));
+        let mut faults: Vec<_> = faults.map(|fault| one_line(&fault.into())).collect();
+        let clients = to.rpc.recheck_clients();
+        let network = network?;
+        let closed: Vec<String> = network.closed.iter().map(althing_types::NodeId::short).collect();
+        // Both ports may use the same files.
+        faults.dedup();
+        anyhow::ensure!(faults.is_empty(), "{}", faults.join("; "));
+        info!(
+            ?closed,
+            ?clients,
+            not_after = network.identity.not_after,
+            "certificates, lists and peers were reloaded"
+        );
+        Ok(())
+    }
+}
+
+fn static_config(config: &NodeConfig) -> NodeConfig {
+    let mut static_config = config.clone();
+    static_config.blacklist = Default::default();
+    static_config.whitelist.clear();
+    static_config.p2p.nodes.clear();
+    static_config.security.check_cert_issuer = None;
+    static_config
+}

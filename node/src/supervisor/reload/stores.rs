@@ -1,0 +1,52 @@
+//! Halts the groups whose store has failed while they were idle, and opens groups again when their store is back or the data key has come.
+
+use std::sync::Arc;
+
+use althing_types::HaltCause;
+use tracing::info;
+
+use crate::supervisor::starter::Starter;
+
+/// Polls between two attempts.
+const PAUSE_POLLS: u32 = 3;
+
+#[derive(Debug, Default)]
+pub(super) struct StoreWatcher {
+    polls: u32,
+}
+
+const fn may_pass(cause: HaltCause) -> bool {
+    matches!(
+        cause,
+        HaltCause::StoreUnavailable | HaltCause::StoreRefused | HaltCause::KeyUnavailable
+    )
+}
+
+impl StoreWatcher {
+    pub(super) fn poll(&mut self, starter: &Arc<Starter>) {
+        self.polls = (self.polls + 1) % PAUSE_POLLS;
+        let mut back = Vec::new();
+        for group in starter.groups.running() {
+            group.follow_store();
+            // Until then a halted group still answers its readers, which one that fails to open does not.
+            if group.halted().is_some_and(|why| may_pass(why.cause)) && group.store_answers() {
+                back.push(group.id());
+            }
+        }
+        if self.polls > 0 {
+            return;
+        }
+        let failed = starter.groups.failures().into_iter();
+        let failed: Vec<_> = failed
+            .filter(|(_, why)| may_pass(why.cause))
+            .map(|(id, _)| id)
+            .collect();
+        if !failed.is_empty() {
+            starter.start(failed);
+        }
+        for id in back {
+            info!(group = %id, "the store of group {id} answers, and the group is opened again");
+            starter.reopen(id);
+        }
+    }
+}

@@ -1,0 +1,174 @@
+//! TLS of the channel: that of [`crate::tls::rpc`] with a required client certificate, fitted to FISCO's SDKs (ADR 0072).
+//!
+//! | client | key exchange | certificate |
+//! | --- | --- | --- |
+//! | java-sdk, web3sdk | its first choice but X25519 | `channel_cert` |
+//! | Python and Node.js SDKs, Caliper | secp256k1 | `channel_secp256k1_cert` |
+
+use std::path::Path;
+use std::sync::Arc;
+
+use althing_crypto::{StandardSuite, Suite};
+use althing_network::{Refusal, RefusalReason};
+use althing_types::config::{ClientAuth, NodeConfig, RpcTls};
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::registry::Registry;
+use rustls::crypto::ring::{self, kx_group};
+use rustls::crypto::{CryptoProvider, SupportedKxGroup};
+use rustls::server::{ClientHello, ResolvesServerCert};
+use rustls::sign::CertifiedKey;
+use rustls::{CipherSuite, NamedGroup};
+use tracing::warn;
+
+use crate::files::NodeFiles;
+use crate::tls::rpc::{Port, RpcListenerTls, RpcTlsError, certificates, content};
+use crate::tls::secp256k1::{HandshakeKey, KeyExchange, KeyPair};
+
+/// Loads the channel's TLS. None if `config.ini` names no certificate for it and the node's own does not serve, as in the SM edition.
+pub(crate) fn load(
+    files: &NodeFiles,
+    config: &NodeConfig,
+    registry: &mut Registry,
+) -> anyhow::Result<Option<Arc<RpcListenerTls>>> {
+    let named = &config.rpc.channel_tls;
+    let secp256k1 = named.secp256k1_certificate.clone().zip(named.secp256k1_key.clone());
+    anyhow::ensure!(
+        named.secp256k1_certificate.is_some() == named.secp256k1_key.is_some(),
+        "config.ini [rpc]: channel_secp256k1_cert and channel_secp256k1_key go together; give both or none"
+    );
+    let port = ChannelPort {
+        secp256k1,
+        refusals: Refusals::register(registry),
+    };
+    match RpcListenerTls::load(files, config, names(config), Arc::new(port)) {
+        Ok(tls) => Ok(Some(Arc::new(tls))),
+        Err(error) if *named == Default::default() => {
+            warn!(
+                "the channel stays closed, because the node's own certificate cannot serve it: {error}. For FISCO's SDKs, name P-256 \
+                 certificates in channel_cert, channel_key and channel_client_ca"
+            );
+            Ok(None)
+        }
+        Err(error) => Err(anyhow::Error::new(error).context("the channel")),
+    }
+}
+
+/// The files that `config.ini` names, else the node's own.
+fn names(config: &NodeConfig) -> RpcTls {
+    let (named, own) = (&config.rpc.channel_tls, &config.security);
+    let file = |named: &Option<String>, default: &str| {
+        let default = || Path::new(&own.data_path).join(default).to_string_lossy().into_owned();
+        named.clone().unwrap_or_else(default)
+    };
+    RpcTls {
+        certificate: file(&named.certificate, &own.certificate),
+        key: file(&named.key, &own.key),
+        client_ca: Some(file(&named.client_ca, &own.chain_certificates)),
+        client_auth: ClientAuth::Required,
+    }
+}
+
+#[derive(Debug)]
+struct ChannelPort {
+    /// The files of the second certificate and of its key.
+    secp256k1: Option<(String, String)>,
+    refusals: Refusals,
+}
+
+impl Port for ChannelPort {
+    #[expect(deprecated, reason = "ring stays the provider of our connections")]
+    fn provider(&self) -> CryptoProvider {
+        CryptoProvider {
+            // rustls takes the client's first choice. java-sdk up to 2.9.3 lists X25519 first and cannot do it.
+            kx_groups: vec![kx_group::SECP256R1, kx_group::SECP384R1, &KeyExchange],
+            ..ring::default_provider()
+        }
+    }
+
+    fn checks_issuer(&self, config: &NodeConfig) -> bool {
+        config.security.checks_issuer_on_channel()
+    }
+
+    fn second_pair(&self, files: &NodeFiles) -> Result<Option<Arc<CertifiedKey>>, RpcTlsError> {
+        let named = self.secp256k1.as_ref();
+        named
+            .map(|(certificate, key)| certified(files, certificate, key).map(Arc::new))
+            .transpose()
+    }
+
+    fn resolver(
+        &self,
+        usual: Arc<dyn ResolvesServerCert>,
+        secp256k1: Option<Arc<CertifiedKey>>,
+    ) -> Arc<dyn ResolvesServerCert> {
+        Arc::new(ByCurve {
+            usual,
+            secp256k1,
+            refusals: self.refusals.clone(),
+        })
+    }
+
+    fn refused(&self, refusal: &Refusal) {
+        self.refusals.count(refusal.reason);
+        warn!(
+            reason = refusal.reason.as_str(),
+            "the channel refused an application: {}; give it a current SDK folder of this node's agency (althing sdk)",
+            refusal.detail
+        );
+    }
+}
+
+fn certified(files: &NodeFiles, certificate: &str, key: &str) -> Result<CertifiedKey, RpcTlsError> {
+    let (certificate, key) = (files.pem(certificate)?, files.key_pem(key)?);
+    let accepted = "accepted is one secp256k1 key in PEM, unencrypted";
+    let scalar = StandardSuite.account_secret(std::str::from_utf8(key.bytes()).unwrap_or_default());
+    let scalar = scalar.map_err(|e| content(&key, format!("{e}; {accepted}")))?;
+    let pair = KeyPair::of(&scalar).ok_or_else(|| content(&key, accepted))?;
+    let certified = CertifiedKey::new(certificates(&certificate)?, Arc::new(HandshakeKey(Arc::new(pair))));
+    let mismatch = |e| content(&certificate, format!("it is no certificate over {}: {e}", key.file()));
+    certified.keys_match().map_err(mismatch)?;
+    Ok(certified)
+}
+
+/// In TLS 1.2 a client refuses a certificate over a curve that it has not offered for the key exchange.
+#[derive(Debug)]
+struct ByCurve {
+    usual: Arc<dyn ResolvesServerCert>,
+    secp256k1: Option<Arc<CertifiedKey>>,
+    refusals: Refusals,
+}
+
+impl ResolvesServerCert for ByCurve {
+    fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        let offers = |group| hello.named_groups().unwrap_or_default().contains(&group);
+        // The version is not told here, but every client of TLS 1.3 must offer this suite.
+        let has_tls13 = hello.cipher_suites().contains(&CipherSuite::TLS13_AES_128_GCM_SHA256);
+        if has_tls13 || offers(NamedGroup::secp256r1) || !offers(KeyExchange.name()) {
+            return self.usual.resolve(hello);
+        }
+        if self.secp256k1.is_none() {
+            self.refusals.count(RefusalReason::OtherCurve);
+            warn!(
+                "the channel refused an application that knows only secp256k1; config.ini [rpc] needs channel_secp256k1_cert and channel_secp256k1_key"
+            );
+        }
+        self.secp256k1.clone()
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+struct Refusals(Family<[(&'static str, &'static str); 1], Counter>);
+
+impl Refusals {
+    fn register(registry: &mut Registry) -> Self {
+        let refusals = Self::default();
+        let help = "Applications that the channel refused in the TLS handshake, by reason";
+        registry.register("althing_channel_tls_refused", help, refusals.0.clone());
+        refusals
+    }
+
+    fn count(&self, reason: RefusalReason) {
+        self.0.get_or_create(&[("reason", reason.as_str())]).inc();
+    }
+}

@@ -1,0 +1,415 @@
+//! TLS of the RPC listener, with its own certificate, support for TLS 1.2 and optional client certificates. It is separate from peer TLS
+//! and uses standard algorithms in both editions (spec/ledger.md 6). All of it reloads, and the peer blacklist also applies to clients.
+//! The channel uses it too, as another [`Port`].
+
+use std::sync::Arc;
+
+use althing_network::{
+    Blacklist, CertificateDer, PemText, Refusal, RefusalReason, TlsEdition, TrustSet, not_after, verify_client,
+};
+use althing_rpc::{Client, ListenerTls};
+use althing_types::config::{ClientAuth, NodeConfig, RpcTls};
+use arc_swap::ArcSwap;
+use rustls::client::danger::HandshakeSignatureValid;
+use rustls::crypto::CryptoProvider;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{PrivateKeyDer, UnixTime};
+use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
+use rustls::server::{NoServerSessionStorage, ResolvesServerCert, WebPkiClientVerifier};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{
+    CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore, ServerConfig, SignatureScheme,
+};
+
+use crate::files::{FilesError, NodeFiles};
+use crate::os::clock::unix_seconds;
+
+/// The listener's TLS files cannot be loaded.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum RpcTlsError {
+    #[error(transparent)]
+    Files(#[from] FilesError),
+    /// A file has invalid contents.
+    #[error("config.ini [rpc] TLS: {file}: {what}")]
+    Content {
+        file: String,
+        /// Describes the value found and the accepted values.
+        what: String,
+    },
+}
+
+/// The ways in which listeners differ. The defaults are those of JSON-RPC.
+pub(crate) trait Port: std::fmt::Debug + Send + Sync {
+    #[expect(deprecated, reason = "ring stays the provider of our connections")]
+    fn provider(&self) -> CryptoProvider {
+        rustls::crypto::ring::default_provider()
+    }
+
+    /// `check_cert_issuer`, whose default depends on the port.
+    fn checks_issuer(&self, config: &NodeConfig) -> bool {
+        config.security.checks_issuer_on_http()
+    }
+
+    /// Reads the port's second certificate and its key, if it has them.
+    fn second_pair(&self, _: &NodeFiles) -> Result<Option<Arc<CertifiedKey>>, RpcTlsError> {
+        Ok(None)
+    }
+
+    /// Chooses the certificate that a client is shown.
+    fn resolver(
+        &self,
+        usual: Arc<dyn ResolvesServerCert>,
+        _: Option<Arc<CertifiedKey>>,
+    ) -> Arc<dyn ResolvesServerCert> {
+        usual
+    }
+
+    /// Reports a certificate that was refused in a handshake.
+    fn refused(&self, refusal: &Refusal) {
+        tracing::debug!("RPC client refused: {refusal}");
+    }
+}
+
+/// The port of HTTP and WebSocket.
+#[derive(Debug)]
+pub(crate) struct JsonRpc;
+
+impl Port for JsonRpc {}
+
+/// The node's side of a listener. Each part is replaced by itself, and only by a usable one.
+#[derive(Debug)]
+struct Shown {
+    usual: Arc<CertifiedKey>,
+    second: Option<Arc<CertifiedKey>>,
+    /// The node's certificate for peer connections.
+    own: Vec<CertificateDer<'static>>,
+}
+
+/// Identifies clients from one snapshot of the node's files.
+#[derive(Debug)]
+struct ClientPolicy {
+    roots: TrustSet,
+    blacklist: Blacklist,
+    /// The issuer keys of this node's certificates. A client with one of these issuers belongs to this node's agency.
+    own_issuers: Vec<Vec<u8>>,
+    /// The issuer chain of this node's certificates. A renewal keeps the agency's key, so a client that presents an older agency
+    /// certificate also verifies under the newer one. Removing an old chain certificate therefore ends no session.
+    own_chain: Vec<CertificateDer<'static>>,
+    /// `check_cert_issuer`, as it applies to this listener.
+    own_agency_only: bool,
+}
+
+impl ClientPolicy {
+    fn client(&self, chain: &[CertificateDer<'_>], unix_seconds: u64) -> Result<Client, Refusal> {
+        let verify = |parts: &[&[CertificateDer<'_>]]| {
+            verify_client(&parts.concat(), &self.roots, &self.blacklist, unix_seconds)
+        };
+        // Of two issuers with one name only the first is tried.
+        let (leaf, above) = chain.split_at(chain.len().min(1));
+        let identity = verify(&[chain, &self.own_chain]).or_else(|refusal| match refusal.reason {
+            RefusalReason::ForeignChain | RefusalReason::Expired | RefusalReason::NotYetValid => {
+                verify(&[leaf, &self.own_chain, above]).map_err(|_| refusal)
+            }
+            _ => Err(refusal),
+        })?;
+        let own_agency = self.own_issuers.contains(&identity.issuer_key);
+        if self.own_agency_only && !own_agency {
+            let (name, agency) = (&identity.name, &identity.agency);
+            let detail = format!("{name:?} of {agency:?} is not of this node's agency, and check_cert_issuer is on");
+            return Err(Refusal::new(RefusalReason::ForeignChain, detail));
+        }
+        Ok(Client {
+            own_agency,
+            public_key: identity.public_key,
+            role: identity.role,
+            agency: identity.agency,
+            name: identity.name,
+        })
+    }
+}
+
+/// The configuration built from one snapshot of the files.
+#[derive(Debug)]
+struct LoadedTls {
+    config: Arc<ServerConfig>,
+    policy: Option<Arc<ClientPolicy>>,
+    shown: Shown,
+}
+
+/// The listener's last valid TLS configuration.
+#[derive(Debug)]
+pub(crate) struct RpcListenerTls {
+    current: ArcSwap<LoadedTls>,
+    /// The listener keeps the paths that it started with; only their contents and the lists are reloaded.
+    names: RpcTls,
+    port: Arc<dyn Port>,
+}
+
+impl RpcListenerTls {
+    /// Reads the files that the configuration names.
+    pub(crate) fn load(
+        files: &NodeFiles,
+        config: &NodeConfig,
+        names: RpcTls,
+        port: Arc<dyn Port>,
+    ) -> Result<Self, RpcTlsError> {
+        let shown = Shown {
+            usual: usual_pair(files, &names, &*port)?,
+            second: port.second_pair(files)?,
+            own: own_chain(files, config)?,
+        };
+        let current = ArcSwap::from_pointee(LoadedTls::load(files, config, &names, &port, shown)?);
+        Ok(Self { current, names, port })
+    }
+
+    /// Returns the faults. An unusable certificate or key leaves its pair as it was, and holds back no revocation. The same goes for the
+    /// node's own certificate unless the network has accepted it. Any other fault keeps the whole configuration.
+    pub(crate) fn reload(&self, files: &NodeFiles, config: &NodeConfig, is_own_accepted: bool) -> Vec<RpcTlsError> {
+        let current = self.current.load_full();
+        let (old, mut faults) = (&current.shown, Vec::new());
+        let mut shown = Shown {
+            usual: or_keep(usual_pair(files, &self.names, &*self.port), &old.usual, &mut faults),
+            second: or_keep(self.port.second_pair(files), &old.second, &mut faults),
+            own: or_keep(own_chain(files, config), &old.own, &mut faults),
+        };
+        if !is_own_accepted {
+            if shown.usual.cert == shown.own {
+                shown.usual = Arc::clone(&old.usual);
+            }
+            shown.own.clone_from(&old.own);
+        }
+        match LoadedTls::load(files, config, &self.names, &self.port, shown) {
+            Ok(loaded) => self.current.store(Arc::new(loaded)),
+            Err(fault) => faults.push(fault),
+        }
+        faults
+    }
+
+    /// The last second (since 1970) of the listener's certificate that ends first.
+    pub(crate) fn not_after(&self) -> u64 {
+        let current = self.current.load();
+        let pairs = current.shown.second.iter().chain([&current.shown.usual]);
+        pairs
+            .filter_map(|pair| pair.cert.first())
+            .map(not_after)
+            .min()
+            .unwrap_or(0)
+    }
+}
+
+fn or_keep<T: Clone>(read: Result<T, RpcTlsError>, old: &T, faults: &mut Vec<RpcTlsError>) -> T {
+    read.unwrap_or_else(|fault| {
+        faults.push(fault);
+        old.clone()
+    })
+}
+
+fn usual_pair(files: &NodeFiles, tls: &RpcTls, port: &dyn Port) -> Result<Arc<CertifiedKey>, RpcTlsError> {
+    let (certificate, key) = (files.pem(&tls.certificate)?, files.key_pem(&tls.key)?);
+    let chain = certificates(&certificate)?;
+    let unreadable = |e| content(&key, format!("{e}; accepted is one private key in PEM, unencrypted"));
+    let secret = PrivateKeyDer::from_pem_slice(key.bytes()).map_err(unreadable)?;
+    let pair = CertifiedKey::from_der(chain, secret, &port.provider());
+    pair.map(Arc::new).map_err(|e| content(&certificate, e))
+}
+
+fn own_chain(files: &NodeFiles, config: &NodeConfig) -> Result<Vec<CertificateDer<'static>>, RpcTlsError> {
+    certificates(&files.own_certificate(config)?)
+}
+
+impl ListenerTls for RpcListenerTls {
+    fn server_config(&self) -> Arc<ServerConfig> {
+        Arc::clone(&self.current.load().config)
+    }
+
+    fn client(&self, chain: &[CertificateDer<'static>]) -> Result<Client, String> {
+        let current = self.current.load();
+        let policy = current.policy.as_ref().ok_or("no client certificates are asked for")?;
+        policy
+            .client(chain, unix_seconds())
+            .map_err(|refusal| refusal.to_string())
+    }
+}
+
+impl LoadedTls {
+    /// Reads whom the listener trusts and refuses.
+    fn load(
+        files: &NodeFiles,
+        node: &NodeConfig,
+        tls: &RpcTls,
+        port: &Arc<dyn Port>,
+        shown: Shown,
+    ) -> Result<Self, RpcTlsError> {
+        let provider = Arc::new(port.provider());
+        let builder = ServerConfig::builder_with_provider(Arc::clone(&provider))
+            .with_safe_default_protocol_versions()
+            .map_err(|e| RpcTlsError::Content {
+                file: tls.certificate.clone(),
+                what: e.to_string(),
+            })?;
+        let (builder, policy) = match &tls.client_ca {
+            None => (builder.with_no_client_auth(), None),
+            Some(file) => {
+                let file = files.pem(file)?;
+                let policy = Arc::new(shown.policy(&file, files.blacklist(node)?, port.checks_issuer(node))?);
+                let verifier =
+                    ClientVerifier::new(&file, Arc::clone(&policy), tls.client_auth, provider, Arc::clone(port))?;
+                (builder.with_client_cert_verifier(Arc::new(verifier)), Some(policy))
+            }
+        };
+        let usual = Arc::new(SingleCertAndKey::from(Arc::clone(&shown.usual)));
+        let mut config = builder.with_cert_resolver(port.resolver(usual, shown.second.clone()));
+        // A resumed session presents no certificate, so it would bypass the lists.
+        config.session_storage = Arc::new(NoServerSessionStorage {});
+        config.send_tls13_tickets = 0;
+        Ok(Self {
+            config: Arc::new(config),
+            policy,
+            shown,
+        })
+    }
+}
+
+impl Shown {
+    /// The node's agency is the issuer of its listener certificate or its peer certificate, whichever verify under the clients' roots. In
+    /// the SM edition that is the listener certificate. If a third party issues the listener certificate, it is the peer certificate.
+    fn policy(
+        &self,
+        client_ca: &PemText,
+        blacklist: Blacklist,
+        own_agency_only: bool,
+    ) -> Result<ClientPolicy, RpcTlsError> {
+        let roots = TrustSet::from_pem(std::slice::from_ref(client_ca), &TlsEdition::standard())
+            .map_err(|e| content(client_ca, e))?;
+        let (mut own_issuers, mut own_chain) = (Vec::new(), Vec::new());
+        for (whose, shown) in [("listener", &self.usual.cert), ("node", &self.own)] {
+            match verify_client(shown, &roots, &Blacklist::default(), unix_seconds()) {
+                Ok(own) => {
+                    own_issuers.push(own.issuer_key);
+                    let above = shown.iter().skip(1).filter(|it| !own_chain.contains(*it)).cloned();
+                    own_chain.extend(above.collect::<Vec<_>>());
+                }
+                Err(refusal) => tracing::debug!(
+                    "the {whose}'s certificate does not identify an agency that administers this node: {refusal}"
+                ),
+            }
+        }
+        Ok(ClientPolicy {
+            roots,
+            blacklist,
+            own_issuers,
+            own_chain,
+            own_agency_only,
+        })
+    }
+}
+
+/// [`ClientPolicy`] checks the chain and the lists; rustls checks the handshake signature.
+#[derive(Debug)]
+struct ClientVerifier {
+    policy: Arc<ClientPolicy>,
+    signatures: Arc<dyn ClientCertVerifier>,
+    mandatory: bool,
+    port: Arc<dyn Port>,
+}
+
+impl ClientVerifier {
+    fn new(
+        client_ca: &PemText,
+        policy: Arc<ClientPolicy>,
+        auth: ClientAuth,
+        provider: Arc<CryptoProvider>,
+        port: Arc<dyn Port>,
+    ) -> Result<Self, RpcTlsError> {
+        let mut roots = RootCertStore::empty();
+        for root in certificates(client_ca)? {
+            roots.add(root).map_err(|e| content(client_ca, e))?;
+        }
+        let signatures = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider)
+            .build()
+            .map_err(|e| content(client_ca, e))?;
+        Ok(Self {
+            policy,
+            signatures,
+            mandatory: auth == ClientAuth::Required,
+            port,
+        })
+    }
+}
+
+impl ClientCertVerifier for ClientVerifier {
+    fn client_auth_mandatory(&self) -> bool {
+        self.mandatory
+    }
+
+    fn root_hint_subjects(&self) -> &[DistinguishedName] {
+        self.signatures.root_hint_subjects()
+    }
+
+    fn verify_client_cert(
+        &self,
+        end_entity: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<ClientCertVerified, Error> {
+        let chain: Vec<_> = [end_entity].into_iter().chain(intermediates).cloned().collect();
+        match self.policy.client(&chain, now.as_secs()) {
+            Ok(_) => Ok(ClientCertVerified::assertion()),
+            Err(refusal) => {
+                self.port.refused(&refusal);
+                Err(Error::InvalidCertificate(alert(refusal.reason)))
+            }
+        }
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.signatures.verify_tls12_signature(message, certificate, signed)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.signatures.verify_tls13_signature(message, certificate, signed)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.signatures.supported_verify_schemes()
+    }
+}
+
+/// The TLS alert that best matches the reason.
+const fn alert(reason: RefusalReason) -> CertificateError {
+    match reason {
+        RefusalReason::Expired => CertificateError::Expired,
+        RefusalReason::NotYetValid => CertificateError::NotValidYet,
+        RefusalReason::Blacklisted => CertificateError::Revoked,
+        RefusalReason::WrongUsage => CertificateError::InvalidPurpose,
+        RefusalReason::Malformed => CertificateError::BadEncoding,
+        _ => CertificateError::UnknownIssuer,
+    }
+}
+
+pub(crate) fn certificates(file: &PemText) -> Result<Vec<CertificateDer<'static>>, RpcTlsError> {
+    let read = CertificateDer::pem_slice_iter(file.bytes());
+    let chain: Vec<_> = read.collect::<Result<_, _>>().map_err(|e| content(file, e))?;
+    if chain.is_empty() {
+        Err(content(file, "found no certificate; accepted is PEM"))
+    } else {
+        Ok(chain)
+    }
+}
+
+pub(crate) fn content(file: &PemText, what: impl ToString) -> RpcTlsError {
+    RpcTlsError::Content {
+        file: file.file().to_owned(),
+        what: what.to_string(),
+    }
+}

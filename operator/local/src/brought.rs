@@ -1,0 +1,63 @@
+//! Keys that Secrets among the manifests bring, under the names that they have on a cluster. They are kept unencrypted, like all others here.
+
+use althing_key_files::{PASSPHRASE, certificate_over};
+
+use super::durable::{self, Mode};
+use super::{Layout, LocalError, keys};
+use althing_operator::manifest::{Manifests, NamespaceManifests};
+use althing_operator::pki::PrivateKey;
+use althing_operator::plan::Identity;
+
+/// Writes the keys that are missing, and the registrar's pair whenever it differs.
+pub(super) fn take(layout: &Layout, all: &Manifests, manifests: &NamespaceManifests) -> Result<(), LocalError> {
+    let namespace = &manifests.namespace;
+    for (identity, name) in places(manifests) {
+        let Some(secret) = all.secrets.get(&(namespace.clone(), name.clone())) else {
+            continue;
+        };
+        let failed = |why: String| LocalError::Certificate {
+            what: format!("Secret {name} of namespace {namespace}"),
+            why,
+        };
+        let Some(file) = secret.get("key.pem").or_else(|| secret.get("tls.key")) else {
+            // It is that of a store, with a name that only looks like a key's.
+            continue;
+        };
+        let key = PrivateKey::in_secret(identity.purpose(), file, secret.get(PASSPHRASE)).map_err(failed)?;
+        let path = layout.key(namespace, &identity);
+        let found = durable::read(&path)?.map(|bytes| keys::public_key(identity.purpose(), &bytes));
+        let is_other = found.is_some_and(|found| found != Ok(key.public()));
+        if let (Identity::ChainCa(_), Some(point)) = (&identity, key.public().point()) {
+            let certificate = certificate_over(point.as_bytes(), secret.get("tls.crt").unwrap_or_default());
+            let certificate = certificate.map_err(|error| failed(format!("tls.crt: {error}")))?;
+            let path = layout.certificate(namespace, &identity);
+            if durable::read_text(&path)?.as_ref() != Some(&certificate) {
+                durable::replace(&path, certificate.as_bytes(), Mode::Public)?;
+            }
+        } else if is_other {
+            let why = format!("{identity} has another key already, and keeps it for life; take this Secret out");
+            return Err(failed(why));
+        }
+        if is_other || !path.exists() {
+            durable::replace(&path, key.to_pem().as_bytes(), Mode::Private)?;
+        }
+    }
+    Ok(())
+}
+
+/// The identities whose keys people bring, each with the name of its Secret.
+fn places(manifests: &NamespaceManifests) -> Vec<(Identity, String)> {
+    let mut places = vec![];
+    for (name, consortium) in &manifests.consortiums {
+        let secret = consortium.spec.registrar.as_ref().and_then(|it| it.secret_name.clone());
+        places.extend(secret.map(|secret| (Identity::first_chain_ca(name.clone()), secret)));
+    }
+    for (name, _) in manifests.agencies.iter().filter(|(_, it)| it.spec.external.is_none()) {
+        places.push((Identity::AgencyCa(name.clone()), format!("{name}-ca-key")));
+        places.push((Identity::Governance(name.clone()), format!("{name}-governance")));
+    }
+    for (name, _) in manifests.nodes.iter().filter(|(_, it)| it.spec.external.is_none()) {
+        places.push((Identity::Node(name.clone()), format!("{name}-key")));
+    }
+    places
+}

@@ -1,0 +1,251 @@
+//! Reading a namespace's folder: public facts only.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+use althing_types::{CheckpointFile, GroupId};
+use zeroize::Zeroizing;
+
+use super::layout::Layout;
+use super::supervise::Supervisor;
+use super::{LocalError, durable, keys, record};
+use althing_operator::name::{AgencyName, AgentName, ChainKeyName, GroupName, Namespace, NodeName};
+use althing_operator::plan::file::is_checkpoint_record;
+use althing_operator::plan::{
+    FileDigest, FileRef, Identity, IdentityKind, KeyState, Observed, ObservedFile, ObservedIdentity, ProcessState,
+};
+use althing_operator::status::{ObjectRef, ObjectStatus};
+
+/// Everything a plan of the namespace depends on.
+pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<Observed, LocalError> {
+    let layout = &supervisor.layout;
+    let (mut processes, mut runs) = (BTreeMap::new(), BTreeMap::new());
+    for record in record::all(layout, namespace)? {
+        let found = supervisor.observe(&record);
+        let run = match found.state {
+            ProcessState::Stopped => record.ended(),
+            ProcessState::Running | ProcessState::Ready => record.run,
+        };
+        runs.insert(record.process.node.clone(), run);
+        processes.insert(record.process.node, found);
+    }
+    let genesis = genesis(layout, namespace)?;
+    let statuses: Vec<ObjectStatus> = durable::read_json(&layout.statuses(namespace))?.unwrap_or_default();
+    let mut identities = identities(layout, namespace)?;
+    // Here statuses are as private as keys, so they may say what was trusted.
+    for status in statuses.iter().filter(|status| !status.facts.trusted.is_empty()) {
+        if let ObjectRef::Consortium(name) = &status.object
+            && let Some(chain) = identities.get_mut(&Identity::first_chain_ca(name.clone()))
+        {
+            chain.is_tls_pair = true;
+            chain.trusted = Some(status.facts.trusted.join("\n"));
+        }
+    }
+    let is_started = |group: &&GroupName| !layout.unstarted(namespace, group).exists();
+    let files = files(layout, namespace)?;
+    Ok(Observed {
+        started: genesis.keys().filter(is_started).cloned().collect(),
+        identities,
+        keeps_group_files: true,
+        orphaned_ledgers: orphaned_ledgers(layout, namespace)?,
+        // The numbers of groups whose manifests are gone stay used.
+        ended: genesis.keys().cloned().collect(),
+        genesis,
+        checkpoints: checkpoints(layout, namespace, &files),
+        files,
+        data: data(layout, namespace)?,
+        processes,
+        agents: supervisor.observe_agents(namespace)?,
+        bundles: bundles(layout, namespace)?,
+        runs,
+        accepted: accepted(layout, namespace)?,
+        statuses,
+        ..Observed::default()
+    })
+}
+
+/// The file is a list of pairs, because JSON's keys are texts.
+pub(super) fn accepted(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<ObjectRef, String>, LocalError> {
+    let pairs: Option<Vec<(ObjectRef, String)>> = durable::read_json(&layout.accepted(namespace))?;
+    Ok(pairs.into_iter().flatten().collect())
+}
+
+pub(super) fn bundles(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<AgencyName, String>, LocalError> {
+    Ok(durable::read_json(&layout.bundles(namespace))?.unwrap_or_default())
+}
+
+/// The identity a folder is of; none when its name is no name.
+fn identity_of(kind: IdentityKind, owner: &str) -> Option<Identity> {
+    let agency = || AgencyName::new(owner).ok();
+    match kind {
+        IdentityKind::ChainCa => ChainKeyName::try_from(owner.to_owned()).ok().map(Identity::ChainCa),
+        IdentityKind::AgencyCa => agency().map(Identity::AgencyCa),
+        IdentityKind::Governance => agency().map(Identity::Governance),
+        IdentityKind::Sdk => agency().map(Identity::Sdk),
+        IdentityKind::Admin => agency().map(Identity::Admin),
+        IdentityKind::Node => NodeName::new(owner).ok().map(Identity::Node),
+        IdentityKind::ClientAuthority => agency().map(Identity::ClientAuthority),
+        IdentityKind::Listener => NodeName::new(owner).ok().map(Identity::Listener),
+        IdentityKind::Channel => NodeName::new(owner).ok().map(Identity::Channel),
+        IdentityKind::Agent => AgentName::try_from(owner.to_owned()).ok().map(Identity::Agent),
+    }
+}
+
+fn identities(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<Identity, ObservedIdentity>, LocalError> {
+    let mut found = BTreeMap::new();
+    for kind in IdentityKind::ALL {
+        let folder = layout.identities(namespace).join(kind.as_str());
+        for owner in durable::entries(&folder)? {
+            let Some(identity) = identity_of(kind, &owner) else {
+                continue;
+            };
+            let observed = ObservedIdentity {
+                key: key_state(layout, namespace, &identity)?,
+                certificate: durable::read_text(&layout.certificate(namespace, &identity))?,
+                request: durable::read_text(&layout.request(namespace, &identity))?,
+                trusted: None,
+                is_tls_pair: false,
+                attestations: durable::read_text(&layout.attestations(namespace, &identity))?,
+            };
+            if observed != ObservedIdentity::default() {
+                found.insert(identity, observed);
+            }
+        }
+    }
+    Ok(found)
+}
+
+fn key_state(layout: &Layout, namespace: &Namespace, identity: &Identity) -> Result<KeyState, LocalError> {
+    Ok(
+        match durable::read(&layout.key(namespace, identity))?.map(Zeroizing::new) {
+            None => KeyState::Missing,
+            Some(bytes) => match keys::public_key(identity.purpose(), &bytes) {
+                Ok(public) => KeyState::Present(public),
+                Err(why) => KeyState::Unreadable(why),
+            },
+        },
+    )
+}
+
+fn genesis(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<GroupName, String>, LocalError> {
+    let folder = layout.all_genesis(namespace);
+    let mut found = BTreeMap::new();
+    for name in durable::entries(&folder)? {
+        let group = name.strip_suffix(".json").and_then(|group| GroupName::new(group).ok());
+        if let (Some(group), Some(text)) = (group, durable::read_text(&folder.join(&name))?) {
+            found.insert(group, text);
+        }
+    }
+    Ok(found)
+}
+
+fn nodes(layout: &Layout, namespace: &Namespace) -> Result<Vec<NodeName>, LocalError> {
+    Ok(durable::entries(&layout.nodes(namespace))?
+        .into_iter()
+        .filter_map(|name| NodeName::new(name).ok())
+        .collect())
+}
+
+fn data(layout: &Layout, namespace: &Namespace) -> Result<BTreeSet<NodeName>, LocalError> {
+    let has_data = |node: &NodeName| layout.data(namespace, node).is_dir();
+    Ok(nodes(layout, namespace)?.into_iter().filter(has_data).collect())
+}
+
+fn orphaned_ledgers(layout: &Layout, namespace: &Namespace) -> Result<BTreeSet<(NodeName, GroupId)>, LocalError> {
+    let mut found = BTreeSet::new();
+    for node in data(layout, namespace)? {
+        let number = |name: String| GroupId::try_from(name.strip_prefix("group")?.parse::<u32>().ok()?).ok();
+        for id in durable::entries(&layout.data(namespace, &node))?
+            .into_iter()
+            .filter_map(number)
+        {
+            if !layout
+                .node(namespace, &node)
+                .join(format!("conf/group.{id}.genesis"))
+                .exists()
+            {
+                found.insert((node.clone(), id));
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// The folders below a node's whose files a plan may name.
+const FOLDERS: [&str; 3] = ["", "conf", "conf/origin_cert"];
+
+/// The files a plan may name.
+fn files(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<FileRef, ObservedFile>, LocalError> {
+    let mut found = BTreeMap::new();
+    for node in nodes(layout, namespace)? {
+        let folder = layout.node(namespace, &node);
+        let own = OwnKeys::read(layout, namespace, &node)?;
+        for below in FOLDERS {
+            for name in durable::entries(&folder.join(below))? {
+                let path = Path::new(below).join(&name);
+                if folder.join(&path).is_dir() {
+                    continue;
+                }
+                let at = FileRef {
+                    node: node.clone(),
+                    path: path.to_string_lossy().into_owned(),
+                };
+                found.insert(at, own.observe(&folder.join(&path)));
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// Reads the checkpoint files. One that cannot be read counts as missing, so that the plan replaces it.
+fn checkpoints(
+    layout: &Layout,
+    namespace: &Namespace,
+    files: &BTreeMap<FileRef, ObservedFile>,
+) -> BTreeMap<FileRef, CheckpointFile> {
+    let read = |at: &FileRef| {
+        let text = durable::read_text(&layout.file(namespace, at)).ok()??;
+        Some((at.clone(), CheckpointFile::parse(&text).ok()?))
+    };
+    files
+        .keys()
+        .filter(|at| is_checkpoint_record(&at.path))
+        .filter_map(read)
+        .collect()
+}
+
+/// The keys that may be in a node's folder.
+struct OwnKeys(Vec<(Identity, Zeroizing<Vec<u8>>)>);
+
+impl OwnKeys {
+    fn read(layout: &Layout, namespace: &Namespace, node: &NodeName) -> Result<Self, LocalError> {
+        let mut keys = Vec::new();
+        for identity in [Identity::Node, Identity::Listener, Identity::Channel].map(|kind| kind(node.clone())) {
+            if let Some(key) = durable::read(&layout.key(namespace, &identity))? {
+                keys.push((identity, Zeroizing::new(key)));
+            }
+        }
+        Ok(Self(keys))
+    }
+
+    /// Classifies a file for the plan. An unreadable file is planned for rewriting, and that write reports the error.
+    fn observe(&self, path: &Path) -> ObservedFile {
+        let Ok(Some(bytes)) = durable::read(path).map(|bytes| bytes.map(Zeroizing::new)) else {
+            return ObservedFile::Other;
+        };
+        let private = fs::metadata(path).is_ok_and(|found| found.permissions().mode() & 0o077 == 0);
+        if let Some((identity, _)) = self.0.iter().find(|(_, key)| *key == bytes) {
+            return if private {
+                ObservedFile::PrivateKey(identity.clone())
+            } else {
+                ObservedFile::Other
+            };
+        }
+        match std::str::from_utf8(&bytes) {
+            Ok(text) => ObservedFile::Text(FileDigest::of(text)),
+            Err(_) => ObservedFile::Other,
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! Starting, finding and stopping the nodes of this machine.
+
+use std::net::IpAddr;
+use std::path::PathBuf;
+use std::process::Child;
+use std::time::{Duration, Instant};
+
+use jiff::Timestamp;
+
+use super::LocalError;
+use super::durable;
+use super::layout::Layout;
+use super::process::{ProcessId, health, pid, port, start, stop};
+use super::record::{self, ProcessRecord};
+use althing_operator::name::{Namespace, NodeName};
+use althing_operator::plan::{ObservedProcess, Process, ProcessState, Run};
+
+/// Lines of a node's output that an error repeats.
+const LAST_LINES: usize = 10;
+/// How often a starting node is looked at.
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// How nodes run.
+#[derive(Clone, Debug)]
+pub(super) struct Supervisor {
+    pub layout: Layout,
+    pub binary: PathBuf,
+    pub listen: IpAddr,
+    /// How long a start is watched for an early end.
+    pub start_timeout: Duration,
+    /// How long a node may take to end before it is killed.
+    pub stop_timeout: Duration,
+}
+
+/// The children of this run, so that the dead are waited for.
+pub(super) type Children = Vec<Child>;
+
+impl Supervisor {
+    /// The live process of a record, also when the run that started it died before it could record its id.
+    fn live(&self, record: &ProcessRecord) -> Option<ProcessId> {
+        let recorded = record.id.clone().filter(ProcessId::is_alive);
+        let folder = self.layout.node(&record.process.namespace, &record.process.node);
+        recorded.or_else(|| pid::find_in(&folder, &self.binary))
+    }
+
+    /// Determines the current state of a recorded process.
+    pub(super) fn observe(&self, record: &ProcessRecord) -> ObservedProcess {
+        let state = match self.live(record) {
+            None => ProcessState::Stopped,
+            Some(_) if health::is_ready(self.listen, record.process.ports.metrics, &record.process.groups) => {
+                ProcessState::Ready
+            }
+            Some(_) => ProcessState::Running,
+        };
+        ObservedProcess {
+            process: record.process.clone(),
+            state,
+        }
+    }
+
+    /// The pid of a recorded process that is alive.
+    pub(super) fn pid(&self, record: &ProcessRecord) -> Option<u32> {
+        self.live(record).map(|id| id.pid)
+    }
+
+    /// Starts a node unless it is running. The record is written before and after the start, so a crash in between leaves no untracked
+    /// process.
+    pub(super) fn start(&self, process: &Process, children: &mut Children) -> Result<(), LocalError> {
+        let (namespace, node) = (&process.namespace, &process.node);
+        let before = record::read(&self.layout, namespace, node)?;
+        if before.as_ref().is_some_and(|found| self.live(found).is_some()) {
+            return self.amend(process);
+        }
+        self.check_ports(process)?;
+        durable::make_folder(&self.layout.data(namespace, node))?;
+        let crashed = before.filter(|found| found.process.image() == process.image());
+        let mut record = ProcessRecord {
+            process: process.clone(),
+            id: None,
+            run: Run {
+                since: Some(Timestamp::now()),
+                ..crashed.map(|found| found.ended()).unwrap_or_default()
+            },
+        };
+        record::write(&self.layout, &record)?;
+        let output = self.layout.output(namespace, node);
+        let (child, id) = start::start(&self.binary, &self.layout.node(namespace, node), &output)?;
+        record.id = Some(id.clone());
+        let recorded = record::write(&self.layout, &record);
+        if let Err(error) = recorded {
+            stop::stop(&id, self.stop_timeout);
+            return Err(error);
+        }
+        self.watch(process, child, children)
+    }
+
+    /// Records that the node runs as given now, because it took up new groups by itself. One that has ended since is left
+    /// to the next plan.
+    pub(super) fn amend(&self, process: &Process) -> Result<(), LocalError> {
+        let before = record::read(&self.layout, &process.namespace, &process.node)?;
+        let Some((id, run)) = before.and_then(|found| Some((self.live(&found)?, found.run))) else {
+            return Ok(());
+        };
+        record::write(
+            &self.layout,
+            &ProcessRecord {
+                process: process.clone(),
+                id: Some(id),
+                run,
+            },
+        )
+    }
+
+    /// Waits until the node listens or exits, or until the timeout: a slow start is not an error.
+    fn watch(&self, process: &Process, mut child: Child, children: &mut Children) -> Result<(), LocalError> {
+        let started = Instant::now();
+        let output = self.layout.output(&process.namespace, &process.node);
+        while started.elapsed() < self.start_timeout {
+            if let Ok(Some(status)) = child.try_wait() {
+                return Err(LocalError::EndedAtOnce {
+                    node: process.node.clone(),
+                    status: status.to_string(),
+                    last_lines: start::last_lines(&output, LAST_LINES),
+                    log: output,
+                });
+            }
+            if health::is_listening(self.listen, process.ports.metrics) {
+                break;
+            }
+            std::thread::sleep(POLL_INTERVAL);
+        }
+        children.push(child);
+        Ok(())
+    }
+
+    fn check_ports(&self, process: &Process) -> Result<(), LocalError> {
+        let ports = [
+            ("p2p", process.ports.p2p),
+            ("rpc", process.ports.rpc),
+            ("metrics", process.ports.metrics),
+        ];
+        match ports
+            .into_iter()
+            .find(|(_, number)| !port::is_free(self.listen, *number))
+        {
+            None => Ok(()),
+            Some((purpose, number)) => {
+                let (node, holder) = (process.node.clone(), port::holder(number));
+                Err(LocalError::PortTaken {
+                    node,
+                    purpose,
+                    port: number,
+                    holder,
+                })
+            }
+        }
+    }
+
+    /// Stops a node and keeps everything else of it. Returns the process that was ended; that none runs is fine.
+    pub(super) fn stop(&self, namespace: &Namespace, node: &NodeName) -> Result<Option<ProcessId>, LocalError> {
+        let path = self.layout.process(namespace, node);
+        let Some(record) = record::read(&self.layout, namespace, node)? else {
+            return Ok(None);
+        };
+        let process = self.live(&record);
+        if let Some(id) = &process
+            && !stop::stop(id, self.stop_timeout)
+        {
+            return Err(LocalError::WillNotEnd {
+                node: node.clone(),
+                pid: id.pid,
+            });
+        }
+        durable::remove(&path)?;
+        Ok(process)
+    }
+}

@@ -1,0 +1,300 @@
+//! Checks the bundles that own nodes hold as an import checks a file, and decides the records.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use althing_types::Address;
+
+use super::{is_agency, is_node, is_plain, pinned_key};
+use crate::bundle_gossip::{Contents, Record, SignedBundle};
+use crate::controller::attestation::{self, Baseline, FIELD, Statement};
+use crate::controller::certificate::Certificate;
+use crate::controller::claims::Claims;
+use crate::controller::consortium::ChainFacts;
+use crate::controller::{Context, Hold};
+use crate::name::{AgencyName, NodeName};
+use crate::pipeline::outcomes::Outcomes;
+use crate::pki::inspect;
+use crate::plan::{Identity, PublicKey};
+
+/// Agencies without a manifest whose bundles are kept, for people to approve. The newest certificates go first.
+const UNKNOWN_MAX: usize = 8;
+
+/// The result of admission.
+#[derive(Debug, Default)]
+pub(crate) struct Arrivals {
+    /// The records as they should be.
+    pub(crate) records: BTreeMap<AgencyName, Record>,
+    /// The reason why the newest bundle under a declared agency's name is not stored.
+    pub(crate) refusals: BTreeMap<AgencyName, String>,
+    /// Bundles of own agencies that came back from peers, and that no record has. After a restore their numbers are ahead.
+    pub(crate) echoes: Vec<(SignedBundle, Contents)>,
+}
+
+impl Arrivals {
+    /// Adds the bundles that own agencies have signed.
+    pub(crate) fn keep_own(&mut self, outcomes: &Outcomes, signed: &BTreeMap<AgencyName, SignedBundle>) {
+        for agency in outcomes.agencies.values().flatten() {
+            if let Some(bundle) = signed.get(&agency.name) {
+                let record = self.records.entry(agency.name.clone());
+                record
+                    .or_insert_with(|| Record::empty(agency.consortium.clone()))
+                    .bundle = Some(bundle.clone());
+            }
+        }
+    }
+}
+
+pub(crate) fn admit(ctx: &Context<'_>, outcomes: &Outcomes) -> Arrivals {
+    let stored = ctx.observed.bundles.iter();
+    let mut arrivals = Arrivals {
+        records: stored
+            .filter_map(|(name, text)| Some((name.clone(), Record::read(text)?)))
+            .collect(),
+        ..Arrivals::default()
+    };
+    let heard = ctx.observed.heard.values();
+    let heard = heard.filter_map(|it| Some((&**it, Certificate::read(&it.certificate).ok()?)));
+    let mut heard: Vec<_> = heard.collect();
+    heard.sort_by_key(|(bundle, certificate)| Reverse((certificate.facts.not_before, bundle.sequence)));
+    let keys: Vec<_> = ctx
+        .manifests
+        .agencies
+        .keys()
+        .filter_map(|name| Some((key_of(ctx, name)?, name)))
+        .collect();
+    let mut unknown = 0;
+    for (bundle, certificate) in &heard {
+        let Some(key) = certificate.facts.key() else { continue };
+        // An outside authority may have rewritten the subject, so a declared agency is found by its key.
+        let declared = keys
+            .iter()
+            .find(|(known, _)| *known == key)
+            .map(|(_, name)| (*name).clone());
+        let Some(name) = declared
+            .clone()
+            .or_else(|| AgencyName::new(certificate.facts.common_name.as_str()).ok())
+        else {
+            continue;
+        };
+        let arrival = Arrival {
+            ctx,
+            name: &name,
+            bundle,
+            certificate,
+            key,
+        };
+        let outcome = match ctx.manifests.agencies.get(&name) {
+            None if unknown == UNKNOWN_MAX => continue,
+            None => {
+                unknown += usize::from(arrival.store(outcomes, &mut arrivals.records).is_ok());
+                continue;
+            }
+            Some(_) if declared.is_none() => {
+                Err("it is signed by another key than the one that is known under this name".to_owned())
+            }
+            Some(agency) if agency.spec.external.is_some() => arrival.store(outcomes, &mut arrivals.records),
+            Some(_) => bundle
+                .open(&key)
+                .map(|contents| arrivals.echoes.push(((*bundle).clone(), contents))),
+        };
+        if let Err(why) = outcome {
+            arrivals.refusals.entry(name).or_insert(why);
+        }
+    }
+    bound_unknown(ctx, &mut arrivals.records);
+    keep_renewals(ctx, outcomes, &mut arrivals.records);
+    arrivals
+}
+
+/// The key that speaks for a declared agency.
+fn key_of(ctx: &Context<'_>, name: &AgencyName) -> Option<PublicKey> {
+    match &ctx.manifests.agencies.get(name)?.spec.external {
+        Some(external) => pinned_key(external),
+        None => ctx.identity(&Identity::AgencyCa(name.clone()))?.key.public().copied(),
+    }
+}
+
+/// One bundle of an agency that is not this namespace's.
+struct Arrival<'a> {
+    ctx: &'a Context<'a>,
+    name: &'a AgencyName,
+    bundle: &'a SignedBundle,
+    certificate: &'a Certificate,
+    key: PublicKey,
+}
+
+impl Arrival<'_> {
+    fn store(&self, outcomes: &Outcomes, records: &mut BTreeMap<AgencyName, Record>) -> Result<(), String> {
+        let manifests = self.ctx.manifests;
+        let record = records.get(self.name);
+        // A record that this key has not signed counts for nothing, whatever its number.
+        let stored = record.and_then(|it| it.bundle.as_ref());
+        let before = stored.and_then(|it| Some((it, it.open(&self.key).ok()?)));
+        let declared = manifests.agencies.get(self.name);
+        // Own nodes lag behind each other, so an older bundle is no fault.
+        let is_older = match (&before, stored) {
+            (Some((stored, _)), _) => stored.version() >= self.bundle.version(),
+            (None, Some(stored)) => declared.is_none() && began(stored) >= began(self.bundle),
+            (None, None) => false,
+        };
+        if is_older {
+            return Ok(());
+        }
+        let contents = self.bundle.open(&self.key)?;
+        let consortium = &contents.consortium;
+        if contents.agency != *self.name || declared.is_some_and(|it| it.spec.consortium != consortium.as_str()) {
+            return Err(format!(
+                "it speaks for Agency {} of Consortium {consortium}",
+                contents.agency
+            ));
+        }
+        let chain = outcomes.chains.get(consortium).and_then(|chain| chain.as_ref().ok());
+        let chain = chain.ok_or_else(|| format!("Consortium {consortium} is not ready"))?;
+        check_certificate(self.ctx, chain, self.certificate).map_err(|why| format!("its certificate {why}"))?;
+        if declared.is_none() && chain.consortium.revocations.agencies.contains(self.name.as_str()) {
+            return Err("the agency is revoked".to_owned());
+        }
+        let before = before.map(|(_, contents)| contents);
+        self.check_facts(&contents, before.as_ref())?;
+        let mut nodes = record.map(|it| it.nodes.clone()).unwrap_or_default();
+        nodes.extend(before.into_iter().flat_map(|it| it.nodes));
+        let is_declared = |node: &str| {
+            manifests
+                .nodes
+                .get(node)
+                .is_some_and(|it| it.spec.agency == self.name.as_str())
+        };
+        nodes.retain(|node, _| is_declared(node.as_str()) && !contents.nodes.contains_key(node));
+        let record = Record {
+            bundle: Some(self.bundle.clone()),
+            nodes,
+            ..Record::empty(contents.consortium)
+        };
+        records.insert(self.name.clone(), record);
+        Ok(())
+    }
+
+    /// Nothing in it is another agency's, every attestation holds, and none is older than that of the bundle before.
+    fn check_facts(&self, contents: &Contents, before: Option<&Contents>) -> Result<(), String> {
+        let (name, facts, key) = (self.name.as_str(), &contents.facts, Some(self.key));
+        if !is_agency(facts) || !contents.nodes.values().all(is_node) {
+            return Err("a field is not as the schema of manifests wants it".to_owned());
+        }
+        let account = facts
+            .governance_account
+            .as_deref()
+            .and_then(|it| it.parse::<Address>().ok());
+        let certified = self.certificate.facts.governance_account;
+        if facts.certificate.as_ref() != Some(&self.bundle.certificate)
+            || certified.is_some_and(|it| Some(it) != account)
+        {
+            return Err("its facts contradict its certificate".to_owned());
+        }
+        let words = |(Hold::Pending(obstacle) | Hold::Stalled(obstacle)): Hold| obstacle.message;
+        let mut claims = Claims::of_agency(name, contents.consortium.as_str(), facts);
+        claims.nodes.extend(contents.nodes.keys().map(NodeName::as_str));
+        claims.check_observed(self.ctx).map_err(words)?;
+        let newest = before.and_then(|it| it.facts.attestation.as_ref());
+        let statement = Statement::agency(name, contents.consortium.as_str(), facts);
+        attestation::check(FIELD, facts.attestation.as_ref(), &statement, Baseline { key, newest }).map_err(words)?;
+        attestation::check_genesis(&facts.genesis, key).map_err(words)?;
+        let owner = |node: &str| Some(self.ctx.manifests.nodes.get(node)?.spec.agency.as_str());
+        attestation::check_wishes(name, &facts.wishes, key, owner).map_err(words)?;
+        for (node, external) in &contents.nodes {
+            if let Some(Err(error)) = external
+                .certificate
+                .as_deref()
+                .map(|it| inspect::verify_issued_by(it, &self.certificate.pem))
+            {
+                return Err(format!("the certificate of Node {node} is not the agency's: {error}"));
+            }
+            let newest = before.and_then(|it| it.nodes.get(node)?.attestation.as_ref());
+            let statement = Statement::node(node.as_str(), name, external);
+            attestation::check(
+                FIELD,
+                external.attestation.as_ref(),
+                &statement,
+                Baseline { key, newest },
+            )
+            .map_err(words)?;
+        }
+        Ok(())
+    }
+}
+
+/// An agency certificate holds now, under the chain.
+fn check_certificate(ctx: &Context<'_>, chain: &ChainFacts, certificate: &Certificate) -> Result<(), String> {
+    let (facts, mut roots) = (&certificate.facts, chain.trusted.iter());
+    if !facts.is_ca || !roots.any(|root| inspect::verify_issued_by(&certificate.pem, &root.pem).is_ok()) {
+        return Err("is not an agency's under a trusted chain certificate".to_owned());
+    }
+    if !facts.is_valid_at(ctx.now) {
+        return Err(format!("is valid from {} to {}", facts.not_before, facts.not_after));
+    }
+    Ok(())
+}
+
+fn began(bundle: &SignedBundle) -> Option<jiff::Timestamp> {
+    Some(inspect::first(&bundle.certificate).ok()?.not_before)
+}
+
+fn bound_unknown(ctx: &Context<'_>, records: &mut BTreeMap<AgencyName, Record>) {
+    let unknown = records
+        .iter()
+        .filter(|(name, _)| !ctx.manifests.agencies.contains_key(*name));
+    let mut unknown: Vec<_> = unknown
+        .map(|(name, it)| (Reverse(it.bundle.as_ref().and_then(began)), name.clone()))
+        .collect();
+    unknown.sort();
+    for (_, name) in unknown.iter().skip(UNKNOWN_MAX) {
+        records.remove(name);
+    }
+}
+
+/// Keeps a newer certificate of an own agency from any partner's bundle: the chain key's signature counts, not the sender.
+fn keep_renewals(ctx: &Context<'_>, outcomes: &Outcomes, records: &mut BTreeMap<AgencyName, Record>) {
+    let agencies = &ctx.manifests.agencies;
+    if agencies.values().all(|it| it.spec.certificate.is_none()) {
+        return;
+    }
+    let contents = records
+        .values()
+        .filter_map(|it| serde_json::from_str::<Contents>(&it.bundle.as_ref()?.body).ok());
+    let offers: Vec<_> = contents
+        .flat_map(|it| it.issued)
+        .filter(|(name, _)| agencies.contains_key(name))
+        .collect();
+    for (name, agency) in agencies {
+        let present = agency
+            .spec
+            .certificate
+            .as_deref()
+            .and_then(|pem| inspect::first(pem).ok());
+        let chain = outcomes
+            .chains
+            .get(agency.spec.consortium.as_str())
+            .and_then(|it| it.as_ref().ok());
+        let Some((present, chain)) = present.zip(chain) else {
+            continue;
+        };
+        let is_renewal = |it: &Certificate| {
+            let (facts, is_newer) = (&it.facts, it.facts.not_before > present.not_before);
+            let is_same = (facts.key(), &facts.common_name, facts.governance_account)
+                == (present.key(), &present.common_name, present.governance_account);
+            is_newer && is_same && check_certificate(ctx, chain, it).is_ok()
+        };
+        let offered = offers
+            .iter()
+            .filter(|(of, _)| of == name)
+            .filter_map(|(_, pem)| Certificate::read(pem).ok());
+        // Text beside the certificate is the sender's, and would reach the nodes' files.
+        let offered = offered.filter(|it| is_plain(&it.pem) && it.pem.matches("-----BEGIN").count() == 1);
+        if let Some(newest) = offered.filter(is_renewal).max_by_key(|it| it.facts.not_before) {
+            let record = records.entry(name.clone());
+            record
+                .or_insert_with(|| Record::empty(chain.consortium.name.clone()))
+                .certificate = Some(newest.pem);
+        }
+    }
+}

@@ -1,0 +1,186 @@
+//! Puts stored facts in place of older ones in manifests. The controllers then verify them like any others.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+
+use althing_crds::v1alpha1::{Attestation, ExternalAgency, ExternalNode};
+use althing_types::NodeId;
+
+use super::{is_agency, is_node, pinned_key};
+use crate::bundle_gossip::{GROUPS_MAX, Record};
+use crate::controller::node::external_id;
+use crate::manifest::NamespaceManifests;
+use crate::name::{AgencyName, NodeName};
+use crate::pki::inspect;
+use crate::plan::{Identity, Observed};
+use crate::status::ObjectRef;
+
+/// The effect of the records on the manifests.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Overlaid {
+    /// The objects of which facts from peers are in force.
+    pub(crate) objects: BTreeSet<ObjectRef>,
+    /// The reasons why newer facts are not.
+    pub(crate) refusals: BTreeMap<ObjectRef, String>,
+}
+
+/// Copies the manifests only if a record has something newer.
+pub(crate) fn overlay<'a>(
+    written: &'a NamespaceManifests,
+    observed: &Observed,
+) -> (Cow<'a, NamespaceManifests>, Overlaid) {
+    let mut overlay = Overlay {
+        manifests: Cow::Borrowed(written),
+        observed,
+        result: Overlaid::default(),
+    };
+    for (name, agency) in &written.agencies {
+        let Some(record) = observed.bundles.get(name).and_then(|text| Record::read(text)) else {
+            continue;
+        };
+        match &agency.spec.external {
+            Some(external) => overlay.partner(name, external, record),
+            None => overlay.own_certificate(name, agency.spec.certificate.as_deref(), record),
+        };
+    }
+    (overlay.manifests, overlay.result)
+}
+
+struct Overlay<'a, 'o> {
+    manifests: Cow<'a, NamespaceManifests>,
+    observed: &'o Observed,
+    result: Overlaid,
+}
+
+impl Overlay<'_, '_> {
+    /// The first certificate is never taken from peers.
+    fn own_certificate(&mut self, name: &AgencyName, written: Option<&str>, record: Record) -> Option<()> {
+        let (written, stored) = (
+            inspect::first(written?).ok()?,
+            inspect::first(record.certificate.as_deref()?).ok()?,
+        );
+        if stored.key() == written.key() && stored.not_before > written.not_before {
+            self.manifests.to_mut().agencies.get_mut(name)?.spec.certificate = record.certificate;
+            self.result.objects.insert(ObjectRef::Agency(name.clone()));
+        }
+        Some(())
+    }
+
+    fn partner(&mut self, name: &AgencyName, written: &ExternalAgency, record: Record) -> Option<()> {
+        let contents = record.bundle?.open(&pinned_key(written)?).ok()?;
+        if contents.agency != *name {
+            return None;
+        }
+        let newest = merged(written, contents.facts);
+        let object = ObjectRef::Agency(name.clone());
+        let account = |it: &ExternalAgency| it.governance_account.as_deref().map(str::to_ascii_lowercase);
+        if account(written).is_some() && account(written) != account(&newest) {
+            let why = "it names another governance account than spec.external does, and that is written once";
+            self.result.refusals.insert(object, why.to_owned());
+            return None;
+        }
+        if newest != *written && is_agency(&newest) {
+            self.manifests.to_mut().agencies.get_mut(name)?.spec.external = Some(newest);
+            self.result.objects.insert(object);
+        }
+        let mut nodes = record.nodes;
+        nodes.extend(contents.nodes);
+        for (node, external) in nodes {
+            self.node(name, node, external);
+        }
+        Some(())
+    }
+
+    fn node(&mut self, agency: &AgencyName, name: NodeName, stored: ExternalNode) -> Option<()> {
+        let spec = &self.manifests.nodes.get(&name)?.spec;
+        let written = spec.external.as_ref().filter(|_| spec.agency == agency.as_str())?;
+        if sequence(stored.attestation.as_ref()) <= sequence(written.attestation.as_ref()) || !is_node(&stored) {
+            return None;
+        }
+        let (id, object) = (external_id(&stored)?, ObjectRef::Node(name.clone()));
+        let status = self.observed.statuses.iter().find(|status| status.object == object);
+        // A manifest with an empty `external` learns its nodeID once.
+        let refusal = match external_id(written).or_else(|| status?.facts.node_id) {
+            Some(pinned) if pinned == id => None,
+            Some(_) => Some("it has another nodeID under this name, and names are never reassigned".to_owned()),
+            None => self
+                .name_of(&id)
+                .map(|other| format!("it gives this Node the nodeID of Node {other}")),
+        };
+        match refusal {
+            Some(why) => drop(self.result.refusals.insert(object, why)),
+            None => {
+                self.manifests.to_mut().nodes.get_mut(&name)?.spec.external = Some(stored);
+                self.result.objects.insert(object);
+            }
+        }
+        Some(())
+    }
+
+    /// Of two Nodes with one nodeID the planner stalls the later by name, which could be an own one.
+    fn name_of(&self, id: &NodeId) -> Option<&NodeName> {
+        let has_it = |name: &NodeName, external: Option<&ExternalNode>| {
+            let own = || {
+                self.observed
+                    .identities
+                    .get(&Identity::Node(name.clone()))?
+                    .key
+                    .public()?
+                    .node_id()
+            };
+            let object = ObjectRef::Node(name.clone());
+            let pinned = || {
+                self.observed
+                    .statuses
+                    .iter()
+                    .find(|it| it.object == object)?
+                    .facts
+                    .node_id
+            };
+            external.and_then(external_id).or_else(own).or_else(pinned) == Some(*id)
+        };
+        let mut nodes = self.manifests.nodes.iter();
+        nodes.find_map(|(name, node)| has_it(name, node.spec.external.as_ref()).then_some(name))
+    }
+}
+
+fn sequence(attestation: Option<&Attestation>) -> i64 {
+    attestation.map_or(0, |it| it.sequence)
+}
+
+/// Each part by its own number. The manifest wins a tie: only it has genesis documents.
+fn merged(written: &ExternalAgency, stored: ExternalAgency) -> ExternalAgency {
+    let mut genesis = newest(&written.genesis, &stored.genesis, |it| {
+        (&it.group, it.attestation.sequence)
+    });
+    // A new checkpoint raises the number, and leaves the genesis document valid.
+    for entry in genesis.iter_mut().filter(|it| it.document.is_none()) {
+        let same = written
+            .genesis
+            .iter()
+            .find(|it| it.group == entry.group && it.hash == entry.hash);
+        entry.document = same.and_then(|it| it.document.clone());
+    }
+    let wishes = newest(&written.wishes, &stored.wishes, |it| {
+        (&it.group, it.attestation.sequence)
+    });
+    let is_newer = sequence(stored.attestation.as_ref()) > sequence(written.attestation.as_ref());
+    ExternalAgency {
+        genesis,
+        wishes,
+        ..if is_newer { stored } else { written.clone() }
+    }
+}
+
+fn newest<T: Clone>(written: &[T], stored: &[T], key: impl Fn(&T) -> (&String, i64)) -> Vec<T> {
+    let mut all = written.to_vec();
+    for entry in stored {
+        match all.iter_mut().find(|it| key(it).0 == key(entry).0) {
+            Some(known) if key(known).1 < key(entry).1 => known.clone_from(entry),
+            Some(_) => {}
+            None => all.push(entry.clone()),
+        }
+    }
+    // Those of the manifest go first: their groups have long begun.
+    all.split_off(all.len().saturating_sub(GROUPS_MAX))
+}

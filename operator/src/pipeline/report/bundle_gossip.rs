@@ -1,0 +1,56 @@
+//! The part of statuses that tells where facts came from, and why a bundle was refused.
+
+use althing_crds::v1alpha1::FactSource;
+
+use crate::controller::Context;
+use crate::pipeline::bundle_gossip::{Arrivals, Overlaid};
+use crate::pipeline::signing::Signatures;
+use crate::status::{ObjectRef, ObjectStatus};
+
+pub(crate) fn describe(
+    ctx: &Context<'_>,
+    overlaid: &Overlaid,
+    arrivals: &Arrivals,
+    signed: &Signatures,
+    status: &mut ObjectStatus,
+) {
+    let (object, manifests) = (status.object.clone(), ctx.manifests);
+    let is_from_peers = overlaid.objects.contains(&object);
+    let is_external = manifests.get(&object).is_some_and(|it| it.is_external());
+    status.facts.source = is_from_peers
+        .then_some(FactSource::Peers)
+        .or_else(|| is_external.then_some(FactSource::Manifest));
+    let mut refusal = overlaid.refusals.get(&object);
+    match &object {
+        ObjectRef::Consortium(name) => {
+            let unknown = arrivals
+                .records
+                .iter()
+                .filter(|(agency, it)| it.consortium == *name && !manifests.agencies.contains_key(*agency));
+            status.facts.unknown_agencies = unknown.map(|(agency, _)| agency.to_string()).collect();
+        }
+        ObjectRef::Agency(name) => {
+            let bundle = arrivals.records.get(name).and_then(|it| it.bundle.as_ref());
+            status.facts.bundle = bundle.and_then(|it| i64::try_from(it.sequence).ok());
+            let known = ctx
+                .manifests
+                .agencies
+                .get(name)
+                .and_then(|it| it.spec.external.as_ref());
+            status.facts.asks = known
+                .filter(|_| is_from_peers)
+                .map(|it| it.wishes.clone())
+                .unwrap_or_default();
+            refusal = refusal.or_else(|| arrivals.refusals.get(name));
+            signed
+                .untravelled
+                .get(name)
+                .into_iter()
+                .for_each(|why| status.add_note(why));
+        }
+        _ => {}
+    }
+    if let Some(why) = refusal {
+        status.add_note(&format!("a bundle from peers is refused: {why}; ask the agency"));
+    }
+}
