@@ -32,7 +32,7 @@ use crate::release::Release;
 use crate::supervisor::groups::Groups;
 use crate::supervisor::lifecycle::GroupLifecycles;
 use crate::supervisor::reload::{ReloadContext, Watcher};
-use crate::supervisor::starter::Starter;
+use crate::supervisor::starter::Supervisor;
 use crate::tls::rpc::{JsonRpc, RpcListenerTls};
 use crate::tls::{channel, token_file};
 
@@ -91,7 +91,7 @@ impl Node {
         groups.stores.metrics.register(&mut registry);
         groups.backup_metrics.register(&mut registry);
         let (bundles, bundles_task) = Bundles::connect(&network, Arc::clone(&suite), stop.clone());
-        let starter = Starter {
+        let starter = Supervisor {
             files: files.clone(),
             config: config.clone(),
             own,

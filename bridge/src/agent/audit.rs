@@ -7,7 +7,7 @@ use althing_bridge_types::{Cause, Config, Problem, Side, Sides, Sums};
 
 use super::history::View;
 use super::reading::BlockId;
-use super::signature_pool::{Board, Subject};
+use super::signature_pool::{SignaturePool, Subject};
 
 /// A message names at most so many transfers.
 const NAMED_MAX: usize = 3;
@@ -35,7 +35,7 @@ impl Audit {
     pub(super) fn check(
         &mut self,
         view: View<'_>,
-        board: &Board,
+        board: &SignaturePool,
         config: &Config,
         own: Address,
         now_ms: u64,
@@ -133,7 +133,7 @@ impl Audit {
 /// Names the false signers, and tells whether the agent itself has signed an unknown message. That, or a threshold, is a sign.
 fn false_signatures(
     view: View<'_>,
-    board: &Board,
+    board: &SignaturePool,
     config: &Config,
     own: Address,
     is_old: impl Fn(u64) -> bool,

@@ -10,7 +10,7 @@ use super::history::{self, History, View};
 use super::outbox::{Job, Outbox, Purpose};
 use super::reading::Sent;
 use super::report::Report;
-use super::signature_pool::{self, Board};
+use super::signature_pool::{self, SignaturePool};
 use crate::abi::{Call, Hook};
 use crate::change::{SafeTransaction, next_change};
 use crate::deployment::Deployment;
@@ -27,7 +27,7 @@ pub(super) struct Core {
     pub deployment: Deployment,
     pub key: Key,
     pub histories: Sides<History>,
-    pub board: Board,
+    pub board: SignaturePool,
     pub outboxes: Sides<Outbox>,
     pub audit: Audit,
     /// The higher era of the last step.
@@ -58,7 +58,7 @@ impl Core {
             deployment,
             key,
             histories: Sides::default(),
-            board: Board::default(),
+            board: SignaturePool::default(),
             audit: Audit::default(),
             era: 0,
             settled: VecDeque::new(),
@@ -72,7 +72,7 @@ impl Core {
     pub(super) fn forget(&mut self) {
         self.histories.foreign.forget();
         self.histories.home.forget();
-        self.board = Board::default();
+        self.board = SignaturePool::default();
         self.settled.clear();
     }
 

@@ -9,7 +9,7 @@ use super::audit::Verdict;
 use super::history::View;
 use super::outbox::{Outbox, Purpose};
 use super::reading::Sent;
-use super::signature_pool::Board;
+use super::signature_pool::SignaturePool;
 use crate::deployment::Deployment;
 
 pub(super) struct Report<'a> {
@@ -17,7 +17,7 @@ pub(super) struct Report<'a> {
     pub deployment: &'a Deployment,
     pub own: Address,
     pub view: View<'a>,
-    pub board: &'a Board,
+    pub board: &'a SignaturePool,
     pub outboxes: &'a Sides<Outbox>,
     pub failures: &'a BTreeMap<Purpose, (u64, Option<String>)>,
     pub settled: &'a VecDeque<(Side, Sent)>,

@@ -39,7 +39,7 @@ struct Held {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Board {
+pub(super) struct SignaturePool {
     era: u64,
     /// The accounts whose entries are kept.
     signers: BTreeSet<Address>,
@@ -55,7 +55,7 @@ pub(super) struct Board {
     pub muted: BTreeMap<Address, &'static str>,
 }
 
-impl Board {
+impl SignaturePool {
     /// Begins anew if the era or the signers have changed, since a new signer's entries may be in blocks that were read.
     pub(super) fn follow(&mut self, view: View<'_>, own: Address) {
         let settings = Side::BOTH.map(|side| &view.snapshots[side].settings);

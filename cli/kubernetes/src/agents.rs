@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use althing_bridge_types::{PORT, STATUS_PATH};
-use althing_cli::status::{Agents, Answers, BridgeState, OwnAgent, Scene};
+use althing_cli::status::{Agents, Answers, BridgeState, NamespaceStatus, OwnAgent};
 use althing_kubernetes::names;
 use futures::future::join_all;
 
@@ -32,5 +32,5 @@ pub(crate) async fn fetch(tunnels: &Tunnels, snapshot: &NamespaceSnapshot, patie
 pub(crate) async fn bridges(tunnels: &Tunnels, snapshot: &NamespaceSnapshot) -> Vec<BridgeState> {
     let mut observation = reports::observation(snapshot, Answers::new());
     observation.agents = fetch(tunnels, snapshot, reports::TIMEOUT).await;
-    Scene::of(&observation).bridges
+    NamespaceStatus::of(&observation).bridges
 }

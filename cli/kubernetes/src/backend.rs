@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use althing_cli::describe_error;
 use althing_cli::doctor::Finding;
-use althing_cli::status::{AbiFile, Backend, Gap, Lookout, Observation, Pending, Scene, Silence};
+use althing_cli::status::{AbiFile, Backend, Gap, NamespaceStatus, Observation, Pending, StatusClient, Unreachable};
 use althing_cli::vote::NamespaceIndex;
 use althing_kubernetes::node_client::{AdminCredentials, tls_over};
 use althing_kubernetes::{names, secrets};
@@ -29,7 +29,7 @@ use crate::index::index;
 use crate::reports::{self, within};
 use crate::snapshot::{self, NamespaceSnapshot, describe_api_error};
 use crate::target::{Scope, Target};
-use crate::tunnels::{Connection, Door, Tunnels, no_answer};
+use crate::tunnels::{Connection, Endpoint, Tunnels, no_answer};
 
 /// A node's error code for a client that it does not admit.
 const UNAUTHORIZED: i64 = 4100;
@@ -81,10 +81,10 @@ impl ClusterBackend {
     }
 
     /// The namespace that the flags select, for the web console.
-    pub(crate) async fn lookout(target: &Target) -> anyhow::Result<Lookout> {
+    pub(crate) async fn lookout(target: &Target) -> anyhow::Result<StatusClient> {
         let (mut backend, _) = Self::connect(target).await?;
         backend.is_for_pages = true;
-        Ok(Lookout::new(backend))
+        Ok(StatusClient::new(backend))
     }
 
     /// The objects as they were read last.
@@ -197,16 +197,16 @@ impl ClusterBackend {
     /// Sends a request without a client certificate, and again as an administrator if the node restricts its clients. Most users may not
     /// read that key.
     async fn ask(&self, node: &NodeName, path: &str, request: &Value) -> anyhow::Result<Value> {
-        let answer = self.exchange(node, Door::Rpc, path, request).await?;
+        let answer = self.exchange(node, Endpoint::Rpc, path, request).await?;
         if !is_restricted(&answer) {
             return Ok(answer);
         }
-        self.exchange(node, Door::RpcAsAdmin, path, request).await.context(
+        self.exchange(node, Endpoint::RpcAsAdmin, path, request).await.context(
             "the permission read, sdk_allowlist or limit_req refuses this client, so it asks as an administrator",
         )
     }
 
-    async fn exchange(&self, node: &NodeName, door: Door, path: &str, request: &Value) -> anyhow::Result<Value> {
+    async fn exchange(&self, node: &NodeName, door: Endpoint, path: &str, request: &Value) -> anyhow::Result<Value> {
         let connect = Box::pin(self.connect_rpc(node, door, self.patience()));
         let sent = self.tunnels.send((node, door), connect, path, Some(request));
         parse(node, within(self.patience(), sent).await)
@@ -215,27 +215,32 @@ impl ClusterBackend {
     /// Asks a node as an administrator of its agency. The connection is new, so that the request is never sent twice.
     pub(crate) async fn administer(&self, node: &NodeName, path: &str, request: &Value) -> anyhow::Result<Value> {
         let sent = Box::pin(async {
-            let mut connection = self.connect_rpc(node, Door::RpcAsAdmin, ADMIN_TIMEOUT).await?;
+            let mut connection = self.connect_rpc(node, Endpoint::RpcAsAdmin, ADMIN_TIMEOUT).await?;
             connection.send(path, Some(request)).await
         });
         parse(node, within(ADMIN_TIMEOUT, sent).await)
     }
 
-    async fn connect_rpc(&self, node: &NodeName, door: Door, patience: Duration) -> Result<Connection, Silence> {
+    async fn connect_rpc(
+        &self,
+        node: &NodeName,
+        door: Endpoint,
+        patience: Duration,
+    ) -> Result<Connection, Unreachable> {
         let port = self.running().remove(node);
-        let port = port.ok_or_else(|| Silence::Stopped("it does not run".to_owned()))?;
+        let port = port.ok_or_else(|| Unreachable::Stopped("it does not run".to_owned()))?;
         let (forward, stream) = self.tunnels.open(node, port, patience).await?;
         let snapshot = self.snapshot();
         let identity = snapshot.manifests.rpc_identity(node);
         let trust = self.certificate_file(&identity, names::TRUST_FILE).await;
         let trust = trust.or_else(|error| published_trust(&snapshot.manifests, node).ok_or(error));
         let admin = match door {
-            Door::RpcAsAdmin => Some(
+            Endpoint::RpcAsAdmin => Some(
                 self.admin_credentials(&snapshot.manifests, node)
                     .await
                     .map_err(no_answer)?,
             ),
-            Door::Metrics | Door::Rpc => None,
+            Endpoint::Metrics | Endpoint::Rpc => None,
         };
         let host = format!("{}.{}.svc", names::node(node), self.namespace());
         let stream = tls_over(stream, &trust.map_err(no_answer)?, admin.as_ref(), &host).await;
@@ -271,11 +276,11 @@ impl Backend for ClusterBackend {
         Box::pin(self.read_namespace())
     }
 
-    fn diagnose<'a>(&'a self, observation: &'a Observation, _: &'a Scene) -> Pending<'a, Vec<Finding>> {
+    fn diagnose<'a>(&'a self, observation: &'a Observation, _: &'a NamespaceStatus) -> Pending<'a, Vec<Finding>> {
         Box::pin(async move {
             // A missing right is one gap of the scene, and no finding about each node.
             let mut answers = observation.answers.clone();
-            answers.retain(|_, answer| !matches!(answer.report, Err(Silence::Forbidden(_))));
+            answers.retain(|_, answer| !matches!(answer.report, Err(Unreachable::Forbidden(_))));
             Ok(doctor::examine(&self.client, &self.snapshot(), &answers).await)
         })
     }
@@ -302,7 +307,7 @@ async fn read_one(client: &Client, scope: &Scope) -> anyhow::Result<NamespaceSna
     first.with_context(|| format!("no consortium, agency, group or node in {scope}"))
 }
 
-fn parse(node: &NodeName, answer: Result<String, Silence>) -> anyhow::Result<Value> {
+fn parse(node: &NodeName, answer: Result<String, Unreachable>) -> anyhow::Result<Value> {
     let text = answer.map_err(|silence| anyhow!("ask Node {node}: {}", silence.message()))?;
     serde_json::from_str(&text).with_context(|| format!("read the answer of Node {node}"))
 }

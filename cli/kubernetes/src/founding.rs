@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use althing_cli::founding::{self, Command, Site};
-use althing_cli::status::{Lookout, Place};
+use althing_cli::status::{Platform, StatusClient};
 use althing_cli::terminal::output::Format;
 use althing_crds::v1alpha1::{Agency, Consortium, Group, Node};
 use althing_kubernetes::names;
@@ -45,8 +45,8 @@ pub(crate) async fn run(target: &Target, command: &Command<NoArgs>, output: Form
 }
 
 impl Site for Cluster<'_> {
-    fn place(&self) -> Place {
-        Place::Cluster
+    fn place(&self) -> Platform {
+        Platform::Cluster
     }
 
     fn first_port(&self) -> u16 {
@@ -97,7 +97,7 @@ impl Site for Cluster<'_> {
         Ok(())
     }
 
-    async fn lookout(&self) -> anyhow::Result<Lookout> {
-        Ok(Lookout::new(ClusterBackend::connect(self.target).await?.0))
+    async fn lookout(&self) -> anyhow::Result<StatusClient> {
+        Ok(StatusClient::new(ClusterBackend::connect(self.target).await?.0))
     }
 }

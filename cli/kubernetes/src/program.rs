@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use althing_cli::console::ConsoleArgs;
 use althing_cli::logs::LogsArgs;
 use althing_cli::recover::RecoverArgs;
-use althing_cli::status::{Lookout, Place};
+use althing_cli::status::{Platform, StatusClient};
 use althing_cli::terminal::output::Format;
 use althing_cli::vote::{self, VoteArgs};
 use althing_cli::{ExitStatus, GLOBAL_OPTIONS, manual, run_to_exit_code};
@@ -81,12 +81,12 @@ enum Command {
 
 /// Runs the program with the arguments of the process.
 pub fn main() -> ExitCode {
-    let cli = manual::parse::<Cli>(Place::Cluster);
+    let cli = manual::parse::<Cli>(Platform::Cluster);
     run_to_exit_code(run(&cli))
 }
 
-async fn lookout(target: &Target) -> anyhow::Result<Lookout> {
-    Ok(Lookout::new(ClusterBackend::connect(target).await?.0))
+async fn lookout(target: &Target) -> anyhow::Result<StatusClient> {
+    Ok(StatusClient::new(ClusterBackend::connect(target).await?.0))
 }
 
 async fn run(cli: &Cli) -> anyhow::Result<ExitStatus> {
@@ -120,6 +120,6 @@ mod tests {
 
     #[test]
     fn every_command_has_an_example_that_it_accepts() {
-        assert_eq!(manual::faults::<Cli>(Place::Cluster), [""; 0]);
+        assert_eq!(manual::faults::<Cli>(Platform::Cluster), [""; 0]);
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use althing_cli::metrics::sample;
 use althing_cli::status::{
-    Answer, Answers, Gap, KnownGroup, Listeners, NodeHealth, Observation, OwnNode, Place, Silence,
+    Answer, Answers, Gap, KnownGroup, Listeners, NodeHealth, Observation, OwnNode, Platform, Unreachable,
 };
 use althing_crds::v1alpha1::{ConsensusType, Node};
 use althing_kubernetes::lower::LiveFacts;
@@ -22,7 +22,7 @@ use kube::Client;
 
 use crate::index::index;
 use crate::snapshot::NamespaceSnapshot;
-use crate::tunnels::{Connection, Door, InPod, Tunnels, no_answer};
+use crate::tunnels::{Connection, Endpoint, InPod, Tunnels, no_answer};
 
 /// How long a command waits for one node.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
@@ -43,9 +43,9 @@ pub(crate) async fn fetch_all(client: &Client, snapshot: &NamespaceSnapshot) -> 
 pub(crate) async fn fetch_through(tunnels: &Tunnels, snapshot: &NamespaceSnapshot, patience: Duration) -> Answers {
     let requests = endpoints(snapshot).into_iter().map(|(node, endpoint)| async move {
         let answer = match snapshot.pods.get(&node) {
-            None if !snapshot.read_errors.is_empty() => Err(Silence::NoTunnel("its pod cannot be read".to_owned())),
-            None => Err(Silence::Stopped("it has no pod".to_owned())),
-            Some(pod) if !pod.is_running => Err(Silence::Stopped("its pod does not run".to_owned())),
+            None if !snapshot.read_errors.is_empty() => Err(Unreachable::NoTunnel("its pod cannot be read".to_owned())),
+            None => Err(Unreachable::Stopped("it has no pod".to_owned())),
+            Some(pod) if !pod.is_running => Err(Unreachable::Stopped("its pod does not run".to_owned())),
             Some(_) => within(patience, fetch_one(tunnels, &node, endpoint.ports.metrics, patience)).await,
         };
         (node, answer.unwrap_or_else(Answer::silent))
@@ -55,13 +55,13 @@ pub(crate) async fn fetch_through(tunnels: &Tunnels, snapshot: &NamespaceSnapsho
 
 pub(crate) async fn within<T>(
     patience: Duration,
-    request: impl Future<Output = Result<T, Silence>>,
-) -> Result<T, Silence> {
+    request: impl Future<Output = Result<T, Unreachable>>,
+) -> Result<T, Unreachable> {
     let answer = tokio::time::timeout(patience, request).await;
-    answer.map_err(|_| Silence::NoAnswer(format!("no answer within {} s", patience.as_secs())))?
+    answer.map_err(|_| Unreachable::NoAnswer(format!("no answer within {} s", patience.as_secs())))?
 }
 
-async fn fetch_one(tunnels: &Tunnels, node: &NodeName, port: u16, patience: Duration) -> Result<Answer, Silence> {
+async fn fetch_one(tunnels: &Tunnels, node: &NodeName, port: u16, patience: Duration) -> Result<Answer, Unreachable> {
     let metrics = get(tunnels, node, port, "/metrics", patience).await?;
     let status = get(tunnels, node, port, "/status", patience).await?;
     Ok(Answer {
@@ -77,12 +77,12 @@ pub(crate) async fn get(
     port: u16,
     path: &str,
     patience: Duration,
-) -> Result<String, Silence> {
+) -> Result<String, Unreachable> {
     let connect = Box::pin(async {
         let (forward, stream) = tunnels.open(node, port, patience).await?;
         Connection::over(stream, "localhost", Some(forward)).await
     });
-    tunnels.send((node, Door::Metrics), connect, path, None).await
+    tunnels.send((node, Endpoint::Metrics), connect, path, None).await
 }
 
 /// Everything that needs neither a ConfigMap nor a Secret. Pure.
@@ -107,7 +107,7 @@ pub(crate) fn observation(snapshot: &NamespaceSnapshot, answers: Answers) -> Obs
         let answer = answers.get(name)?;
         Some((name.clone(), own_node(snapshot, name, node, answer)))
     });
-    let is_forbidden = |answer: &Answer| matches!(answer.report, Err(Silence::Forbidden(_)));
+    let is_forbidden = |answer: &Answer| matches!(answer.report, Err(Unreachable::Forbidden(_)));
     let forbidden = answers.values().any(is_forbidden).then_some(Gap::PortForward);
     let edition = manifests
         .consortiums
@@ -115,7 +115,7 @@ pub(crate) fn observation(snapshot: &NamespaceSnapshot, answers: Answers) -> Obs
         .find_map(|name| manifests.edition(name.as_str()));
     let index = index(manifests);
     Observation {
-        place: Place::Cluster,
+        place: Platform::Cluster,
         edition: edition.unwrap_or(Cryptography::Standard),
         manifests: Some(Arc::new(manifests.clone())),
         source: None,
@@ -142,9 +142,9 @@ fn own_node(snapshot: &NamespaceSnapshot, name: &NodeName, node: &Node, answer: 
     let names = node.status.iter().flat_map(|status| &status.groups);
     let groups = names.filter_map(|name| group_id(snapshot.manifests.groups.get(name.as_str())?));
     let state = match (&answer.report, snapshot.pods.get(name)) {
-        (Err(Silence::Stopped(_)), _) => NodeHealth::Stopped,
+        (Err(Unreachable::Stopped(_)), _) => NodeHealth::Stopped,
         (_, None) => NodeHealth::Unknown,
-        (Err(Silence::NoAnswer(_)), _) => NodeHealth::Running,
+        (Err(Unreachable::NoAnswer(_)), _) => NodeHealth::Running,
         (_, Some(pod)) if pod.is_ready => NodeHealth::Ready,
         (_, Some(_)) => NodeHealth::Running,
     };
@@ -163,7 +163,7 @@ fn own_node(snapshot: &NamespaceSnapshot, name: &NodeName, node: &Node, answer: 
 
 #[cfg(test)]
 mod tests {
-    use althing_cli::status::{ChainRole, Scene, Verdict};
+    use althing_cli::status::{ChainRole, NamespaceStatus, Verdict};
     use althing_crds::v1alpha1::ChangeStatus;
 
     use super::*;
@@ -172,7 +172,7 @@ mod tests {
     #[test]
     fn user_without_port_forward_sees_what_the_statuses_hold() {
         let (mut snapshot, mut answers) = healthy();
-        let forbidden = Answer::silent(Silence::Forbidden(String::new()));
+        let forbidden = Answer::silent(Unreachable::Forbidden(String::new()));
         answers.values_mut().for_each(|answer| answer.clone_from(&forbidden));
         let status = snapshot
             .manifests
@@ -195,7 +195,7 @@ mod tests {
             state: "Voting".into(),
             blocked_by: None,
         });
-        let scene = Scene::of(&observation(&snapshot, answers));
+        let scene = NamespaceStatus::of(&observation(&snapshot, answers));
         assert_eq!(scene.gaps, [Gap::PortForward]);
         assert_eq!(
             (scene.groups[0].verdict, &scene.groups[0].source),
@@ -217,7 +217,7 @@ mod tests {
         let verdict = |unready: usize| {
             let (mut snapshot, mut answers) = healthy();
             for answer in answers.values_mut() {
-                *answer = Answer::silent(Silence::NoTunnel(String::new()));
+                *answer = Answer::silent(Unreachable::NoTunnel(String::new()));
             }
             for pod in snapshot.pods.values_mut().take(unready) {
                 pod.is_ready = false;
@@ -225,7 +225,7 @@ mod tests {
             let group = snapshot.manifests.groups.get_mut("group-1").unwrap();
             let conditions = &mut group.status.as_mut().unwrap().conditions;
             conditions.push(condition("QuorumAtRisk", "False", "FaultsTolerated", ""));
-            Scene::of(&observation(&snapshot, answers)).groups[0].verdict
+            NamespaceStatus::of(&observation(&snapshot, answers)).groups[0].verdict
         };
         assert_eq!([0, 2].map(verdict), [Verdict::Well, Verdict::Unknown]);
     }
@@ -240,7 +240,7 @@ mod tests {
         let answers = fetch_through(&tunnels, &snapshot, Duration::from_secs(3)).await;
         assert_eq!(answers.len(), 4);
         for answer in answers.values() {
-            assert!(matches!(answer.report, Err(Silence::NoTunnel(_))));
+            assert!(matches!(answer.report, Err(Unreachable::NoTunnel(_))));
         }
     }
 }

@@ -5,7 +5,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use althing_cli::describe_error;
-use althing_cli::status::{Gap, Silence};
+use althing_cli::status::{Gap, Unreachable};
 use althing_kubernetes::names;
 use althing_operator::name::NodeName;
 use http_body_util::{BodyExt, Full, Limited};
@@ -32,7 +32,7 @@ const REFUSAL_AGE_MAX: Duration = Duration::from_secs(30);
 
 /// A listener of a node, and the credentials shown to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Door {
+pub(crate) enum Endpoint {
     Metrics,
     Rpc,
     RpcAsAdmin,
@@ -58,7 +58,7 @@ impl InPod for String {
 /// The connections to the nodes and agents of one namespace.
 pub(crate) struct Tunnels {
     pods: Api<Pod>,
-    idle: Mutex<BTreeMap<(String, Door), Vec<Connection>>>,
+    idle: Mutex<BTreeMap<(String, Endpoint), Vec<Connection>>>,
     refused: Mutex<BTreeMap<String, Instant>>,
 }
 
@@ -90,7 +90,7 @@ impl Connection {
         stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
         host: &str,
         forward: Option<Forward>,
-    ) -> Result<Self, Silence> {
+    ) -> Result<Self, Unreachable> {
         let (sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(no_answer)?;
         let task = tokio::spawn(async move {
             // Its error reaches the request that is under way.
@@ -102,7 +102,7 @@ impl Connection {
     }
 
     /// A POST of `body`, else a GET. Returns the body of the response, whatever its status.
-    pub(crate) async fn send(&mut self, path: &str, body: Option<&Value>) -> Result<String, Silence> {
+    pub(crate) async fn send(&mut self, path: &str, body: Option<&Value>) -> Result<String, Unreachable> {
         let request = Request::builder()
             .method(body.map_or(Method::GET, |_| Method::POST))
             .uri(path)
@@ -113,13 +113,13 @@ impl Connection {
         self.sender.ready().await.map_err(no_answer)?;
         let response = self.sender.send_request(request).await.map_err(no_answer)?;
         let body = Limited::new(response.into_body(), RESPONSE_BYTES_MAX).collect().await;
-        let body = body.map_err(|error| Silence::NoAnswer(format!("{path}: {error}")))?;
+        let body = body.map_err(|error| Unreachable::NoAnswer(format!("{path}: {error}")))?;
         Ok(String::from_utf8_lossy(&body.to_bytes()).into_owned())
     }
 }
 
-pub(crate) fn no_answer(error: impl Into<anyhow::Error>) -> Silence {
-    Silence::NoAnswer(describe_error(&error.into()))
+pub(crate) fn no_answer(error: impl Into<anyhow::Error>) -> Unreachable {
+    Unreachable::NoAnswer(describe_error(&error.into()))
 }
 
 impl Tunnels {
@@ -137,8 +137,8 @@ impl Tunnels {
         node: &dyn InPod,
         port: u16,
         patience: Duration,
-    ) -> Result<(Forward, impl AsyncRead + AsyncWrite + Unpin + Send + use<>), Silence> {
-        let forbidden = || Silence::Forbidden(Gap::PortForward.to_string());
+    ) -> Result<(Forward, impl AsyncRead + AsyncWrite + Unpin + Send + use<>), Unreachable> {
+        let forbidden = || Unreachable::Forbidden(Gap::PortForward.to_string());
         let refused = || self.refused.lock().unwrap_or_else(PoisonError::into_inner);
         let pod = node.pod();
         if refused().get(&pod).is_some_and(|at| at.elapsed() < REFUSAL_AGE_MAX) {
@@ -147,7 +147,7 @@ impl Tunnels {
         // It must give up before the request does, whose timeout blames the node.
         let (limit, ports) = (patience * 2 / 3, [port]);
         let Ok(opened) = tokio::time::timeout(limit, self.pods.portforward(&pod, &ports)).await else {
-            return Err(Silence::NoTunnel(format!(
+            return Err(Unreachable::NoTunnel(format!(
                 "port-forward: not open within {} s",
                 limit.as_secs()
             )));
@@ -159,7 +159,7 @@ impl Tunnels {
                 return Err(forbidden());
             }
             Err(error) => {
-                return Err(Silence::NoTunnel(format!(
+                return Err(Unreachable::NoTunnel(format!(
                     "port-forward: {}",
                     describe_api_error(&error)
                 )));
@@ -167,18 +167,18 @@ impl Tunnels {
         };
         match forward.0.take_stream(port) {
             Some(stream) => Ok((forward, stream)),
-            None => Err(Silence::NoTunnel("the port is not forwarded".to_owned())),
+            None => Err(Unreachable::NoTunnel("the port is not forwarded".to_owned())),
         }
     }
 
     /// Sends a request over a kept connection, and over a new one from `connect` if there is none or it fails. The request may arrive twice.
     pub(crate) async fn send(
         &self,
-        (node, door): (&impl InPod, Door),
-        connect: impl Future<Output = Result<Connection, Silence>>,
+        (node, door): (&impl InPod, Endpoint),
+        connect: impl Future<Output = Result<Connection, Unreachable>>,
         path: &str,
         body: Option<&Value>,
-    ) -> Result<String, Silence> {
+    ) -> Result<String, Unreachable> {
         let (key, idle) = ((node.pod(), door), || {
             self.idle.lock().unwrap_or_else(PoisonError::into_inner)
         });

@@ -157,7 +157,7 @@ pub(crate) fn notes(manifests: &NamespaceManifests) -> Vec<(ObjectRef, Condition
 
 #[cfg(test)]
 mod tests {
-    use althing_cli::status::Silence;
+    use althing_cli::status::Unreachable;
     use serde_json::json;
 
     use super::*;
@@ -180,7 +180,7 @@ mod tests {
         assert_eq!(contradictions(&snapshot.manifests, &reports), Some(vec![]));
         reports.insert(
             node_name(1),
-            Answer::silent(Silence::NoAnswer("no answer within 10 s".to_owned())),
+            Answer::silent(Unreachable::NoAnswer("no answer within 10 s".to_owned())),
         );
         let found = contradictions(&snapshot.manifests, &reports).unwrap();
         assert!(
@@ -189,11 +189,11 @@ mod tests {
         );
         reports
             .values_mut()
-            .for_each(|answer| *answer = Answer::silent(Silence::NoTunnel("401".to_owned())));
+            .for_each(|answer| *answer = Answer::silent(Unreachable::NoTunnel("401".to_owned())));
         assert_eq!(contradictions(&snapshot.manifests, &reports), None);
         reports.insert(
             node_name(0),
-            Answer::silent(Silence::Stopped("it has no pod".to_owned())),
+            Answer::silent(Unreachable::Stopped("it has no pod".to_owned())),
         );
         let found = contradictions(&snapshot.manifests, &reports).unwrap();
         assert!(

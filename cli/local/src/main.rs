@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use althing_cli::status::{LocalBackend, Lookout, Place};
+use althing_cli::status::{LocalBackend, Platform, StatusClient};
 use althing_cli::{GlobalArgs, manual, run_to_exit_code};
 use clap::{Parser, Subcommand};
 
@@ -38,12 +38,12 @@ enum Command {
 }
 
 fn main() -> ExitCode {
-    let cli = manual::parse::<Cli>(Place::Machine);
+    let cli = manual::parse::<Cli>(Platform::Machine);
     match &cli.command {
         Command::Terminal(command) => run_to_exit_code(command.run(&cli.global)),
         Command::Web { namespace, args } => run_to_exit_code(async {
             let backend = LocalBackend::open(&cli.global, namespace.as_deref())?;
-            althing_web::serve(Lookout::new(backend), args, cli.global.selectors()).await
+            althing_web::serve(StatusClient::new(backend), args, cli.global.selectors()).await
         }),
     }
 }
@@ -54,6 +54,6 @@ mod tests {
 
     #[test]
     fn every_command_has_an_example_that_it_accepts() {
-        assert_eq!(manual::faults::<Cli>(Place::Machine), [""; 0]);
+        assert_eq!(manual::faults::<Cli>(Platform::Machine), [""; 0]);
     }
 }

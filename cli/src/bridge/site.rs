@@ -18,7 +18,7 @@ use futures::future::BoxFuture;
 use serde_json::Value;
 
 use crate::describe_error;
-use crate::status::{Backend, BridgeVerdict, Scene};
+use crate::status::{Backend, BridgeVerdict, NamespaceStatus};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Choice {
@@ -89,7 +89,7 @@ impl Site {
             .filter_map(|(agency, account)| Some((agency.to_string(), (*account)?)));
         let accounts = reported.chain(given).collect();
 
-        let scene = Scene::of(&observation);
+        let scene = NamespaceStatus::of(&observation);
         let state = scene.bridges.iter().find(|it| it.name == *name);
         let stop = state.map(|it| it.verdict).filter(|it| it.is_stop());
         let foreign = match (&declared.foreign, &choice.foreign_url) {
@@ -151,7 +151,11 @@ impl Site {
 }
 
 /// Asks the own members of a group, the most advanced first.
-async fn group_client(backend: &Arc<dyn Backend>, scene: &Scene, group: &GroupName) -> anyhow::Result<Client> {
+async fn group_client(
+    backend: &Arc<dyn Backend>,
+    scene: &NamespaceStatus,
+    group: &GroupName,
+) -> anyhow::Result<Client> {
     let genesis = backend.genesis(group).await?;
     let mut hosts: Vec<_> = scene
         .hosts(genesis.group_id)

@@ -3,9 +3,9 @@
 use super::finding::Finding;
 use super::store::location;
 use super::symptom::Symptom;
-use crate::status::Scene;
+use crate::status::NamespaceStatus;
 
-pub(crate) fn examine(scene: &Scene) -> Vec<Finding> {
+pub(crate) fn examine(scene: &NamespaceStatus) -> Vec<Finding> {
     let members = scene
         .own_nodes()
         .flat_map(|node| node.groups.iter().map(move |member| (node, member)));

@@ -6,12 +6,12 @@ use althing_bridge_types::Cause;
 
 use super::finding::{Finding, UP};
 use super::symptom::Symptom;
-use crate::status::{AgentHealth, BridgeState, BridgeVerdict, Place, Scene, SignerState, Silence};
+use crate::status::{AgentHealth, BridgeState, BridgeVerdict, NamespaceStatus, Platform, SignerState, Unreachable};
 
 /// None on a cluster, where the operator keeps all this in the Bridge's conditions, which are findings already.
-pub(crate) fn examine(scene: &Scene) -> Vec<Finding> {
+pub(crate) fn examine(scene: &NamespaceStatus) -> Vec<Finding> {
     let mut findings = vec![];
-    for bridge in scene.bridges.iter().filter(|_| scene.place == Place::Machine) {
+    for bridge in scene.bridges.iter().filter(|_| scene.place == Platform::Machine) {
         let place = format!("Bridge/{}", bridge.name);
         findings.extend(reported(&place, bridge));
         if bridge.verdict == BridgeVerdict::NotDeployed {
@@ -57,7 +57,7 @@ fn undeployed(place: &str, bridge: &BridgeState) -> Finding {
 
 fn stopped(place: &str, bridge: &BridgeState, signer: &SignerState) -> Finding {
     // An agent without a record was never started, and the last `up` has said why.
-    let why = (signer.silence.as_ref().map(Silence::message)).or(bridge.obstacle.as_deref());
+    let why = (signer.silence.as_ref().map(Unreachable::message)).or(bridge.obstacle.as_deref());
     let mut why = why.unwrap_or("it was not started").to_owned();
     why.extend(signer.log.as_ref().map(|it| format!("; its log is {}", it.display())));
     let advice = "althing up starts it; it reads all that it has missed from the chains";
@@ -131,13 +131,13 @@ mod tests {
             Some(&[Cause::NoGas]),
             None,
         ]);
-        let found = |scene: &Scene| -> Vec<_> {
+        let found = |scene: &NamespaceStatus| -> Vec<_> {
             let all = examine(scene).into_iter();
             all.map(|it| (it.severity, it.location)).collect()
         };
         let at = |severity, agencies| (severity, format!("Bridge/rlc at {agencies}"));
         assert_eq!(found(&scene), [at(Problem, "a, b"), at(Warning, "a"), at(Problem, "c")]);
-        scene.place = Place::Cluster;
+        scene.place = Platform::Cluster;
         assert_eq!(found(&scene), []);
     }
 }

@@ -4,7 +4,7 @@ use althing_operator::status::{Condition, ConditionType, ObjectRef, ObjectStatus
 
 use super::finding::{Finding, UP};
 use super::symptom::Symptom;
-use crate::status::{GroupState, Scene, Verdict};
+use crate::status::{GroupState, NamespaceStatus, Verdict};
 
 /// Whether the other checks measure this anew. A status on a machine is as old as the last `up`, which often ends while nodes start.
 const fn is_measured(reason: Reason) -> bool {
@@ -23,7 +23,7 @@ const fn is_measured(reason: Reason) -> bool {
 }
 
 /// `found` are the findings so far, some of which quote a condition with better advice.
-pub(super) fn examine(scene: &Scene, statuses: &[ObjectStatus], found: &[Finding]) -> Vec<Finding> {
+pub(super) fn examine(scene: &NamespaceStatus, statuses: &[ObjectStatus], found: &[Finding]) -> Vec<Finding> {
     let mut findings = vec![];
     for status in statuses {
         let is_external = status.facts.source.is_some() && matches!(status.object, ObjectRef::Node(_));
@@ -50,7 +50,7 @@ pub(super) fn examine(scene: &Scene, statuses: &[ObjectStatus], found: &[Finding
     findings
 }
 
-fn is_outdated(scene: &Scene, status: &ObjectStatus, condition: &Condition) -> bool {
+fn is_outdated(scene: &NamespaceStatus, status: &ObjectStatus, condition: &Condition) -> bool {
     // Votes that were missing then may have come since.
     let is_decided = |name| {
         let is_read = scene
@@ -72,7 +72,7 @@ fn is_outdated(scene: &Scene, status: &ObjectStatus, condition: &Condition) -> b
 }
 
 /// Other agencies' sealers that own nodes do not see live, in groups that still make blocks. An own one has a finding of its own.
-pub(super) fn partners_down(scene: &Scene) -> impl Iterator<Item = Finding> {
+pub(super) fn partners_down(scene: &NamespaceStatus) -> impl Iterator<Item = Finding> {
     let running = scene
         .groups
         .iter()
@@ -96,7 +96,7 @@ pub(super) fn partners_down(scene: &Scene) -> impl Iterator<Item = Finding> {
 }
 
 /// Groups that are too small to spare a sealer. The web console shows these as verdicts instead.
-pub(super) fn without_spare(scene: &Scene) -> impl Iterator<Item = Finding> {
+pub(super) fn without_spare(scene: &NamespaceStatus) -> impl Iterator<Item = Finding> {
     let small = scene
         .groups
         .iter()

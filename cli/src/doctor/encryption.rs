@@ -3,12 +3,12 @@
 use super::finding::Finding;
 use super::store::location;
 use super::symptom::Symptom;
-use crate::status::{NodeState, Place, Scene};
+use crate::status::{NamespaceStatus, NodeState, Platform};
 
-pub(crate) fn examine(scene: &Scene) -> Vec<Finding> {
+pub(crate) fn examine(scene: &NamespaceStatus) -> Vec<Finding> {
     let arrives = match scene.place {
-        Place::Machine => "althing up passes a changed Secret on",
-        Place::Cluster => "a changed Secret takes up to two minutes to reach the pod",
+        Platform::Machine => "althing up passes a changed Secret on",
+        Platform::Cluster => "a changed Secret takes up to two minutes to reach the pod",
     };
     let of_node = |node: &NodeState| {
         let status = node.encryption.as_ref()?;
@@ -56,7 +56,10 @@ mod tests {
                 wrapped_by: None,
                 problem: problem.map(str::to_owned),
             });
-            assert_eq!(examine(&Scene::of(&seen)).pop().map(|it| it.symptom), expected);
+            assert_eq!(
+                examine(&NamespaceStatus::of(&seen)).pop().map(|it| it.symptom),
+                expected
+            );
         }
     }
 }

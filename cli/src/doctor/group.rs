@@ -9,7 +9,7 @@ use super::snapshot::NodeSnapshot;
 use super::symptom::Symptom;
 use super::{genesis, log, store, undeclared};
 use crate::metrics::{FORK, HALTED, RECOVERY_REFUSED, Sample, named};
-use crate::status::{ChainRole, GroupState, MemberState, NodeHealth, Place, Scene};
+use crate::status::{ChainRole, GroupState, MemberState, NamespaceStatus, NodeHealth, Platform};
 
 /// Ends an advice to give up a ledger: a node with backups would restore the same one.
 const BACKUPS_ASIDE: &str = "with spec.backup, move the group's backups aside too (docs/operations/ledger-backups.md)";
@@ -23,7 +23,7 @@ const BLOCK_TIME: &str = "althing_block_timestamp_seconds";
 const BLOCK_AHEAD_SECONDS: f64 = 60.0;
 
 /// Finds problems that show only across several nodes.
-pub(super) fn examine(scene: &Scene, admissions: &[Admission]) -> Vec<Finding> {
+pub(super) fn examine(scene: &NamespaceStatus, admissions: &[Admission]) -> Vec<Finding> {
     let of_group = |group| {
         let stopped = without_quorum(scene, group).or_else(|| standstill(scene, group));
         let found = stopped.into_iter().chain(undeclared::examine(scene, group));
@@ -36,7 +36,7 @@ pub(super) fn examine(scene: &Scene, admissions: &[Admission]) -> Vec<Finding> {
 
 /// Nodes that the manifests give a group whose chain does not list them.
 fn outside<'a>(
-    scene: &'a Scene,
+    scene: &'a NamespaceStatus,
     group: &'a GroupState,
     admissions: &'a [Admission],
 ) -> impl Iterator<Item = Finding> + 'a {
@@ -75,7 +75,7 @@ pub(super) fn forks(node: &str, metrics: &[Sample]) -> Vec<Finding> {
 }
 
 /// If no node answers for the group, each has a finding of its own.
-fn without_quorum(scene: &Scene, group: &GroupState) -> Option<Finding> {
+fn without_quorum(scene: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
     let (live, needed) = (group.possible_voters, group.quorum);
     (group.height.is_some() && group.lacks_quorum()).then(|| {
         let finding = Finding::problem(
@@ -94,7 +94,7 @@ fn without_quorum(scene: &Scene, group: &GroupState) -> Option<Finding> {
 }
 
 /// A group that stands still for a cause that does not show here, such as sealers elsewhere that do not reach each other.
-fn standstill(scene: &Scene, group: &GroupState) -> Option<Finding> {
+fn standstill(scene: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
     group.stands_still.then(|| {
         Finding::problem(
             format!("group {}", group.id),
@@ -109,7 +109,7 @@ fn standstill(scene: &Scene, group: &GroupState) -> Option<Finding> {
 }
 
 /// The step that brings back each sealer that is down.
-fn quorum_advice(scene: &Scene, group: &GroupState) -> String {
+fn quorum_advice(scene: &NamespaceStatus, group: &GroupState) -> String {
     // Before the first block no vote can be lost, and there is nothing to recover.
     let awaited = scene.members(group.id).filter(|(node, member)| {
         group.height == Some(0) && member.role == ChainRole::Sealer && node.state == NodeHealth::Unreached
@@ -241,7 +241,7 @@ fn halted(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
             Some(HaltCause::TooManyOpenFiles | HaltCause::Locked) => format!("remove the cause, and the group goes on by itself; if it does not, {restart}. The data are sound, leave them where they are"),
             Some(HaltCause::KeyUnavailable) => "correct the Secret of spec.encryption and run althing up, or bring Vault back; the group then starts by itself. The data are sound, leave them where they are".to_owned(),
             Some(HaltCause::StoreUnavailable) => store::UNAVAILABLE.to_owned(),
-            Some(HaltCause::StoreRefused) => store::refused(Place::Machine),
+            Some(HaltCause::StoreRefused) => store::refused(Platform::Machine),
             Some(HaltCause::Fenced) => store::fenced_on_machine(snapshot.report.pid, group),
             Some(HaltCause::Storage | HaltCause::Divergence | HaltCause::Internal) | None => format!("remove the cause, then {restart}; other groups go on. Where the data are damaged keep data/group{group} for examination and move it away first: the node restores or fetches the ledger, and abstains until it is safe. If the cause returns: {BACKUPS_ASIDE}"),
         };

@@ -7,10 +7,10 @@ use althing_operator::status::abridge_list;
 use super::finding::Finding;
 use super::store::location;
 use super::symptom::Symptom;
-use crate::status::{GroupState, MemberState, NodeState, Place, Scene};
+use crate::status::{GroupState, MemberState, NamespaceStatus, NodeState, Platform};
 
 /// Returns the warnings about the checkpoints and archive nodes of every group.
-pub(crate) fn examine(scene: &Scene) -> Vec<Finding> {
+pub(crate) fn examine(scene: &NamespaceStatus) -> Vec<Finding> {
     let mut findings = vec![];
     for group in scene.groups.iter().filter(|group| !group.forked) {
         for (node, member) in running_members(scene, group) {
@@ -23,13 +23,21 @@ pub(crate) fn examine(scene: &Scene) -> Vec<Finding> {
 }
 
 /// Returns the own sealers and observers that have opened the group's ledger.
-fn running_members<'a>(scene: &'a Scene, group: &GroupState) -> impl Iterator<Item = (&'a NodeState, &'a MemberState)> {
+fn running_members<'a>(
+    scene: &'a NamespaceStatus,
+    group: &GroupState,
+) -> impl Iterator<Item = (&'a NodeState, &'a MemberState)> {
     scene
         .members(group.id)
         .filter(|(_, it)| it.history.is_some() && !it.is_outside())
 }
 
-fn outdated_checkpoint(scene: &Scene, group: &GroupState, node: &NodeState, member: &MemberState) -> Option<Finding> {
+fn outdated_checkpoint(
+    scene: &NamespaceStatus,
+    group: &GroupState,
+    node: &NodeState,
+    member: &MemberState,
+) -> Option<Finding> {
     let (height, sealers) = match &member.history.as_ref()?.trusted_checkpoint {
         Some(checkpoint) => (checkpoint.height, &checkpoint.sealers),
         None => (0, &group.genesis.as_ref()?.sealers),
@@ -45,8 +53,8 @@ fn outdated_checkpoint(scene: &Scene, group: &GroupState, node: &NodeState, memb
         abridge_list(left.iter()).join(", ")
     );
     let remedy = match scene.place {
-        Place::Machine => "bring the node in sync, or run althing up",
-        Place::Cluster => {
+        Platform::Machine => "bring the node in sync, or run althing up",
+        Platform::Cluster => {
             "a new checkpoint reaches the pod within two minutes, if the operator runs and a node of the agency is in sync"
         }
     };
@@ -56,7 +64,7 @@ fn outdated_checkpoint(scene: &Scene, group: &GroupState, node: &NodeState, memb
 }
 
 /// Returns whether the manifests make an own node an archive node of this group.
-fn is_declared_archive(scene: &Scene, node: &NodeState, member: &MemberState) -> bool {
+fn is_declared_archive(scene: &NamespaceStatus, node: &NodeState, member: &MemberState) -> bool {
     let Some(manifests) = scene.manifests.as_ref().filter(|_| node.is_own) else {
         return false;
     };
@@ -67,7 +75,7 @@ fn is_declared_archive(scene: &Scene, node: &NodeState, member: &MemberState) ->
         .is_some_and(|node| is_archive(&node.spec, group.map(|it| &it.spec)))
 }
 
-fn incomplete_archive(scene: &Scene, node: &NodeState, member: &MemberState) -> Option<Finding> {
+fn incomplete_archive(scene: &NamespaceStatus, node: &NodeState, member: &MemberState) -> Option<Finding> {
     let first = member
         .states_from()
         .filter(|_| is_declared_archive(scene, node, member))?;
@@ -79,7 +87,7 @@ fn incomplete_archive(scene: &Scene, node: &NodeState, member: &MemberState) -> 
     ))
 }
 
-fn missing_states(scene: &Scene, group: &GroupState) -> Option<Finding> {
+fn missing_states(scene: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
     let first = running_members(scene, group)
         .filter_map(|(_, it)| it.states_from())
         .min()?;
@@ -94,7 +102,7 @@ fn missing_states(scene: &Scene, group: &GroupState) -> Option<Finding> {
 }
 
 /// Warns if no archive node is connected, although the manifests declare one or the group has had one.
-fn lost_archive(scene: &Scene, group: &GroupState) -> Option<Finding> {
+fn lost_archive(scene: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
     running_members(scene, group).next()?;
     let mut absent = scene
         .members(group.id)
@@ -133,7 +141,7 @@ mod tests {
         node(name, Some(90), &["node-0", "node-1"])
     }
 
-    fn symptoms(scene: &Scene) -> Vec<Symptom> {
+    fn symptoms(scene: &NamespaceStatus) -> Vec<Symptom> {
         examine(scene).into_iter().map(|it| it.symptom).collect()
     }
 

@@ -5,13 +5,13 @@ use althing_local_edge::LocalView;
 use super::finding::Finding;
 use super::snapshot::NodeSnapshot;
 use super::{certificate, conditions, disk, group, manifests, network, process};
-use crate::status::{Observation, Scene};
+use crate::status::{NamespaceStatus, Observation};
 
 /// Runs every check on a namespace of this machine.
 pub(crate) fn examine_local(
     view: &LocalView,
     observation: &Observation,
-    scene: &Scene,
+    scene: &NamespaceStatus,
 ) -> anyhow::Result<Vec<Finding>> {
     let mut findings = group::examine(scene, &manifests::admissions(&observation.statuses));
     findings.extend(manifests::examine(&observation.statuses));

@@ -7,7 +7,7 @@ use althing_operator::status::{ConditionType, ObjectStatus, Reason};
 
 use super::finding::{Finding, UP};
 use super::symptom::Symptom;
-use crate::status::{Gap, Scene};
+use crate::status::{Gap, NamespaceStatus};
 
 pub(super) fn examine(statuses: &[ObjectStatus]) -> Vec<Finding> {
     let mut findings = vec![];
@@ -43,7 +43,7 @@ pub(super) fn examine(statuses: &[ObjectStatus]) -> Vec<Finding> {
 }
 
 /// The nodes run on without their manifests, but a declared change is not shown as waiting for a vote.
-pub(super) fn unreadable(scene: &Scene) -> Option<Finding> {
+pub(super) fn unreadable(scene: &NamespaceStatus) -> Option<Finding> {
     let why = scene.gaps.iter().find_map(|gap| match gap {
         Gap::Manifests(why) => Some(why),
         _ => None,

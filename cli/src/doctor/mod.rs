@@ -37,7 +37,7 @@ pub use symptom::Symptom;
 
 use crate::args::GlobalArgs;
 use crate::state;
-use crate::status::Lookout;
+use crate::status::StatusClient;
 use crate::status::command;
 use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
@@ -47,7 +47,7 @@ use crate::terminal::wrap::COLUMNS;
 pub(crate) async fn run(global: &GlobalArgs) -> anyhow::Result<bool> {
     let directory = state::directory(global)?;
     let lookouts = command::lookouts(&LocalView::new(&directory))?;
-    let scenes = try_join_all(lookouts.iter().map(Lookout::look)).await?;
+    let scenes = try_join_all(lookouts.iter().map(StatusClient::look)).await?;
     let otherwise = match command::own_nodes(&scenes).count() {
         0 => format!(
             "no node runs from {}; start nodes with althing up -f DIR",

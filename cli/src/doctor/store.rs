@@ -7,14 +7,14 @@ use althing_types::store::{StoreState, StoreStatus};
 
 use super::finding::Finding;
 use super::symptom::Symptom;
-use crate::status::{ChainRole, GroupState, MemberState, NodeState, Place, Scene};
+use crate::status::{ChainRole, GroupState, MemberState, NamespaceStatus, NodeState, Platform};
 
 pub(super) const UNAVAILABLE: &str = "bring the database server back, give it room, or correct its address in the Secret; the group then goes on by itself. Keep the node's data";
 
-pub(super) fn refused(place: Place) -> String {
+pub(super) fn refused(place: Platform) -> String {
     let arrives = match place {
-        Place::Machine => "althing up passes a changed Secret on",
-        Place::Cluster => "a changed Secret takes up to two minutes to reach the pod",
+        Platform::Machine => "althing up passes a changed Secret on",
+        Platform::Cluster => "a changed Secret takes up to two minutes to reach the pod",
     };
     format!(
         "correct the Secret or the server as the message says; {arrives}. Keep the node's data, and its database if that is its own. If the database is a deleted node's, name an empty one"
@@ -38,7 +38,7 @@ pub(super) const fn is_fault(store: &StoreStatus) -> bool {
 }
 
 /// The findings about each store, and about servers that can stop a group.
-pub(crate) fn examine(scene: &Scene) -> Vec<Finding> {
+pub(crate) fn examine(scene: &NamespaceStatus) -> Vec<Finding> {
     let members = scene
         .nodes
         .iter()
@@ -48,14 +48,14 @@ pub(crate) fn examine(scene: &Scene) -> Vec<Finding> {
     of_members.chain(shared).collect()
 }
 
-pub(super) fn location(scene: &Scene, part: String) -> String {
+pub(super) fn location(scene: &NamespaceStatus, part: String) -> String {
     match scene.place {
-        Place::Machine => part,
-        Place::Cluster => format!("{} {part}", scene.namespace),
+        Platform::Machine => part,
+        Platform::Cluster => format!("{} {part}", scene.namespace),
     }
 }
 
-fn of_member(scene: &Scene, node: &NodeState, member: &MemberState) -> Option<Finding> {
+fn of_member(scene: &NamespaceStatus, node: &NodeState, member: &MemberState) -> Option<Finding> {
     let store = member.store.as_ref()?;
     let place = location(scene, format!("{}, group {}", node.name, member.group));
     let mut why = format!("{} at {}", store.engine, store.address);
@@ -70,8 +70,8 @@ fn of_member(scene: &Scene, node: &NodeState, member: &MemberState) -> Option<Fi
         StoreState::Refused => Finding::problem(place, Symptom::StoreRefused, why, refused(scene.place)),
         StoreState::Fenced => {
             let advice = match scene.place {
-                Place::Machine => fenced_on_machine(node.pid, member.group),
-                Place::Cluster => format!(
+                Platform::Machine => fenced_on_machine(node.pid, member.group),
+                Platform::Cluster => format!(
                     "{FENCED}, then kubectl -n {} delete pod {}-0",
                     scene.namespace, node.name
                 ),
@@ -96,7 +96,7 @@ fn of_member(scene: &Scene, node: &NodeState, member: &MemberState) -> Option<Fi
 }
 
 /// The servers with more sealers than the group can lose. In a group that tolerates no fault, one sealer has to be somewhere.
-fn shared(scene: &Scene, group: &GroupState) -> Vec<Finding> {
+fn shared(scene: &NamespaceStatus, group: &GroupState) -> Vec<Finding> {
     let mut servers: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for (node, member) in scene.members(group.id).filter(|(_, it)| it.role == ChainRole::Sealer) {
         let store = member.store.as_ref().filter(|it| it.state != StoreState::MovedOut);
@@ -148,7 +148,7 @@ mod tests {
             let report = seen.answers.get_mut(*name).unwrap().report.as_mut().unwrap();
             report.stores.insert(first_group(), store);
         }
-        examine(&Scene::of(&seen))
+        examine(&NamespaceStatus::of(&seen))
     }
 
     #[test]

@@ -7,7 +7,7 @@ use althing_local_edge::{Layout, LocalNode};
 
 use super::snapshot::NodeSnapshot;
 use crate::metrics::sample;
-use crate::status::{Answer, NodeState, Silence, tests};
+use crate::status::{Answer, NodeState, Unreachable, tests};
 
 /// A node whose log and metrics are these.
 pub(super) struct NodeFixture {
@@ -28,7 +28,7 @@ impl NodeFixture {
             report: tests::scene(vec![tests::node("node-0", None, &[])]).nodes.remove(0),
             layout: Layout::new(folder.path()),
             answer: Answer {
-                report: Err(Silence::NoAnswer(String::new())),
+                report: Err(Unreachable::NoAnswer(String::new())),
                 samples: metrics.iter().filter_map(|line| sample(line)).collect(),
             },
             folder,

@@ -2,10 +2,10 @@
 
 use super::finding::Finding;
 use super::symptom::Symptom;
-use crate::status::{ChainRole, GroupState, MemberHealth, Scene};
+use crate::status::{ChainRole, GroupState, MemberHealth, NamespaceStatus};
 
 /// Nodes that run the group without a manifest, and nodes that its chain lists and that do not run it.
-pub(super) fn examine(scene: &Scene, group: &GroupState) -> Vec<Finding> {
+pub(super) fn examine(scene: &NamespaceStatus, group: &GroupState) -> Vec<Finding> {
     let id = group.id;
     let unnamed = scene
         .hosts(id)

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::args::{InitArgs, NodeArgs, Nodes};
 use super::folder::{DRAFT, Folder, name_of};
 use super::view::View;
-use crate::status::Place;
+use crate::status::Platform;
 
 pub(super) const FIRST_GROUP: &str = "group-1";
 /// With fewer sealers, one failure stops a group.
@@ -24,7 +24,7 @@ pub(super) const GROUP: &str = "A ledger. spec.genesis is the same for all membe
     spec.agreed lists the changes that you vote for (docs/operations/changes.md).";
 
 /// The place in which nodes will run, and the peers' port of its first node.
-pub(super) type Ground = (Place, u16);
+pub(super) type Ground = (Platform, u16);
 
 /// A folder that has the consortium already stays as it is. `chain_id` is used unless the arguments have one.
 pub(super) fn init(view: &View, args: &InitArgs, ground: Ground, chain_id: i64) -> anyhow::Result<Folder> {
@@ -190,11 +190,11 @@ fn p2p(advertise: &str, node: &NodeName, index: usize, (place, first_port): Grou
     let address = |port: usize| format!("{}:{port}", host.replace("{node}", node.as_str()));
     let port = usize::from(port);
     Ok(match place {
-        Place::Machine => {
+        Platform::Machine => {
             let listen = if host.starts_with('[') { "::" } else { "0.0.0.0" };
             json!({"listen": listen, "port": port + index, "advertise": address(port + index)})
         }
-        Place::Cluster => {
+        Platform::Cluster => {
             ensure!(
                 index == 0 || host.contains("{node}"),
                 "--advertise {advertise}: each node has its own load balancer, so the host needs {{node}} in it"

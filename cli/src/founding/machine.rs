@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use super::{Command, Site, run};
 use crate::args::GlobalArgs;
-use crate::status::{LocalBackend, Lookout, Place};
+use crate::status::{LocalBackend, Platform, StatusClient};
 use crate::{binary, state, up};
 
 #[derive(Debug, Args)]
@@ -61,8 +61,8 @@ impl Machine {
 }
 
 impl Site for Machine {
-    fn place(&self) -> Place {
-        Place::Machine
+    fn place(&self) -> Platform {
+        Platform::Machine
     }
 
     fn first_port(&self) -> u16 {
@@ -89,7 +89,10 @@ impl Site for Machine {
         up::apply(&self.settings, folder, until_blocks, self.timeout).await
     }
 
-    async fn lookout(&self) -> anyhow::Result<Lookout> {
-        Ok(Lookout::new(LocalBackend::new(self.local(), self.namespace.clone())?))
+    async fn lookout(&self) -> anyhow::Result<StatusClient> {
+        Ok(StatusClient::new(LocalBackend::new(
+            self.local(),
+            self.namespace.clone(),
+        )?))
     }
 }

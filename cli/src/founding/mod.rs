@@ -35,12 +35,12 @@ pub use args::Command;
 pub(crate) use machine::{MachineArgs, run_on_machine};
 pub use run::run;
 
-use crate::status::{Lookout, Place};
+use crate::status::{Platform, StatusClient};
 
 /// The input and output that differ between this machine and a cluster.
 #[allow(async_fn_in_trait, reason = "a command runs on one task")]
 pub trait Site {
-    fn place(&self) -> Place;
+    fn place(&self) -> Platform;
 
     /// The peers' port of the first node, unless its manifest names one.
     fn first_port(&self) -> u16;
@@ -55,5 +55,5 @@ pub trait Site {
     /// show a quorum waits for the first blocks itself.
     async fn apply(&self, folder: &Path, objects: &[Value], until_blocks: bool) -> anyhow::Result<()>;
 
-    async fn lookout(&self) -> anyhow::Result<Lookout>;
+    async fn lookout(&self) -> anyhow::Result<StatusClient>;
 }

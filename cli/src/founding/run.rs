@@ -19,7 +19,7 @@ use super::letter::{Invitation, Letter};
 use super::phrase::{APPLICATION_PHRASE_FILE, Phrase};
 use super::view::View;
 use super::{Site, applicant, approve, init, registrar};
-use crate::status::{Approval, Place};
+use crate::status::{Approval, Platform};
 use crate::terminal::output::{self, Format};
 use crate::terminal::progress::Progress;
 use crate::terminal::wrap::{WIDTH, wrap};
@@ -162,7 +162,7 @@ impl<S: Site> Session<'_, S> {
             progress.waiting_since(started, &format!("waiting: {why}"));
             tokio::time::sleep(POLL_INTERVAL).await;
             // No operator runs on a machine between two commands.
-            if self.site.place() == Place::Machine {
+            if self.site.place() == Platform::Machine {
                 Box::pin(self.site.apply(self.dir, &[], false)).await?;
             }
         };
@@ -172,7 +172,7 @@ impl<S: Site> Session<'_, S> {
 
     /// Waits for the own nodes, and for a quorum of the group if one is given.
     async fn until_running(&self, group: Option<&str>) -> anyhow::Result<View> {
-        let is_cluster = self.site.place() == Place::Cluster;
+        let is_cluster = self.site.place() == Platform::Cluster;
         let running = self.until(|view| {
             view.check_ready("Agency", view.own_agency()?.0.as_str())?;
             if is_cluster {
@@ -227,8 +227,8 @@ impl<S: Site> Session<'_, S> {
 
     fn status_command(&self, view: &View) -> String {
         match self.site.place() {
-            Place::Machine => "althing status".to_owned(),
-            Place::Cluster => format!("kubectl althing status -n {}", view.known.namespace),
+            Platform::Machine => "althing status".to_owned(),
+            Platform::Cluster => format!("kubectl althing status -n {}", view.known.namespace),
         }
     }
 

@@ -19,7 +19,7 @@ use super::letter::Letter;
 use super::run::carry_out;
 use super::{Command, MachineArgs, Site};
 use crate::bundle::{ExportArgs, export};
-use crate::status::{Lookout, Place};
+use crate::status::{Platform, StatusClient};
 use crate::yaml_text::to_yaml;
 use crate::{describe_error, up};
 
@@ -127,8 +127,8 @@ pub(super) fn forged(text: &str, change: impl FnOnce(&mut Value)) -> String {
 }
 
 impl Site for Company {
-    fn place(&self) -> Place {
-        Place::Machine
+    fn place(&self) -> Platform {
+        Platform::Machine
     }
 
     fn first_port(&self) -> u16 {
@@ -173,7 +173,7 @@ impl Site for Company {
         anyhow::bail!("the plan does not converge")
     }
 
-    async fn lookout(&self) -> anyhow::Result<Lookout> {
+    async fn lookout(&self) -> anyhow::Result<StatusClient> {
         anyhow::bail!("no node runs")
     }
 }

@@ -1,12 +1,12 @@
 //! The examples in `--help`, without the program's name. Each belongs to the command that it begins with, and the first three also to
 //! the program.
 
-use crate::status::Place;
+use crate::status::Platform;
 
-pub(super) const fn of(place: Place) -> &'static [&'static str] {
+pub(super) const fn of(place: Platform) -> &'static [&'static str] {
     match place {
-        Place::Machine => MACHINE,
-        Place::Cluster => CLUSTER,
+        Platform::Machine => MACHINE,
+        Platform::Cluster => CLUSTER,
     }
 }
 

@@ -10,7 +10,7 @@ use clap::{Arg, ArgMatches, Command, Parser, value_parser};
 use clap_complete::Shell;
 
 use crate::describe_error;
-use crate::status::Place;
+use crate::status::Platform;
 use crate::terminal::output;
 
 /// The first argument with which `kubectl_complete-althing` asks for candidates.
@@ -19,7 +19,7 @@ const COMPLETE: &str = "__complete";
 const FIRST_EXAMPLES: usize = 3;
 
 /// Parses the arguments of the process. Like `--help`, the commands `completion` and `man` are answered here, and end the process.
-pub fn parse<P: Parser>(place: Place) -> P {
+pub fn parse<P: Parser>(place: Platform) -> P {
     let mut program = documented(P::command(), place);
     let arguments: Vec<OsString> = std::env::args_os().collect();
     if let [_, first, words @ ..] = arguments.as_slice()
@@ -44,10 +44,10 @@ fn end(outcome: anyhow::Result<()>) -> ! {
 }
 
 /// The program under the name of its file, which shells and `man` know it by.
-fn as_file(program: Command, place: Place) -> Command {
+fn as_file(program: Command, place: Platform) -> Command {
     let name = match place {
-        Place::Machine => "althing",
-        Place::Cluster => "kubectl-althing",
+        Platform::Machine => "althing",
+        Platform::Cluster => "kubectl-althing",
     };
     program.name(name).display_name(name).bin_name(name)
 }
@@ -88,7 +88,7 @@ fn candidates(mut program: Command, words: &[String]) -> String {
 }
 
 /// The program with `completion` and `man`, and with examples in the help of each command.
-fn documented(program: Command, place: Place) -> Command {
+fn documented(program: Command, place: Platform) -> Command {
     let shell = Arg::new("SHELL").required(true).value_parser(value_parser!(Shell));
     let folder = Arg::new("DIR").required(true).value_parser(value_parser!(PathBuf));
     let completion =
@@ -99,7 +99,7 @@ fn documented(program: Command, place: Place) -> Command {
 }
 
 /// `path` is the words that lead to the command, each followed by a space.
-fn with_examples(command: Command, place: Place, path: &str) -> Command {
+fn with_examples(command: Command, place: Platform, path: &str) -> Command {
     let count = if path.is_empty() { FIRST_EXAMPLES } else { usize::MAX };
     let lines = examples_of(place, path).take(count);
     let lines: String = lines.map(|line| format!("\n  {} {line}", place.program())).collect();
@@ -111,13 +111,13 @@ fn with_examples(command: Command, place: Place, path: &str) -> Command {
     })
 }
 
-fn examples_of(place: Place, path: &str) -> impl Iterator<Item = &'static str> {
+fn examples_of(place: Platform, path: &str) -> impl Iterator<Item = &'static str> {
     let all = examples::of(place).iter().copied();
     all.filter(move |line| format!("{line} ").starts_with(path))
 }
 
 /// The commands of a program that have no example, and the examples that it would refuse. Its tests expect none.
-pub fn faults<P: Parser>(place: Place) -> Vec<String> {
+pub fn faults<P: Parser>(place: Platform) -> Vec<String> {
     let program = documented(P::command(), place);
     let (mut faults, mut open) = (vec![], vec![(String::new(), &program)]);
     while let Some((path, command)) = open.pop() {
@@ -161,7 +161,7 @@ mod tests {
 
     #[test]
     fn missing_and_refused_examples_are_faults() {
-        let faults = faults::<Program>(Place::Machine).join("\n");
+        let faults = faults::<Program>(Platform::Machine).join("\n");
         assert!(
             faults.contains("fly has no example") && faults.contains("status --watch: "),
             "{faults}"

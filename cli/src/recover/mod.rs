@@ -20,7 +20,7 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::backup::lacked_height;
-use crate::status::{Backend, GroupState, MemberState, Scene};
+use crate::status::{Backend, GroupState, MemberState, NamespaceStatus};
 use crate::terminal::output::{self, Format};
 use crate::vote::NamespaceIndex;
 
@@ -100,7 +100,7 @@ pub async fn run(
     let mut document = if options.documents.is_empty() {
         let mut document = context.create(options)?;
         if options.restored {
-            let scene = Scene::of(&backend.observe().await?);
+            let scene = NamespaceStatus::of(&backend.observe().await?);
             let own = own_tickets(&scene, &document, options.force)?;
             if let Some(first) = first_block(&scene, &document) {
                 output::line_to_stderr(&format!(
@@ -138,7 +138,7 @@ pub async fn run(
 }
 
 /// The first block that the own nodes have of a group, if all of them lack older ones.
-fn first_block(scene: &Scene, document: &Recovery) -> Option<u64> {
+fn first_block(scene: &NamespaceStatus, document: &Recovery) -> Option<u64> {
     let running = scene
         .hosts(document.group)
         .filter(|(_, member)| member.height.is_some());
@@ -147,7 +147,7 @@ fn first_block(scene: &Scene, document: &Recovery) -> Option<u64> {
 }
 
 /// The tickets of the named own sealers that abstain. A node that is still being restored may have the newest block.
-fn own_tickets(scene: &Scene, document: &Recovery, is_forced: bool) -> anyhow::Result<Vec<B256>> {
+fn own_tickets(scene: &NamespaceStatus, document: &Recovery, is_forced: bool) -> anyhow::Result<Vec<B256>> {
     let mut tickets = Vec::new();
     for (node, member) in scene.hosts(document.group) {
         ensure!(
@@ -168,7 +168,7 @@ async fn check_preconditions(
     document: &Recovery,
     fault_model: FaultModel,
 ) -> anyhow::Result<()> {
-    let (id, scene) = (document.group, Scene::of(&backend.observe().await?));
+    let (id, scene) = (document.group, NamespaceStatus::of(&backend.observe().await?));
     let has_quorum = |group: &GroupState| group.live.len() >= group.quorum && !group.stands_still;
     ensure!(
         !scene.group(id).is_some_and(has_quorum),

@@ -8,7 +8,7 @@ use althing_operator::pki::PrivateKey;
 use althing_types::Genesis;
 use serde_json::Value;
 
-use super::model::Scene;
+use super::model::NamespaceStatus;
 use super::observation::Observation;
 use crate::doctor::Finding;
 
@@ -29,7 +29,7 @@ pub struct AbiFile {
     pub text: Result<String, String>,
 }
 
-/// The input and output that differs between this machine and a cluster. [`super::Lookout`] builds on it.
+/// The input and output that differs between this machine and a cluster. [`super::StatusClient`] builds on it.
 pub trait Backend: Send + Sync {
     /// How long a node may take to answer.
     fn patience(&self) -> Duration;
@@ -38,7 +38,7 @@ pub trait Backend: Send + Sync {
     fn observe(&self) -> Pending<'_, Observation>;
 
     /// Runs the checks of `doctor`, which also read files, logs and events.
-    fn diagnose<'a>(&'a self, observation: &'a Observation, scene: &'a Scene) -> Pending<'a, Vec<Finding>>;
+    fn diagnose<'a>(&'a self, observation: &'a Observation, scene: &'a NamespaceStatus) -> Pending<'a, Vec<Finding>>;
 
     /// Posts a JSON-RPC request or batch to an own node, at `/` or `/group/<id>`, and returns the whole response.
     /// It may show the administrator's credentials, so the method must never be a stranger's choice.

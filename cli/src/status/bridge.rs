@@ -9,7 +9,7 @@ use althing_operator::status::{ConditionStatus, ConditionType, ObjectRef, Reason
 use althing_types::Address;
 use serde::Serialize;
 
-use super::observation::{Observation, Silence};
+use super::observation::{Observation, Unreachable};
 use crate::console::decoding::plain;
 use crate::terminal::wrap::shortened;
 
@@ -77,7 +77,7 @@ pub struct SignerState {
     pub problems: Vec<Problem>,
     /// The reason why an own agent gave no report.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub silence: Option<Silence>,
+    pub silence: Option<Unreachable>,
     /// The operator's words about an agent that cannot be asked from here.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
@@ -274,10 +274,10 @@ pub(crate) mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::status::{OwnAgent, Scene};
+    use crate::status::{NamespaceStatus, OwnAgent};
 
     /// A bridge of three own agents, of which two must sign. Each reports these causes, or is stopped.
-    pub(crate) fn scene(causes: [Option<&[Cause]>; 3]) -> Scene {
+    pub(crate) fn scene(causes: [Option<&[Cause]>; 3]) -> NamespaceStatus {
         let mut seen = crate::status::tests::observation(vec![]);
         let (name, agencies) = (BridgeName::new("rlc").unwrap(), ["a", "b", "c"]);
         let spec = json!({
@@ -295,11 +295,11 @@ pub(crate) mod tests {
                 let token = json!({"symbol": "R\u{202e}C", "decimals": 9});
                 serde_json::from_value(json!({"problems": problems, "token": token, "sums": {}})).unwrap()
             });
-            let report = report.ok_or_else(|| Silence::Stopped(String::new()));
+            let report = report.ok_or_else(|| Unreachable::Stopped(String::new()));
             let key = AgentName::new(name.clone(), AgencyName::new(agency).unwrap());
             seen.agents.insert(key, OwnAgent { log: None, report });
         }
-        Scene::of(&seen)
+        NamespaceStatus::of(&seen)
     }
 
     #[test]

@@ -12,13 +12,13 @@ use althing_operator::status::{ConditionStatus, ConditionType, ObjectRef, Object
 use althing_types::{GroupId, NodeId};
 
 use super::model::{
-    AgencyState, ChainRole, GroupState, MemberHealth, MemberState, NodeState, RaisedVersion, Scene, Verdict,
+    AgencyState, ChainRole, GroupState, MemberHealth, MemberState, NamespaceStatus, NodeState, RaisedVersion, Verdict,
 };
-use super::observation::{Listeners, NodeHealth, Observation, Place};
+use super::observation::{Listeners, NodeHealth, Observation, Platform};
 use super::{approval, bridge, certificate};
 use crate::metrics::{ABSTAINING, BEHIND, HALTED};
 
-impl Scene {
+impl NamespaceStatus {
     /// Without findings.
     pub fn of(observation: &Observation) -> Self {
         let ids = observation.group_ids();
@@ -338,7 +338,7 @@ impl Observation {
             _ if group.forked || group.stands_still || group.lacks_quorum() => Verdict::StandsStill,
             live if live > group.quorum => Verdict::Well,
             live if live == group.quorum => Verdict::AtRisk,
-            _ if self.place == Place::Cluster && group.height.is_none() => {
+            _ if self.place == Platform::Cluster && group.height.is_none() => {
                 match recorded_verdict(self.group_status(id)) {
                     Verdict::Well | Verdict::AtRisk if is_doubtful => Verdict::Unknown,
                     recorded => recorded,

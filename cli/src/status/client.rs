@@ -11,7 +11,7 @@ use futures::future::join_all;
 use serde_json::Value;
 
 use super::backend::Backend;
-use super::model::{ChainRole, MemberHealth, Scene, Verdict};
+use super::model::{ChainRole, MemberHealth, NamespaceStatus, Verdict};
 use super::observation::{Gap, NodeHealth, Observation};
 use crate::describe_error;
 use crate::doctor::{Finding, Symptom};
@@ -20,7 +20,7 @@ use crate::doctor::{Finding, Symptom};
 const DIAGNOSIS_AGE_MAX: Duration = Duration::from_secs(10);
 
 /// A namespace, to look at repeatedly. All its futures are `Send`.
-pub struct Lookout {
+pub struct StatusClient {
     backend: Box<dyn Backend>,
     diagnosis: Mutex<Option<Diagnosis>>,
 }
@@ -40,7 +40,7 @@ struct States {
 }
 
 impl States {
-    fn of(scene: &Scene) -> Self {
+    fn of(scene: &NamespaceStatus) -> Self {
         let members = scene.nodes.iter().flat_map(|node| &node.groups);
         Self {
             nodes: scene.nodes.iter().map(|it| (it.state, it.silence.is_some())).collect(),
@@ -50,13 +50,13 @@ impl States {
     }
 }
 
-impl fmt::Debug for Lookout {
+impl fmt::Debug for StatusClient {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Lookout").finish_non_exhaustive()
+        f.debug_struct("StatusClient").finish_non_exhaustive()
     }
 }
 
-impl Lookout {
+impl StatusClient {
     pub fn new(backend: impl Backend + 'static) -> Self {
         Self {
             backend: Box::new(backend),
@@ -70,9 +70,9 @@ impl Lookout {
     }
 
     /// The scene with its findings. Nodes that do not answer are part of it; an error means that the namespace itself cannot be read.
-    pub async fn look(&self) -> anyhow::Result<Scene> {
+    pub async fn look(&self) -> anyhow::Result<NamespaceStatus> {
         let observation = self.observe().await?;
-        let mut scene = Scene::of(&observation);
+        let mut scene = NamespaceStatus::of(&observation);
         let states = States::of(&scene);
         let diagnosis = || self.diagnosis.lock().unwrap_or_else(PoisonError::into_inner);
         let is_current = |kept: &&Diagnosis| kept.of == states && kept.at.elapsed() < DIAGNOSIS_AGE_MAX;
@@ -102,8 +102,8 @@ impl Lookout {
     }
 
     /// The scene without findings.
-    pub async fn glance(&self) -> anyhow::Result<Scene> {
-        Ok(Scene::of(&self.observe().await?))
+    pub async fn glance(&self) -> anyhow::Result<NamespaceStatus> {
+        Ok(NamespaceStatus::of(&self.observe().await?))
     }
 
     async fn observe(&self) -> anyhow::Result<Observation> {
@@ -144,7 +144,7 @@ impl Lookout {
 
     /// Posts a request or batch to the member of a group that the scene names as its source, and returns the whole response.
     /// Ethereum's methods and FISCO's are both answered. The caution of [`Backend::post`] applies.
-    pub async fn read(&self, scene: &Scene, group: GroupId, request: &Value) -> anyhow::Result<Value> {
+    pub async fn read(&self, scene: &NamespaceStatus, group: GroupId, request: &Value) -> anyhow::Result<Value> {
         let source = scene.group(group).and_then(|found| found.source.as_ref());
         let node = source.with_context(|| format!("no member of group {group} in {} answers", scene.namespace))?;
         let answer = self.backend.post(node, &format!("/group/{group}"), request).await;
@@ -153,7 +153,7 @@ impl Lookout {
 
     /// Signs with the agency's governance key, and gives the transaction to the first member that takes it. Returns its hash without
     /// waiting for a block.
-    pub async fn submit(&self, scene: &Scene, act: &Act) -> anyhow::Result<B256> {
+    pub async fn submit(&self, scene: &NamespaceStatus, act: &Act) -> anyhow::Result<B256> {
         let key = self.backend.governance_key(&act.agency).await?;
         let signed = sign_acts(std::slice::from_ref(act), &key).with_context(|| format!("sign as {}", act.agency))?;
         drop(key);

@@ -17,8 +17,8 @@ use crate::args::GlobalArgs;
 use crate::state;
 use crate::status::bridge_table;
 use crate::status::{
-    BridgeState, GroupState, LocalBackend, Lookout, MemberHealth, MemberState, NodeHealth, NodeState, Scene, Verdict,
-    protocol_name,
+    BridgeState, GroupState, LocalBackend, MemberHealth, MemberState, NamespaceStatus, NodeHealth, NodeState,
+    StatusClient, Verdict, protocol_name,
 };
 use crate::terminal::output::{self, Format};
 use crate::terminal::paint::{Painter, Style};
@@ -120,28 +120,28 @@ pub async fn show(watch: bool, look: impl AsyncFn() -> anyhow::Result<(String, b
 }
 
 /// One for each namespace of this machine.
-pub(crate) fn lookouts(view: &LocalView) -> anyhow::Result<Vec<Lookout>> {
-    Ok(LocalBackend::all(view)?.into_iter().map(Lookout::new).collect())
+pub(crate) fn lookouts(view: &LocalView) -> anyhow::Result<Vec<StatusClient>> {
+    Ok(LocalBackend::all(view)?.into_iter().map(StatusClient::new).collect())
 }
 
 /// Looks at all namespaces at once, without findings.
-pub(crate) async fn scenes(lookouts: &[Lookout]) -> anyhow::Result<Vec<Scene>> {
-    try_join_all(lookouts.iter().map(Lookout::glance)).await
+pub(crate) async fn scenes(lookouts: &[StatusClient]) -> anyhow::Result<Vec<NamespaceStatus>> {
+    try_join_all(lookouts.iter().map(StatusClient::glance)).await
 }
 
-pub(crate) fn own_nodes(scenes: &[Scene]) -> impl Iterator<Item = &NodeState> {
-    scenes.iter().flat_map(Scene::own_nodes)
+pub(crate) fn own_nodes(scenes: &[NamespaceStatus]) -> impl Iterator<Item = &NodeState> {
+    scenes.iter().flat_map(NamespaceStatus::own_nodes)
 }
 
 /// The groups that own nodes run or should.
-fn groups(scenes: &[Scene]) -> impl Iterator<Item = (&Scene, &GroupState)> {
+fn groups(scenes: &[NamespaceStatus]) -> impl Iterator<Item = (&NamespaceStatus, &GroupState)> {
     let all = scenes
         .iter()
         .flat_map(|scene| scene.groups.iter().map(move |group| (scene, group)));
     all.filter(|(scene, group)| scene.hosts(group.id).next().is_some())
 }
 
-fn permissions(scenes: &[Scene]) -> impl Iterator<Item = Permission<'_>> {
+fn permissions(scenes: &[NamespaceStatus]) -> impl Iterator<Item = Permission<'_>> {
     let read = groups(scenes).filter(|(_, group)| group.chain.is_some());
     read.flat_map(|(_, group)| {
         group.permissions.iter().map(|status| Permission {
@@ -152,7 +152,7 @@ fn permissions(scenes: &[Scene]) -> impl Iterator<Item = Permission<'_>> {
     })
 }
 
-pub(crate) fn json(scenes: &[Scene]) -> anyhow::Result<String> {
+pub(crate) fn json(scenes: &[NamespaceStatus]) -> anyhow::Result<String> {
     let report = Report {
         nodes: own_nodes(scenes).collect(),
         groups: groups(scenes).map(|(_, group)| group).collect(),
@@ -162,7 +162,7 @@ pub(crate) fn json(scenes: &[Scene]) -> anyhow::Result<String> {
     Ok(serde_json::to_string_pretty(&report)? + "\n")
 }
 
-fn tables(scenes: &[Scene], is_wide: bool, paint: Painter) -> String {
+fn tables(scenes: &[NamespaceStatus], is_wide: bool, paint: Painter) -> String {
     let width = if is_wide { usize::MAX } else { COLUMNS };
     let nodes = node_table(scenes, is_wide).fitted(width, paint);
     let all = [
@@ -181,14 +181,14 @@ fn tables(scenes: &[Scene], is_wide: bool, paint: Painter) -> String {
 }
 
 /// The bridges with their verdicts; empty without any.
-pub(crate) fn bridges(scenes: &[Scene], width: usize, paint: Painter) -> String {
+pub(crate) fn bridges(scenes: &[NamespaceStatus], width: usize, paint: Painter) -> String {
     let all = scenes.iter().flat_map(|scene| &scene.bridges);
     let named = all.map(|it| (qualified(scenes, &it.namespace, it.name.as_str()), it));
     bridge_table::text(named, width, paint)
 }
 
 /// Without `is_wide` it is empty unless an upgrade is under way, or has stopped.
-fn program_table(scenes: &[Scene], is_wide: bool) -> Table {
+fn program_table(scenes: &[NamespaceStatus], is_wide: bool) -> Table {
     let mut programs: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for node in own_nodes(scenes).filter(|node| node.pid.is_some()) {
         if let Some(program) = &node.image {
@@ -208,7 +208,7 @@ fn program_table(scenes: &[Scene], is_wide: bool) -> Table {
 }
 
 /// For each own node, how it joins, how long its disk lasts and which blocks it lacks; empty if there is nothing to say.
-fn space_lines(scenes: &[Scene], width: usize, paint: Painter) -> String {
+fn space_lines(scenes: &[NamespaceStatus], width: usize, paint: Painter) -> String {
     let notes = scenes.iter().flat_map(|scene| {
         let named = move |(node, style, text): (&NodeState, Style, String)| {
             (
@@ -225,7 +225,7 @@ fn space_lines(scenes: &[Scene], width: usize, paint: Painter) -> String {
 }
 
 /// A node that joins from a snapshot stays at height 0, so only its own sentence shows that it goes on.
-fn first_steps(scene: &Scene) -> impl Iterator<Item = (&NodeState, Style, String)> {
+fn first_steps(scene: &NamespaceStatus) -> impl Iterator<Item = (&NodeState, Style, String)> {
     scene.own_nodes().flat_map(|node| {
         let behind = node.groups.iter().filter(|it| it.height == Some(0) && it.lag > Some(1));
         let steps = behind.filter_map(|it| it.message.as_ref());
@@ -234,7 +234,7 @@ fn first_steps(scene: &Scene) -> impl Iterator<Item = (&NodeState, Style, String
 }
 
 /// Says from which block a node has states, and which members have the older ones; `None` if the node has them all.
-fn states_note(scene: &Scene, member: &crate::status::MemberState) -> Option<String> {
+fn states_note(scene: &NamespaceStatus, member: &crate::status::MemberState) -> Option<String> {
     let first = member.states_from()?;
     let others = match scene.nodes_with_all_states(member.group).as_slice() {
         [] => "no connected member has all states".to_owned(),
@@ -247,7 +247,7 @@ fn states_note(scene: &Scene, member: &crate::status::MemberState) -> Option<Str
 }
 
 /// The sentences of both programs' status about disks, backups, old blocks and old states.
-pub fn space_notes(scene: &Scene) -> Vec<(&NodeState, Style, String)> {
+pub fn space_notes(scene: &NamespaceStatus) -> Vec<(&NodeState, Style, String)> {
     let mut notes = Vec::new();
     for node in scene.own_nodes() {
         if let Some(disk) = node.disk {
@@ -292,7 +292,7 @@ pub fn space_notes(scene: &Scene) -> Vec<(&NodeState, Style, String)> {
     notes
 }
 
-fn store_table(scenes: &[Scene]) -> Table {
+fn store_table(scenes: &[NamespaceStatus]) -> Table {
     let mut table = Table::new(&["NODE", "GROUP", "STORE", "ENGINE", "ADDRESS"]);
     for node in own_nodes(scenes) {
         for (group, store) in node.groups.iter().filter_map(|it| Some((it.group, it.store.as_ref()?))) {
@@ -322,7 +322,7 @@ fn store_table(scenes: &[Scene]) -> Table {
     table
 }
 
-fn permission_table(scenes: &[Scene]) -> Table {
+fn permission_table(scenes: &[NamespaceStatus]) -> Table {
     let mut table = Table::new(&["GROUP", "PERMISSION", "CHANGE", "ALLOWS"]);
     for Permission { group, status, .. } in permissions(scenes) {
         let permission = of_name(status.permission).to_string();
@@ -339,7 +339,7 @@ pub(crate) fn allowed(status: &PermissionStatus) -> String {
     }
 }
 
-fn node_table(scenes: &[Scene], is_wide: bool) -> Table {
+fn node_table(scenes: &[NamespaceStatus], is_wide: bool) -> Table {
     const HEADERS: [&str; 13] = [
         "NODE",
         "AGENCY",
@@ -400,7 +400,7 @@ fn node_state(node: &NodeState, member: Option<&MemberState>) -> (&'static str, 
 }
 
 /// The groups with their verdicts, and their addresses for clients.
-pub(crate) fn group_tables(scenes: &[Scene], width: usize, paint: Painter) -> String {
+pub(crate) fn group_tables(scenes: &[NamespaceStatus], width: usize, paint: Painter) -> String {
     let mut table = Table::new(&["GROUP", "NAME", "PROTOCOL", "LEADER", "LIVE", "HEIGHT", "VERDICT"]);
     let mut endpoints = Table::new(&["GROUP", "ETHEREUM ENDPOINT"]);
     let mut notes = String::new();
@@ -444,7 +444,7 @@ pub const fn verdict_style(verdict: Verdict) -> Style {
 }
 
 /// The namespace is shown only if there are several.
-fn qualified(scenes: &[Scene], namespace: &Namespace, name: &str) -> String {
+fn qualified(scenes: &[NamespaceStatus], namespace: &Namespace, name: &str) -> String {
     if own_nodes(scenes).all(|node| node.namespace == *namespace) {
         name.to_owned()
     } else {
@@ -474,7 +474,7 @@ mod tests {
             "althing_data_growth_bytes_per_second 50000",
         ];
         seen.answers.values_mut().last().unwrap().samples = metrics.into_iter().filter_map(sample).collect();
-        let text = tables(&[Scene::of(&seen)], false, Painter::OFF);
+        let text = tables(&[NamespaceStatus::of(&seen)], false, Painter::OFF);
         let lines = "
 a: group 1 from block 7001; all blocks are on b
 a: group 1 keeps more than its retention: a reason
@@ -505,7 +505,7 @@ b: group 1 from block 801; no connected member has blocks 1 to 800
     fn status_tells_the_step_of_a_node_that_joins() {
         let joiner = node("b", Some(0), &["a", "b"]).with(|it| it.not_ready = Some("group 1 joins".into()));
         let seen = observation(vec![node("a", Some(9_000), &["a", "b"]), joiner]);
-        let text = tables(&[Scene::of(&seen)], false, Painter::OFF);
+        let text = tables(&[NamespaceStatus::of(&seen)], false, Painter::OFF);
         assert!(text.contains("\nb: group 1 joins\n"), "{text}");
     }
 

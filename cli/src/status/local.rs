@@ -23,9 +23,9 @@ use serde_json::{Value, json};
 
 use super::backend::{ABI_FILE_BYTES_MAX, ABI_FILES_MAX, AbiFile, Backend, Pending};
 use super::index::NamespaceIndex;
-use super::model::Scene;
+use super::model::NamespaceStatus;
 use super::observation::{
-    Answer, Gap, KnownGroup, Listeners, NodeHealth, Observation, OwnAgent, OwnNode, Place, Silence,
+    Answer, Gap, KnownGroup, Listeners, NodeHealth, Observation, OwnAgent, OwnNode, Platform, Unreachable,
 };
 use crate::args::GlobalArgs;
 use crate::doctor::{self, Finding};
@@ -193,7 +193,7 @@ impl LocalBackend {
         let names = || nodes.iter().map(|node| node.process.node.clone());
         let certificates = self.certificate_files(&index, &nodes).into_iter();
         Ok(Observation {
-            place: Place::Machine,
+            place: Platform::Machine,
             edition: edition.unwrap_or(Cryptography::Standard),
             gaps: declared.clone().err().map(Gap::Manifests).into_iter().collect(),
             manifests: declared.ok(),
@@ -231,7 +231,7 @@ impl LocalBackend {
         if node.pid.is_none() {
             return (
                 own,
-                Answer::silent(Silence::Stopped("its process does not run".to_owned())),
+                Answer::silent(Unreachable::Stopped("its process does not run".to_owned())),
             );
         }
         let client = NodeClient::sharing(&self.http, node);
@@ -243,7 +243,7 @@ impl LocalBackend {
             Err(_) => (NodeHealth::Running, None),
         };
         let answer = Answer {
-            report: report.map_err(|error| Silence::NoAnswer(describe_error(&error))),
+            report: report.map_err(|error| Unreachable::NoAnswer(describe_error(&error))),
             samples: samples.unwrap_or_default(),
         };
         (own, answer)
@@ -255,8 +255,10 @@ impl LocalBackend {
             anyhow::Ok(serde_json::from_str(&rpc::read(self.http.get(url)).await?.1)?)
         };
         let report = match agent.pid {
-            Some(_) => asked.await.map_err(|error| Silence::NoAnswer(describe_error(&error))),
-            None => Err(Silence::Stopped("its process does not run".to_owned())),
+            Some(_) => asked
+                .await
+                .map_err(|error| Unreachable::NoAnswer(describe_error(&error))),
+            None => Err(Unreachable::Stopped("its process does not run".to_owned())),
         };
         let log = Some(agent.output);
         (agent.name, OwnAgent { log, report })
@@ -295,7 +297,7 @@ impl Backend for LocalBackend {
         Box::pin(self.read_namespace())
     }
 
-    fn diagnose<'a>(&'a self, observation: &'a Observation, scene: &'a Scene) -> Pending<'a, Vec<Finding>> {
+    fn diagnose<'a>(&'a self, observation: &'a Observation, scene: &'a NamespaceStatus) -> Pending<'a, Vec<Finding>> {
         Box::pin(async move { doctor::examine_local(&self.local, observation, scene) })
     }
 

@@ -1,9 +1,9 @@
 //! The one model of status: how a namespace is at one moment, for the terminal and for the web console.
 //!
 //! ```text
-//! Backend::observe ─▶ Observation ─▶ Scene::of ─▶ Scene ─▶ status, up, approvals, recover, pages
+//! Backend::observe ─▶ Observation ─▶ NamespaceStatus::of ─▶ NamespaceStatus ─▶ status, up, approvals, recover, pages
 //! this machine or     each node's      pure         ▲
-//! a cluster           althing_status                └ Lookout adds the chains' state and the findings of doctor
+//! a cluster           althing_status                └ StatusClient adds the chains' state and the findings of doctor
 //! ```
 
 mod approval;
@@ -26,14 +26,15 @@ pub use approval::Approval;
 pub use backend::{ABI_FILE_BYTES_MAX, ABI_FILES_MAX, AbiFile, Backend, Pending};
 pub use bridge::{AgentHealth, BridgeState, BridgeVerdict, SignerState};
 pub use certificate::Certificate;
-pub use client::Lookout;
+pub use client::StatusClient;
 pub use disk::DiskForecast;
 pub use index::NamespaceIndex;
 pub use local::LocalBackend;
 pub use model::{
-    AgencyState, ChainRole, GroupState, MemberHealth, MemberState, NodeState, RaisedVersion, Scene, Verdict,
+    AgencyState, ChainRole, GroupState, MemberHealth, MemberState, NamespaceStatus, NodeState, RaisedVersion, Verdict,
     protocol_name,
 };
 pub use observation::{
-    Agents, Answer, Answers, Gap, KnownGroup, Listeners, NodeHealth, Observation, OwnAgent, OwnNode, Place, Silence,
+    Agents, Answer, Answers, Gap, KnownGroup, Listeners, NodeHealth, Observation, OwnAgent, OwnNode, Platform,
+    Unreachable,
 };

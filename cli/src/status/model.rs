@@ -21,14 +21,14 @@ use super::approval::Approval;
 use super::bridge::BridgeState;
 use super::certificate::Certificate;
 use super::index::NamespaceIndex;
-use super::observation::{Gap, Listeners, NodeHealth, Place, Silence};
+use super::observation::{Gap, Listeners, NodeHealth, Platform, Unreachable};
 use crate::doctor::Finding;
 
 /// A namespace at one moment. It holds no time of its own, so two looks at a namespace at rest are equal.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Scene {
+pub struct NamespaceStatus {
     pub namespace: Namespace,
-    pub place: Place,
+    pub place: Platform,
     pub edition: Cryptography,
     /// Ascending by name.
     pub agencies: Vec<AgencyState>,
@@ -42,7 +42,7 @@ pub struct Scene {
     pub certificates: Vec<Certificate>,
     /// The changes that are open to a vote, by group.
     pub approvals: Vec<Approval>,
-    /// Problems before warnings. Only [`super::Lookout::look`] fills them in.
+    /// Problems before warnings. Only [`super::StatusClient::look`] fills them in.
     pub findings: Vec<Finding>,
     /// The parts that could not be read, apart from nodes that did not answer.
     pub gaps: Vec<Gap>,
@@ -81,7 +81,7 @@ pub struct NodeState {
     pub state: NodeHealth,
     /// The reason why an own node gave no report.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub silence: Option<Silence>,
+    pub silence: Option<Unreachable>,
     /// The body of `/readyz`, if the node runs and is not ready.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub not_ready: Option<String>,
@@ -288,7 +288,7 @@ pub enum Verdict {
     Unknown,
 }
 
-impl Scene {
+impl NamespaceStatus {
     pub fn node(&self, name: &str) -> Option<&NodeState> {
         self.nodes.iter().find(|node| node.name.as_str() == name)
     }

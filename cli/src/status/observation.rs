@@ -19,12 +19,12 @@ use crate::metrics::{Sample, named};
 
 /// The place where a namespace runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Place {
+pub enum Platform {
     Machine,
     Cluster,
 }
 
-impl Place {
+impl Platform {
     /// The beginning of the commands for it.
     pub const fn program(self) -> &'static str {
         match self {
@@ -37,7 +37,7 @@ impl Place {
 /// One namespace, as a backend read it.
 #[derive(Clone, Debug)]
 pub struct Observation {
-    pub place: Place,
+    pub place: Platform,
     pub edition: Cryptography,
     pub index: NamespaceIndex,
     pub manifests: Option<Arc<NamespaceManifests>>,
@@ -55,7 +55,7 @@ pub struct Observation {
     /// The agencies whose governance key this user can read.
     pub signers: BTreeSet<AgencyName>,
     pub gaps: Vec<Gap>,
-    /// The governance state of the groups. A backend leaves it to [`super::Lookout`].
+    /// The governance state of the groups. A backend leaves it to [`super::StatusClient`].
     pub chains: BTreeMap<GroupId, ChainView>,
 }
 
@@ -97,13 +97,13 @@ pub type Answers = BTreeMap<NodeName, Answer>;
 /// One node's answer.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Answer {
-    pub report: Result<NodeReport, Silence>,
+    pub report: Result<NodeReport, Unreachable>,
     /// Its metrics. They come from another port, which may answer alone.
     pub samples: Vec<Sample>,
 }
 
 impl Answer {
-    pub const fn silent(silence: Silence) -> Self {
+    pub const fn silent(silence: Unreachable) -> Self {
         Self {
             report: Err(silence),
             samples: vec![],
@@ -121,7 +121,7 @@ impl Answer {
 /// The reason why there is no report of a node, with the details in words.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase", tag = "kind", content = "message")]
-pub enum Silence {
+pub enum Unreachable {
     /// It has no process or pod that runs.
     Stopped(String),
     /// It runs and does not respond.
@@ -132,7 +132,7 @@ pub enum Silence {
     Forbidden(String),
 }
 
-impl Silence {
+impl Unreachable {
     pub fn message(&self) -> &str {
         let (Self::Stopped(message) | Self::NoAnswer(message) | Self::NoTunnel(message) | Self::Forbidden(message)) =
             self;
@@ -225,5 +225,5 @@ pub type Agents = BTreeMap<AgentName, OwnAgent>;
 pub struct OwnAgent {
     /// On this machine: the file with its output.
     pub log: Option<PathBuf>,
-    pub report: Result<Status, Silence>,
+    pub report: Result<Status, Unreachable>,
 }

@@ -76,7 +76,7 @@ pub(crate) fn observation(nodes: Vec<TestNode>) -> Observation {
             ..NodeReport::default()
         });
         Answer {
-            report: report.ok_or_else(|| Silence::Stopped(String::new())),
+            report: report.ok_or_else(|| Unreachable::Stopped(String::new())),
             samples: vec![],
         }
     };
@@ -86,7 +86,7 @@ pub(crate) fn observation(nodes: Vec<TestNode>) -> Observation {
         genesis: None,
     };
     Observation {
-        place: Place::Machine,
+        place: Platform::Machine,
         edition: Cryptography::Standard,
         index: NamespaceIndex {
             namespace: Namespace::new("trade").unwrap(),
@@ -111,15 +111,15 @@ pub(crate) fn observation(nodes: Vec<TestNode>) -> Observation {
     }
 }
 
-pub(crate) fn scene(nodes: Vec<TestNode>) -> Scene {
-    Scene::of(&observation(nodes))
+pub(crate) fn scene(nodes: Vec<TestNode>) -> NamespaceStatus {
+    NamespaceStatus::of(&observation(nodes))
 }
 
 fn group(nodes: Vec<TestNode>) -> GroupState {
     scene(nodes).groups.remove(0)
 }
 
-fn roles(scene: &Scene) -> Vec<(&'static str, Option<u64>)> {
+fn roles(scene: &NamespaceStatus) -> Vec<(&'static str, Option<u64>)> {
     scene
         .members(first_group())
         .map(|(_, it)| (it.role.into(), it.lag))
@@ -161,7 +161,7 @@ fn verdict_follows_from_the_live_sealers_and_the_protocol() {
         let all = ["a", "b", "d", "e", "f"];
         let mut observation = observation(vec![node("a", Some(7), &all).seeing(&all[..live])]);
         observation.groups.get_mut(&first_group()).unwrap().protocol = Some(protocol);
-        Scene::of(&observation).groups[0].verdict
+        NamespaceStatus::of(&observation).groups[0].verdict
     };
     let wanted = [Verdict::Well, Verdict::AtRisk, Verdict::StandsStill];
     assert_eq!([5, 4, 3].map(|live| verdict(ConsensusKind::Pbft, live)), wanted);
@@ -215,9 +215,12 @@ fn peers_vouch_for_a_sealer_unless_it_is_known_to_be_down() {
         node("a", Some(7), &["a", "b", "elsewhere", "away"]).seeing(&["a", "b", "elsewhere", "stranger"]),
         node("b", None, &[]),
     ]);
-    assert_eq!(Scene::of(&observation).groups[0].live, [id("a"), id("elsewhere")]);
-    *observation.answers.get_mut("b").unwrap() = Answer::silent(Silence::Forbidden(String::new()));
-    let scene = Scene::of(&observation);
+    assert_eq!(
+        NamespaceStatus::of(&observation).groups[0].live,
+        [id("a"), id("elsewhere")]
+    );
+    *observation.answers.get_mut("b").unwrap() = Answer::silent(Unreachable::Forbidden(String::new()));
+    let scene = NamespaceStatus::of(&observation);
     assert_eq!(scene.groups[0].live.len(), 3);
     assert_eq!(scene.node("b").unwrap().groups[0].health, MemberHealth::InSync);
 }
@@ -237,7 +240,7 @@ fn member_is_shown_when_the_chain_lists_it_without_files() {
     let mut observation = observation(vec![node("a", Some(7), &["a", "b"]), node("b", Some(0), &[])]);
     observation.nodes.get_mut("b").unwrap().groups.clear();
     observation.answers.get_mut("b").unwrap().report = Ok(NodeReport::default());
-    let scene = Scene::of(&observation);
+    let scene = NamespaceStatus::of(&observation);
     let member = &scene.node("b").unwrap().groups[0];
     assert_eq!(
         (member.role, member.health),
@@ -274,6 +277,10 @@ fn sealer_is_not_live_when_it_lacks_its_store() {
         };
         let report = observation.answers.get_mut("a").unwrap().report.as_mut().unwrap();
         report.stores.insert(first_group(), store);
-        assert_eq!(Scene::of(&observation).groups[0].verdict, verdict, "{state:?}");
+        assert_eq!(
+            NamespaceStatus::of(&observation).groups[0].verdict,
+            verdict,
+            "{state:?}"
+        );
     }
 }

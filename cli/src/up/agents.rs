@@ -7,7 +7,7 @@ use althing_local_edge::LocalView;
 use althing_operator::manifest::Manifests;
 
 use crate::status::command;
-use crate::status::{AgentHealth, BridgeState, Silence};
+use crate::status::{AgentHealth, BridgeState, Unreachable};
 use crate::terminal::progress::Progress;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -44,7 +44,7 @@ pub(super) fn undeclared(view: &LocalView, manifests: &Manifests) -> BTreeSet<St
 
 fn awaited(bridge: &BridgeState) -> Option<String> {
     let late = (bridge.signers.iter())
-        .filter(|it| it.state == AgentHealth::Starting || matches!(it.silence, Some(Silence::NoAnswer(_))));
+        .filter(|it| it.state == AgentHealth::Starting || matches!(it.silence, Some(Unreachable::NoAnswer(_))));
     let late: Vec<_> = late.map(|it| it.agency.as_str()).collect();
     if !late.is_empty() {
         return Some(format!("bridge {} starts at {}", bridge.name, late.join(", ")));

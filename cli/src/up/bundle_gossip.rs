@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use althing_local_edge::LocalView;
-use althing_operator::bundle_gossip::{Answer, Exchange, Heard};
+use althing_operator::bundle_gossip::{Answer, Exchange, Received};
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::plan::{NamespacePlan, Step};
 use althing_operator::status::{ConditionType, ObjectRef, Reason};
@@ -15,12 +15,12 @@ use crate::terminal::progress::Progress;
 pub(super) async fn exchange(
     view: &LocalView,
     manifests: &NamespaceManifests,
-    before: &Heard,
+    before: &Received,
     said: &mut BTreeSet<String>,
     progress: &mut Progress,
-) -> anyhow::Result<Heard> {
+) -> anyhow::Result<Received> {
     let Some(exchange) = Exchange::new(manifests, &view.bundles(&manifests.namespace)?, before) else {
-        return Ok(Heard::new());
+        return Ok(Received::new());
     };
     let mut answers = vec![];
     for node in view

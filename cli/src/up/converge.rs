@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use althing_local_edge::{LocalEdge, LocalReports, LocalView};
-use althing_operator::bundle_gossip::Heard;
+use althing_operator::bundle_gossip::Received;
 use althing_operator::edge;
 use althing_operator::governance::Stage;
 use althing_operator::manifest::Manifests;
@@ -87,7 +87,7 @@ pub(super) async fn converge(
     let (mut voted, mut refused) = (BTreeSet::new(), BTreeSet::new());
     let mut copies = vec![];
     let mut routine = Routine::default();
-    let (mut heard, mut founded, mut repeats) = (BTreeMap::<_, Heard>::new(), vec![], 0);
+    let (mut heard, mut founded, mut repeats) = (BTreeMap::<_, Received>::new(), vec![], 0);
     let mut is_upgrade = false;
     loop {
         let (mut plans, mut has_new_records) = (Vec::new(), false);

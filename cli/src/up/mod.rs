@@ -26,7 +26,7 @@ pub(crate) use source::last_source;
 
 use crate::args::GlobalArgs;
 use crate::status::command;
-use crate::status::{NodeHealth, Scene};
+use crate::status::{NamespaceStatus, NodeHealth};
 use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
 use crate::terminal::progress::Progress;
@@ -127,7 +127,7 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
 }
 
 /// Fails if a declared group has halted on an own node.
-fn check_not_halted(scenes: &[Scene]) -> anyhow::Result<()> {
+fn check_not_halted(scenes: &[NamespaceStatus]) -> anyhow::Result<()> {
     let halted = command::own_nodes(scenes).filter(|node| node.groups.iter().any(|it| it.declared && it.halted));
     let names: Vec<_> = halted.map(|node| node.name.as_str()).collect();
     anyhow::ensure!(
@@ -139,7 +139,7 @@ fn check_not_halted(scenes: &[Scene]) -> anyhow::Result<()> {
 }
 
 /// The groups, and where to look next.
-fn summary(scenes: &[Scene]) -> String {
+fn summary(scenes: &[NamespaceStatus]) -> String {
     let ready = command::own_nodes(scenes).filter(|node| node.state == NodeHealth::Ready);
     let (ready, all) = (ready.count(), command::own_nodes(scenes).count());
     let mut groups = command::group_tables(scenes, COLUMNS, Painter::for_stdout());

@@ -9,7 +9,7 @@ use anyhow::bail;
 use crate::first_block;
 use crate::rpc::NodeClient;
 use crate::status::command;
-use crate::status::{GroupState, Scene};
+use crate::status::{GroupState, NamespaceStatus};
 use crate::terminal::progress::Progress;
 
 /// The pause between two polls.
@@ -127,7 +127,7 @@ async fn send(view: &LocalView, group: &GroupState, height: u64) -> bool {
 }
 
 /// Describes the conditions that are not met yet.
-fn missing<'a>(scenes: &[Scene], groups: impl Iterator<Item = &'a GroupState>) -> Vec<String> {
+fn missing<'a>(scenes: &[NamespaceStatus], groups: impl Iterator<Item = &'a GroupState>) -> Vec<String> {
     let nodes = command::own_nodes(scenes).filter(|node| !node.state.is_as_declared());
     let nodes = nodes.map(|node| match &node.not_ready {
         Some(why) if !why.is_empty() => format!("{} is not ready: {why}", node.name),

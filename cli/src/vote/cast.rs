@@ -10,7 +10,7 @@ use althing_types::Address;
 use anyhow::{Context, ensure};
 use serde::Serialize;
 
-use crate::status::{Approval, Lookout, Scene};
+use crate::status::{Approval, NamespaceStatus, StatusClient};
 
 /// How long a vote may take to be seen on the chain.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -44,7 +44,7 @@ impl Outcome {
 }
 
 /// The transaction of a vote, or of its withdrawal, as of this scene. Fails if the agency cannot make it, or the group could not record it.
-pub fn act(scene: &Scene, approval: &Approval, agency: &AgencyName, withdraw: bool) -> anyhow::Result<Act> {
+pub fn act(scene: &NamespaceStatus, approval: &Approval, agency: &AgencyName, withdraw: bool) -> anyhow::Result<Act> {
     let (name, program) = (&approval.group, scene.place.program());
     let unread = || format!("no node of {} gives the state of group {name}", scene.namespace);
     let group = scene.group(approval.group_id).with_context(unread)?;
@@ -96,8 +96,8 @@ pub fn act(scene: &Scene, approval: &Approval, agency: &AgencyName, withdraw: bo
 
 /// Submits [`act`], and waits until the chain shows it, for 30 s at most.
 pub async fn cast(
-    lookout: &Lookout,
-    scene: &Scene,
+    lookout: &StatusClient,
+    scene: &NamespaceStatus,
     approval: &Approval,
     agency: &AgencyName,
     withdraw: bool,
@@ -146,7 +146,7 @@ pub fn outcome(state: &Governance, ballot: &Ballot, account: &Address, withdraw:
     })
 }
 
-fn account(scene: &Scene, agency: &AgencyName) -> anyhow::Result<Address> {
+fn account(scene: &NamespaceStatus, agency: &AgencyName) -> anyhow::Result<Address> {
     let own = scene
         .index
         .accounts

@@ -6,7 +6,7 @@ use clap::Args;
 
 use super::{VoteArgs, run, show};
 use crate::args::GlobalArgs;
-use crate::status::{LocalBackend, Lookout};
+use crate::status::{LocalBackend, StatusClient};
 
 #[derive(Debug, Args)]
 pub(crate) struct ApprovalsArgs {
@@ -35,7 +35,7 @@ pub(crate) async fn vote(global: &GlobalArgs, vote: &LocalVoteArgs) -> anyhow::R
     run(&lookout(global, &vote.args)?, &vote.vote_args, global.output).await
 }
 
-fn lookout(global: &GlobalArgs, args: &ApprovalsArgs) -> anyhow::Result<Lookout> {
+fn lookout(global: &GlobalArgs, args: &ApprovalsArgs) -> anyhow::Result<StatusClient> {
     let backend = LocalBackend::open(global, args.namespace.as_deref())?;
-    Ok(Lookout::new(backend.with_manifests(args.file.as_deref())?))
+    Ok(StatusClient::new(backend.with_manifests(args.file.as_deref())?))
 }

@@ -1,6 +1,6 @@
 //! `approvals` lists the changes that are open to a vote, and `vote` submits a manual vote.
 //!
-//! Both work on this machine and on a cluster, through a [`Lookout`].
+//! Both work on this machine and on a cluster, through a [`StatusClient`].
 
 mod cast;
 mod local;
@@ -16,7 +16,7 @@ pub use crate::status::NamespaceIndex;
 pub use cast::{Outcome, act, cast, outcome};
 pub(crate) use local::{ApprovalsArgs, LocalVoteArgs, approvals, vote};
 
-use crate::status::{Approval, Gap, GroupState, Lookout, Scene};
+use crate::status::{Approval, Gap, GroupState, NamespaceStatus, StatusClient};
 use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
 
@@ -39,7 +39,7 @@ pub struct VoteArgs {
 }
 
 /// Lists the open changes; false if no node gives the state of a chain.
-pub async fn show(lookout: &Lookout, format: Format) -> anyhow::Result<bool> {
+pub async fn show(lookout: &StatusClient, format: Format) -> anyhow::Result<bool> {
     let scene = lookout.glance().await?;
     let read = warn_of_gaps(&scene);
     match format {
@@ -56,7 +56,7 @@ pub async fn show(lookout: &Lookout, format: Format) -> anyhow::Result<bool> {
 }
 
 /// Says what could not be read, and returns the number of groups whose state could.
-fn warn_of_gaps(scene: &Scene) -> usize {
+fn warn_of_gaps(scene: &NamespaceStatus) -> usize {
     for gap in &scene.gaps {
         output::line_to_stderr(&format!("althing: {gap}"));
     }
@@ -71,13 +71,13 @@ fn warn_of_gaps(scene: &Scene) -> usize {
 }
 
 /// Submits a vote, waits until it is committed, and prints the result.
-pub async fn run(lookout: &Lookout, args: &VoteArgs, format: Format) -> anyhow::Result<bool> {
+pub async fn run(lookout: &StatusClient, args: &VoteArgs, format: Format) -> anyhow::Result<bool> {
     let mut scene = lookout.glance().await?;
     if warn_of_gaps(&scene) == 0 {
         return Ok(false);
     }
     let id = find(&scene, &args.change)?.group_id;
-    let lacks_quorum = |scene: &Scene| scene.group(id).is_some_and(GroupState::lacks_quorum);
+    let lacks_quorum = |scene: &NamespaceStatus| scene.group(id).is_some_and(GroupState::lacks_quorum);
     let started = Instant::now();
     if lacks_quorum(&scene) {
         output::line_to_stderr(&format!(
@@ -107,7 +107,7 @@ pub async fn run(lookout: &Lookout, args: &VoteArgs, format: Format) -> anyhow::
 }
 
 /// The change whose identity begins so.
-fn find<'a>(scene: &'a Scene, text: &str) -> anyhow::Result<&'a Approval> {
+fn find<'a>(scene: &'a NamespaceStatus, text: &str) -> anyhow::Result<&'a Approval> {
     let wanted = text.strip_prefix("0x").unwrap_or(text).to_lowercase();
     ensure!(
         wanted.len() >= ID_LETTERS_MIN,
@@ -129,7 +129,7 @@ fn find<'a>(scene: &'a Scene, text: &str) -> anyhow::Result<&'a Approval> {
 }
 
 /// The agency that is asked for, or the only one that can.
-fn select_voter(scene: &Scene, approval: &Approval, args: &VoteArgs) -> anyhow::Result<AgencyName> {
+fn select_voter(scene: &NamespaceStatus, approval: &Approval, args: &VoteArgs) -> anyhow::Result<AgencyName> {
     let listed =
         |names: &mut dyn Iterator<Item = &AgencyName>| names.map(AgencyName::as_str).collect::<Vec<_>>().join(", ");
     if let Some(name) = &args.agency {

@@ -3,7 +3,7 @@
 use althing_governance::ChangeRequest;
 use althing_operator::governance::short;
 
-use crate::status::{Approval, Scene};
+use crate::status::{Approval, NamespaceStatus};
 use crate::terminal::paint::{Painter, Style};
 use crate::terminal::wrap::{COLUMNS, field};
 
@@ -11,7 +11,7 @@ use crate::terminal::wrap::{COLUMNS, field};
 const SUBJECT_LETTERS: usize = 42;
 
 /// One block for each change, an empty line between two.
-pub(super) fn text(scene: &Scene, paint: Painter) -> String {
+pub(super) fn text(scene: &NamespaceStatus, paint: Painter) -> String {
     let blocks = scene.approvals.iter().map(|it| block(it, scene.place.program(), paint));
     blocks.collect::<Vec<_>>().join("\n")
 }

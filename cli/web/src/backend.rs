@@ -1,6 +1,6 @@
 //! The pages' access to nodes. The backend below may show an administrator's credentials, so only reading methods pass.
 
-use althing_cli::status::{AbiFile, Lookout, Scene};
+use althing_cli::status::{AbiFile, NamespaceStatus, StatusClient};
 use althing_operator::name::NodeName;
 use althing_types::GroupId;
 use anyhow::{Context, bail, ensure};
@@ -39,16 +39,16 @@ const READING: &[&str] = &[
 /// Reads the chains of a namespace.
 #[derive(Debug)]
 pub struct Backend {
-    lookout: Lookout,
+    lookout: StatusClient,
 }
 
 impl Backend {
-    pub const fn new(lookout: Lookout) -> Self {
+    pub const fn new(lookout: StatusClient) -> Self {
         Self { lookout }
     }
 
     /// Posts a request or a batch to the member that the scene names as the group's source, and gives the whole response.
-    pub async fn read(&self, scene: &Scene, group: GroupId, request: &Value) -> anyhow::Result<Value> {
+    pub async fn read(&self, scene: &NamespaceStatus, group: GroupId, request: &Value) -> anyhow::Result<Value> {
         only_reads(request)?;
         self.lookout.read(scene, group, request).await
     }
@@ -65,7 +65,7 @@ impl Backend {
     /// The results of a batch of methods with their parameters, in its order. One error fails all.
     pub async fn call_all<T: DeserializeOwned>(
         &self,
-        scene: &Scene,
+        scene: &NamespaceStatus,
         group: GroupId,
         calls: &[(&str, Value)],
     ) -> anyhow::Result<Vec<T>> {
@@ -89,7 +89,7 @@ impl Backend {
     }
 
     /// For the look loop, and for votes. Chain data goes through [`Self::read`].
-    pub const fn lookout(&self) -> &Lookout {
+    pub const fn lookout(&self) -> &StatusClient {
         &self.lookout
     }
 }

@@ -1,6 +1,6 @@
 //! The page Certificates: all of them by their end, a rollover of the chain certificate, and revocations.
 
-use althing_cli::status::{Certificate, Gap, Place};
+use althing_cli::status::{Certificate, Gap, Platform};
 use althing_crds::v1alpha1::Revocations;
 use althing_operator::plan::IdentityKind;
 use maud::{Markup, html};
@@ -55,10 +55,10 @@ pub(crate) fn page(cx: &Context) -> Page {
         (ui::card("certificates", t!(cx, "By their end", "按到期时间排序"), list))
     };
     let lead = match cx.scene.place {
-        Place::Machine => {
+        Platform::Machine => {
             html! { (t!(cx, "Those that are due are renewed by the next ", "到达续期时间的证书会在下次运行此命令时续期：")) code { "althing up" } }
         }
-        Place::Cluster => {
+        Platform::Cluster => {
             html! { (t!(cx, "The operator renews those that it has issued. No node restarts for that.", "控制器会为自己签发的证书续期，节点无需重启。")) }
         }
     };

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use althing_cli::status::{GroupState, Scene};
+use althing_cli::status::{GroupState, NamespaceStatus};
 use althing_types::GroupId;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -15,7 +15,7 @@ use crate::words::Language;
 /// One request, and the namespace at its time.
 #[derive(Clone, Debug)]
 pub struct Context {
-    pub scene: Arc<Scene>,
+    pub scene: Arc<NamespaceStatus>,
     /// The last blocks of the groups that have ever answered.
     pub recent: Arc<BTreeMap<GroupId, Recent>>,
     pub address: Address,
@@ -28,7 +28,7 @@ pub struct Context {
 
 impl Context {
     /// A request for `address` in English, at the beginning of 2027 in UTC: for tests of pages.
-    pub fn of(scene: Scene, address: &str) -> Self {
+    pub fn of(scene: NamespaceStatus, address: &str) -> Self {
         Self {
             scene: Arc::new(scene),
             recent: Arc::default(),

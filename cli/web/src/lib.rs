@@ -1,7 +1,7 @@
 //! The web console: pages rendered from the values of `althing-cli`, served on loopback and kept live by server-sent events.
 //!
 //! ```text
-//! Lookout ─▶ server/watch ─▶ Scene, Recent ─▶ Context ─▶ routes ─▶ Page ─▶ layout ─▶ browser
+//! StatusClient ─▶ server/watch ─▶ NamespaceStatus, Recent ─▶ Context ─▶ routes ─▶ Page ─▶ layout ─▶ browser
 //!            one loop            └─▶ an event ─▶ the script asks for its page again, and morphs it
 //! ```
 

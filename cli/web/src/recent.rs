@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use althing_cli::status::Scene;
+use althing_cli::status::NamespaceStatus;
 use althing_types::{GroupId, NodeId};
 use anyhow::Context;
 use jiff::Timestamp;
@@ -97,7 +97,12 @@ impl Recent {
     }
 
     /// Reads the blocks that are new.
-    pub(crate) async fn follow(&mut self, backend: &Backend, scene: &Scene, group: GroupId) -> anyhow::Result<()> {
+    pub(crate) async fn follow(
+        &mut self,
+        backend: &Backend,
+        scene: &NamespaceStatus,
+        group: GroupId,
+    ) -> anyhow::Result<()> {
         let ask = [("getTotalTransactionCount", json!([group]))];
         let totals: Vec<Value> = backend.call_all(scene, group, &ask).await?;
         let totals = totals.first().context("no totals")?;

@@ -1,6 +1,8 @@
 //! The states of groups and nodes in words and tones, and the links to their pages.
 
-use althing_cli::status::{ChainRole, GroupState, MemberHealth, MemberState, NodeHealth, NodeState, Silence, Verdict};
+use althing_cli::status::{
+    ChainRole, GroupState, MemberHealth, MemberState, NodeHealth, NodeState, Unreachable, Verdict,
+};
 use althing_types::NodeId;
 use maud::{Markup, Render, html};
 
@@ -34,7 +36,7 @@ pub fn verdict(cx: &Context, verdict: Verdict) -> State {
 
 pub fn node(cx: &Context, node: &NodeState) -> State {
     let (tone, text) = match node.state {
-        _ if matches!(node.silence, Some(Silence::NoAnswer(_))) => (Tone::Bad, t!(cx, "No answer", "无响应")),
+        _ if matches!(node.silence, Some(Unreachable::NoAnswer(_))) => (Tone::Bad, t!(cx, "No answer", "无响应")),
         NodeHealth::Ready => (Tone::Good, t!(cx, "Ready", "就绪")),
         NodeHealth::Connected => (Tone::Good, t!(cx, "Connected", "已连接")),
         NodeHealth::Running => (Tone::Warning, t!(cx, "Not ready", "未就绪")),

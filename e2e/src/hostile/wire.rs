@@ -34,7 +34,7 @@ struct Status {
     begun: bool,
     unix_ms: u64,
     abstains_through: u64,
-    holdings: althing_types::Holdings,
+    holdings: althing_types::AvailableRange,
 }
 
 #[derive(RlpEncodable, RlpDecodable)]

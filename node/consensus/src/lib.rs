@@ -40,7 +40,7 @@ pub use input::{BuiltBlock, Head, Input, Now, Outcome, PersistId, Slot, Start, T
 pub use message::{BlockRole, FUTURE_HEIGHTS, Limits, MessageRefusal, Unverified, Verified};
 pub use output::{Evidence, Output, Refusal, SignedTag, To};
 pub use protocol::{CertificateError, Consensus, Protocol};
-pub use record::{Mark, Record};
+pub use record::{Record, VoteSequence};
 pub use recovery::{Adoption, OtherBranch, RecoveryFacts};
 pub use settings::Settings;
 pub use status::ConsensusStatus;

@@ -12,7 +12,7 @@ const KIND_FORGOTTEN: u8 = 8;
 
 /// How far a vote log in a store has come. Marks ascend, also across an abstention, after which the count may be lower.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, RlpEncodable, RlpDecodable)]
-pub struct Mark {
+pub struct VoteSequence {
     /// The greatest height at which a vote was recorded.
     pub height: u64,
     /// Raised by each vote.
@@ -33,7 +33,7 @@ pub enum Record {
     /// another domain. From here on the node follows only this recovery at that height, or one that replaces it.
     Recovered(Box<Recovery>),
     /// Written with each vote of a node that has a store. Only a newer one replaces it.
-    Marked(Mark),
+    Marked(VoteSequence),
     /// Written before votes are dropped, because the ledger that stands for them may be lost or restored. Only a newer one replaces it.
     Forgotten {
         /// The last height whose votes may be gone.
@@ -105,7 +105,7 @@ impl Record {
     }
 
     /// The log's last mark; the lowest if it has none.
-    pub fn mark(log: &[Self]) -> Mark {
+    pub fn mark(log: &[Self]) -> VoteSequence {
         let last = log.iter().rev().find_map(|record| match record {
             Self::Marked(mark) => Some(*mark),
             _ => None,

@@ -20,7 +20,7 @@ use crate::conflicts::LocalSettings;
 use crate::env::{Clock, Host, Metrics};
 use crate::event::DriverEvent;
 use crate::fork::watch::Forks;
-use crate::group_sender::Outlet;
+use crate::group_sender::GroupSender;
 use crate::halt::Halt;
 use crate::halt_reason::HaltReason;
 use crate::job::{Job, RunningExecution};
@@ -49,7 +49,7 @@ pub(crate) struct Context {
     pub(crate) pool: Arc<TxPool>,
     pub(crate) blocks: BlockCache,
     pub(crate) execution: RunningExecution,
-    pub(crate) outlet: Outlet,
+    pub(crate) group_sender: GroupSender,
     pub(crate) forks: Forks,
     pub(crate) joining: Joining,
     pub(crate) trusted: Mutex<Trusted>,

@@ -38,7 +38,7 @@ impl Task for GossipTask {
 impl GossipTask {
     pub(crate) fn new(context: Arc<Context>, events: Events<GossipEvent>) -> Self {
         Self {
-            inbox: context.outlet.listen(Module::Transactions).into(),
+            inbox: context.group_sender.listen(Module::Transactions).into(),
             gossip: Gossip::new(context.own),
             context,
             events,
@@ -80,11 +80,11 @@ impl GossipTask {
     fn apply(&mut self, outputs: Vec<GossipOutput>) {
         for output in outputs {
             match output {
-                GossipOutput::Send { to: To::All, message } => self.context.outlet.transactions_to_all(message),
+                GossipOutput::Send { to: To::All, message } => self.context.group_sender.transactions_to_all(message),
                 GossipOutput::Send {
                     to: To::One(peer),
                     message,
-                } => self.context.outlet.transactions_to(&peer, message),
+                } => self.context.group_sender.transactions_to(&peer, message),
                 GossipOutput::Admit { peer, frame } => self.admit(peer, frame),
             }
         }
@@ -127,7 +127,7 @@ impl GossipTask {
     fn punish(&self, peer: &NodeId, error: &PoolError) {
         self.context.metrics.message_refused("malformed");
         warn!(peer = %peer.short(), "transactions of a peer are malformed: {error}");
-        self.context.outlet.network().punish(peer);
+        self.context.group_sender.network().punish(peer);
     }
 }
 
@@ -148,8 +148,8 @@ impl GossipHost for Context {
     }
 
     fn members(&self) -> Vec<NodeId> {
-        let mut peers = self.outlet.network().peers();
-        peers.retain(|peer| self.outlet.audience().receives(peer));
+        let mut peers = self.group_sender.network().peers();
+        peers.retain(|peer| self.group_sender.audience().receives(peer));
         peers
     }
 
@@ -158,7 +158,7 @@ impl GossipHost for Context {
     }
 
     fn queued_bytes(&self, peer: &NodeId) -> usize {
-        self.outlet.network().queued_bytes(peer)
+        self.group_sender.network().queued_bytes(peer)
     }
 
     fn is_pool_empty(&self) -> bool {

@@ -6,22 +6,22 @@ use std::sync::Arc;
 use althing_types::{Bytes, Lane, NodeId, SealerSet};
 
 use crate::env::{Host, Inbox, Listener, Metrics, Module, Network};
-use crate::members::Audience;
+use crate::members::Members;
 use crate::task::TaskKind;
 
 /// One group's handle to the network.
 #[derive(Debug)]
-pub(crate) struct Outlet {
+pub(crate) struct GroupSender {
     network: Arc<dyn Network>,
-    audience: Audience,
+    audience: Members,
     host: Arc<dyn Host>,
     metrics: Arc<dyn Metrics>,
 }
 
-impl Outlet {
+impl GroupSender {
     pub(crate) const fn new(
         network: Arc<dyn Network>,
-        audience: Audience,
+        audience: Members,
         host: Arc<dyn Host>,
         metrics: Arc<dyn Metrics>,
     ) -> Self {
@@ -38,7 +38,7 @@ impl Outlet {
     }
 
     /// The peers that may receive this group's messages.
-    pub(crate) const fn audience(&self) -> &Audience {
+    pub(crate) const fn audience(&self) -> &Members {
         &self.audience
     }
 
@@ -136,7 +136,7 @@ impl Outlet {
 /// Decides who may send to a module, and wakes the task that reads it.
 struct ModuleListener {
     module: Module,
-    audience: Audience,
+    audience: Members,
     host: Arc<dyn Host>,
     metrics: Arc<dyn Metrics>,
 }

@@ -104,12 +104,12 @@ impl Liveness {
         let Context {
             pool,
             ledger,
-            outlet,
+            group_sender,
             halt,
             ..
         } = &*self.context;
         let is_needed = pool.with(|pool| pool.standstill()).needs_probe(ledger.head().height);
-        (is_needed && halt.reason().is_none() && outlet.audience().includes_own())
+        (is_needed && halt.reason().is_none() && group_sender.audience().includes_own())
             .then_some(Submission::EmptyTransaction)
     }
 

@@ -12,14 +12,14 @@ use arc_swap::ArcSwap;
 
 /// The members of the group after the newest block. Clones share them.
 #[derive(Clone, Debug)]
-pub(crate) struct Audience {
+pub(crate) struct Members {
     own: NodeId,
     /// FISCO's `allow_free_node`: every connected peer receives the group's messages.
     allow_free_node: bool,
     members: Arc<ArcSwap<BTreeSet<NodeId>>>,
 }
 
-impl Audience {
+impl Members {
     /// Reads the members from the state after the head.
     pub(crate) fn of(ledger: &Ledger, own: NodeId, allow_free_node: bool) -> Result<Self, StateError> {
         let found = governance(&ledger.state_latest())?;
@@ -76,7 +76,7 @@ mod tests {
 
     #[test]
     fn free_node_gets_status_only_from_non_members() {
-        let audience = Audience::new(node(1), false, BTreeSet::from([node(1), node(2)]));
+        let audience = Members::new(node(1), false, BTreeSet::from([node(1), node(2)]));
         assert!(audience.receives(&node(2)) && audience.receives_status(&node(2)));
         assert!(!audience.receives(&node(3)) && !audience.receives_status(&node(3)));
         let shared = audience.clone();
@@ -88,7 +88,7 @@ mod tests {
 
     #[test]
     fn free_node_receives_everything_when_allowed() {
-        let audience = Audience::new(node(1), true, BTreeSet::from([node(1)]));
+        let audience = Members::new(node(1), true, BTreeSet::from([node(1)]));
         assert!(audience.receives(&node(3)) && audience.receives_status(&node(3)));
     }
 }

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use althing_ledger::LedgerError;
-use althing_replication::retention::{Member, keepers};
+use althing_replication::retention::{Member, maintenances};
 use althing_types::available_range::HistoryStatus;
 use althing_types::available_range::PastStatus;
 use althing_types::config::{GroupConfig, Retention, StorageEngine};
-use althing_types::{Holdings, NodeId, Part};
+use althing_types::{AvailableRange, NodeId, Part};
 use tracing::{info, warn};
 
 use crate::context::Context;
@@ -54,8 +54,8 @@ impl Pruning {
 }
 
 impl Context {
-    pub(crate) fn holdings(&self) -> Holdings {
-        Holdings {
+    pub(crate) fn holdings(&self) -> AvailableRange {
+        AvailableRange {
             oldest: self.ledger.oldest(),
             is_pruning: self.pruning.is_on(),
             has_store: self.pruning.has_store,
@@ -76,7 +76,7 @@ impl Context {
     /// The members that say that they have this part of a block. A node that is still joining does not know the members, and names any peers.
     pub(crate) fn holders(&self, part: Part, height: u64) -> Vec<NodeId> {
         let members = self.members_that(|status| has(status, part, height));
-        if !members.is_empty() || (self.outlet.audience().includes_own() && self.awaited_checkpoint().is_none()) {
+        if !members.is_empty() || (self.group_sender.audience().includes_own() && self.awaited_checkpoint().is_none()) {
             return members;
         }
         let view = self.view.load();
@@ -90,9 +90,9 @@ impl Context {
     pub(crate) fn history(&self) -> HistoryStatus {
         // An empty ledger lacks nothing, but it does not have the states that this node lacks either.
         let needed = self.ledger.oldest().state.max(self.ledger.head().height.min(1));
-        let nodes_that = |is_meant: fn(&Holdings) -> bool| {
+        let nodes_that = |is_meant: fn(&AvailableRange) -> bool| {
             let mut nodes = self.members_that(|status| status.height >= needed && is_meant(&status.holdings));
-            let counts = self.outlet.audience().includes_own() && self.awaited_checkpoint().is_none();
+            let counts = self.group_sender.audience().includes_own() && self.awaited_checkpoint().is_none();
             nodes.extend((counts && is_meant(&self.holdings())).then_some(self.own));
             nodes.sort_unstable();
             nodes
@@ -116,7 +116,7 @@ impl Context {
     fn member_statuses(&self) -> Vec<(NodeId, Status)> {
         let (view, now_ms) = (self.view.load(), self.clock.monotonic_ms());
         let recent = |id: &NodeId| Some((*id, view.recent_status(id, now_ms, STATUS_AGE_MS_MAX)?));
-        let members = self.outlet.audience().members();
+        let members = self.group_sender.audience().members();
         members.iter().filter_map(recent).collect()
     }
 }
@@ -223,10 +223,10 @@ impl PruneTask {
         let wanted = by_blocks.into_iter().chain(by_days).min().unwrap_or(0);
         let member = |(id, status)| Member {
             status,
-            is_of_own_agency: context.outlet.network().is_of_own_agency(&id),
+            is_of_own_agency: context.group_sender.network().is_of_own_agency(&id),
         };
         let members: Vec<Member> = context.member_statuses().into_iter().map(member).collect();
-        let (others, needed) = (keepers(retention.copies, &oldest, &members), ledger.first_needed());
+        let (others, needed) = (maintenances(retention.copies, &oldest, &members), ledger.first_needed());
         let is_troubled = context.halt.reason().is_some() || context.forks.height().is_some();
         let waits = if wanted <= oldest.body.max(1) {
             None
@@ -257,18 +257,18 @@ mod tests {
 
     #[test]
     fn member_keeps_the_past_only_if_it_leaves_no_gap() {
-        for (oldest, height, is_keeper) in [(0, 150, true), (1, 900, true), (0, 149, false), (2, 900, false)] {
+        for (oldest, height, is_maintenance) in [(0, 150, true), (1, 900, true), (0, 149, false), (2, 900, false)] {
             let mut status = Status {
                 height,
                 hash: Default::default(),
                 begun: true,
                 unix_ms: 0,
                 abstains_through: 0,
-                holdings: Holdings::default(),
+                holdings: AvailableRange::default(),
                 distance: None,
             };
             status.holdings.oldest.receipt = oldest;
-            assert_eq!(has_all_before(&status, 151), is_keeper, "{oldest} to {height}");
+            assert_eq!(has_all_before(&status, 151), is_maintenance, "{oldest} to {height}");
         }
     }
 }

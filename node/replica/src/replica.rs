@@ -114,12 +114,12 @@ impl Replica {
 
     /// Whether this node gets the group's blocks, as a member or because free nodes are allowed.
     pub fn is_member(&self) -> bool {
-        self.context.outlet.audience().includes_own()
+        self.context.group_sender.audience().includes_own()
     }
 
     /// Whether its ledger lists this node as a sealer or an observer.
     pub fn is_listed(&self) -> bool {
-        self.context.outlet.audience().members().contains(&self.own())
+        self.context.group_sender.audience().members().contains(&self.own())
     }
 
     /// Whether a ledger from a snapshot is complete. The host must then stop the replica and open it again.

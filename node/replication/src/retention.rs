@@ -45,12 +45,12 @@ pub fn keepers(copies: u32, own: &Oldest, members: &[Member]) -> Keepers {
 
 #[cfg(test)]
 mod tests {
-    use althing_types::{B256, Holdings};
+    use althing_types::{AvailableRange, B256};
 
     use super::*;
 
-    fn member(height: u64, change: impl FnOnce(&mut Holdings, &mut bool)) -> Member {
-        let (mut holdings, mut is_of_own_agency) = (Holdings::default(), false);
+    fn member(height: u64, change: impl FnOnce(&mut AvailableRange, &mut bool)) -> Member {
+        let (mut holdings, mut is_of_own_agency) = (AvailableRange::default(), false);
         change(&mut holdings, &mut is_of_own_agency);
         let status = Status {
             height,

@@ -4,7 +4,7 @@ use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
 
 use althing_crypto::NodeKey;
-use althing_ledger::store::{KeeperThread, Monitor};
+use althing_ledger::store::{MaintenanceThread, Monitor};
 use althing_network::{NetworkHandle, ServedGroup};
 use althing_replica::{HaltReason, OpenReplica, Replica};
 use althing_types::events::GroupEvent;
@@ -38,7 +38,7 @@ pub struct Group {
     pub(super) network: NetworkHandle,
     host: Arc<ThreadHost>,
     store: Option<Arc<Monitor>>,
-    _keeper: Option<KeeperThread>,
+    _maintenance: Option<MaintenanceThread>,
     backups: OnceLock<Schedule>,
     checkpoint: Mutex<CheckpointWriter>,
 }
@@ -72,8 +72,10 @@ impl Group {
         let clients = ClientRules::new(&open.spec().config);
         network.set_bandwidth(id, open.spec().config.flow.outgoing_bytes_per_second());
         let store = open.spec().store.as_ref().map(|store| Arc::clone(&store.monitor));
-        let keeper = open.take_keeper().map(|keeper| keeper.spawn(format!("store-{id}")));
-        let keeper = keeper.transpose()?;
+        let maintenance = open
+            .take_maintenance()
+            .map(|maintenance| maintenance.spawn(format!("store-{id}")));
+        let maintenance = maintenance.transpose()?;
         let host = Arc::new(ThreadHost::new(open.spec().node.chain.id, id, clock));
         let peers = GroupNetwork {
             network: network.clone(),
@@ -94,7 +96,7 @@ impl Group {
             network: network.clone(),
             host,
             store,
-            _keeper: keeper,
+            _maintenance: maintenance,
             backups: OnceLock::new(),
             checkpoint: Mutex::new(CheckpointWriter::new(checkpoint_file)),
         }))

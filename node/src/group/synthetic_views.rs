@@ -3,19 +3,25 @@
 
 use althing_consensus::ConsensusStatus;
 use althing_replication::sync::SyncView;
-use althing_rpc::backend::{GroupStatus, Pulse};
+use althing_rpc::backend::{GroupStatus, SyntheticViews};
 use althing_types::NodeId;
 
 use super::Group;
 
 impl Group {
-    pub fn pulse(&self) -> Pulse {
+    pub fn pulse(&self) -> SyntheticViews {
         let now_ms = self.clock().unix_ms();
         pulse(self.own(), &self.status(), &self.consensus(), &self.sync(), now_ms)
     }
 }
 
-fn pulse(own: NodeId, status: &GroupStatus, consensus: &ConsensusStatus, sync: &SyncView, now_ms: u64) -> Pulse {
+fn pulse(
+    own: NodeId,
+    status: &GroupStatus,
+    consensus: &ConsensusStatus,
+    sync: &SyncView,
+    now_ms: u64,
+) -> SyntheticViews {
     let last_heard_ms = |sealer: &NodeId| {
         if *sealer == own {
             return Some(now_ms);
@@ -31,7 +37,7 @@ fn pulse(own: NodeId, status: &GroupStatus, consensus: &ConsensusStatus, sync: &
         || (!consensus.quorum_connected() && sync.uplink.is_some());
     let group_works = has_quorum && status.halted.is_none() && !status.stands_still;
     let seconds = |ms: Option<u64>| ms.filter(|_| group_works).map_or(0, |ms| ms / 1_000);
-    Pulse {
+    SyntheticViews {
         own: seconds(status.in_sync.then_some(now_ms)),
         sealers: sealers.iter().map(|it| (*it, seconds(working(it)))).collect(),
     }
@@ -67,7 +73,7 @@ mod tests {
         };
         let mut consensus = consensus();
         change(&mut status, &mut consensus, &mut sync);
-        let Pulse { own, sealers } = pulse(node(own), &status, &consensus, &sync, 9_500);
+        let SyntheticViews { own, sealers } = pulse(node(own), &status, &consensus, &sync, 9_500);
         (own, sealers.into_iter().map(|(_, pulse)| pulse).collect())
     }
 

@@ -15,7 +15,7 @@ use tracing::info;
 use crate::backup::BackupMetrics;
 use crate::group::{Group, wait_closed};
 use crate::supervisor::lifecycle::RequestedState;
-use crate::supervisor::startup_tasks::Openings;
+use crate::supervisor::startup_tasks::StartupTasks;
 use crate::supervisor::stores::Stores;
 
 /// A group that fails to open is kept with its reason while the others run. Groups can be added and stopped at run time.
@@ -24,7 +24,7 @@ pub struct Groups {
     state: RwLock<State>,
     /// Notified when a group is added or removed.
     changed: Notify,
-    pub(crate) openings: Openings,
+    pub(crate) openings: StartupTasks,
     pub(crate) stores: Stores,
     pub(crate) backup_metrics: BackupMetrics,
 }

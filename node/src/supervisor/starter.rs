@@ -29,7 +29,7 @@ use crate::supervisor::lifecycle::{RequestedState, StateFile};
 use crate::supervisor::startup_tasks::Preparation;
 
 /// Starts groups with the resources that they share.
-pub(crate) struct Starter {
+pub(crate) struct Supervisor {
     pub(crate) files: NodeFiles,
     pub(crate) config: NodeConfig,
     pub(crate) own: NodeId,
@@ -46,15 +46,15 @@ pub(crate) struct Starter {
     pub(crate) change_lock: Mutex<()>,
 }
 
-impl std::fmt::Debug for Starter {
+impl std::fmt::Debug for Supervisor {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Starter")
+        f.debug_struct("Supervisor")
             .field("own", &self.own)
             .finish_non_exhaustive()
     }
 }
 
-impl Starter {
+impl Supervisor {
     /// Opens and starts these groups. A failure raises an alarm for that group only (spec/ledger.md 6).
     /// All are opened before any starts, so that no group seals while another's ledger is being checked. Blocks on the disk.
     /// A group with a store, a restore or a migration opens and starts in the background.

@@ -24,7 +24,7 @@ impl Preparation {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Openings(Mutex<State>);
+pub(crate) struct StartupTasks(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
@@ -40,7 +40,7 @@ impl State {
     }
 }
 
-impl Openings {
+impl StartupTasks {
     /// Runs `work` on a thread of its own, unless the node is stopping.
     pub(crate) fn begin(
         &self,

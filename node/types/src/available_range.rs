@@ -27,7 +27,7 @@ pub enum Part {
 
 /// A node's announcement of its past. No peer can check it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, RlpEncodable, RlpDecodable)]
-pub struct Holdings {
+pub struct AvailableRange {
     pub oldest: Oldest,
     /// It has a retention, so others must not rely on its old blocks.
     pub is_pruning: bool,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable, RlpEncodableWrapper};
 
 use crate::codec::{BLOCK_BYTES_MAX, BLOCK_TRANSACTIONS_MAX, bounded};
-use crate::{B256, Bytes, DecodeError, HashFn, Header, NodeId, ProofRoots, SnapshotMark, Totals, Transaction};
+use crate::{B256, Bytes, DecodeError, HashFn, Header, NodeId, ProofRoots, SnapshotCommitment, Totals, Transaction};
 
 /// The block fields that Ethereum's header lacks. Their hash is the header's `extraData`.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
@@ -26,7 +26,7 @@ pub struct Section {
     /// Only the block of a snapshot: a node that begins there cannot count.
     pub totals: Option<Totals>,
     /// Only the block that marks a snapshot.
-    pub snapshot: Option<SnapshotMark>,
+    pub snapshot: Option<SnapshotCommitment>,
 }
 
 impl Section {

@@ -39,7 +39,7 @@ pub mod transaction;
 
 pub use alloy_consensus::Header;
 pub use alloy_primitives::{Address, B256, Bloom, Bytes, Log, U256};
-pub use available_range::{Holdings, Oldest, Part};
+pub use available_range::{AvailableRange, Oldest, Part};
 pub use block::{Block, Section};
 pub use certificate::CommitCertificate;
 pub use checkpoint::{Checkpoint, CheckpointFile};
@@ -54,7 +54,7 @@ pub use proof::{FiscoReceipt, ProofRoots, ProofTree};
 pub use receipt::Receipt;
 pub use recovery::Recovery;
 pub use sealers::SealerSet;
-pub use snapshot::{SnapshotMark, Snapshots, Totals};
+pub use snapshot::{SnapshotCommitment, Snapshots, Totals};
 pub use state::{Account, ChangeSet, StateError, StateReader};
 pub use steps::Steps;
 pub use transaction::{RecoveredTransaction, Transaction};

@@ -21,7 +21,7 @@ pub struct Totals {
 
 /// A block's statement about the snapshot that it marks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
-pub struct SnapshotMark {
+pub struct SnapshotCommitment {
     /// The hash of the snapshot's block.
     pub block: B256,
     /// The hash of the hashes of its chunks.

@@ -123,7 +123,7 @@ pub struct LocalReports {
     /// The status of each running node.
     pub nodes: BTreeMap<NodeName, NodeReport>,
     /// The bundles that they hold beyond the stored ones.
-    pub heard: althing_operator::bundle_gossip::Heard,
+    pub heard: althing_operator::bundle_gossip::Received,
 }
 
 /// The local edge. It holds the lock of its state directory.

@@ -16,7 +16,7 @@ use crate::status::ObjectRef;
 const HEARD_MAX: usize = 128;
 
 /// The bundles that nodes hold and no record does, by digest. Nothing of them is verified.
-pub type Heard = BTreeMap<B256, Arc<SignedBundle>>;
+pub type Received = BTreeMap<B256, Arc<SignedBundle>>;
 
 /// A node's response.
 #[derive(Debug, Deserialize)]
@@ -50,7 +50,7 @@ pub struct Exchange<'a> {
     manifests: &'a NamespaceManifests,
     /// Those of own agencies first.
     stored: Vec<(B256, Record)>,
-    before: &'a Heard,
+    before: &'a Received,
 }
 
 impl<'a> Exchange<'a> {
@@ -58,7 +58,7 @@ impl<'a> Exchange<'a> {
     pub fn new(
         manifests: &'a NamespaceManifests,
         records: &BTreeMap<AgencyName, String>,
-        before: &'a Heard,
+        before: &'a Received,
     ) -> Option<Self> {
         manifests.agencies.values().find(|it| it.spec.external.is_some())?;
         let is_own = |name: &AgencyName| {
@@ -101,7 +101,7 @@ impl<'a> Exchange<'a> {
     }
 
     /// Keeps a bundle for as long as a node holds it, so that one that is not stored is fetched only once.
-    pub fn heard(&self, answers: Vec<Answer>) -> Heard {
+    pub fn heard(&self, answers: Vec<Answer>) -> Received {
         let mut heard = self.before.clone();
         heard.retain(|digest, _| answers.iter().any(|it| it.result.held.contains(digest)));
         for bundle in answers.into_iter().flat_map(|it| it.result.bundles) {

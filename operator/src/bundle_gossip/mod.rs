@@ -3,7 +3,7 @@
 //! ```text
 //! own facts ─▶ SignedBundle ─▶ Record ──Exchange──▶ own nodes ◀─▶ other agencies' nodes
 //!                                ▲ ▼                    │
-//!                  admit ◀───────│──────── Heard ◀──────┘
+//!                  admit ◀───────│──────── Received ◀──────┘
 //!                                └─▶ overlay: the newer of manifest and record is in force
 //! ```
 
@@ -12,7 +12,7 @@ mod exchange;
 mod record;
 
 pub use bundle::{BUNDLE_BYTES_MAX, Contents, SignedBundle};
-pub use exchange::{Answer, Exchange, Heard};
+pub use exchange::{Answer, Exchange, Received};
 pub use record::{Record, manifests_of};
 
 /// The bound of the schema on genesis hashes and on wishes.

@@ -100,7 +100,7 @@ pub struct Observed {
     /// The stored records of travelling bundles ([`crate::bundle_gossip::Record`]), verbatim.
     pub bundles: BTreeMap<AgencyName, String>,
     /// The bundles that own nodes hold beyond those.
-    pub heard: crate::bundle_gossip::Heard,
+    pub heard: crate::bundle_gossip::Received,
     /// The statuses written last.
     pub statuses: Vec<ObjectStatus>,
 }

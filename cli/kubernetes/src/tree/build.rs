@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_cli::status::{Answers, BridgeState, ChainRole, MemberHealth, MemberState, NodeHealth, Scene, Verdict};
+use althing_cli::status::{
+    Answers, BridgeState, ChainRole, MemberHealth, MemberState, NamespaceStatus, NodeHealth, Verdict,
+};
 use althing_crds::v1alpha1::{Agency, Group, Node};
 use althing_operator::name::{GroupName, NodeName};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -26,7 +28,7 @@ macro_rules! state_of {
 
 /// The tree of a namespace.
 pub(crate) fn tree(snapshot: &NamespaceSnapshot, reports: &Answers) -> Tree {
-    let scene = Scene::of(&observation(snapshot, reports.clone()));
+    let scene = NamespaceStatus::of(&observation(snapshot, reports.clone()));
     let builder = Builder { snapshot, scene };
     let manifests = &snapshot.manifests;
     // Referenced but missing objects get a branch too, so that their dependants are shown.
@@ -68,7 +70,7 @@ pub(crate) fn bridges(snapshot: &NamespaceSnapshot, seen: Vec<BridgeState>) -> V
 
 struct Builder<'a> {
     snapshot: &'a NamespaceSnapshot,
-    scene: Scene,
+    scene: NamespaceStatus,
 }
 
 impl<'a> Builder<'a> {
@@ -244,7 +246,7 @@ fn timestamp(time: Option<&Time>) -> Option<jiff::Timestamp> {
 
 #[cfg(test)]
 mod tests {
-    use althing_cli::status::{Answer, Silence};
+    use althing_cli::status::{Answer, Unreachable};
     use althing_operator::plan::GroupReport;
 
     use super::*;
@@ -269,7 +271,7 @@ mod tests {
         for node in [1, 2] {
             reports.insert(
                 node_name(node),
-                Answer::silent(Silence::Stopped("its pod does not run".to_owned())),
+                Answer::silent(Unreachable::Stopped("its pod does not run".to_owned())),
             );
         }
         group_report(&mut reports, 3).height = 5;

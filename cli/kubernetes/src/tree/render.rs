@@ -346,7 +346,7 @@ fn unknown_lines(tree: &Tree, paint: Painter, lines: &mut Vec<String>) {
 
 #[cfg(test)]
 mod tests {
-    use althing_cli::status::{Answer, Silence};
+    use althing_cli::status::{Answer, Unreachable};
     use althing_operator::name::{GroupName, NodeName};
 
     use super::super::build;
@@ -398,7 +398,7 @@ Group/group-1 (1)  Ready        PBFT      node-3      4 of 4    7
         set_condition(&mut snapshot, 1, condition("Stalled", "True", "KeyMissing", message));
         reports.insert(
             node_name(1),
-            Answer::silent(Silence::Stopped("its pod does not run".to_owned())),
+            Answer::silent(Unreachable::Stopped("its pod does not run".to_owned())),
         );
         let text = text(&build::tree(&snapshot, &reports), Painter::OFF);
         let wanted = "
@@ -415,7 +415,7 @@ Group/group-1 (1)  Ready        PBFT      node-3      4 of 4    7
     #[test]
     fn a_group_at_risk_says_so_under_its_line() {
         let (mut snapshot, mut reports) = healthy();
-        reports.insert(node_name(1), Answer::silent(Silence::Stopped(String::new())));
+        reports.insert(node_name(1), Answer::silent(Unreachable::Stopped(String::new())));
         let group = snapshot.manifests.groups.values_mut().next().unwrap();
         let message = "faults tolerated: 1 of 4 sealers; 1 are down and 3 must be live";
         let risk = condition("QuorumAtRisk", "True", "NoFaultTolerated", message);

@@ -366,7 +366,7 @@ impl EvidenceContext<'_> {
 #[cfg(test)]
 mod tests {
     use althing_cli::metrics::sample;
-    use althing_cli::status::{Answer, Silence};
+    use althing_cli::status::{Answer, Unreachable};
     use althing_operator::status::{ConditionStatus, ConditionType};
 
     use super::super::subject::subjects;
@@ -500,7 +500,7 @@ mod tests {
         );
         reports.insert(
             node_name(1),
-            Answer::silent(Silence::Forbidden("you may not".to_owned())),
+            Answer::silent(Unreachable::Forbidden("you may not".to_owned())),
         );
         let related = RelatedObjects {
             secrets: [("node-1-key".to_owned(), Presence::Unknown("forbidden".to_owned()))].into(),

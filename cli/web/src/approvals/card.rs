@@ -6,7 +6,7 @@ use althing_types::Address;
 use jiff::Timestamp;
 use maud::{Markup, html};
 
-use super::offer::{Hindrance, Offer, Open};
+use super::offer::{Offer, Open, VoteBlocker};
 use crate::context::Context;
 use crate::ui::{self, Column, Table, Tone};
 use crate::{change, t, words};
@@ -152,7 +152,7 @@ fn hindrances(cx: &Context, open: &Open<'_>) -> Markup {
     let unseated = own.filter(|agency| open.offers().all(|it| *it.agency != agency.name));
     let unseated: Vec<_> = unseated.map(|it| it.name.as_str()).collect();
     let refusal = found.iter().find_map(|(_, it)| match it {
-        Hindrance::Refused(refusal) => Some(refusal),
+        VoteBlocker::Refused(refusal) => Some(refusal),
         _ => None,
     });
     let secret = |agency| {
@@ -162,7 +162,7 @@ fn hindrances(cx: &Context, open: &Open<'_>) -> Markup {
         })
     };
     html! {
-        @if found.iter().any(|(_, it)| matches!(it, Hindrance::NoQuorum)) {
+        @if found.iter().any(|(_, it)| matches!(it, VoteBlocker::NoQuorum)) {
             (ui::callout(Tone::Bad, t!(cx, "{group} stands still, so it cannot record a vote", "{group} 已停止出块，无法记录投票"), html! {
                 p { a href="/" { (t!(cx, "The overview says what it lacks.", "请在总览中查看原因。")) } }
             }))
@@ -170,7 +170,7 @@ fn hindrances(cx: &Context, open: &Open<'_>) -> Markup {
         @if let Some(refusal) = refusal {
             (ui::callout(Tone::Bad, t!(cx, "The chain would refuse a vote", "链将拒绝此投票"), html! { p { (change::refusal(cx, refusal)) } }))
         }
-        @for (agency, _) in found.iter().filter(|(_, it)| matches!(it, Hindrance::NoRight)) {
+        @for (agency, _) in found.iter().filter(|(_, it)| matches!(it, VoteBlocker::NoRight)) {
             p.muted.small {
                 (t!(cx, "You may not read the governance key of {agency}, so you cannot vote as it.", "您无权读取 {agency} 的治理密钥，因此不能以其名义投票。"))
                 @if let Some(secret) = secret(*agency) {

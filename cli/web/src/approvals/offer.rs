@@ -26,7 +26,7 @@ pub(super) struct Offer<'a> {
 }
 
 /// Why an own agency with a seat has no button.
-pub(super) enum Hindrance {
+pub(super) enum VoteBlocker {
     NoRight,
     NoQuorum,
     Refused(GovernanceRefusal),
@@ -85,17 +85,17 @@ impl<'a> Open<'a> {
         of(&self.approval.may_vote, false).chain(of(&self.approval.may_withdraw, true))
     }
 
-    pub(super) fn hindrance(&self, cx: &Context, offer: &Offer<'_>) -> Option<Hindrance> {
+    pub(super) fn hindrance(&self, cx: &Context, offer: &Offer<'_>) -> Option<VoteBlocker> {
         if !cx
             .scene
             .agencies
             .iter()
             .any(|it| it.name == *offer.agency && it.may_sign)
         {
-            return Some(Hindrance::NoRight);
+            return Some(VoteBlocker::NoRight);
         }
         if self.group.verdict == Verdict::StandsStill {
-            return Some(Hindrance::NoQuorum);
+            return Some(VoteBlocker::NoQuorum);
         }
         let (chain, account) = (self.group.chain.as_ref()?, cx.scene.index.accounts.get(offer.agency)?);
         let ballot = self.approval.ballot.as_ref().filter(|_| !offer.is_withdrawal)?;
@@ -103,7 +103,7 @@ impl<'a> Open<'a> {
             .governance
             .clone()
             .vote(chain.now, *account, ballot, chain.now.height);
-        trial.err().map(Hindrance::Refused)
+        trial.err().map(VoteBlocker::Refused)
     }
 
     /// The offer that the fields `as` and `do` of the address name, if nothing hinders it.

@@ -17,7 +17,7 @@ use super::{card, onwards, page, single};
 use crate::address::Fields;
 use crate::backend::Backend;
 use crate::context::Context;
-use crate::history::{self, Deed, Record};
+use crate::history::{self, GovernanceEvent, Record};
 use crate::page::{Answer, Page};
 use crate::ui::{self, Tone};
 use crate::{t, words};
@@ -186,7 +186,9 @@ async fn receipt(cx: &Context, backend: &Backend, open: &Open<'_>, hash: B256) -
 /// `cx` has the scene after the vote, and `before` the change as it was voted on.
 fn result(cx: &Context, before: &Open<'_>, offer: &Offer<'_>, hash: B256, receipt: Option<&Receipt>) -> Page {
     let (agency, id) = (offer.agency, before.approval.id);
-    let has = |is_it: &dyn Fn(&Deed) -> bool| receipt.is_some_and(|it| it.records.iter().any(|it| is_it(&it.deed)));
+    let has = |is_it: &dyn Fn(&GovernanceEvent) -> bool| {
+        receipt.is_some_and(|it| it.records.iter().any(|it| is_it(&it.deed)))
+    };
     let (tone, title) = if receipt.is_none() {
         (
             Tone::Warning,
@@ -196,14 +198,14 @@ fn result(cx: &Context, before: &Open<'_>, offer: &Offer<'_>, hash: B256, receip
                 "已发送，但尚未入块，之后仍可能被记录。"
             ),
         )
-    } else if has(&|it| *it == Deed::Passed(id)) {
+    } else if has(&|it| *it == GovernanceEvent::Passed(id)) {
         (Tone::Good, t!(cx, "Passed: {it}", "已通过：{it}", it = before.title))
-    } else if has(&|it| matches!(it, Deed::Voted(..))) {
+    } else if has(&|it| matches!(it, GovernanceEvent::Voted(..))) {
         (
             Tone::Good,
             t!(cx, "The vote of {agency} is recorded", "{agency} 的投票已记录"),
         )
-    } else if has(&|it| matches!(it, Deed::Withdrawn(..))) {
+    } else if has(&|it| matches!(it, GovernanceEvent::Withdrawn(..))) {
         (
             Tone::Good,
             t!(cx, "The vote of {agency} is taken back", "{agency} 的投票已撤回"),
@@ -231,7 +233,7 @@ fn result(cx: &Context, before: &Open<'_>, offer: &Offer<'_>, hash: B256, receip
     let body = html! {
         @if let Some(open) = &still_open {
             div.split.level { (card::card(cx, open, true)) (card::identity(cx, open)) }
-        } @else if has(&|it| *it == Deed::Passed(id)) {
+        } @else if has(&|it| *it == GovernanceEvent::Passed(id)) {
             (ui::card("passed", &before.title, before.consequences.render(cx)))
         }
         (onwards(cx, Some(before.group)))

@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use althing_cli::console::decoding::{Log, hashes, system_contract};
-use althing_cli::status::{GroupState, Scene};
+use althing_cli::status::{GroupState, NamespaceStatus};
 use althing_operator::name::NodeName;
 use althing_types::{Address, B256, Bytes, NodeId, U256};
 use anyhow::Context;
@@ -120,7 +120,7 @@ pub(super) fn quantity<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64
 #[derive(Clone, Copy)]
 pub(super) struct Chain<'a> {
     pub backend: &'a Backend,
-    pub scene: &'a Scene,
+    pub scene: &'a NamespaceStatus,
     pub group: &'a GroupState,
 }
 

@@ -1,7 +1,7 @@
 //! The contracts that have names: in FISCO's name service, in ABI files, and the ledger's own.
 
 use althing_cli::console::decoding::system_contracts;
-use althing_cli::status::Place;
+use althing_cli::status::Platform;
 use althing_governance::fisco_abi::CNS;
 use althing_types::Address;
 use maud::{Markup, html};
@@ -165,7 +165,7 @@ fn files(view: View<'_>, matched: &[(Address, String)]) -> Markup {
     html! {
         @if !items.is_empty() { ul.list { @for item in &items { (item) } } }
         (view.left_out(files.len() - items.len()))
-        @if view.cx.scene.place == Place::Machine {
+        @if view.cx.scene.place == Platform::Machine {
             p.muted { (t!(view, "Calls and events are decoded with the files in this folder: plain ABIs, and artifacts of Foundry or Hardhat.", "调用和事件按此目录中的文件解码：可以是纯 ABI，也可以是 Foundry 或 Hardhat 的编译产物。")) }
             @let source = view.cx.scene.source.as_deref().and_then(|it| if it.is_file() { it.parent() } else { Some(it) });
             @let folder = source.map_or_else(|| "contracts".into(), |it| it.join("contracts"));

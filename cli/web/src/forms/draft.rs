@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use althing_cli::status::{Place, Scene};
+use althing_cli::status::{NamespaceStatus, Platform};
 use althing_crds::v1alpha1::Agreed;
 use althing_operator::controller::{self, Hold, edition, group, node};
 use althing_operator::genesis::{self, GenesisDocument, GenesisInputs};
@@ -41,14 +41,14 @@ pub(super) struct Draft {
 
 /// The declared objects, and on this machine their files.
 pub(super) struct Sources<'a> {
-    pub(super) scene: &'a Scene,
+    pub(super) scene: &'a NamespaceStatus,
     pub(super) manifests: &'a NamespaceManifests,
     files: Vec<(PathBuf, String)>,
 }
 
 impl<'a> Sources<'a> {
     /// `None` if the scene has no manifests.
-    pub(super) fn read(scene: &'a Scene) -> anyhow::Result<Option<Self>> {
+    pub(super) fn read(scene: &'a NamespaceStatus) -> anyhow::Result<Option<Self>> {
         let Some(manifests) = scene.manifests.as_deref() else {
             return Ok(None);
         };
@@ -80,8 +80,8 @@ impl<'a> Sources<'a> {
                 .rfind(|(_, text)| yaml::documents(text).iter().any(|(_, it)| is_own(it)))
         };
         let (path, before) = match self.scene.place {
-            Place::Cluster => (format!("{name}.yaml").into(), String::new()),
-            Place::Machine => holding(kind)
+            Platform::Cluster => (format!("{name}.yaml").into(), String::new()),
+            Platform::Machine => holding(kind)
                 .or_else(|| holding("Consortium"))
                 .context("no file declares the Consortium")?
                 .clone(),
@@ -104,7 +104,7 @@ impl<'a> Sources<'a> {
     pub(super) fn edit(&self, name: &GroupName, edit: impl FnOnce(&mut Agreed)) -> anyhow::Result<Draft> {
         let written;
         let files = match (self.scene.place, self.manifests.groups.get(name)) {
-            (Place::Cluster, Some(group)) => {
+            (Platform::Cluster, Some(group)) => {
                 written = [(format!("{name}.yaml").into(), yaml::manifest_of(group)?)];
                 &written[..]
             }
@@ -116,7 +116,7 @@ impl<'a> Sources<'a> {
             Some((path, text, range, group))
         });
         let (path, text, range, group) = found.with_context(|| format!("no file declares Group {name}"))?;
-        let (extent, range, before) = if self.scene.place == Place::Machine && yaml::may_hold_secret(text) {
+        let (extent, range, before) = if self.scene.place == Platform::Machine && yaml::may_hold_secret(text) {
             // Written anew, because a comment beside it may belong to the Secret.
             let alone = yaml::append("", &group)?;
             (Extent::Document(name.clone()), 0..alone.len(), alone)
@@ -197,14 +197,14 @@ impl Draft {
     }
 
     /// The line that applies it, once it is saved.
-    pub(super) fn command(&self, scene: &Scene) -> String {
+    pub(super) fn command(&self, scene: &NamespaceStatus) -> String {
         let quoted = |path: &Path| {
             shlex::try_quote(&path.display().to_string())
                 .unwrap_or_default()
                 .into_owned()
         };
         match (scene.place, &scene.source) {
-            (Place::Machine, Some(source)) => format!("althing up -f {}", quoted(source)),
+            (Platform::Machine, Some(source)) => format!("althing up -f {}", quoted(source)),
             _ => format!("kubectl apply -f {}", quoted(&self.path)),
         }
     }

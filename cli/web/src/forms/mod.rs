@@ -10,7 +10,7 @@ mod entries;
 mod objects;
 mod yaml;
 
-use althing_cli::status::{Gap, Place};
+use althing_cli::status::{Gap, Platform};
 use maud::{Markup, html};
 
 use crate::context::Context;
@@ -156,8 +156,8 @@ fn steps(cx: &Context, proposal: &Proposal) -> Markup {
             "The file holds a Secret, so this is only one document. Put it in the place of the Group {name} in ",
             "该文件含有 Secret，因此这里只给出一个文档。请用它替换此文件中的群组 {name}："
         ),
-        (Extent::File, Place::Machine) => t!(cx, "Save it in the place of ", "保存并替换原文件 "),
-        (Extent::File, Place::Cluster) => t!(
+        (Extent::File, Platform::Machine) => t!(cx, "Save it in the place of ", "保存并替换原文件 "),
+        (Extent::File, Platform::Cluster) => t!(
             cx,
             "Save it, or commit it if the manifests are kept in Git: ",
             "保存该文件；若清单由 Git 管理，请提交到仓库："

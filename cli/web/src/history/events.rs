@@ -18,12 +18,12 @@ pub(crate) struct Record {
     pub(crate) position: (u64, u64),
     pub(crate) time: Option<Timestamp>,
     pub(crate) transaction: B256,
-    pub(crate) deed: Deed,
+    pub(crate) deed: GovernanceEvent,
 }
 
 /// The events but `Done`, which always follows `Passed` or the last `Stepped`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Deed {
+pub(crate) enum GovernanceEvent {
     Voted(Address, ChangeId),
     /// With the subject as [`logs::subject_name`] writes it.
     Withdrawn(Address, String),
@@ -68,35 +68,37 @@ pub(crate) fn records(logs: &Value) -> Vec<Record> {
     logs.as_array().into_iter().flatten().filter_map(record).collect()
 }
 
-fn deed(topics: &[B256], data: &[u8]) -> Option<Deed> {
+fn deed(topics: &[B256], data: &[u8]) -> Option<GovernanceEvent> {
     let (kind, indexed) = topics.split_first()?;
     let is = |signature| hashes(signature).contains(kind);
     Some(match *indexed {
-        [account, id] if is(logs::Voted::SIGNATURE) => Deed::Voted(Address::from_word(account), id),
-        [id] if is(logs::Passed::SIGNATURE) => Deed::Passed(id),
-        [account] if is(logs::Withdrawn::SIGNATURE) => Deed::Withdrawn(
+        [account, id] if is(logs::Voted::SIGNATURE) => GovernanceEvent::Voted(Address::from_word(account), id),
+        [id] if is(logs::Passed::SIGNATURE) => GovernanceEvent::Passed(id),
+        [account] if is(logs::Withdrawn::SIGNATURE) => GovernanceEvent::Withdrawn(
             Address::from_word(account),
             logs::Withdrawn::abi_decode_data(data).ok()?.0,
         ),
         [_] if is(logs::Stepped::SIGNATURE) => {
             let (node, from, to) = logs::Stepped::abi_decode_data(data).ok()?;
-            Deed::Stepped {
+            GovernanceEvent::Stepped {
                 node: node.parse().ok()?,
                 from: Role::from_number(from)?,
                 to: Role::from_number(to)?,
             }
         }
-        [id] if is(logs::Lapsed::SIGNATURE) => Deed::Lapsed(id, logs::Lapsed::abi_decode_data(data).ok()?.0),
-        [_] if is(logs::Recovered::SIGNATURE) => Deed::Recovered(logs::Recovered::abi_decode_data(data).ok()?.0),
+        [id] if is(logs::Lapsed::SIGNATURE) => GovernanceEvent::Lapsed(id, logs::Lapsed::abi_decode_data(data).ok()?.0),
+        [_] if is(logs::Recovered::SIGNATURE) => {
+            GovernanceEvent::Recovered(logs::Recovered::abi_decode_data(data).ok()?.0)
+        }
         [] if is(logs::LeaseGranted::SIGNATURE) => {
             let (node, until_ms) = logs::LeaseGranted::abi_decode_data(data).ok()?;
             let until = i64::try_from(until_ms)
                 .ok()
                 .and_then(|it| Timestamp::from_millisecond(it).ok());
-            Deed::LeaseGranted(node.parse().ok()?, until)
+            GovernanceEvent::LeaseGranted(node.parse().ok()?, until)
         }
         [] if is(logs::LeaseEnded::SIGNATURE) => {
-            Deed::LeaseEnded(logs::LeaseEnded::abi_decode_data(data).ok()?.0.parse().ok()?)
+            GovernanceEvent::LeaseEnded(logs::LeaseEnded::abi_decode_data(data).ok()?.0.parse().ok()?)
         }
         _ => return None,
     })
@@ -184,6 +186,6 @@ mod tests {
         let log = |data: Value| json!({"blockNumber": "0x9", "logIndex": "0x1", "transactionHash": id, "topics": event.topics(), "data": data});
         let found = records(&json!([log(json!("0x01")), 7, log(json!(event.data))]));
         let found: Vec<_> = found.into_iter().map(|it| (it.position, it.deed)).collect();
-        assert_eq!(found, [((9, 1), Deed::Lapsed(id, why))]);
+        assert_eq!(found, [((9, 1), GovernanceEvent::Lapsed(id, why))]);
     }
 }

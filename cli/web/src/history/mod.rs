@@ -7,7 +7,7 @@ use althing_cli::status::GroupState;
 use althing_governance::{ChangeId, ChangeRequest};
 use maud::{Markup, html};
 
-pub(crate) use events::{Deed, Record, quantity, records};
+pub(crate) use events::{GovernanceEvent, Record, quantity, records};
 
 use crate::backend::Backend;
 use crate::context::Context;
@@ -112,7 +112,7 @@ fn table(cx: &Context, group: &GroupState, excerpt: &Excerpt) -> Table {
         let ((height, index), hash) = (record.position, record.transaction.to_string());
         let (tone, event, subject) = describe(cx, excerpt, &record.deed);
         let agency = match &record.deed {
-            Deed::Voted(account, _) | Deed::Withdrawn(account, _) => {
+            GovernanceEvent::Voted(account, _) | GovernanceEvent::Withdrawn(account, _) => {
                 let href = format!("/groups/{}/accounts/{account}", group.id);
                 html! { a href=(href) title=(account) { (ui::name(change::account(cx, account))) } }
             }
@@ -133,7 +133,7 @@ fn table(cx: &Context, group: &GroupState, excerpt: &Excerpt) -> Table {
     table
 }
 
-fn describe(cx: &Context, excerpt: &Excerpt, deed: &Deed) -> (Tone, String, Markup) {
+fn describe(cx: &Context, excerpt: &Excerpt, deed: &GovernanceEvent) -> (Tone, String, Markup) {
     let named = |id: &ChangeId| match excerpt.requests.get(id) {
         Some(request @ ChangeRequest::Permission(_, entries)) => {
             html! { (change::title(cx, request)) br; code.muted { (entries.to_string()) } }
@@ -143,14 +143,14 @@ fn describe(cx: &Context, excerpt: &Excerpt, deed: &Deed) -> (Tone, String, Mark
     };
     let node = |id| cx.scene.node_label(id);
     match deed {
-        Deed::Voted(_, id) => (Tone::Info, t!(cx, "Vote", "投票"), named(id)),
-        Deed::Withdrawn(_, subject) => (Tone::Neutral, t!(cx, "Taken back", "撤回"), withdrawn(cx, subject)),
-        Deed::Passed(id) => (
+        GovernanceEvent::Voted(_, id) => (Tone::Info, t!(cx, "Vote", "投票"), named(id)),
+        GovernanceEvent::Withdrawn(_, subject) => (Tone::Neutral, t!(cx, "Taken back", "撤回"), withdrawn(cx, subject)),
+        GovernanceEvent::Passed(id) => (
             Tone::Good,
             t!(cx, "Passed", "通过"),
             html! { span.strong { (named(id)) } },
         ),
-        Deed::Stepped { node: id, from, to } => {
+        GovernanceEvent::Stepped { node: id, from, to } => {
             let [from, to] = [from, to].map(|it| change::role(cx, *it).to_lowercase());
             let text = t!(
                 cx,
@@ -160,7 +160,7 @@ fn describe(cx: &Context, excerpt: &Excerpt, deed: &Deed) -> (Tone, String, Mark
             );
             (Tone::Good, t!(cx, "Carried out", "已执行"), html! { (text) })
         }
-        Deed::Lapsed(id, reason) => {
+        GovernanceEvent::Lapsed(id, reason) => {
             let why = match reason.as_str() {
                 "Expired" => t!(cx, "It could not be carried out within seven days.", "七天内未能执行。"),
                 "Superseded" => t!(cx, "A later change replaced it.", "已被之后的变更取代。"),
@@ -177,7 +177,7 @@ fn describe(cx: &Context, excerpt: &Excerpt, deed: &Deed) -> (Tone, String, Mark
                 html! { (named(id)) p.muted.small title=(reason) { (why) } },
             )
         }
-        Deed::Recovered(height) => {
+        GovernanceEvent::Recovered(height) => {
             let text = t!(
                 cx,
                 "The committee named new sealers after block {height}",
@@ -185,12 +185,12 @@ fn describe(cx: &Context, excerpt: &Excerpt, deed: &Deed) -> (Tone, String, Mark
             );
             (Tone::Bad, t!(cx, "Recovery", "恢复"), html! { (text) })
         }
-        Deed::LeaseGranted(id, until) => {
+        GovernanceEvent::LeaseGranted(id, until) => {
             let text = t!(cx, "{it} may be restarted", "允许重启 {it}", it = node(id));
             let until = html! { @if let Some(it) = until { (t!(cx, " until ", "，截至 ")) (ui::time(cx, *it)) } };
             (Tone::Neutral, t!(cx, "Lease", "租约"), html! { (text) (until) })
         }
-        Deed::LeaseEnded(id) => {
+        GovernanceEvent::LeaseEnded(id) => {
             let text = t!(cx, "The lease for {it} has ended", "{it} 的租约已结束", it = node(id));
             (Tone::Neutral, t!(cx, "Lease", "租约"), html! { (text) })
         }

@@ -9,7 +9,7 @@ use althing_types::B256;
 use anyhow::bail;
 use serde_json::{Value, json};
 
-use super::events::{Deed, Record, hashes, records, request_of};
+use super::events::{GovernanceEvent, Record, hashes, records, request_of};
 use crate::ui::ROWS_MAX;
 
 /// Blocks of the first search. Each further one spans [`GROWTH`] times as many, so a quiet chain of any length takes a few.
@@ -100,12 +100,12 @@ where
     F: Future<Output = anyhow::Result<Value>>,
 {
     let vote = |record: &Record| match record.deed {
-        Deed::Voted(_, id) | Deed::Passed(id) => Some((id, record.transaction)),
+        GovernanceEvent::Voted(_, id) | GovernanceEvent::Passed(id) => Some((id, record.transaction)),
         _ => None,
     };
     let mut votes: BTreeMap<ChangeId, B256> = shown.iter().filter_map(vote).collect();
     let lapsed = shown.iter().filter_map(|record| match record.deed {
-        Deed::Lapsed(id, _) if !votes.contains_key(&id) => Some(id),
+        GovernanceEvent::Lapsed(id, _) if !votes.contains_key(&id) => Some(id),
         _ => None,
     });
     let lapsed: BTreeSet<_> = lapsed.collect();

@@ -3,7 +3,7 @@
 mod symbols;
 pub(crate) mod troubles;
 
-use althing_cli::status::Place;
+use althing_cli::status::Platform;
 use jiff::Timestamp;
 use maud::{DOCTYPE, Markup, html};
 
@@ -197,8 +197,8 @@ fn switches(cx: &Context, current: Theme) -> Markup {
 
 fn footer(cx: &Context) -> Markup {
     let place = match cx.scene.place {
-        Place::Machine => t!(cx, "Nodes of this machine", "本机节点"),
-        Place::Cluster => t!(
+        Platform::Machine => t!(cx, "Nodes of this machine", "本机节点"),
+        Platform::Cluster => t!(
             cx,
             "Nodes on Kubernetes, with your rights",
             "Kubernetes 上的节点，使用您的权限"

@@ -1,6 +1,6 @@
 //! The states that any page can be in: loading, nodes that do not answer, a missing right, an error.
 
-use althing_cli::status::{BridgeVerdict, Gap, NodeState, Place, Silence};
+use althing_cli::status::{BridgeVerdict, Gap, NodeState, Platform, Unreachable};
 use axum::http::StatusCode;
 use maud::{Markup, html};
 
@@ -87,7 +87,7 @@ pub(super) fn banners(cx: &Context, frame: &Frame) -> Markup {
         let title = t!(cx, "The namespace cannot be read", "无法读取命名空间");
         return html! { div #unreadable { (ui::callout(Tone::Bad, title, body)) } };
     }
-    let is_silent = |node: &&NodeState| !matches!(node.silence, None | Some(Silence::Forbidden(_)));
+    let is_silent = |node: &&NodeState| !matches!(node.silence, None | Some(Unreachable::Forbidden(_)));
     let silent: Vec<_> = cx.scene.own_nodes().filter(is_silent).collect();
     let own = cx.scene.own_nodes().count();
     let callout = if silent.len() == own {
@@ -113,7 +113,7 @@ pub(super) fn banners(cx: &Context, frame: &Frame) -> Markup {
         ui::callout(Tone::Warning, title, reasons(cx, &silent))
     };
     html! {
-        @if !silent.is_empty() || (own == 0 && cx.scene.place == Place::Machine) { div #silence { (callout) } }
+        @if !silent.is_empty() || (own == 0 && cx.scene.place == Platform::Machine) { div #silence { (callout) } }
         @if cx.scene.gaps.contains(&Gap::PortForward) { div #no-right { (findings::gap(cx, &Gap::PortForward)) } }
         (deficits(cx))
     }
@@ -139,8 +139,8 @@ fn reasons(cx: &Context, silent: &[&NodeState]) -> Markup {
     let mut lines = std::collections::BTreeMap::<_, Vec<_>>::new();
     for node in silent {
         let reason = match node.silence {
-            Some(Silence::Stopped(_)) => t!(cx, "Stopped: ", "已停止："),
-            Some(Silence::NoTunnel(_)) => t!(cx, "Kubernetes opened no tunnel: ", "Kubernetes 未能建立隧道："),
+            Some(Unreachable::Stopped(_)) => t!(cx, "Stopped: ", "已停止："),
+            Some(Unreachable::NoTunnel(_)) => t!(cx, "Kubernetes opened no tunnel: ", "Kubernetes 未能建立隧道："),
             _ => t!(cx, "Running, without an answer in time: ", "正在运行，但未及时响应："),
         };
         lines.entry(reason).or_default().push(*node);

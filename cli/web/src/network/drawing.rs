@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use althing_cli::status::{ChainRole, GroupState, MemberState, NodeState, Scene};
+use althing_cli::status::{ChainRole, GroupState, MemberState, NamespaceStatus, NodeState};
 use maud::{Markup, html};
 
 use super::ring::{Point, Ring, Sector, hubs};
@@ -60,7 +60,7 @@ impl Links {
 }
 
 /// The nodes of each agency. With a group, only its members and their agencies.
-fn by_agency<'a>(scene: &'a Scene, only: Option<&GroupState>) -> BTreeMap<&'a str, Vec<&'a NodeState>> {
+fn by_agency<'a>(scene: &'a NamespaceStatus, only: Option<&GroupState>) -> BTreeMap<&'a str, Vec<&'a NodeState>> {
     let idle = scene.agencies.iter().filter(|_| only.is_none());
     let mut agencies: BTreeMap<_, Vec<_>> = idle.map(|it| (it.name.as_str(), vec![])).collect();
     for node in scene

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_cli::status::{
-    Answer, Gap, KnownGroup, Listeners, NodeHealth, Observation, OwnNode, Place, Scene, Silence,
+    Answer, Gap, KnownGroup, Listeners, NamespaceStatus, NodeHealth, Observation, OwnNode, Platform, Unreachable,
 };
 use althing_cli::vote::NamespaceIndex;
 use althing_operator::governance::{Deployment, Effect};
@@ -19,7 +19,7 @@ use crate::layout::{Frame, document};
 use crate::page;
 
 /// Agencies of ten nodes. Three groups have 40 sealers each, and the other nodes observe. Every 47th node is stopped.
-pub(crate) fn consortium(size: usize) -> Scene {
+pub(crate) fn consortium(size: usize) -> NamespaceStatus {
     let id = |node: usize| format!("{node:0128x}").parse::<NodeId>().unwrap();
     let name = |node| NodeName::new(format!("node-{node:03}")).unwrap();
     let group = |node: usize| GroupId::try_from((node * 3 / size + 1) as u32).unwrap();
@@ -44,7 +44,9 @@ pub(crate) fn consortium(size: usize) -> Scene {
         report.groups.insert(group(node), state);
         let peers = (0..size).filter(|it| is_up(it) && *it != node);
         report.tls.peers.extend(peers.map(|it| (id(it), Default::default())));
-        let report = is_up(&node).then_some(report).ok_or(Silence::Stopped(String::new()));
+        let report = is_up(&node)
+            .then_some(report)
+            .ok_or(Unreachable::Stopped(String::new()));
         Answer {
             report,
             samples: vec![],
@@ -67,8 +69,8 @@ pub(crate) fn consortium(size: usize) -> Scene {
         protocol: Some(ConsensusKind::Pbft),
         genesis: None,
     };
-    Scene::of(&Observation {
-        place: Place::Machine,
+    NamespaceStatus::of(&Observation {
+        place: Platform::Machine,
         edition: Cryptography::Standard,
         index: NamespaceIndex {
             namespace: Namespace::new("trade").unwrap(),

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use althing_cli::ExitStatus;
-use althing_cli::status::Lookout;
+use althing_cli::status::StatusClient;
 use althing_cli::terminal::output;
 use anyhow::Context;
 use clap::Args;
@@ -53,7 +53,7 @@ pub struct WebArgs {
 ///
 /// # Errors
 /// If the namespace cannot be read at the start, or the port is taken.
-pub async fn serve(lookout: Lookout, args: &WebArgs, selectors: Vec<String>) -> anyhow::Result<ExitStatus> {
+pub async fn serve(lookout: StatusClient, args: &WebArgs, selectors: Vec<String>) -> anyhow::Result<ExitStatus> {
     // A new port is a new origin. An earlier holder of a known port could have left a service worker there, which would see the key.
     let wanted = args.port.unwrap_or(0);
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, wanted)).await;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use althing_cli::describe_error;
-use althing_cli::status::Scene;
+use althing_cli::status::NamespaceStatus;
 use althing_types::GroupId;
 use futures::FutureExt;
 use futures::future::join_all;
@@ -27,8 +27,8 @@ const LINGER: Duration = Duration::from_secs(10);
 
 /// The result of the last look.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Sight {
-    pub scene: Arc<Scene>,
+pub(super) struct LatestStatus {
+    pub scene: Arc<NamespaceStatus>,
     pub recent: Arc<BTreeMap<GroupId, Recent>>,
     /// Set while no own node answers, or the look fails: the time of the last look that had an answer.
     pub last_heard: Option<Timestamp>,
@@ -40,13 +40,13 @@ pub(super) struct Sight {
 
 #[derive(Debug)]
 pub(super) struct Watch {
-    sight: watch::Sender<Sight>,
+    sight: watch::Sender<LatestStatus>,
     wanted: Notify,
 }
 
 impl Watch {
-    pub(super) fn new(scene: Scene) -> Self {
-        let sight = Sight {
+    pub(super) fn new(scene: NamespaceStatus) -> Self {
+        let sight = LatestStatus {
             scene: Arc::new(scene),
             recent: Arc::default(),
             last_heard: None,
@@ -60,13 +60,13 @@ impl Watch {
     }
 
     /// The loop runs as long as the receiver lives.
-    pub(super) fn subscribe(&self) -> watch::Receiver<Sight> {
+    pub(super) fn subscribe(&self) -> watch::Receiver<LatestStatus> {
         self.wanted.notify_one();
         self.sight.subscribe()
     }
 
     /// A current sight, or an old one if none comes within `patience`.
-    pub(super) async fn sight(&self, patience: Duration) -> Sight {
+    pub(super) async fn sight(&self, patience: Duration) -> LatestStatus {
         let mut sights = self.subscribe();
         drop(tokio::time::timeout(patience, sights.wait_for(|sight| sight.is_current)).await);
         self.sight.borrow().clone()
@@ -75,10 +75,10 @@ impl Watch {
     /// A late look goes on, or a slow cluster would never be seen.
     async fn await_look(
         &self,
-        mut looking: impl Future<Output = Sight> + Unpin,
+        mut looking: impl Future<Output = LatestStatus> + Unpin,
         patience: Duration,
         heard: Option<Timestamp>,
-    ) -> Sight {
+    ) -> LatestStatus {
         if let Ok(sight) = tokio::time::timeout(patience, &mut looking).await {
             return sight;
         }
@@ -115,11 +115,11 @@ impl Watch {
     }
 }
 
-async fn look(backend: &Backend, old: &Sight, heard: &mut Option<Timestamp>) -> Sight {
+async fn look(backend: &Backend, old: &LatestStatus, heard: &mut Option<Timestamp>) -> LatestStatus {
     let scene = match backend.lookout().look().await {
         Ok(scene) => scene,
         Err(error) => {
-            return Sight {
+            return LatestStatus {
                 failure: Some(describe_error(&error)),
                 last_heard: *heard,
                 is_current: true,
@@ -136,7 +136,7 @@ async fn look(backend: &Backend, old: &Sight, heard: &mut Option<Timestamp>) -> 
         following.push(follow(backend, &scene, group.id, old.recent.get(&group.id)));
     }
     let recent = join_all(following).await.into_iter().flatten().collect();
-    Sight {
+    LatestStatus {
         scene: Arc::new(scene),
         recent: Arc::new(recent),
         last_heard: heard.filter(|_| !is_heard),
@@ -146,7 +146,12 @@ async fn look(backend: &Backend, old: &Sight, heard: &mut Option<Timestamp>) -> 
 }
 
 /// Keeps the old blocks if no member gives new ones. The scene already says which nodes do not answer.
-async fn follow(backend: &Backend, scene: &Scene, group: GroupId, old: Option<&Recent>) -> Option<(GroupId, Recent)> {
+async fn follow(
+    backend: &Backend,
+    scene: &NamespaceStatus,
+    group: GroupId,
+    old: Option<&Recent>,
+) -> Option<(GroupId, Recent)> {
     let mut recent = old.cloned().unwrap_or_default();
     let is_new = scene.group(group)?.height != old.map(Recent::height);
     let is_read = is_new && recent.follow(backend, scene, group).await.is_ok();

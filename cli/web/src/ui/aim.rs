@@ -1,19 +1,19 @@
 //! Makes a command act on the consortium that the console shows. Pure.
 
-use althing_cli::status::Place;
+use althing_cli::status::Platform;
 
 /// The commands of `althing` that pages offer and that take `-n`. Others, such as `up`, act on the whole state directory.
 const NAMESPACED: [&str; 6] = ["approvals", "bridge", "console", "logs", "recover", "vote"];
 
 /// The line with the selectors and the namespace. Those of other programs stay as they are.
-pub(super) fn aimed(place: Place, namespace: &str, selectors: &[String], line: &str) -> String {
+pub(super) fn aimed(place: Platform, namespace: &str, selectors: &[String], line: &str) -> String {
     let aim = |command: &str| {
         let mut words: Vec<&str> = command.split(' ').collect();
         // kubectl finds a plugin only if no option stands before its name.
         let (at, is_namespaced) = match (place, words.as_slice()) {
-            (Place::Machine, ["althing", verb, ..]) => (2, NAMESPACED.contains(verb)),
-            (Place::Cluster, ["kubectl", "althing", _, ..]) => (3, true),
-            (Place::Cluster, ["kubectl", ..]) => (1, true),
+            (Platform::Machine, ["althing", verb, ..]) => (2, NAMESPACED.contains(verb)),
+            (Platform::Cluster, ["kubectl", "althing", _, ..]) => (3, true),
+            (Platform::Cluster, ["kubectl", ..]) => (1, true),
             _ => return command.to_owned(),
         };
         let mut options: Vec<&str> = selectors.iter().map(String::as_str).collect();
@@ -28,8 +28,8 @@ pub(super) fn aimed(place: Place, namespace: &str, selectors: &[String], line: &
     };
     match place {
         // A quoted path may hold any text.
-        Place::Machine => aim(line),
-        Place::Cluster => line.split(" && ").map(aim).collect::<Vec<_>>().join(" && "),
+        Platform::Machine => aim(line),
+        Platform::Cluster => line.split(" && ").map(aim).collect::<Vec<_>>().join(" && "),
     }
 }
 
@@ -39,11 +39,11 @@ mod tests {
 
     #[test]
     fn commands_keep_the_state_the_context_and_the_namespace() {
-        let here = |line: &str| aimed(Place::Machine, "trade", &["--state".into(), "/a b".into()], line);
+        let here = |line: &str| aimed(Platform::Machine, "trade", &["--state".into(), "/a b".into()], line);
         assert_eq!(here("althing up -f m"), "althing up --state '/a b' -f m");
         assert_eq!(here("althing approvals"), "althing approvals --state '/a b' -n trade");
         assert_eq!(here("kill 7"), "kill 7");
-        let there = |line: &str| aimed(Place::Cluster, "trade", &["--context".into(), "c".into()], line);
+        let there = |line: &str| aimed(Platform::Cluster, "trade", &["--context".into(), "c".into()], line);
         assert_eq!(
             there("kubectl althing doctor"),
             "kubectl althing doctor --context c -n trade"

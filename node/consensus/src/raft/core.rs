@@ -210,9 +210,9 @@ impl Raft {
                 }
                 self.on_follow(sender, term, unix_ms, is_current && proposed < term);
             }
-            Body::Canvass { acknowledged } => self.on_canvass(sender, term, acknowledged),
-            Body::Support => self.on_support(sender, term),
-            Body::Stand { acknowledged } => self.on_stand(sender, term, acknowledged),
+            Body::PreVote { acknowledged } => self.on_canvass(sender, term, acknowledged),
+            Body::PreVoteGranted => self.on_support(sender, term),
+            Body::RequestVote { acknowledged } => self.on_stand(sender, term, acknowledged),
             Body::Vote { candidate } if candidate == self.me => self.on_vote(sender, term),
             Body::Vote { .. } => {}
             Body::Propose(candidate) => self.on_proposal(sender, term, &candidate),
@@ -225,7 +225,7 @@ impl Raft {
         if !(1..=FUTURE_HEIGHTS).contains(&message.height.saturating_sub(self.next_height())) {
             return;
         }
-        if matches!(message.body, Body::Canvass { .. }) {
+        if matches!(message.body, Body::PreVote { .. }) {
             // The election may need this node, which votes only at its own height.
             self.out.push(Output::Fetch {
                 height: message.height - 1,

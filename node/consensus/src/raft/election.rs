@@ -66,7 +66,7 @@ impl Raft {
         self.send_in(
             term,
             To::All,
-            Body::Canvass {
+            Body::PreVote {
                 acknowledged: self.acknowledged(),
             },
         );
@@ -89,7 +89,7 @@ impl Raft {
         self.enter_term(term.saturating_sub(1));
         if self.would_vote(term, acknowledged) {
             self.save_term();
-            self.send_in(term, To::One(sender), Body::Support);
+            self.send_in(term, To::One(sender), Body::PreVoteGranted);
         }
     }
 
@@ -114,7 +114,7 @@ impl Raft {
         self.save_term();
         self.send(
             To::All,
-            Body::Stand {
+            Body::RequestVote {
                 acknowledged: self.acknowledged(),
             },
         );

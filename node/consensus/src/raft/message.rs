@@ -16,9 +16,9 @@ const WHAT: &str = "a message of Raft";
 /// Bytes of a message beside its block, rounded up.
 const FIELDS_BYTES: usize = 512;
 
-const CANVASS: u8 = 1;
-const SUPPORT: u8 = 2;
-const STAND: u8 = 3;
+const PRE_VOTE: u8 = 1;
+const PRE_VOTE_GRANTED: u8 = 2;
+const REQUEST_VOTE: u8 = 3;
 const VOTE: u8 = 4;
 const HEARTBEAT: u8 = 5;
 const FOLLOW: u8 = 6;
@@ -41,13 +41,13 @@ pub struct Message {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Body {
     /// Asks for a pre-vote.
-    Canvass {
+    PreVote {
         acknowledged: u64,
     },
     /// Grants a pre-vote.
-    Support,
+    PreVoteGranted,
     /// Asks for a vote.
-    Stand {
+    RequestVote {
         acknowledged: u64,
     },
     Vote {
@@ -102,9 +102,9 @@ impl Message {
     pub fn encode(&self) -> Bytes {
         let (none, empty, copy) = (B256::ZERO, Bytes::new(), Bytes::copy_from_slice);
         let (kind, earlier_term, block, payload) = match &self.body {
-            Body::Canvass { acknowledged } => (CANVASS, *acknowledged, none, empty),
-            Body::Support => (SUPPORT, 0, none, empty),
-            Body::Stand { acknowledged } => (STAND, *acknowledged, none, empty),
+            Body::PreVote { acknowledged } => (PRE_VOTE, *acknowledged, none, empty),
+            Body::PreVoteGranted => (PRE_VOTE_GRANTED, 0, none, empty),
+            Body::RequestVote { acknowledged } => (REQUEST_VOTE, *acknowledged, none, empty),
             Body::Vote { candidate } => (VOTE, 0, none, copy(candidate.as_bytes())),
             Body::Heartbeat => (HEARTBEAT, 0, none, empty),
             Body::Follow { proposed, unix_ms } => (FOLLOW, *proposed, none, alloy_rlp::encode(unix_ms).into()),
@@ -157,11 +157,11 @@ impl Wire {
         } = self.fields;
         let sixty_four = || <[u8; 64]>::try_from(&payload[..]).map_err(|_| malformed("its payload must have 64 bytes"));
         let body = match self.kind {
-            CANVASS => Body::Canvass {
+            PRE_VOTE => Body::PreVote {
                 acknowledged: earlier_term,
             },
-            SUPPORT => Body::Support,
-            STAND => Body::Stand {
+            PRE_VOTE_GRANTED => Body::PreVoteGranted,
+            REQUEST_VOTE => Body::RequestVote {
                 acknowledged: earlier_term,
             },
             VOTE => Body::Vote {

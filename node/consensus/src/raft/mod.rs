@@ -1,7 +1,7 @@
 //! Raft, with one block under way (spec/ledger.md 3, ADR 0074). Sealers may stop, and none lies.
 //!
 //! ```text
-//!  no word of a leader ─▶ CANVASS ─▶ majority SUPPORT ─▶ term + 1, STAND ─▶ majority VOTE ─▶ leader
+//!  no word of a leader ─▶ PRE_VOTE ─▶ majority PRE_VOTE_GRANTED ─▶ term + 1, REQUEST_VOTE ─▶ majority VOTE ─▶ leader
 //!
 //!  leader         its acknowledged block, or Build ─▶ PROPOSE      HEARTBEAT ◀─▶ FOLLOW, or it resigns
 //!  every sealer   Execute ─▶ vote log ─▶ signed ACK to all

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use althing_types::genesis::StateKind;
-use althing_types::{B256, ChangeSet, SnapshotMark};
+use althing_types::{B256, ChangeSet, SnapshotCommitment};
 
 use super::net_changes::net_changes;
 use super::{Head, Inner, Ledger, StateAt};
@@ -30,7 +30,7 @@ impl PreparedState {
     }
 
     /// The mark that the candidate's section must carry.
-    pub fn snapshot(&self) -> Option<SnapshotMark> {
+    pub fn snapshot(&self) -> Option<SnapshotCommitment> {
         self.layer.snapshot
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use althing_types::{Account, Address, B256, Bytes, SnapshotMark, U256};
+use althing_types::{Account, Address, B256, Bytes, SnapshotCommitment, U256};
 
 use crate::error::StorageResultExt;
 use crate::storage::{Column, Storage};
@@ -33,7 +33,7 @@ pub(crate) struct Layer {
     pub(crate) height: u64,
     pub(crate) parent_root: B256,
     pub(crate) state_root: B256,
-    pub(crate) snapshot: Option<SnapshotMark>,
+    pub(crate) snapshot: Option<SnapshotCommitment>,
     pub(crate) accounts: Vec<AccountChange>,
     pub(crate) slots: Vec<SlotChange>,
     pub(crate) code: BTreeMap<B256, Bytes>,

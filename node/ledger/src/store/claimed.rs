@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use althing_types::store::StoreState;
 
-use super::disk::Tie;
+use super::disk::Binding;
 use super::link::{Claim, Link};
 use super::local_copy::{Blocks, LocalCopy};
-use super::maintenance::{Keeper, Probes};
-use super::move_state::Standing;
+use super::maintenance::{Maintenance, Probes};
+use super::move_state::MoveState;
 use super::open::Opening;
 use super::reader::head;
 use super::votes::{StoredVotes, Votes, file_error};
@@ -36,7 +36,7 @@ pub struct OpenedCopy {
     pub votes: Votes,
     /// The vote log's records, in the order they were appended.
     pub records: Vec<Record>,
-    pub keeper: Keeper,
+    pub maintenance: Maintenance,
 }
 
 impl Claimed<'_> {
@@ -72,7 +72,7 @@ impl Claimed<'_> {
     /// Makes the ledger that was built on [`Self::disk`] the local copy. Until then, a crash leaves a disk that was empty without a ledger.
     pub fn adopt(&self, built: &Ledger) -> Result<(), StorageError> {
         let link = &*self.link;
-        if !link.disk.tie().is_copying {
+        if !link.disk.binding().is_copying {
             return Ok(());
         }
         let stored_format = format::of(&link.reader)?;
@@ -103,7 +103,7 @@ impl Claimed<'_> {
             link: self.link,
             blocks: Blocks::Claimed(self.blocks).into(),
         });
-        let keeper = Keeper {
+        let maintenance = Maintenance {
             copy: Arc::clone(&copy),
             votes: votes.clone(),
             horizon: self.opening.horizon(),
@@ -113,7 +113,7 @@ impl Claimed<'_> {
             storage: copy,
             votes,
             records,
-            keeper,
+            maintenance,
         }
     }
 
@@ -130,10 +130,10 @@ impl Claimed<'_> {
             log.append(record.height, &record.payload).map_err(file_error)?;
         }
         log.sync().map_err(file_error)?;
-        self.blocks.write(&Standing::MovedOut.batch())?;
-        Tie {
-            epoch: self.link.disk.tie().epoch,
-            ..Tie::default()
+        self.blocks.write(&MoveState::MovedOut.batch())?;
+        Binding {
+            epoch: self.link.disk.binding().epoch,
+            ..Binding::default()
         }
         .write(successor)
     }

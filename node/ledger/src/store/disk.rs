@@ -15,7 +15,7 @@ const KEY: &[u8] = b"own/tie";
 
 /// How a disk is tied to a store. The default is a disk that has never had one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, RlpEncodable, RlpDecodable)]
-pub(super) struct Tie {
+pub(super) struct Binding {
     /// The vote log is in the store, and the disk is only a copy.
     pub(super) is_bound: bool,
     /// A takeover has not passed its checks, so the rows count for nothing.
@@ -43,22 +43,22 @@ pub(super) struct Tie {
 #[derive(Debug)]
 pub(super) struct Disk {
     pub(super) storage: Arc<dyn Storage>,
-    tie: Mutex<Tie>,
+    binding: Mutex<Binding>,
     floor: AtomicU64,
 }
 
 impl Disk {
     pub(super) fn open(storage: Arc<dyn Storage>) -> Result<Self, StorageError> {
-        let tie: Tie = record(&*storage, KEY)?.unwrap_or_default();
+        let binding: Binding = record(&*storage, KEY)?.unwrap_or_default();
         Ok(Self {
             storage,
-            floor: tie.floor.into(),
-            tie: tie.into(),
+            floor: binding.floor.into(),
+            binding: binding.into(),
         })
     }
 
-    pub(super) fn tie(&self) -> Tie {
-        self.tie.lock().clone()
+    pub(super) fn binding(&self) -> Binding {
+        self.binding.lock().clone()
     }
 
     /// It rises before rows are dropped, so a reader asks for it after its read.
@@ -66,27 +66,27 @@ impl Disk {
         self.floor.load(Ordering::SeqCst)
     }
 
-    pub(super) fn remember(&self, change: impl FnOnce(&mut Tie)) -> Result<(), StorageError> {
+    pub(super) fn remember(&self, change: impl FnOnce(&mut Binding)) -> Result<(), StorageError> {
         self.write(Batch::default(), change)
     }
 
-    /// Writes rows together with a change of the tie.
-    pub(super) fn write(&self, mut batch: Batch, change: impl FnOnce(&mut Tie)) -> Result<(), StorageError> {
-        let mut tie = self.tie.lock();
-        let mut changed = tie.clone();
+    /// Writes rows together with a change of the binding.
+    pub(super) fn write(&self, mut batch: Batch, change: impl FnOnce(&mut Binding)) -> Result<(), StorageError> {
+        let mut binding = self.binding.lock();
+        let mut changed = binding.clone();
         change(&mut changed);
-        if changed == *tie && batch.is_empty() {
+        if changed == *binding && batch.is_empty() {
             return Ok(());
         }
         batch.put(Column::Meta, KEY, alloy_rlp::encode(&changed));
         self.floor.fetch_max(changed.floor, Ordering::SeqCst);
         self.storage.write(batch)?;
         self.floor.store(changed.floor, Ordering::SeqCst);
-        *tie = changed;
+        *binding = changed;
         Ok(())
     }
 
-    /// Deletes the rows of a column whose keys `is_obsolete` accepts, but never the tie.
+    /// Deletes the rows of a column whose keys `is_obsolete` accepts, but never the binding.
     pub(super) fn clear(&self, column: Column, is_obsolete: impl Fn(&[u8]) -> bool) -> Result<(), StorageError> {
         let mut batches = Batches::new(|batch| self.write(batch, |_| {}));
         for entry in self.storage.iterate(column, &[]) {
@@ -101,11 +101,11 @@ impl Disk {
 
 /// For a group without a store: a copy lacks the vote log, and old blocks too.
 pub fn refuse_copy(local: &dyn Storage, folder: &Path) -> Result<(), OpenError> {
-    let tie = record::<Tie>(local, KEY).map_err(|source| OpenError::Storage {
+    let binding = record::<Binding>(local, KEY).map_err(|source| OpenError::Storage {
         folder: folder.into(),
         source,
     })?;
-    if tie.is_some_and(|tie| tie.is_bound) {
+    if binding.is_some_and(|binding| binding.is_bound) {
         return Err(OpenError::Copy { folder: folder.into() });
     }
     Ok(())
@@ -114,19 +114,19 @@ pub fn refuse_copy(local: &dyn Storage, folder: &Path) -> Result<(), OpenError> 
 /// Passes the claim of a store from a group's ledger to the one from a snapshot that replaces it. The next opening uploads the new ledger.
 /// Nothing changes if the old one has no store, or the new one has left it.
 pub fn inherit_claim(old: &dyn Storage, new: &dyn Storage) -> Result<(), StorageError> {
-    match record::<Tie>(old, KEY)? {
-        Some(tie) if tie.is_bound && record::<Tie>(new, KEY)?.is_none() => Tie {
+    match record::<Binding>(old, KEY)? {
+        Some(binding) if binding.is_bound && record::<Binding>(new, KEY)?.is_none() => Binding {
             needs_upload: true,
             floor: 0,
             oldest: 0,
-            ..tie
+            ..binding
         }
         .write(new),
         _ => Ok(()),
     }
 }
 
-impl Tie {
+impl Binding {
     /// Writes the record to a storage that no [`Disk`] has open.
     pub(super) fn write(&self, storage: &dyn Storage) -> Result<(), StorageError> {
         let mut batch = Batch::default();

@@ -40,11 +40,11 @@ impl Horizon {
     /// Makes a disk with a new ledger a copy: from now on, the store answers for all of its present blocks. Their indexes and old history
     /// are dropped at once, because no row of changes lists them.
     pub(super) fn begin(self, disk: &Disk, head: u64, oldest: u64) -> Result<(), StorageError> {
-        disk.remember(|tie| {
-            tie.is_copying = false;
-            tie.needs_upload = false;
-            tie.floor = head + 1;
-            tie.oldest = oldest;
+        disk.remember(|binding| {
+            binding.is_copying = false;
+            binding.needs_upload = false;
+            binding.floor = head + 1;
+            binding.oldest = oldest;
         })?;
         let kept = self.first_kept(head);
         disk.clear(Column::History, |key| {
@@ -55,14 +55,14 @@ impl Horizon {
 
     /// Drops one batch, and returns whether more is due.
     pub(super) fn prune(self, copy: &LocalCopy, head: u64) -> Result<bool, StorageError> {
-        let (first, kept) = (copy.link.disk.tie().oldest, self.first_kept(head));
+        let (first, kept) = (copy.link.disk.binding().oldest, self.first_kept(head));
         let (mut batch, mut height) = (Batch::default(), first);
         while height < kept.min(first + BLOCKS_MAX) && batch.len() < ROWS_MAX {
             drop_block(copy, height, &mut batch)?;
             height += 1;
         }
-        copy.link.disk.write(batch, |tie| {
-            (tie.oldest, tie.floor) = (height, tie.floor.max(height));
+        copy.link.disk.write(batch, |binding| {
+            (binding.oldest, binding.floor) = (height, binding.floor.max(height));
         })?;
         Ok(height < kept)
     }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use althing_crypto::Suite;
 
-use super::disk::{Disk, Tie};
+use super::disk::{Binding, Disk};
 use super::monitor::Monitor;
 use super::reader::StoreReader;
 use crate::storage::{Batch, Lane, Owner, StorageError, Store, StoreError};
@@ -68,11 +68,11 @@ fn is_of_claim(owner: &Owner, claim: u64) -> bool {
 }
 
 /// Judges the owner record of the lane of votes, which decides who owns a store.
-pub(super) fn lineage(tie: &Tie, owner: Option<&Owner>) -> Lineage {
+pub(super) fn lineage(binding: &Binding, owner: Option<&Owner>) -> Lineage {
     match owner {
-        Some(owner) if is_of_claim(owner, tie.next_claim) => Lineage::Own,
-        Some(owner) if is_of_claim(owner, tie.claim) && owner.sequence >= tie.sequence => Lineage::Own,
-        Some(owner) if !is_of_claim(owner, tie.claim) && owner.epoch >= tie.epoch => Lineage::Other,
+        Some(owner) if is_of_claim(owner, binding.next_claim) => Lineage::Own,
+        Some(owner) if is_of_claim(owner, binding.claim) && owner.sequence >= binding.sequence => Lineage::Own,
+        Some(owner) if !is_of_claim(owner, binding.claim) && owner.epoch >= binding.epoch => Lineage::Other,
         _ => Lineage::Older,
     }
 }
@@ -82,17 +82,17 @@ impl Link {
     ///
     /// Epochs follow the clock, so that a claim of a restored store is still above the claims that the restore has undone.
     pub(super) fn claim(self: &Arc<Self>, seen: Option<&Owner>, unix_ms: u64) -> Result<(Claim, Claim), StorageError> {
-        self.disk.remember(|tie| {
-            if tie.next_claim == 0 {
-                tie.next_claim = random();
+        self.disk.remember(|binding| {
+            if binding.next_claim == 0 {
+                binding.next_claim = random();
             }
         })?;
-        let tie = self.disk.tie();
+        let binding = self.disk.binding();
         let owner = Owner {
-            epoch: unix_ms.max(seen.map_or(0, |seen| seen.epoch).max(tie.epoch) + 1),
+            epoch: unix_ms.max(seen.map_or(0, |seen| seen.epoch).max(binding.epoch) + 1),
             sequence: 0,
             // The second part tells apart two processes whose disks are clones.
-            holder: format!("{:016x}-{:016x}", tie.next_claim, random()),
+            holder: format!("{:016x}-{:016x}", binding.next_claim, random()),
         };
         let holder = |owner: Option<&Owner>| owner.map(|owner| owner.holder.clone());
         let votes = self.claim_lane(Lane::Votes, &owner, |found| Ok(holder(found) == holder(seen)))?;
@@ -134,15 +134,15 @@ impl Link {
             }
             Some(found) if found.holder != confirmed.holder && found.epoch >= confirmed.epoch => {
                 // If the disk fails, the next opening still finds the other claim in the store.
-                let _ = self.disk.remember(|tie| tie.is_fenced = true);
+                let _ = self.disk.remember(|binding| binding.is_fenced = true);
                 fenced()
             }
             _ => {
                 let why = "the store lacks writes that it had confirmed, as after a restore or with a wrong uri";
                 // The right store may come back, so only the next opening judges whether votes are lost.
-                let remembered = self.disk.remember(|tie| {
-                    if is_of_claim(confirmed, tie.claim) {
-                        tie.sequence = tie.sequence.max(self.voted.load(Ordering::SeqCst));
+                let remembered = self.disk.remember(|binding| {
+                    if is_of_claim(confirmed, binding.claim) {
+                        binding.sequence = binding.sequence.max(self.voted.load(Ordering::SeqCst));
                     }
                 });
                 match remembered {

@@ -17,7 +17,7 @@ const PROBES_PER_CHECK: u32 = 60;
 
 /// Tests call its steps; a node gives it a thread.
 #[derive(Debug)]
-pub struct Keeper {
+pub struct Maintenance {
     pub(super) copy: Arc<LocalCopy>,
     pub(super) votes: Votes,
     pub(super) horizon: Horizon,
@@ -33,12 +33,12 @@ pub(super) struct Probes {
 
 /// Dropping it ends the thread and waits for it, so that the disk can be opened again.
 #[derive(Debug)]
-pub struct KeeperThread {
+pub struct MaintenanceThread {
     monitor: Arc<Monitor>,
     thread: Option<JoinHandle<()>>,
 }
 
-impl Keeper {
+impl Maintenance {
     fn monitor(&self) -> &Arc<Monitor> {
         &self.copy.link.monitor
     }
@@ -50,7 +50,7 @@ impl Keeper {
         // The next opening notices a restore by it. A failing disk shows at the next block.
         let _ = link
             .disk
-            .remember(|tie| tie.sequence = tie.sequence.max(votes.sequence));
+            .remember(|binding| binding.sequence = binding.sequence.max(votes.sequence));
         let blocks = self.copy.blocks.lock().claim().ok().map(|claim| claim.owner().clone());
         let mut lanes = [(Lane::Votes, votes)]
             .into_iter()
@@ -88,11 +88,11 @@ impl Keeper {
     }
 
     /// Runs until the monitor is stopped. Its log lines have the caller's span.
-    pub fn spawn(self, name: String) -> std::io::Result<KeeperThread> {
+    pub fn spawn(self, name: String) -> std::io::Result<MaintenanceThread> {
         let (monitor, span) = (Arc::clone(self.monitor()), tracing::Span::current());
         let thread = std::thread::Builder::new().name(name);
         let thread = Some(thread.spawn(move || span.in_scope(|| self.run()))?);
-        Ok(KeeperThread { monitor, thread })
+        Ok(MaintenanceThread { monitor, thread })
     }
 
     fn run(mut self) {
@@ -112,7 +112,7 @@ impl Keeper {
     }
 }
 
-impl Drop for KeeperThread {
+impl Drop for MaintenanceThread {
     fn drop(&mut self) {
         self.monitor.stop();
         if let Some(thread) = self.thread.take() {

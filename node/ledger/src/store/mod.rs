@@ -4,7 +4,7 @@
 //! open:    decide (pure) ─▶ claim both lanes ─▶ vote log ─▶ give the store what only the disk has ─▶ the caller joins from the store
 //! commit ─▶ store (fenced, with the block's Changes) ─▶ local disk        vote ─▶ store (fenced) ─▶ network
 //! read   ─▶ local disk ─▶ store, for heights below the floor
-//! keeper:  asks for the owner records; drops the rows beyond the horizon
+//! maintenance:  asks for the owner records; drops the rows beyond the horizon
 //! ```
 //!
 //! Invariants: the store has every block that the local disk has, unless it was restored. The local disk has every row of the heights from
@@ -33,7 +33,7 @@ pub use changes::{Changes, MetaRow, StateChange};
 pub use claimed::{Claimed, OpenedCopy};
 pub use compare::{Comparison, Finding, Verdict};
 pub use disk::{inherit_claim, refuse_copy};
-pub use maintenance::{Keeper, KeeperThread};
+pub use maintenance::{Maintenance, MaintenanceThread};
 pub use monitor::{Meter, Monitor};
 pub use move_state::{is_occupied, is_whole};
 pub use open::{Opening, PATIENCE};

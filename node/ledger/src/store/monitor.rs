@@ -106,7 +106,7 @@ impl Monitor {
         self.seen.lock().probe_trouble.clone()
     }
 
-    /// Ends retries, copying and the keeper's thread, each after its current call of the store.
+    /// Ends retries, copying and the maintenance's thread, each after its current call of the store.
     pub fn stop(&self) {
         let _seen = self.seen.lock();
         self.stopped.store(true, Ordering::Relaxed);
@@ -168,7 +168,7 @@ impl Monitor {
         }
     }
 
-    /// Shows why the keeper's work does not advance.
+    /// Shows why the maintenance's work does not advance.
     pub(super) fn hindered(&self, error: Option<&StorageError>) {
         let message = error.map(|error| format!("dropping old rows is delayed: {error}"));
         let before = std::mem::replace(&mut self.seen.lock().status.message, message.clone());

@@ -8,7 +8,7 @@ use crate::storage::{Batch, Column, Storage, StorageError, Store};
 const KEY: &[u8] = b"own/standing";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(super) enum MoveState {
     /// The store holds the ledger and the vote log, if it holds anything.
     Whole,
     /// A disk uploads its ledger, and still has the vote log.
@@ -19,7 +19,7 @@ pub(super) enum Standing {
     MovedOut,
 }
 
-impl Standing {
+impl MoveState {
     pub(super) fn read(store: &dyn Storage) -> Result<Self, StorageError> {
         let number: u8 = record(store, KEY)?.unwrap_or_default();
         let known = [Self::Whole, Self::MovingIn, Self::Replacing, Self::MovedOut]
@@ -38,15 +38,15 @@ impl Standing {
 
 /// Returns false while a ledger is uploaded into this store, and after it has moved out.
 pub fn is_whole(store: &dyn Storage) -> Result<bool, StorageError> {
-    Ok(Standing::read(store)? == Standing::Whole)
+    Ok(MoveState::read(store)? == MoveState::Whole)
 }
 
 /// Returns whether a store has a ledger, or waits for the disk that has begun to upload one.
 pub fn is_occupied(store: Arc<dyn Store>) -> Result<bool, StorageError> {
     let reader = StoreReader::new(store);
-    Ok(match Standing::read(&reader)? {
-        Standing::Whole => head(&reader)?.is_some(),
-        Standing::MovingIn => true,
-        Standing::Replacing | Standing::MovedOut => false,
+    Ok(match MoveState::read(&reader)? {
+        MoveState::Whole => head(&reader)?.is_some(),
+        MoveState::MovingIn => true,
+        MoveState::Replacing | MoveState::MovedOut => false,
     })
 }

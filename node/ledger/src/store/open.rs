@@ -16,8 +16,8 @@ use super::disk::Disk;
 use super::horizon::Horizon;
 use super::link::{Claim, Lineage, Link, fenced, lineage};
 use super::monitor::Monitor;
-use super::move_state::Standing;
-use super::open_mode::{Facts, Way};
+use super::move_state::MoveState;
+use super::open_mode::{Facts, OpenMode};
 use super::reader::{StoreReader, head, record};
 use super::upload;
 use super::votes::{FoundVotes, StoredVotes, file_error};
@@ -64,7 +64,7 @@ impl Opening<'_> {
             }
         };
         let disk = Disk::open(Arc::clone(&self.local)).map_err(failed)?;
-        if !disk.tie().is_copying {
+        if !disk.binding().is_copying {
             format::check(&*self.local, self.folder)?;
         }
         let opened = self.open_disk(disk).map_err(failed)?;
@@ -75,53 +75,54 @@ impl Opening<'_> {
     }
 
     fn open_disk(&self, disk: Disk) -> Result<Option<Claimed<'_>>, StorageError> {
-        let tie = disk.tie();
-        if tie.is_fenced {
+        let binding = disk.binding();
+        if binding.is_fenced {
             return Err(fenced());
         }
         // Without asking the store: this is also the way back from one that could never be reached.
-        if self.is_leaving && !tie.is_bound && head(&*self.local)?.is_some() {
+        if self.is_leaving && !binding.is_bound && head(&*self.local)?.is_some() {
             return Ok(None);
         }
         let link = self.connect(disk)?;
         let seen = link.store.owner(Lane::Votes)?;
-        let lineage = lineage(&tie, seen.as_ref());
+        let lineage = lineage(&binding, seen.as_ref());
         let facts = self.facts(&link, lineage)?;
-        if facts.way().inspect_err(|error| remember_fence(&link, error))? == Way::Apart {
+        if facts.way().inspect_err(|error| remember_fence(&link, error))? == OpenMode::Apart {
             return Ok(None);
         }
         // The claim replaces the owner record, which may be the only evidence.
-        link.disk.remember(|tie| tie.has_lost_votes = facts.is_restored())?;
+        link.disk
+            .remember(|binding| binding.has_lost_votes = facts.is_restored())?;
         link.store.create()?;
         let (votes, mut blocks) = link.claim(seen.as_ref(), self.unix_ms)?;
         // The former owner may have written until now, and even have moved out.
         let facts = self.facts(&link, lineage)?;
         let way = facts.way()?;
-        if way == Way::Apart {
+        if way == OpenMode::Apart {
             return Ok(None);
         }
         let epoch = votes.owner().epoch;
         let votes = self.open_votes(&link, votes, &mut blocks, &facts, way)?;
         // Until the disk is bound, the node can go back to its own ledger and its file of votes.
         match way {
-            Way::Upload => upload::upload(&link, &mut blocks)?,
-            Way::New => upload::clear(&link, &mut blocks)?,
-            Way::TakeOver | Way::Resume | Way::Apart => {}
+            OpenMode::Upload => upload::upload(&link, &mut blocks)?,
+            OpenMode::New => upload::clear(&link, &mut blocks)?,
+            OpenMode::TakeOver | OpenMode::Resume | OpenMode::Apart => {}
         }
-        link.disk.remember(|tie| {
-            tie.is_bound = true;
-            tie.is_copying = facts.local.is_none();
-            tie.needs_upload = way == Way::Upload;
-            tie.has_lost_votes = false;
-            tie.epoch = epoch;
-            tie.claim = std::mem::take(&mut tie.next_claim);
-            tie.sequence = 0;
-            tie.restored = self.config.restored;
+        link.disk.remember(|binding| {
+            binding.is_bound = true;
+            binding.is_copying = facts.local.is_none();
+            binding.needs_upload = way == OpenMode::Upload;
+            binding.has_lost_votes = false;
+            binding.epoch = epoch;
+            binding.claim = std::mem::take(&mut binding.next_claim);
+            binding.sequence = 0;
+            binding.restored = self.config.restored;
         })?;
         self.remove_votes_file()?;
         info!(store = link.store.address(), epoch, "the store is claimed");
         self.settle(&link, &mut blocks, &facts, way)?;
-        let is_disk_behind = way != Way::Upload && way != Way::New && facts.local < facts.stored;
+        let is_disk_behind = way != OpenMode::Upload && way != OpenMode::New && facts.local < facts.stored;
         Ok(Some(Claimed {
             opening: self,
             link,
@@ -132,12 +133,12 @@ impl Opening<'_> {
     }
 
     /// Completes the opening of a bound disk, so that the store has every block that the disk has.
-    fn settle(&self, link: &Link, blocks: &mut Claim, facts: &Facts, way: Way) -> Result<(), StorageError> {
-        if Standing::read(&link.reader)? != Standing::Whole {
-            blocks.write(&Standing::Whole.batch())?;
+    fn settle(&self, link: &Link, blocks: &mut Claim, facts: &Facts, way: OpenMode) -> Result<(), StorageError> {
+        if MoveState::read(&link.reader)? != MoveState::Whole {
+            blocks.write(&MoveState::Whole.batch())?;
         }
         match facts.local {
-            Some(height) if way == Way::Upload => {
+            Some(height) if way == OpenMode::Upload => {
                 info!("the ledger has moved into the store; the local disk is only a copy now");
                 self.horizon()
                     .begin(&link.disk, height, read_oldest(&*self.local)?.header)
@@ -152,10 +153,10 @@ impl Opening<'_> {
                 Column::ALL
                     .into_iter()
                     .try_for_each(|column| link.disk.clear(column, |_| true))?;
-                link.disk.remember(|tie| {
-                    tie.is_copying = way == Way::TakeOver;
-                    tie.floor = 0;
-                    tie.oldest = 0;
+                link.disk.remember(|binding| {
+                    binding.is_copying = way == OpenMode::TakeOver;
+                    binding.floor = 0;
+                    binding.oldest = 0;
                 })
             }
         }
@@ -216,8 +217,8 @@ impl Opening<'_> {
     }
 
     fn facts(&self, link: &Link, lineage: Lineage) -> Result<Facts, StorageError> {
-        let tie = link.disk.tie();
-        let local = if tie.is_copying {
+        let binding = link.disk.binding();
+        let local = if binding.is_copying {
             None
         } else {
             head(&*self.local)?.map(|head| head.height)
@@ -228,9 +229,9 @@ impl Opening<'_> {
             |height: &u64| local.is_none() && self.genesis.snapshots().pending(*height) == Some(first_state);
         let has_identity = link.reader.get(Column::Meta, keys::IDENTITY)?.is_some();
         let stored = head(&link.reader)?.map(|head| head.height);
-        let standing = Standing::read(&link.reader)?;
+        let move_state = MoveState::read(&link.reader)?;
         // Otherwise the store would count as empty, and all its rows would be deleted.
-        if has_identity && stored.is_none() && standing == Standing::Whole {
+        if has_identity && stored.is_none() && move_state == MoveState::Whole {
             return Err(StorageError::Corrupt(
                 "the store has a ledger, but its table meta lacks the row `head`; repair that row, or restore the store and raise \
                  [storage] restored"
@@ -240,11 +241,11 @@ impl Opening<'_> {
         Ok(Facts {
             local,
             stored: stored.filter(|height| !is_unproved(height)),
-            standing,
+            move_state,
             has_votes: link.reader.seek(Column::Votes, &[], &[])?.is_some(),
             is_leaving: self.is_leaving,
             restored: self.config.restored,
-            tie,
+            binding,
             lineage,
         })
     }
@@ -256,19 +257,20 @@ impl Opening<'_> {
         claim: Claim,
         blocks: &mut Claim,
         facts: &Facts,
-        way: Way,
+        way: OpenMode,
     ) -> Result<StoredVotes, StorageError> {
         let found = FoundVotes::read(&link.reader)?;
         let restored = self.config.restored;
         // The file counts until the disk is bound, so a crash before that carries it over again.
-        let has_file = !facts.tie.is_bound && (way == Way::Upload || (way == Way::New && !found.has_records()));
+        let has_file =
+            !facts.binding.is_bound && (way == OpenMode::Upload || (way == OpenMode::New && !found.has_records()));
         let in_file = has_file.then(|| VoteLog::open_in(self.engines.files(), self.votes_file, self.engines.cipher()));
         let in_file = in_file.transpose().map_err(file_error)?.map(|opened| opened.records);
-        let is_moving_in = way == Way::Upload && in_file.as_ref().is_some_and(|records| !records.is_empty());
+        let is_moving_in = way == OpenMode::Upload && in_file.as_ref().is_some_and(|records| !records.is_empty());
         if is_moving_in {
-            blocks.write(&Standing::MovingIn.batch())?;
+            blocks.write(&MoveState::MovingIn.batch())?;
         }
-        let is_declared = restored > found.restored.unwrap_or(facts.tie.restored);
+        let is_declared = restored > found.restored.unwrap_or(facts.binding.restored);
         let votes = if let Some(records) = in_file {
             found.replace(claim, records, restored)?
         } else if is_declared || facts.is_restored() || found.is_empty() {
@@ -281,8 +283,8 @@ impl Opening<'_> {
             found.resume(claim)?
         };
         // A successor trusts the votes of a store with this mark, so outdated ones must be gone first.
-        if !is_moving_in && matches!(way, Way::Upload | Way::New) {
-            blocks.write(&Standing::Replacing.batch())?;
+        if !is_moving_in && matches!(way, OpenMode::Upload | OpenMode::New) {
+            blocks.write(&MoveState::Replacing.batch())?;
         }
         Ok(votes)
     }
@@ -291,7 +293,7 @@ impl Opening<'_> {
 fn remember_fence(link: &Link, error: &StorageError) {
     if matches!(error, StorageError::Fenced(_)) {
         // If the disk fails, the next opening finds the other claim again.
-        let _ = link.disk.remember(|tie| tie.is_fenced = true);
+        let _ = link.disk.remember(|binding| binding.is_fenced = true);
     }
 }
 

@@ -1,12 +1,12 @@
 //! Decides from the state of disk and store how a group opens.
 
-use super::disk::Tie;
+use super::disk::Binding;
 use super::link::{Lineage, fenced};
-use super::move_state::Standing;
+use super::move_state::MoveState;
 use crate::storage::StorageError;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Way {
+pub(super) enum OpenMode {
     /// The group runs on its disk, and the store is left alone.
     Apart,
     /// Neither side has a ledger.
@@ -21,12 +21,12 @@ pub(super) enum Way {
 
 #[derive(Debug)]
 pub(super) struct Facts {
-    pub(super) tie: Tie,
+    pub(super) binding: Binding,
     pub(super) lineage: Lineage,
     /// The heads; none without a ledger.
     pub(super) local: Option<u64>,
     pub(super) stored: Option<u64>,
-    pub(super) standing: Standing,
+    pub(super) move_state: MoveState,
     /// The store has a vote log, which may be empty.
     pub(super) has_votes: bool,
     /// `[storage] type` is RocksDB.
@@ -38,32 +38,32 @@ pub(super) struct Facts {
 impl Facts {
     /// Whether the disk proves that the store has lost writes.
     pub(super) fn is_restored(&self) -> bool {
-        self.tie.is_bound
-            && (self.tie.has_lost_votes
+        self.binding.is_bound
+            && (self.binding.has_lost_votes
                 || self.lineage == Lineage::Older
-                || (self.local > self.stored && !self.tie.needs_upload))
+                || (self.local > self.stored && !self.binding.needs_upload))
     }
 
-    pub(super) fn way(&self) -> Result<Way, StorageError> {
-        let tie = &self.tie;
-        if tie.is_bound && (tie.is_fenced || self.lineage == Lineage::Other) {
+    pub(super) fn way(&self) -> Result<OpenMode, StorageError> {
+        let binding = &self.binding;
+        if binding.is_bound && (binding.is_fenced || self.lineage == Lineage::Other) {
             return Err(fenced());
         }
         let refuse = |why: &str| Err(StorageError::Refused(why.to_owned()));
         let is_own = self.lineage == Lineage::Own;
-        let standing = match self.standing {
+        let move_state = match self.move_state {
             // A move out has ended between marking the store and freeing the disk, so no vote has been cast since.
-            Standing::MovedOut if tie.is_bound && is_own && !tie.needs_upload => Standing::Whole,
-            standing => standing,
+            MoveState::MovedOut if binding.is_bound && is_own && !binding.needs_upload => MoveState::Whole,
+            move_state => move_state,
         };
-        let is_whole = standing == Standing::Whole && self.stored.is_some();
+        let is_whole = move_state == MoveState::Whole && self.stored.is_some();
         // A store without a ledger may still have the only vote log, which must move out too.
-        let has_nothing = standing == Standing::MovedOut || (standing != Standing::MovingIn && !self.has_votes);
+        let has_nothing = move_state == MoveState::MovedOut || (move_state != MoveState::MovingIn && !self.has_votes);
         match self.local {
-            None if is_whole => Ok(Way::TakeOver),
-            None if self.is_leaving && !tie.is_bound && has_nothing => Ok(Way::Apart),
-            None if matches!(standing, Standing::Whole | Standing::Replacing) => Ok(Way::New),
-            None if standing == Standing::MovedOut => refuse(
+            None if is_whole => Ok(OpenMode::TakeOver),
+            None if self.is_leaving && !binding.is_bound && has_nothing => Ok(OpenMode::Apart),
+            None if matches!(move_state, MoveState::Whole | MoveState::Replacing) => Ok(OpenMode::New),
+            None if move_state == MoveState::MovedOut => refuse(
                 "the ledger has moved out of this store, which is out of date; start the node on the disk that it moved to. If that \
                  is lost, connect an empty database: the node fetches the ledger from its peers and abstains until it is safe",
             ),
@@ -71,31 +71,31 @@ impl Facts {
                 "the ledger has not finished moving into this store; start the node on the disk that it moves from. If that is lost, \
                  connect an empty database: the node fetches the ledger from its peers and abstains until it is safe",
             ),
-            Some(_) if !tie.is_bound => {
-                let may_replace = match standing {
-                    Standing::Whole => !is_whole,
-                    Standing::MovingIn => is_own,
-                    Standing::Replacing => true,
-                    Standing::MovedOut => self.local >= self.stored,
+            Some(_) if !binding.is_bound => {
+                let may_replace = match move_state {
+                    MoveState::Whole => !is_whole,
+                    MoveState::MovingIn => is_own,
+                    MoveState::Replacing => true,
+                    MoveState::MovedOut => self.local >= self.stored,
                 };
                 if may_replace {
-                    return Ok(Way::Upload);
+                    return Ok(OpenMode::Upload);
                 }
                 refuse(
                     "this folder and the store each hold a ledger of this node, and one is out of date; to go on with the store's, \
                      move the group's data folder away; to go on with the folder's, connect an empty database",
                 )
             }
-            Some(_) if tie.needs_upload => Ok(Way::Upload),
-            Some(_) if is_whole => Ok(Way::Resume),
+            Some(_) if binding.needs_upload => Ok(OpenMode::Upload),
+            Some(_) if is_whole => Ok(OpenMode::Resume),
             // An upload would lose what a disk with a floor has dropped.
-            Some(_) if tie.floor > 0 => refuse(
+            Some(_) if binding.floor > 0 => refuse(
                 "the store does not hold this node's ledger, and this folder is a copy without the old blocks; connect the former \
                  store again, or restore it and raise [storage] restored. To change the store, move to type=rocksdb first. If it is \
                  lost for good, connect an empty database and move this folder away: the node fetches the ledger from its peers and \
                  abstains until it is safe",
             ),
-            Some(_) if self.restored > tie.restored => Ok(Way::Upload),
+            Some(_) if self.restored > binding.restored => Ok(OpenMode::Upload),
             Some(_) => refuse(
                 "the store does not hold this node's ledger, and this folder is a copy without the vote log; connect the former store \
                  again. To change the store, move to type=rocksdb first. If it is lost for good, raise [storage] restored: the node \

@@ -7,7 +7,7 @@ use althing_consensus::{Protocol, Record, protocol_of};
 use althing_execution::{UnknownProtocolVersion, Versions, genesis_changes};
 use althing_ledger::storage::Engine;
 use althing_ledger::storage::StorageError;
-use althing_ledger::store::{Keeper, Votes, is_occupied, refuse_copy};
+use althing_ledger::store::{Maintenance, Votes, is_occupied, refuse_copy};
 use althing_ledger::vote_log::VoteLogError;
 use althing_ledger::{Ledger, OpenError, VoteLog, vote_log};
 use althing_replication::Abstention;
@@ -80,7 +80,7 @@ pub struct OpenReplica {
     pub(super) records: Vec<Record>,
     pub(super) assembler: Arc<Assembler>,
     pub(super) trusted: Trusted,
-    keeper: Option<Keeper>,
+    maintenance: Option<Maintenance>,
 }
 
 impl OpenReplica {
@@ -170,8 +170,8 @@ impl OpenReplica {
         ledger.set_account_index(spec.config.index_accounts);
         report_genesis_edits(spec.genesis.group_id, &opened.genesis_differences, &**metrics);
         let file = spec.folder.join(VOTES_FILE);
-        let (vote_log, records, keeper) = match copy {
-            Some(copy) => (copy.votes, copy.records, Some(copy.keeper)),
+        let (vote_log, records, maintenance) = match copy {
+            Some(copy) => (copy.votes, copy.records, Some(copy.maintenance)),
             None => {
                 let mut votes = VoteLog::open_in(engine.files(), &file, engines.cipher())?;
                 votes.log.set_compact_bytes(env.ledger_options.vote_log_compact_bytes);
@@ -206,13 +206,13 @@ impl OpenReplica {
             records,
             assembler: Arc::new(assembler),
             trusted,
-            keeper,
+            maintenance,
         })
     }
 
     /// Takes the maintenance work of the group's store, which the host must run. Returns `None` without a store.
-    pub const fn take_keeper(&mut self) -> Option<Keeper> {
-        self.keeper.take()
+    pub const fn take_maintenance(&mut self) -> Option<Maintenance> {
+        self.maintenance.take()
     }
 
     pub fn id(&self) -> GroupId {

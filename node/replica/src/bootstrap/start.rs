@@ -24,12 +24,12 @@ use crate::event::DriverEvent;
 use crate::executor::Executor;
 use crate::fork::watch::Forks;
 use crate::gossip::{GossipTask, carried};
-use crate::group_sender::Outlet;
+use crate::group_sender::GroupSender;
 use crate::halt::Halt;
 use crate::job::{Job, RunningExecution};
 use crate::latest::Latest;
 use crate::liveness::Liveness;
-use crate::members::Audience;
+use crate::members::Members;
 use crate::own_account::OwnAccount;
 use crate::pruning::{PruneTask, Pruning};
 use crate::queue::{Events, Queue};
@@ -117,7 +117,7 @@ fn connect(
         ..
     } = env;
     let id = open.id();
-    let audience = Audience::of(ledger, spec.own, spec.config.sync.allow_free_node)
+    let audience = Members::of(ledger, spec.own, spec.config.sync.allow_free_node)
         .map_err(|error| io::Error::other(format!("the members of group {id}: {error}")))?;
     let account = OwnAccount::new(key, &**suite, ledger.genesis())
         .map_err(|error| io::Error::other(format!("the node's account: {error}")))?;
@@ -125,8 +125,8 @@ fn connect(
     let (jobs, jobs_rx) = Queue::unbounded(&host, TaskKind::Executor);
     let (sync, sync_rx) = Queue::bounded(&host, TaskKind::Sync);
     let (gossip, gossip_rx) = Queue::unbounded(&host, TaskKind::Gossip);
-    let outlet = Outlet::new(network, audience, Arc::clone(&host), Arc::clone(metrics));
-    let forks = outlet.listen(Module::Forks);
+    let group_sender = GroupSender::new(network, audience, Arc::clone(&host), Arc::clone(metrics));
+    let forks = group_sender.listen(Module::Forks);
     // An alarm at the start must name its group, as the lines of the group's tasks do.
     let span = tracing::error_span!("ledger", chain = spec.node.chain.id, group = %id);
     let may_join =
@@ -143,7 +143,7 @@ fn connect(
         pool: restored_pool(open, on_entered(driver.clone(), gossip.clone(), Arc::clone(&host))),
         blocks: BlockCache::new(Arc::clone(suite)),
         execution: RunningExecution::default(),
-        outlet,
+        group_sender,
         pruning: Pruning::new(&spec.config),
         forks: span.in_scope(|| Forks::open(engines.files(), spec.folder.clone(), forks, metrics.clone())),
         joining: Joining::new(may_join, ledger.genesis().snapshots()),

@@ -46,7 +46,7 @@ impl Driver {
         self.context.metrics.message_refused(refusal.name());
         if refusal.is_malice() {
             warn!(peer = %peer.short(), "a consensus message is refused: {refusal}");
-            self.context.outlet.network().punish(peer);
+            self.context.group_sender.network().punish(peer);
         }
     }
 

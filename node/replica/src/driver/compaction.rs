@@ -86,12 +86,12 @@ impl Driver {
     }
 
     fn take_request(&mut self, peer: &NodeId, request: Request) -> Result<(), MessageRefusal> {
-        let (failed_rounds, outlet) = (self.context.consensus.load().failed_rounds, &self.context.outlet);
-        if let Some(answer) = self
-            .offers
-            .answer(*peer, request, failed_rounds, outlet.network().queued_bytes(peer))?
+        let (failed_rounds, group_sender) = (self.context.consensus.load().failed_rounds, &self.context.group_sender);
+        if let Some(answer) =
+            self.offers
+                .answer(*peer, request, failed_rounds, group_sender.network().queued_bytes(peer))?
         {
-            outlet.consensus_to(peer, answer);
+            group_sender.consensus_to(peer, answer);
         }
         Ok(())
     }
@@ -129,7 +129,7 @@ impl Driver {
             match step {
                 Step::Ask { request, misses } => {
                     self.context.metrics.compact(0, misses);
-                    self.context.outlet.consensus_to(&source.peer, request);
+                    self.context.group_sender.consensus_to(&source.peer, request);
                 }
                 Step::Rebuilt { message, hits } => {
                     self.context.metrics.compact(hits, 0);

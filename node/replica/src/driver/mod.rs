@@ -140,7 +140,7 @@ impl Driver {
             timeout_ms: context.active_config.config().timeout_ms,
             recovery: RecoveryState::new(spec.installed.clone(), adopted),
             events,
-            inbox: context.outlet.listen(Module::Consensus).into(),
+            inbox: context.group_sender.listen(Module::Consensus).into(),
             is_started: false,
             first_abstention: Abstention::is_open(&records).then_some(u64::MAX),
             context,

@@ -65,8 +65,8 @@ impl Driver {
     fn send(&mut self, to: To, message: Bytes) {
         let message = self.compact(to, &message).unwrap_or(message);
         match to {
-            To::All => self.context.outlet.consensus_to_all(message),
-            To::One(peer) => self.context.outlet.consensus_to(&peer, message),
+            To::All => self.context.group_sender.consensus_to_all(message),
+            To::One(peer) => self.context.group_sender.consensus_to(&peer, message),
         }
     }
 

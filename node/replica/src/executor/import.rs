@@ -44,7 +44,7 @@ impl Executor {
                     break;
                 }
                 Err(ImportError::MissesCheckpoint(height)) => {
-                    let source = self.context.outlet.network().describe(&peer);
+                    let source = self.context.group_sender.network().describe(&peer);
                     error!(alarm = "checkpoint_missed", peer = %peer.short(), "the blocks of {source} are refused: {}", Unproven::MissesCheckpoint(height));
                     self.context.sync.send(SyncEvent::OtherBranch { peer });
                     break;

@@ -11,7 +11,7 @@ const MESSAGE_BYTES_MAX: usize = 32 * 1024;
 
 /// The hash that a ledger has at a height.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
-pub struct Mark {
+pub struct BlockRef {
     pub(super) height: u64,
     pub(super) hash: B256,
 }
@@ -34,7 +34,7 @@ pub struct Certified {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ForkMessage {
     /// Ascending, from a height at which the ledgers agree to one at which they differ.
-    Marks(Vec<Mark>),
+    Marks(Vec<BlockRef>),
     /// The sender's block at the first height that differs.
     Claim(Box<Certified>),
     /// The same, after a claim that was true. It ends the exchange.
@@ -69,7 +69,7 @@ impl ForkMessage {
         };
         // Each mark costs a read of the ledger.
         let are_usable =
-            |marks: &[Mark]| marks.len() as u64 <= PARTS + 1 && marks.is_sorted_by(|a, b| a.height < b.height);
+            |marks: &[BlockRef]| marks.len() as u64 <= PARTS + 1 && marks.is_sorted_by(|a, b| a.height < b.height);
         match message.map_err(|error| DecodeError::malformed(WHAT, error))? {
             Self::Marks(marks) if !are_usable(&marks) => Err(DecodeError::malformed(
                 WHAT,
@@ -91,7 +91,7 @@ mod tests {
     fn marks_are_refused_when_too_many_or_unordered() {
         let decodes = |heights: Vec<u64>| {
             let hash = B256::ZERO;
-            let marks = heights.into_iter().map(|height| Mark { height, hash });
+            let marks = heights.into_iter().map(|height| BlockRef { height, hash });
             ForkMessage::decode(&ForkMessage::Marks(marks.collect()).encode()).is_ok()
         };
         assert!(decodes((0..=PARTS).collect()));

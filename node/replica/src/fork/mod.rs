@@ -50,7 +50,7 @@ pub(crate) fn tick(context: &Context) {
 
     let (head, now_ms) = (context.ledger.head(), context.clock.monotonic_ms());
     for (peer, status) in &context.view.load().peers {
-        let is_member = context.outlet.audience().receives(peer);
+        let is_member = context.group_sender.audience().receives(peer);
         // A ledger that began with a snapshot lacks the headers before it.
         let first = context.ledger.oldest().header.max(status.holdings.oldest.header);
         let last = status.height.min(head.height);
@@ -69,11 +69,13 @@ fn receive(context: &Context, peer: &NodeId, payload: &[u8]) {
         Ok(ForkMessage::Marks(marks)) => advance(context, peer, rules::compare(&marks, |at| hash_at(context, at))),
         Ok(ForkMessage::Claim(other)) => {
             if let Some(own) = judge(context, peer, &other) {
-                context.outlet.fork_to(peer, ForkMessage::Answer(own.into()).encode());
+                context
+                    .group_sender
+                    .fork_to(peer, ForkMessage::Answer(own.into()).encode());
             }
         }
         Ok(ForkMessage::Answer(other)) => drop(judge(context, peer, &other)),
-        Ok(ForkMessage::Request(range)) if context.outlet.audience().receives(peer) => advance(
+        Ok(ForkMessage::Request(range)) if context.group_sender.audience().receives(peer) => advance(
             context,
             peer,
             rules::step(range.first, range.last, |at| hash_at(context, at)),
@@ -82,13 +84,13 @@ fn receive(context: &Context, peer: &NodeId, payload: &[u8]) {
         Err(error) => {
             context.metrics.message_refused("malformed");
             warn!(peer = %peer.short(), "{error}");
-            context.outlet.network().punish(peer);
+            context.group_sender.network().punish(peer);
         }
     }
 }
 
 fn advance(context: &Context, peer: &NodeId, step: Option<Step>) {
-    let is_member = context.outlet.audience().receives(peer);
+    let is_member = context.group_sender.audience().receives(peer);
     let request = |first, last| Some(ForkMessage::Request(HeightRange { first, last }));
     let message = step.and_then(|step| match step {
         Step::Narrow(marks) if !is_member => request(marks.first()?.height, marks.last()?.height),
@@ -97,7 +99,7 @@ fn advance(context: &Context, peer: &NodeId, step: Option<Step>) {
         Step::Parted(height) => Some(ForkMessage::Claim(certified(context, height)?.into())),
     });
     if let Some(message) = message {
-        context.outlet.fork_to(peer, message.encode());
+        context.group_sender.fork_to(peer, message.encode());
     }
 }
 
@@ -117,17 +119,17 @@ fn judge(context: &Context, peer: &NodeId, other: &Certified) -> Option<Certifie
     }
     if is_refuted_by_checkpoint(context, &own, other) {
         context.metrics.message_refused("former_sealers");
-        let source = context.outlet.network().describe(peer);
+        let source = context.group_sender.network().describe(peer);
         warn!(
             alarm = "checkpoint_missed",
             "{source} has another block {height}, which former sealers have certified; tell its agency"
         );
         // A member that was led onto that chain needs this block to notice it.
-        return context.outlet.audience().receives(peer).then_some(own.block);
+        return context.group_sender.audience().receives(peer).then_some(own.block);
     }
     // Otherwise each block of a settled fork would raise the alarm anew, and so would each block that an expelled sealer goes on to sign.
     let is_direct =
-        other.header.parent_hash == own.block.header.parent_hash && context.outlet.audience().receives(peer);
+        other.header.parent_hash == own.block.header.parent_hash && context.group_sender.audience().receives(peer);
     if !is_direct && context.forks.folder.has_settled_any() {
         context.metrics.message_refused("settled_fork");
         return None;

@@ -8,13 +8,13 @@ use althing_crypto::Suite;
 use althing_types::block::header_hash;
 use althing_types::{B256, SealerSet};
 
-use super::message::{Certified, Mark, PARTS};
+use super::message::{BlockRef, Certified, PARTS};
 
 /// The next step of a search. It follows from the last message alone, so a peer can make a node keep nothing.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Step {
     /// The ledgers part within these marks.
-    Narrow(Vec<Mark>),
+    Narrow(Vec<BlockRef>),
     /// This is the lowest height at which both have a block, and the blocks differ.
     Parted(u64),
 }
@@ -26,12 +26,12 @@ pub(super) fn step(agreed: u64, differs: u64, hash_at: impl Fn(u64) -> Option<B2
         distance => usize::try_from(distance.div_ceil(PARTS)).ok()?,
     };
     let heights = (agreed..differs).step_by(stride).chain([differs]);
-    let marks = heights.map(|height| hash_at(height).map(|hash| Mark { height, hash }));
+    let marks = heights.map(|height| hash_at(height).map(|hash| BlockRef { height, hash }));
     marks.collect::<Option<_>>().map(Step::Narrow)
 }
 
 /// The step after a peer's marks; none unless one of them differs.
-pub(super) fn compare(marks: &[Mark], hash_at: impl Fn(u64) -> Option<B256>) -> Option<Step> {
+pub(super) fn compare(marks: &[BlockRef], hash_at: impl Fn(u64) -> Option<B256>) -> Option<Step> {
     let mut agreed = None;
     for mark in marks {
         if hash_at(mark.height)? != mark.hash {
@@ -114,8 +114,8 @@ mod tests {
     #[test]
     fn marks_lead_nowhere_unless_one_differs() {
         let own = ledger(1, 5, 9);
-        let marks = |heights: &[u64], of: &dyn Fn(u64) -> Option<B256>| -> Vec<Mark> {
-            let mark = |&height| Mark {
+        let marks = |heights: &[u64], of: &dyn Fn(u64) -> Option<B256>| -> Vec<BlockRef> {
+            let mark = |&height| BlockRef {
                 height,
                 hash: of(height).unwrap(),
             };

@@ -7,8 +7,8 @@ use alloy_primitives::keccak256;
 use althing_execution::{VALUE_ACCOUNTS, governance_from_slots};
 use althing_ledger::storage::Storage;
 use althing_ledger::{Ledger, LedgerError, ProvenSealers, Staging};
-use althing_replication::snapshot::{Lineage, WholeBlock};
-use althing_types::{B256, Bytes, SealerSet, SnapshotMark};
+use althing_replication::snapshot::{SealerHistory, WholeBlock};
+use althing_types::{B256, Bytes, SealerSet, SnapshotCommitment};
 
 use super::JoinError;
 use super::blocks::Descent;
@@ -18,8 +18,8 @@ use crate::halt_reason::HaltReason;
 pub(crate) struct Builder<'a> {
     origin: &'a Ledger,
     staging: Staging,
-    lineage: &'a Lineage,
-    mark: SnapshotMark,
+    sealer_history: &'a SealerHistory,
+    mark: SnapshotCommitment,
     /// The height of the snapshot.
     pub(crate) height: u64,
     /// The blocks that are still missing.
@@ -34,15 +34,15 @@ impl<'a> Builder<'a> {
     pub(crate) fn new(
         origin: &'a Ledger,
         storage: Arc<dyn Storage>,
-        lineage: &'a Lineage,
-        mark: SnapshotMark,
+        sealer_history: &'a SealerHistory,
+        mark: SnapshotCommitment,
         heights: std::ops::RangeInclusive<u64>,
     ) -> Self {
         let (first, height) = heights.into_inner();
         Self {
             origin,
             staging: Staging::new(origin.clone(), storage, height),
-            lineage,
+            sealer_history,
             mark,
             height,
             descent: Descent {
@@ -96,7 +96,7 @@ impl<'a> Builder<'a> {
     /// Checks and stores the next blocks of [`Self::descent`].
     pub(crate) fn put_blocks(&mut self, sent: Vec<WholeBlock>) -> Result<(), JoinError> {
         let blocks = self.descent.take(self.origin, sent, |certificate| {
-            Ok(self.lineage.check_certificate(certificate)?)
+            Ok(self.sealer_history.check_certificate(certificate)?)
         })?;
         self.next_sealers = self
             .next_sealers
@@ -117,7 +117,7 @@ impl<'a> Builder<'a> {
     fn sealer_sets(&self) -> Result<Vec<ProvenSealers>, JoinError> {
         let height = self.height;
         let initial = &self.origin.genesis().sealers;
-        let changes = self.lineage.changes(height);
+        let changes = self.sealer_history.changes(height);
         let mut sets: Vec<_> = changes
             .map(|(first, sealers, proof)| ProvenSealers {
                 first,

@@ -8,7 +8,7 @@ use alloy_rlp::Encodable;
 use althing_execution::{carried_recovery, genesis_changes};
 use althing_ledger::storage::{InMemory, Storage};
 use althing_ledger::{Ledger, OpenOptions};
-use althing_replication::snapshot::{Certified, Change, Lineage};
+use althing_replication::snapshot::{Certified, Change, SealerHistory};
 use althing_replication::trust::{Trust, Unproven};
 use althing_types::genesis::genesis_hash;
 use althing_types::{B256, Block, Snapshots};
@@ -253,17 +253,17 @@ impl Joiner<'_> {
 
     fn load_snapshot(&self, base: u64, target: Arc<dyn Storage>, scratch: &dyn Storage) -> Result<(), JoinError> {
         let marked_at = base + self.spec.genesis.snapshots().delay();
-        let mut lineage = Lineage::new(self.trust(), self.spec.genesis.sealers.clone());
+        let mut sealer_history = SealerHistory::new(self.trust(), self.spec.genesis.sealers.clone());
         for encoded in self.source.changes()? {
             let change: Change = alloy_rlp::decode_exact(encoded).map_err(JoinError::refused)?;
             if change.block.header.number > marked_at {
                 break;
             }
-            lineage.follow(&change)?;
+            sealer_history.follow(&change)?;
         }
         let Block { header, section, .. } = self.block(marked_at)?;
         let certificate = self.source.block(marked_at)?.certificate;
-        let mark = lineage.check_offer(
+        let mark = sealer_history.check_offer(
             &Certified {
                 header,
                 section,
@@ -277,7 +277,7 @@ impl Joiner<'_> {
             Scope::AllBlocks | Scope::AllStates | Scope::Audit => *self.source.heights().start(),
         };
         let origin = self.open(Arc::new(InMemory::new()))?;
-        let mut builder = Builder::new(&origin, target, &lineage, mark, first..=base);
+        let mut builder = Builder::new(&origin, target, &sealer_history, mark, first..=base);
         let bytes = self.load_chunks(&builder)?;
         self.load_values(&builder, bytes)?;
         let mut blocks = Vec::new();

@@ -74,7 +74,7 @@ impl Fetch {
         Self {
             downloads: Downloads::new(context.clock.unix_ms() << 10),
             senders: BTreeSet::new(),
-            inbox: context.outlet.listen(Module::SnapshotPages),
+            inbox: context.group_sender.listen(Module::SnapshotPages),
             context,
             timer,
         }
@@ -101,7 +101,7 @@ impl Fetch {
             .peers(suits)
             .iter()
             .take(4)
-            .map(|peer| self.context.outlet.network().describe(peer))
+            .map(|peer| self.context.group_sender.network().describe(peer))
             .collect();
         names.join(", ")
     }
@@ -149,7 +149,7 @@ impl Fetch {
                     return Err(match other.into() {
                         Break::Stalled(why) => Break::Stalled(format!(
                             "{} is not followed: {why}",
-                            self.context.outlet.network().describe(&peer)
+                            self.context.group_sender.network().describe(&peer)
                         )),
                         other => other,
                     });
@@ -194,7 +194,7 @@ impl Fetch {
     fn ask(&mut self, suits: impl Fn(&Status) -> bool) {
         let (peers, now_ms) = (self.peers(suits), self.context.clock.monotonic_ms());
         for (peer, ask) in self.downloads.asks(now_ms, &peers) {
-            self.context.outlet.snapshot_ask(&peer, ask.encode());
+            self.context.group_sender.snapshot_ask(&peer, ask.encode());
         }
     }
 
@@ -204,10 +204,10 @@ impl Fetch {
         error!(
             alarm = "snapshot_refused", peer = %peer.short(),
             "a part of a snapshot from {} is refused: {why}; other members are asked instead. Tell that node's agency",
-            context.outlet.network().describe(&peer)
+            context.group_sender.network().describe(&peer)
         );
         context.metrics.message_refused("false_snapshot");
-        context.outlet.network().punish(&peer);
+        context.group_sender.network().punish(&peer);
         self.downloads.refuse(peer);
     }
 }

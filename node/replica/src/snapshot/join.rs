@@ -105,7 +105,7 @@ async fn join(fetch: &mut Fetch, folders: &Folders, choice: &Choice) -> Result<(
     let mut builder = Builder::new(
         &context.ledger,
         storage,
-        &choice.lineage,
+        &choice.sealer_history,
         choice.mark,
         Snapshots::first_block(height)..=height,
     );

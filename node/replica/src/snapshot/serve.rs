@@ -56,7 +56,7 @@ impl Task for Server {
         Arc::clone(&self.inbox).serve(&mut |peer, payload| self.receive(peer, payload));
         let now_ms = self.context.clock.monotonic_ms();
         self.review(now_ms);
-        let debt_ms = self.context.outlet.bandwidth_debt_ms();
+        let debt_ms = self.context.group_sender.bandwidth_debt_ms();
         if debt_ms == 0 {
             self.serve(now_ms);
         }
@@ -72,7 +72,7 @@ impl Task for Server {
 impl Server {
     pub(super) fn new(context: Arc<Context>) -> Self {
         Self {
-            inbox: context.outlet.listen(Module::SnapshotRequests).into(),
+            inbox: context.group_sender.listen(Module::SnapshotRequests).into(),
             context,
             requests: Requests::default(),
             visits: BTreeMap::new(),
@@ -89,7 +89,7 @@ impl Server {
             Err(error) => {
                 context.metrics.message_refused("malformed");
                 warn!(peer = %peer.short(), "{error}");
-                context.outlet.network().punish(peer);
+                context.group_sender.network().punish(peer);
             }
         }
     }
@@ -141,7 +141,7 @@ impl Server {
             self.requests
                 .charge(peer, page.bytes.len(), self.context.clock.elapsed(began), now_ms);
         }
-        self.context.outlet.snapshot_page(&peer, page.encode());
+        self.context.group_sender.snapshot_page(&peer, page.encode());
     }
 
     fn read(&mut self, peer: NodeId, item: &Item, now_ms: u64) -> Read {
@@ -155,7 +155,7 @@ impl Server {
         }
         match item {
             // A former member's snapshot is true but old, and the blocks after it may be pruned.
-            Item::Offer { .. } if !self.context.outlet.audience().includes_own() => Ok(None),
+            Item::Offer { .. } if !self.context.group_sender.audience().includes_own() => Ok(None),
             Item::Offer { .. } => match self.newest() {
                 Some(base) => {
                     self.visit(peer, base, now_ms);

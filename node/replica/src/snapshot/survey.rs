@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use althing_replication::snapshot::{CHANGES_MAX, Candidate, Change, Choice, Item, Lineage, choose, list};
+use althing_replication::snapshot::{CHANGES_MAX, Candidate, Change, Choice, Item, SealerHistory, choose, list};
 use althing_replication::trust::Unproven;
 use althing_types::NodeId;
 use tracing::warn;
@@ -18,7 +18,7 @@ const SURVEY_MS: u64 = 30_000;
 pub(super) async fn survey(fetch: &mut Fetch) -> Result<Choice, Break> {
     let (candidates, mut failed) = collect(fetch).await?;
     let (choices, more) = choose(&candidates, fetch.context.ledger.genesis().snapshots()).map_err(|peers| {
-        let [one, other] = peers.map(|peer| fetch.context.outlet.network().describe(&peer));
+        let [one, other] = peers.map(|peer| fetch.context.group_sender.network().describe(&peer));
         Break::Stalled(format!(
             "{one} and {other} prove different chains; ask the other agencies which is a member, and blacklist the other"
         ))
@@ -42,7 +42,7 @@ pub(super) async fn survey(fetch: &mut Fetch) -> Result<Choice, Break> {
             other => {
                 why = Some(format!(
                     "{} is not followed: {other}",
-                    fetch.context.outlet.network().describe(&peer)
+                    fetch.context.group_sender.network().describe(&peer)
                 ))
             }
         }
@@ -72,7 +72,7 @@ async fn collect(fetch: &mut Fetch) -> Result<Answers, Break> {
         height: trust.height(),
         block: trust.anchor().map_or(block_0, |anchor| anchor.hash),
     };
-    let start = Lineage::new(trust, context.ledger.genesis().sealers.clone());
+    let start = SealerHistory::new(trust, context.ledger.genesis().sealers.clone());
     let deadline_ms = context.clock.monotonic_ms() + SURVEY_MS;
     for peer in fetch.peers(suits) {
         // The offer comes first, so that the changes reach at least to its height.
@@ -96,13 +96,13 @@ async fn collect(fetch: &mut Fetch) -> Result<Answers, Break> {
         // The changes that a peer has proved count, however it goes on. Its offer counts only after the last.
         let candidate = candidates.entry(peer).or_insert_with(|| Candidate {
             peer,
-            lineage: start.clone(),
+            sealer_history: start.clone(),
             offer: None,
         });
-        match follow(&mut candidate.lineage, &bytes) {
+        match follow(&mut candidate.sealer_history, &bytes) {
             Ok(true) => candidate.offer = offers.remove(&peer),
             Ok(false) => {
-                let after = candidate.lineage.last_change();
+                let after = candidate.sealer_history.last_change();
                 fetch.downloads.want_from(peer, Item::Changes { after });
             }
             Err(unproven) => failed.push((peer, unproven)),
@@ -111,8 +111,8 @@ async fn collect(fetch: &mut Fetch) -> Result<Answers, Break> {
 }
 
 /// Returns whether the peer has no more changes.
-fn follow(lineage: &mut Lineage, bytes: &[u8]) -> Result<bool, Unproven> {
+fn follow(sealer_history: &mut SealerHistory, bytes: &[u8]) -> Result<bool, Unproven> {
     let changes: Vec<Change> = list(bytes, CHANGES_MAX).map_err(|error| Unproven::False(error.to_string()))?;
-    changes.iter().try_for_each(|change| lineage.follow(change))?;
+    changes.iter().try_for_each(|change| sealer_history.follow(change))?;
     Ok(changes.is_empty())
 }

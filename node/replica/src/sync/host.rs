@@ -28,7 +28,7 @@ impl SyncHost for Context {
     }
 
     fn is_member(&self, peer: &NodeId) -> bool {
-        self.outlet.audience().receives(peer)
+        self.group_sender.audience().receives(peer)
     }
 
     fn was_member(&self, peer: &NodeId, height: u64) -> bool {
@@ -43,15 +43,15 @@ impl SyncHost for Context {
     }
 
     fn receives_status(&self, peer: &NodeId) -> bool {
-        self.outlet.audience().receives_status(peer)
+        self.group_sender.audience().receives_status(peer)
     }
 
     fn connected(&self) -> Vec<NodeId> {
-        self.outlet.network().peers()
+        self.group_sender.network().peers()
     }
 
     fn received_bytes(&self, peer: &NodeId) -> u64 {
-        self.outlet.network().received_bytes(peer)
+        self.group_sender.network().received_bytes(peer)
     }
 
     fn has_own_waiting(&self, ages_ms: RangeInclusive<u64>) -> bool {

@@ -39,7 +39,7 @@ pub(crate) struct SyncTask {
 impl Task for SyncTask {
     fn poll(&mut self) -> NextPoll {
         if self.context.is_stopping() {
-            self.context.outlet.release_connections();
+            self.context.group_sender.release_connections();
             return NextPoll::Never;
         }
         self.step(self.events.try_recv().map_or(SyncEvent::Wake, |event| *event));
@@ -53,7 +53,7 @@ impl Task for SyncTask {
         self.publish();
 
         // A request that is due, and withheld for lack of bandwidth, must not make this task spin.
-        let free_ms = now_ms.saturating_add(self.context.outlet.bandwidth_debt_ms());
+        let free_ms = now_ms.saturating_add(self.context.group_sender.bandwidth_debt_ms());
         let wake_ms = self.sync.wake_ms().map_or(u64::MAX, |at_ms| at_ms.max(free_ms));
         let has_work = !self.events.is_empty() || !self.inbox.is_empty();
         NextPoll::new(has_work, Some(wake_ms.min(self.next_tick_ms)))
@@ -66,7 +66,7 @@ impl SyncTask {
         Self {
             sync: BlockSync::new(context.own, fault_model),
             events,
-            inbox: context.outlet.listen(Module::Sync).into(),
+            inbox: context.group_sender.listen(Module::Sync).into(),
             next_tick_ms: 0,
             context,
             liveness,
@@ -93,9 +93,9 @@ impl SyncTask {
 
     /// Each block that changes the governance state stores a new set.
     fn reserve_connections(&mut self) {
-        let members = self.context.outlet.audience().members();
+        let members = self.context.group_sender.audience().members();
         if !self.reserved.as_ref().is_some_and(|it| Arc::ptr_eq(it, &members)) {
-            self.context.outlet.reserve_connections(&self.sealers());
+            self.context.group_sender.reserve_connections(&self.sealers());
             self.reserved = Some(members);
         }
     }
@@ -154,7 +154,7 @@ impl SyncTask {
     fn serve(&mut self) {
         let began = self.context.clock.monotonic();
         let now_ms = self.context.clock.monotonic_ms();
-        if self.context.outlet.bandwidth_debt_ms() > 0 {
+        if self.context.group_sender.bandwidth_debt_ms() > 0 {
             self.sync.withhold(now_ms);
         } else if let Some(answer) = self
             .sync
@@ -181,22 +181,22 @@ impl SyncTask {
             SyncOutput::Malformed { peer, error } => {
                 context.metrics.message_refused("malformed");
                 warn!(peer = %peer.short(), "a sync message is malformed: {error}");
-                context.outlet.network().punish(&peer);
+                context.group_sender.network().punish(&peer);
             }
-            SyncOutput::Punish(peer) => context.outlet.network().punish(&peer),
+            SyncOutput::Punish(peer) => context.group_sender.network().punish(&peer),
         }
     }
 
     fn send(&self, to: To, message: &SyncMessage) {
-        let (outlet, bytes) = (&self.context.outlet, message.encode());
+        let (group_sender, bytes) = (&self.context.group_sender, message.encode());
         match (to, message) {
-            (To::All, _) => outlet.status_to_all(bytes),
-            (To::One(peer), SyncMessage::Status(_)) => outlet.status_to(&peer, bytes),
+            (To::All, _) => group_sender.status_to_all(bytes),
+            (To::One(peer), SyncMessage::Status(_)) => group_sender.status_to(&peer, bytes),
             (To::One(peer), SyncMessage::Request(request)) => {
                 debug!(peer = %peer.short(), from = request.from, count = request.count, "asking for blocks");
-                outlet.sync_to(&peer, bytes);
+                group_sender.sync_to(&peer, bytes);
             }
-            (To::One(peer), SyncMessage::Blocks(_)) => outlet.sync_to(&peer, bytes),
+            (To::One(peer), SyncMessage::Blocks(_)) => group_sender.sync_to(&peer, bytes),
         }
     }
 

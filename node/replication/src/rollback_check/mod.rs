@@ -12,12 +12,12 @@ mod wire;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use althing_consensus::{Consensus, Mark, Output, PersistId, Record, To};
+use althing_consensus::{Consensus, Output, PersistId, Record, To, VoteSequence};
 use althing_crypto::{NodeKey, Suite};
 use althing_types::{B256, NodeId};
 
 use self::wire::digest;
-pub use self::wire::{Message, SignedMark};
+pub use self::wire::{Message, SignedVoteSequence};
 use crate::{Abstention, LostVotes};
 
 /// The interval at which silent sealers are asked again.
@@ -66,7 +66,7 @@ pub struct Takeover {
     /// The earlier values of that digest. Votes that were cast under them bind nobody any more.
     superseded: Vec<B256>,
     /// The newest mark in the vote log.
-    mark: Mark,
+    mark: VoteSequence,
     /// Its record, unless it is from before this consensus started.
     mark_id: Option<PersistId>,
     is_announced: bool,
@@ -75,7 +75,7 @@ pub struct Takeover {
     /// The peers that have answered this process. None when an abstention has made all answers irrelevant.
     answered: Option<BTreeSet<NodeId>>,
     /// The last mark of each other sealer. They are not verified: a false one is shown to its sender alone.
-    seen: BTreeMap<NodeId, SignedMark>,
+    seen: BTreeMap<NodeId, SignedVoteSequence>,
 }
 
 impl Takeover {
@@ -159,7 +159,7 @@ impl Takeover {
     }
 
     fn raise(&mut self, id: PersistId, height: u64) -> Output {
-        self.mark = Mark {
+        self.mark = VoteSequence {
             height: self.mark.height.max(height),
             count: self.mark.count + 1,
         };
@@ -172,7 +172,7 @@ impl Takeover {
     }
 
     fn announcement(&self, to: To) -> Output {
-        let signed = SignedMark {
+        let signed = SignedVoteSequence {
             mark: self.mark,
             recovery: self.recovery,
             signature: self
@@ -183,7 +183,7 @@ impl Takeover {
         };
         Output::Send {
             to,
-            message: Message::Mark(signed).encode(),
+            message: Message::VoteSequence(signed).encode(),
             after: self.mark_id,
         }
     }
@@ -191,7 +191,7 @@ impl Takeover {
     /// For a peer that connects. It is asked also after the comparison, and before it is told a mark, which replaces the one that it has.
     pub fn connected(&self, peer: NodeId) -> Vec<Output> {
         let asks = self.answered.as_ref().is_some_and(|it| !it.contains(&peer));
-        let tells = self.has_store && !self.is_comparing() && self.mark != Mark::default();
+        let tells = self.has_store && !self.is_comparing() && self.mark != VoteSequence::default();
         let ask = asks.then(|| send(peer, &Message::Ask));
         ask.into_iter()
             .chain(tells.then(|| self.announcement(To::One(peer))))
@@ -200,7 +200,7 @@ impl Takeover {
 
     pub fn receive(&mut self, peer: NodeId, message: Message, core: &dyn Consensus, now_ms: u64) -> Reaction {
         match message {
-            Message::Mark(signed) => {
+            Message::VoteSequence(signed) => {
                 if self.seen.insert(peer, signed).is_none() {
                     let sealers = core.status().sealers;
                     self.seen.retain(|peer, _| sealers.contains(peer));
@@ -212,7 +212,7 @@ impl Takeover {
                 // Only a peer's first answer costs a verification.
                 let is_first = self.answered.as_mut().is_some_and(|it| it.insert(peer));
                 // A mark under an unknown recovery counts, because the store may have been restored to a time before that recovery.
-                let is_missing = |it: &SignedMark| {
+                let is_missing = |it: &SignedVoteSequence| {
                     it.mark > self.mark
                         && it.mark.height > self.abstains_through
                         && !self.superseded.contains(&it.recovery)
@@ -225,8 +225,8 @@ impl Takeover {
         }
     }
 
-    fn judge(&self, signed: &SignedMark) -> Reaction {
-        let SignedMark {
+    fn judge(&self, signed: &SignedVoteSequence) -> Reaction {
+        let SignedVoteSequence {
             mark,
             recovery,
             signature,

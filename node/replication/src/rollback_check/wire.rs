@@ -2,7 +2,7 @@
 
 use alloy_primitives::B512;
 use alloy_rlp::{RlpDecodable, RlpEncodable};
-use althing_consensus::Mark;
+use althing_consensus::VoteSequence;
 use althing_types::{B256, Bytes, DecodeError};
 
 use super::Signer;
@@ -14,8 +14,8 @@ const SEEN: u8 = 0x16;
 const DOMAIN: &[u8] = b"althing/mark/v1";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
-pub struct SignedMark {
-    pub mark: Mark,
+pub struct SignedVoteSequence {
+    pub mark: VoteSequence,
     /// The digest of the recovery under which the node votes; zero before the first.
     pub recovery: B256,
     pub signature: B512,
@@ -24,16 +24,16 @@ pub struct SignedMark {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Message {
     /// The sender's vote log has reached this mark.
-    Mark(SignedMark),
+    VoteSequence(SignedVoteSequence),
     Ask,
     /// The last mark that the sender got from the node that asked.
-    Seen(Option<SignedMark>),
+    Seen(Option<SignedVoteSequence>),
 }
 
 impl Message {
     pub fn encode(&self) -> Bytes {
         let (kind, mark) = match self {
-            Self::Mark(mark) => (MARK, Some(mark)),
+            Self::VoteSequence(mark) => (MARK, Some(mark)),
             Self::Ask => (ASK, None),
             Self::Seen(mark) => (SEEN, mark.as_ref()),
         };
@@ -46,7 +46,7 @@ impl Message {
         const WHAT: &str = "a message about a mark";
         let mark = |body: &[u8]| alloy_rlp::decode_exact(body).map_err(|error| DecodeError::malformed(WHAT, error));
         Ok(Some(match bytes {
-            [MARK, body @ ..] => Self::Mark(mark(body)?),
+            [MARK, body @ ..] => Self::VoteSequence(mark(body)?),
             [ASK] => Self::Ask,
             [ASK, ..] => return Err(DecodeError::malformed(WHAT, "bytes follow a question")),
             [SEEN] => Self::Seen(None),
@@ -56,7 +56,7 @@ impl Message {
     }
 }
 
-pub(super) fn digest(signer: &Signer, recovery: B256, Mark { height, count }: Mark) -> B256 {
+pub(super) fn digest(signer: &Signer, recovery: B256, VoteSequence { height, count }: VoteSequence) -> B256 {
     let (height, count) = (height.to_be_bytes(), count.to_be_bytes());
     (signer.suite.hash_fn())(&[DOMAIN, signer.genesis.as_slice(), recovery.as_slice(), &height, &count].concat())
 }
@@ -67,13 +67,13 @@ mod tests {
 
     #[test]
     fn messages_read_back_and_refuse_trailing_bytes() {
-        let mark = SignedMark {
-            mark: Mark { height: 7, count: 19 },
+        let mark = SignedVoteSequence {
+            mark: VoteSequence { height: 7, count: 19 },
             recovery: B256::repeat_byte(2),
             signature: B512::repeat_byte(3),
         };
         for message in [
-            Message::Mark(mark),
+            Message::VoteSequence(mark),
             Message::Ask,
             Message::Seen(None),
             Message::Seen(Some(mark)),

@@ -4,7 +4,7 @@ use althing_consensus::RecoveredHeight;
 use althing_types::block::header_hash;
 use althing_types::codec::SEALERS_MAX;
 use althing_types::snapshot::sealer_history_hash;
-use althing_types::{B256, CommitCertificate, NodeId, Recovery, SealerSet, SnapshotMark, Snapshots};
+use althing_types::{B256, CommitCertificate, NodeId, Recovery, SealerSet, SnapshotCommitment, Snapshots};
 
 use super::wire::{Certified, Change};
 use crate::trust::{Trust, Unproven};
@@ -14,7 +14,7 @@ const SETS_MAX: usize = 20_000;
 
 /// The sets of sealers that one peer has proved.
 #[derive(Clone, Debug)]
-pub struct Lineage {
+pub struct SealerHistory {
     trust: Trust,
     initial: SealerSet,
     sets: Vec<Set>,
@@ -38,7 +38,7 @@ fn lie(why: impl ToString) -> Unproven {
     Unproven::False(why.to_string())
 }
 
-impl Lineage {
+impl SealerHistory {
     /// Begins with the sealers of the genesis.
     pub const fn new(trust: Trust, initial: SealerSet) -> Self {
         Self {
@@ -48,8 +48,8 @@ impl Lineage {
         }
     }
 
-    /// Returns the mark in a block, if the block is certified and the mark confirms this lineage up to its snapshot at height `base`.
-    pub fn check_offer(&self, offer: &Certified, base: u64) -> Result<SnapshotMark, Unproven> {
+    /// Returns the mark in a block, if the block is certified and the mark confirms this sealer_history up to its snapshot at height `base`.
+    pub fn check_offer(&self, offer: &Certified, base: u64) -> Result<SnapshotCommitment, Unproven> {
         self.check(offer)?;
         let mark = offer
             .section
@@ -228,7 +228,7 @@ impl Lineage {
 #[derive(Clone, Debug)]
 pub struct Candidate {
     pub peer: NodeId,
-    pub lineage: Lineage,
+    pub sealer_history: SealerHistory,
     /// The block that marks its snapshot. Without one, or if its changes break off, the peer only judges the offers of others.
     pub offer: Option<Certified>,
 }
@@ -237,12 +237,12 @@ pub struct Candidate {
 #[derive(Clone, Debug)]
 pub struct Choice {
     pub peer: NodeId,
-    pub lineage: Lineage,
+    pub sealer_history: SealerHistory,
     /// The height of the block with the mark.
     pub marked_at: u64,
     /// The hash of that block. Below the checkpoint, the caller must still compare it with the checkpoint's ancestor.
     pub marked_in: B256,
-    pub mark: SnapshotMark,
+    pub mark: SnapshotCommitment,
 }
 
 type Failed = Vec<(NodeId, Unproven)>;
@@ -258,28 +258,39 @@ pub fn choose(candidates: &[Candidate], snapshots: Snapshots) -> Result<(Vec<Cho
     let judges = || {
         candidates
             .iter()
-            .filter(|it| it.lineage.sets_above_checkpoint().next().is_some())
+            .filter(|it| it.sealer_history.sets_above_checkpoint().next().is_some())
     };
-    let fullest = judges().reduce(|best, it| if it.lineage.includes(&best.lineage) { it } else { best });
+    let fullest = judges().reduce(|best, it| {
+        if it.sealer_history.includes(&best.sealer_history) {
+            it
+        } else {
+            best
+        }
+    });
     if let Some(fullest) = fullest
-        && let Some(other) = judges().find(|it| !fullest.lineage.includes(&it.lineage))
+        && let Some(other) = judges().find(|it| !fullest.sealer_history.includes(&it.sealer_history))
     {
         return Err(Box::new([fullest.peer, other.peer]));
     }
     let mut choices: Vec<Choice> = Vec::new();
     let mut failed = Vec::new();
-    for Candidate { peer, offer, lineage } in candidates {
+    for Candidate {
+        peer,
+        offer,
+        sealer_history,
+    } in candidates
+    {
         let Some(offer) = offer else { continue };
         let marked_at = offer.header.number;
-        let is_above_checkpoint = marked_at > lineage.trust.height();
+        let is_above_checkpoint = marked_at > sealer_history.trust.height();
         let judged = fullest
             .filter(|_| is_above_checkpoint)
-            .map_or(Ok(()), |it| it.lineage.check(offer));
+            .map_or(Ok(()), |it| it.sealer_history.check(offer));
         let base = snapshots
             .marked_by(marked_at)
             .ok_or_else(|| lie("its offer marks no snapshot"));
         let mark = match base
-            .and_then(|base| lineage.check_offer(offer, base))
+            .and_then(|base| sealer_history.check_offer(offer, base))
             .and_then(|mark| judged.map(|()| mark))
         {
             Ok(mark) => mark,
@@ -294,10 +305,10 @@ pub fn choose(candidates: &[Candidate], snapshots: Snapshots) -> Result<(Vec<Cho
         {
             return Err(Box::new([*peer, other.peer]));
         }
-        let marked_in = header_hash(&offer.header, lineage.trust.hash_fn());
+        let marked_in = header_hash(&offer.header, sealer_history.trust.hash_fn());
         choices.push(Choice {
             peer: *peer,
-            lineage: lineage.clone(),
+            sealer_history: sealer_history.clone(),
             marked_at,
             marked_in,
             mark,

@@ -7,7 +7,7 @@ use althing_types::block::header_hash;
 use althing_types::certificate::SealerSignature;
 use althing_types::snapshot::sealer_history_hash;
 use althing_types::{
-    B256, Bytes, CommitCertificate, GroupId, Header, NodeId, Recovery, SealerSet, Section, SnapshotMark,
+    B256, Bytes, CommitCertificate, GroupId, Header, NodeId, Recovery, SealerSet, Section, SnapshotCommitment,
 };
 use althing_types::{Checkpoint, Snapshots};
 
@@ -44,7 +44,7 @@ fn block(height: u64, signer: u8, next: u8, recovery: Option<&Recovery>) -> Cert
         genesis: None,
         proof_roots: None,
         totals: None,
-        snapshot: Some(SnapshotMark {
+        snapshot: Some(SnapshotCommitment {
             block: B256::ZERO,
             state: B256::repeat_byte(signer),
             sealers: sealer_history_hash([(1, &alone(1)), (first, &alone(signer))], hash),
@@ -89,8 +89,8 @@ fn handover(height: u64, from: u8, to: u8) -> Change {
 }
 
 /// Of a group whose genesis names sealer 1.
-fn lineage(installed: Option<&Recovery>) -> Lineage {
-    Lineage::new(
+fn sealer_history(installed: Option<&Recovery>) -> SealerHistory {
+    SealerHistory::new(
         Trust::new(&PbftProtocol, Arc::new(StandardSuite), GENESIS, None, installed),
         alone(1),
     )
@@ -113,11 +113,11 @@ fn sealers_from_before_the_checkpoint_neither_win_nor_stall() {
     };
     let candidate = |peer, changes: &[Change], height, signer| {
         let trust = Trust::new(&PbftProtocol, Arc::new(StandardSuite), GENESIS, Some(&checkpoint), None);
-        let mut lineage = Lineage::new(trust, alone(1));
-        changes.iter().for_each(|change| lineage.follow(change).unwrap());
+        let mut sealer_history = SealerHistory::new(trust, alone(1));
+        changes.iter().for_each(|change| sealer_history.follow(change).unwrap());
         Candidate {
             peer: node(peer),
-            lineage,
+            sealer_history,
             offer: Some(block(height, signer, signer, None)),
         }
     };
@@ -134,11 +134,11 @@ fn sealers_from_before_the_checkpoint_neither_win_nor_stall() {
 }
 
 fn candidate(peer: u8, changes: &[Change], height: u64, signer: u8) -> Candidate {
-    let mut lineage = lineage(None);
-    changes.iter().for_each(|change| lineage.follow(change).unwrap());
+    let mut sealer_history = sealer_history(None);
+    changes.iter().for_each(|change| sealer_history.follow(change).unwrap());
     Candidate {
         peer: node(peer),
-        lineage,
+        sealer_history,
         offer: Some(block(height, signer, signer, None)),
     }
 }
@@ -153,9 +153,9 @@ fn a_change_counts_only_if_the_sealers_before_certify_it() {
     other_section.block.header = handover(5, 1, 2).block.header;
     other_section.block.certificate = handover(5, 1, 2).block.certificate;
     for change in [handover(5, 2, 2), handover(5, 1, 1), other_set, other_section] {
-        assert!(matches!(lineage(None).follow(&change), Err(Unproven::False(_))));
+        assert!(matches!(sealer_history(None).follow(&change), Err(Unproven::False(_))));
     }
-    let mut followed = lineage(None);
+    let mut followed = sealer_history(None);
     followed.follow(&handover(5, 1, 2)).unwrap();
     assert!(followed.follow(&handover(4, 1, 3)).is_err());
     assert!(followed.follow(&handover(7, 2, 2)).is_err());
@@ -189,7 +189,7 @@ fn a_peer_without_an_offer_still_refutes_a_former_sealer() {
 fn a_change_that_is_dated_later_neither_wins_nor_stalls() {
     let [member, other] = [5, 7].map(|height| candidate(height, &[handover(height.into(), 1, 2)], 120, 2));
     for candidates in [[member.clone(), other.clone()], [other, member]] {
-        assert_eq!(choose(&candidates).unwrap().0.unwrap().lineage.last_change(), 6);
+        assert_eq!(choose(&candidates).unwrap().0.unwrap().sealer_history.last_change(), 6);
     }
 }
 
@@ -220,12 +220,15 @@ fn only_the_installed_recovery_is_crossed_and_none_is_skipped() {
         sealers: Bytes::new(),
         recovery: document.encode().into(),
     };
-    assert!(matches!(lineage(None).follow(&change), Err(Unproven::NotInstalled(_))));
-    let mut installed = lineage(Some(&document));
+    assert!(matches!(
+        sealer_history(None).follow(&change),
+        Err(Unproven::NotInstalled(_))
+    ));
+    let mut installed = sealer_history(Some(&document));
     let of_lost_sealers = block(120, 1, 1, None);
     assert!(matches!(installed.check(&of_lost_sealers), Err(Unproven::Without(_))));
     installed.follow(&change).unwrap();
-    let mut others = vec![installed.clone(), lineage(Some(&document))];
+    let mut others = vec![installed.clone(), sealer_history(Some(&document))];
     others[1].follow(&handover(10, 1, 3)).unwrap();
     // A ledger also lists the set for the height after a recovery.
     let again = Change {
@@ -241,13 +244,13 @@ fn only_the_installed_recovery_is_crossed_and_none_is_skipped() {
     // Neither a peer that leaves that out contradicts it, nor one with the set that the recovery has replaced.
     others.insert(0, installed);
     let offer = Some(block(120, 2, 2, Some(&document)));
-    let candidate = |lineage| Candidate {
+    let candidate = |sealer_history| Candidate {
         peer: node(2),
-        lineage,
+        sealer_history,
         offer: offer.clone(),
     };
     let (choice, _) = choose(&Vec::from_iter(others.into_iter().map(candidate))).unwrap();
-    assert_eq!(choice.unwrap().lineage.last_change(), 12);
+    assert_eq!(choice.unwrap().sealer_history.last_change(), 12);
 }
 
 const HASHES: Item = Item::Hashes {

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use althing_consensus::{ConsensusStatus, Head};
-use althing_types::{B256, Holdings, NodeId, SealerSet};
+use althing_types::{AvailableRange, B256, NodeId, SealerSet};
 
 use super::SyncedBlock;
 
@@ -26,7 +26,7 @@ pub struct Local {
     /// Whether the ledger ends below the node's checkpoint, so that its sealers may be former ones. [`Local::new`] assumes that it does not.
     pub is_below_checkpoint: bool,
     /// [`Local::new`] assumes a whole ledger.
-    pub holdings: Holdings,
+    pub holdings: AvailableRange,
 }
 
 impl Local {
@@ -40,7 +40,7 @@ impl Local {
             hears_quorum: consensus.quorum_connected() && !halted,
             halted,
             is_below_checkpoint: false,
-            holdings: Holdings::default(),
+            holdings: AvailableRange::default(),
         }
     }
 

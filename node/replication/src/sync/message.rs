@@ -2,7 +2,7 @@
 
 use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable};
 use althing_types::codec::{BLOCK_BYTES_MAX, bounded};
-use althing_types::{B256, Bytes, CommitCertificate, DecodeError, Holdings};
+use althing_types::{AvailableRange, B256, Bytes, CommitCertificate, DecodeError};
 
 /// Blocks asked for at once.
 pub(super) const BLOCKS_PER_REQUEST: u64 = 32;
@@ -25,7 +25,7 @@ pub struct Status {
     /// The last height at which it does not vote; 0 if there is none, and `u64::MAX` until its vote log says which, or while it is
     /// below its checkpoint.
     pub abstains_through: u64,
-    pub holdings: Holdings,
+    pub holdings: AvailableRange,
     /// 1 if it is connected to a quorum, and for an observer that is not, one more than its uplink's. `None` if it is cut off, behind or halted.
     pub distance: Option<u8>,
 }
@@ -144,7 +144,7 @@ mod tests {
             begun: true,
             unix_ms: 5,
             abstains_through: 9,
-            holdings: Holdings::default(),
+            holdings: AvailableRange::default(),
             distance: Some(1),
         }));
         check(SyncMessage::Request(Request { from: 1, count: 32 }));

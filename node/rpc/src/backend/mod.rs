@@ -39,7 +39,7 @@ pub use pool::{PoolContent, PoolStatus, SubmitError};
 pub use simulation::{BlockPlan, Offer, SimulatedBlock, SimulatedCall, Simulation, SimulationFault, SimulationOutcome};
 pub use status::{
     CertificateStatus, ClientVersion, ConsensusStatus, Fork, GroupInfo, GroupRole, GroupStatus, NodeStatus, PeerHead,
-    PeerInfo, Pulse, SyncStatus, Totals,
+    PeerInfo, SyncStatus, SyntheticViews, Totals,
 };
 pub use trace::{GethDebugTracingOptions, GethTrace, TraceError, TraceOptions};
 

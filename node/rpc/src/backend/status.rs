@@ -89,13 +89,13 @@ pub struct ConsensusStatus {
     pub sealers: Vec<NodeId>,
     /// How many sealers this node is connected to, without itself.
     pub connected: u64,
-    pub pulse: Pulse,
+    pub pulse: SyntheticViews,
 }
 
 /// The numbers that FISCO's methods show as views: seconds since 1970 for a node that works in a group that could make a block, and
 /// otherwise 0 (ADR 0071).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Pulse {
+pub struct SyntheticViews {
     /// This node's, also if it is an observer.
     pub own: u64,
     /// Each sealer's, ascending.

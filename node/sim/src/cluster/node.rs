@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use althing_ledger::Engines;
-use althing_ledger::store::Keeper;
+use althing_ledger::store::Maintenance;
 use althing_replica::task::{Task, TaskKind};
 use althing_replica::{RecoveryFile, Replica};
 use althing_types::B256;
@@ -83,7 +83,7 @@ pub struct OldCopy {
 }
 
 pub(crate) struct Process {
-    pub(crate) keeper: Option<Keeper>,
+    pub(crate) maintenance: Option<Maintenance>,
     pub(crate) replica: Replica,
     pub(crate) host: Arc<SimulatedHost>,
     pub(crate) engines: Engines,

@@ -145,7 +145,7 @@ impl Cluster {
             }
             Err(error) => return Err(HaltReason::system_or(error.cause(), error)),
         };
-        let keeper = open.take_keeper();
+        let maintenance = open.take_maintenance();
         let started = open.start(
             Arc::clone(&self.plan.crypto.keys[node.identity]),
             host.clone(),
@@ -153,7 +153,7 @@ impl Cluster {
         );
         let replica = started.map_err(|error| HaltReason::system_or(HaltCause::Storage, error))?;
         Ok(Process {
-            keeper,
+            maintenance,
             replica,
             host,
             engines,

@@ -43,14 +43,14 @@ impl Cluster {
     /// Does the periodic work of the nodes' stores and backups.
     pub(super) fn maintain_sources(&mut self) {
         for n in 0..self.nodes.len() {
-            if let Some(keeper) = self.nodes[n]
+            if let Some(maintenance) = self.nodes[n]
                 .process
                 .as_mut()
-                .and_then(|process| process.keeper.as_mut())
+                .and_then(|process| process.maintenance.as_mut())
             {
-                keeper.probe();
+                maintenance.probe();
                 // A failing disk shows at the next block.
-                let _ = keeper.work();
+                let _ = maintenance.work();
                 self.apply_effects(n);
             }
         }

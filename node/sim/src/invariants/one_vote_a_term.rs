@@ -34,20 +34,20 @@ impl OneVoteATerm {
         };
         let (voted, acknowledged) = self.terms.entry((node, height)).or_default();
         let (candidate, block) = match &message.body {
-            Body::Stand { acknowledged: claimed } if claimed < acknowledged => {
+            Body::RequestVote { acknowledged: claimed } if claimed < acknowledged => {
                 return broken(format!("it conceals its acknowledgement of term {acknowledged}"));
             }
             Body::Ack { .. } if term < *voted => {
                 return broken(format!("it acknowledges after a vote in term {voted}"));
             }
-            Body::Stand { .. } => (Some(sender), None),
+            Body::RequestVote { .. } => (Some(sender), None),
             Body::Vote { candidate } => (Some(*candidate), None),
             Body::Propose(candidate) => (None, Some(candidate.hash)),
             Body::Ack { block, .. } => {
                 *acknowledged = term.max(*acknowledged);
                 (None, Some(*block))
             }
-            Body::Canvass { .. } | Body::Support | Body::Heartbeat | Body::Follow { .. } => (None, None),
+            Body::PreVote { .. } | Body::PreVoteGranted | Body::Heartbeat | Body::Follow { .. } => (None, None),
         };
         if let Some(candidate) = candidate {
             *voted = term.max(*voted);

@@ -93,7 +93,7 @@ impl Node {
     fn leader() -> Self {
         let mut node = Self::start(0, vec![]);
         node.times_out(1_000);
-        node.hears(&message(1, HEAD_TERM + 1, Body::Support));
+        node.hears(&message(1, HEAD_TERM + 1, Body::PreVoteGranted));
         node.hears(&message(1, HEAD_TERM + 1, Body::Vote { candidate: id(0) }));
         assert!(node.leads());
         node
@@ -142,7 +142,7 @@ impl Node {
     fn votes(&mut self, candidate: usize, term: u64, acknowledged: u64) -> bool {
         let stand = Message {
             height: self.core.status().height,
-            ..message(candidate, term, Body::Stand { acknowledged })
+            ..message(candidate, term, Body::RequestVote { acknowledged })
         };
         !self.hears(&stand).is_empty()
     }

@@ -1,8 +1,8 @@
 //! Sealers with stores: a takeover costs no abstention, and a rewound store causes no second vote.
 
 use alloy_primitives::{B256, B512};
-use althing_consensus::{Mark, raft};
-use althing_replication::rollback_check::{Message, SignedMark};
+use althing_consensus::{VoteSequence, raft};
+use althing_replication::rollback_check::{Message, SignedVoteSequence};
 use althing_sim::byzantine::Silent;
 use althing_sim::{Random, Scenario, Setup};
 use althing_types::genesis::ConsensusKind::{self, Aura, Pbft, Raft};
@@ -64,8 +64,8 @@ fn forged_mark_stops_no_node() {
     scenario.stop(3);
     scenario.stop(2);
     scenario.start(2);
-    let forged = SignedMark {
-        mark: Mark { height: 9, count: 99 },
+    let forged = SignedVoteSequence {
+        mark: VoteSequence { height: 9, count: 99 },
         recovery: B256::ZERO,
         signature: B512::repeat_byte(1),
     };
@@ -108,7 +108,7 @@ fn rewound_voter() -> Scenario {
         height: 1,
         parent: status.head.hash,
         term: status.view,
-        body: raft::Body::Stand { acknowledged: 0 },
+        body: raft::Body::RequestVote { acknowledged: 0 },
     };
     scenario.tell_from(2, voter, &stand.encode());
     scenario

@@ -31,12 +31,12 @@ use tracing::info;
 pub(crate) use self::record::{RequestedState, StateFile};
 use crate::group::{Group, wait_closed};
 use crate::os::one_line::one_line;
-use crate::supervisor::starter::Starter;
+use crate::supervisor::starter::Supervisor;
 
 /// Implements the administrative RPC methods for groups.
 #[derive(Debug)]
 pub(crate) struct GroupLifecycles {
-    starter: Arc<Starter>,
+    starter: Arc<Supervisor>,
     /// Stopped groups whose ledger is still in use.
     closing: Mutex<BTreeMap<GroupId, Weak<Group>>>,
 }
@@ -44,7 +44,7 @@ pub(crate) struct GroupLifecycles {
 type Step<T> = Result<T, LifecycleAnswer>;
 
 impl GroupLifecycles {
-    pub(crate) fn new(starter: Arc<Starter>) -> Self {
+    pub(crate) fn new(starter: Arc<Supervisor>) -> Self {
         Self {
             starter,
             closing: Mutex::default(),

@@ -21,7 +21,7 @@ use tracing::{error, info, warn};
 use super::stamps::{Stamps, stamps};
 use crate::files::{NodeFiles, read_checkpoint};
 use crate::group::Group;
-use crate::supervisor::starter::Starter;
+use crate::supervisor::starter::Supervisor;
 
 /// The files of the groups as they were last seen.
 #[derive(Debug, Default)]
@@ -42,7 +42,7 @@ impl GroupWatcher {
     }
 
     /// Handles the changes in the folder since the last poll.
-    pub(super) fn poll(&mut self, starter: &Arc<Starter>) {
+    pub(super) fn poll(&mut self, starter: &Arc<Supervisor>) {
         let (files, config) = (&starter.files, &starter.config);
         starter
             .groups
@@ -83,7 +83,7 @@ impl GroupWatcher {
         }
     }
 
-    fn handle_gone(&mut self, found: &BTreeSet<GroupId>, starter: &Starter) {
+    fn handle_gone(&mut self, found: &BTreeSet<GroupId>, starter: &Supervisor) {
         self.gone.retain(|id| !found.contains(id));
         // A group that never started stops counting as failed once its files are removed.
         self.seen.retain(|id, _| found.contains(id) || !starter.forget(*id));
@@ -105,7 +105,7 @@ fn of_group(files: &NodeFiles, config: &NodeConfig, id: GroupId) -> Stamps {
     ])
 }
 
-fn reload_running(starter: &Starter, group: &Group) {
+fn reload_running(starter: &Supervisor, group: &Group) {
     let id = group.id();
     let checkpoint = match read_checkpoint(
         &starter.files.checkpoint_path(&starter.config, id),

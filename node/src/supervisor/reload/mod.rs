@@ -35,7 +35,7 @@ use self::stamps::{Stamps, stamps};
 use self::stores::StoreWatcher;
 use crate::files::NodeFiles;
 use crate::os::one_line::one_line;
-use crate::supervisor::starter::Starter;
+use crate::supervisor::starter::Supervisor;
 use crate::tls::rpc::RpcListenerTls;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -43,7 +43,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The components that receive reloaded settings.
 #[derive(Debug)]
 pub(crate) struct ReloadContext {
-    pub(crate) starter: Arc<Starter>,
+    pub(crate) starter: Arc<Supervisor>,
     pub(crate) network: NetworkHandle,
     pub(crate) rpc: Arc<ServerHandle>,
     pub(crate) rpc_tls: Option<Arc<RpcListenerTls>>,
@@ -117,7 +117,7 @@ impl Watcher {
     }
 
     /// Peers admit one process for each nodeID, so a replaced one that stays connected keeps its successor out.
-    fn leave_if_replaced(&mut self, starter: &Starter) {
+    fn leave_if_replaced(&mut self, starter: &Supervisor) {
         let stores = starter.groups.stores.statuses();
         let is_replaced = !stores.is_empty() && stores.values().all(|it| it.state == StoreState::Fenced);
         if is_replaced && !std::mem::replace(&mut self.has_left, true) {

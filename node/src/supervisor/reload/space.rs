@@ -6,7 +6,7 @@ use std::sync::Arc;
 use althing_types::HaltCause;
 use tracing::info;
 
-use crate::supervisor::starter::Starter;
+use crate::supervisor::starter::Supervisor;
 
 /// With fewer free bytes nothing is tried: a halted group still answers readers, and one that fails to open does not.
 const FREE_BYTES_MIN: u64 = 1 << 20;
@@ -20,7 +20,7 @@ pub(super) struct SpaceWatcher {
 }
 
 impl SpaceWatcher {
-    pub(super) fn poll(&mut self, starter: &Arc<Starter>) {
+    pub(super) fn poll(&mut self, starter: &Arc<Supervisor>) {
         self.pause = self.pause.saturating_sub(1);
         let mut halted = starter.groups.failures();
         let running = starter.groups.running().into_iter();

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use althing_types::HaltCause;
 use tracing::info;
 
-use crate::supervisor::starter::Starter;
+use crate::supervisor::starter::Supervisor;
 
 /// Polls between two attempts.
 const PAUSE_POLLS: u32 = 3;
@@ -23,7 +23,7 @@ const fn may_pass(cause: HaltCause) -> bool {
 }
 
 impl StoreWatcher {
-    pub(super) fn poll(&mut self, starter: &Arc<Starter>) {
+    pub(super) fn poll(&mut self, starter: &Arc<Supervisor>) {
         self.polls = (self.polls + 1) % PAUSE_POLLS;
         let mut back = Vec::new();
         for group in starter.groups.running() {

@@ -37,7 +37,7 @@ struct Status {
     begun: bool,
     unix_ms: u64,
     abstains_through: u64,
-    holdings: althing_types::Holdings,
+    holdings: althing_types::AvailableRange,
 }
 
 /// The transactions of one client, as gossip carries them.

@@ -1,6 +1,6 @@
 //! The part of a poll that hands nodes the stored bundles, and fetches those that peers have sent.
 
-use althing_operator::bundle_gossip::{Exchange, Heard};
+use althing_operator::bundle_gossip::{Exchange, Received};
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::NodeName;
 
@@ -15,10 +15,10 @@ pub(super) async fn exchange(
     manifests: &NamespaceManifests,
     objects: &NamespaceObjects,
     nodes: Vec<NodeName>,
-) -> Heard {
+) -> Received {
     let before = client.context.reports.of(client.namespace).heard.clone();
     let Some(exchange) = &Exchange::new(manifests, &bundles(objects), &before) else {
-        return Heard::new();
+        return Received::new();
     };
     let ask = &exchange.ask();
     let requests = nodes.into_iter().map(|node| async move {

@@ -21,7 +21,7 @@ pub struct PollResult {
     /// The removals in the ledgers of nodes that were voted out, until a status names the voters.
     pub removals: BTreeMap<GroupName, Removals>,
     /// The bundles that nodes hold and no ConfigMap does.
-    pub heard: althing_operator::bundle_gossip::Heard,
+    pub heard: althing_operator::bundle_gossip::Received,
     /// The uid of the pod that answered last for each node, in this round or an earlier one.
     pub pods: BTreeMap<NodeName, String>,
     /// Nodes that were polled and did not answer in this round.

@@ -14,7 +14,7 @@ mod trie;
 
 use althing_types::snapshot::sealer_history_hash;
 use althing_types::{B256, HashFn};
-use althing_types::{Receipt, SealerSet, SnapshotMark, Totals};
+use althing_types::{Receipt, SealerSet, SnapshotCommitment, Totals};
 
 use super::{Inner, Ledger};
 use crate::error::StorageResultExt;
@@ -38,13 +38,13 @@ pub struct ProvenSealers {
 
 impl Inner {
     /// The mark that the block of this height must carry. Waits for the hash of the state.
-    pub(super) fn mark(&self, height: u64) -> Result<Option<SnapshotMark>, LedgerError> {
+    pub(super) fn mark(&self, height: u64) -> Result<Option<SnapshotCommitment>, LedgerError> {
         let Some(base) = self.genesis.snapshots().marked_by(height) else {
             return Ok(None);
         };
         let head = self.head.read().height;
         let header = self.header_record(base)?.ok_or(LedgerError::Stale { base, head })?;
-        Ok(Some(SnapshotMark {
+        Ok(Some(SnapshotCommitment {
             block: header.hash,
             state: self.hasher.hash_of(base)?,
             sealers: sealer_history(&*self.storage, base, self.hash)?,

@@ -8,7 +8,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use althing_ledger::storage::{Column, InMemory, Lane, Storage};
-use althing_ledger::store::{Claimed, Keeper, Meter, Monitor, OpenedCopy, Opening, Votes, inherit_claim, refuse_copy};
+use althing_ledger::store::{
+    Claimed, Maintenance, Meter, Monitor, OpenedCopy, Opening, Votes, inherit_claim, refuse_copy,
+};
 use althing_ledger::vote_log::Record;
 use althing_ledger::{
     Engines, Ledger, LogFilter, LogQuery, OpenError, OpenOptions, ProvenSealers, Staging, TransactionQuery, VoteLog,
@@ -56,7 +58,7 @@ pub(super) struct Process {
     pub(super) ledger: Ledger,
     pub(super) votes: Votes,
     pub(super) records: Vec<Record>,
-    pub(super) keeper: Option<Keeper>,
+    pub(super) maintenance: Option<Maintenance>,
     pub(super) monitor: Arc<Monitor>,
 }
 
@@ -219,8 +221,8 @@ impl Machine {
 
     pub(super) fn start(&self) -> Outcome<Process> {
         let monitor = self.monitor();
-        let (storage, votes, records, keeper) = match self.open_copy(&monitor)? {
-            Some(copy) => (copy.storage, copy.votes, copy.records, Some(copy.keeper)),
+        let (storage, votes, records, maintenance) = match self.open_copy(&monitor)? {
+            Some(copy) => (copy.storage, copy.votes, copy.records, Some(copy.maintenance)),
             None => {
                 let opened = VoteLog::open(&self.votes_file())?;
                 (self.disk(), opened.log.into(), opened.records, None)
@@ -232,7 +234,7 @@ impl Machine {
             ledger,
             votes,
             records,
-            keeper,
+            maintenance,
             monitor,
         })
     }
@@ -338,7 +340,7 @@ impl Process {
 
     /// Returns whether more is due.
     pub(super) fn work(&self) -> Outcome<bool> {
-        Ok(self.keeper.as_ref().map_or(Ok(false), Keeper::work)?)
+        Ok(self.maintenance.as_ref().map_or(Ok(false), Maintenance::work)?)
     }
 
     pub(super) fn settle(&self) -> Outcome {
@@ -347,11 +349,11 @@ impl Process {
                 return Ok(());
             }
         }
-        panic!("the keeper's work has no end");
+        panic!("the maintenance's work has no end");
     }
 
     pub(super) fn probe(&mut self) {
-        self.keeper.as_mut().unwrap().probe();
+        self.maintenance.as_mut().unwrap().probe();
     }
 
     /// All that clients can read, as text.

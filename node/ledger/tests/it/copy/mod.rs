@@ -23,7 +23,7 @@ mod support {
     use std::sync::Arc;
 
     use althing_ledger::storage::{Batch, Column, Entries, Entry, Storage, StorageError};
-    use althing_ledger::store::Keeper;
+    use althing_ledger::store::Maintenance;
     use althing_ledger::{Ledger, RocksDb};
     use althing_types::genesis::StateKind;
     use parking_lot::Mutex;
@@ -37,7 +37,7 @@ mod support {
     static STORES: Mutex<BTreeMap<PathBuf, Arc<MemoryStore>>> = Mutex::new(BTreeMap::new());
 
     #[derive(Debug)]
-    struct Pruned(Arc<dyn Storage>, Mutex<Keeper>);
+    struct Pruned(Arc<dyn Storage>, Mutex<Maintenance>);
 
     impl Storage for Pruned {
         fn get(&self, column: Column, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
@@ -64,7 +64,7 @@ mod support {
         machine.config.local_blocks = 2;
         let copy = machine.open_copy(&machine.monitor()).unwrap().unwrap();
         machine
-            .ledger_over(Arc::new(Pruned(copy.storage, copy.keeper.into())))
+            .ledger_over(Arc::new(Pruned(copy.storage, copy.maintenance.into())))
             .unwrap()
     }
 }

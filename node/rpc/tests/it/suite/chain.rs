@@ -516,7 +516,7 @@ impl GroupBackend for MemoryGroup {
             leader: sealers.get(2).copied(),
             leader_failed: false,
             connected: 3,
-            pulse: Pulse {
+            pulse: SyntheticViews {
                 own: 77,
                 sealers: sealers.iter().copied().zip([77, 76, 77, 0]).collect(),
             },
