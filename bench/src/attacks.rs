@@ -45,7 +45,10 @@ pub(crate) async fn run(options: &Options, settings: &Settings) -> anyhow::Resul
         let name = name.map_or_else(|| "none".to_owned(), |value| value.get_name().to_owned());
         let seen = measure(options, attack).await.with_context(|| name.clone())?;
         let of = |part| quantile(&seen.load.times, part).map(milliseconds).unwrap_or_default();
-        let (p50, p99, lost, memory) = (of(0.5), of(0.99), seen.load.lost, seen.memory >> 20);
+        let p50 = of(0.5);
+        let p99 = of(0.99);
+        let lost = seen.load.lost;
+        let memory = seen.memory >> 20;
         report::line(&format!(
             "attacks     {name:<21}{p50:>10}{p99:>10}{lost:>7}{memory:>6} MiB  {}",
             seen.health

@@ -51,7 +51,8 @@ impl Chain {
 
     /// The same for the first group of these manifests, which the first nodes seal.
     pub(crate) async fn from_manifests(manifests: &Manifests, accounts: usize) -> anyhow::Result<Self> {
-        let (sealers, edition) = (manifests.groups[0].sealers.len(), manifests.edition);
+        let sealers = manifests.groups[0].sealers.len();
+        let edition = manifests.edition;
         let consortium = Consortium::start(manifests).await?;
         let members: Vec<Member> = consortium.members()?.into_iter().take(sealers).collect();
         let clients = members

@@ -50,7 +50,8 @@ fn frame(kind: u16, seq: [u8; 32], body: &str) -> Vec<u8> {
 
 /// The kind and the body of the next frame.
 async fn read_frame(stream: &mut (impl AsyncRead + Unpin)) -> anyhow::Result<(u16, String)> {
-    let (length, kind) = (stream.read_u32().await? as usize, stream.read_u16().await?);
+    let length = stream.read_u32().await? as usize;
+    let kind = stream.read_u16().await?;
     stream.read_exact(&mut [0; HEADER_BYTES - 6]).await?;
     let mut body = vec![0; length.saturating_sub(HEADER_BYTES)];
     stream.read_exact(&mut body).await?;

@@ -23,13 +23,16 @@ const TARGET: &str = "at most 1.2";
 /// Runs the part: ours and the peer's in turn, so that what else the machine does meets both.
 pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     let key = SmSuite.node_key_of(&[7; 32])?;
-    let (digest, data) = (B256::repeat_byte(3), vec![7; BYTES]);
-    let (signature, public_key) = (key.sign(&digest), key.public_key());
+    let digest = B256::repeat_byte(3);
+    let data = vec![7; BYTES];
+    let signature = key.sign(&digest);
+    let public_key = key.public_key();
     ensure!(
         SmSuite.verify_node(&public_key, &digest, &signature).is_ok(),
         "a signature that does not hold"
     );
-    let (mut verify, mut hash) = (Timings::default(), Timings::default());
+    let mut verify = Timings::default();
+    let mut hash = Timings::default();
     for _ in 0..options.runs {
         verify
             .ours
@@ -56,8 +59,10 @@ struct Timings {
 
 impl Timings {
     fn show(&self, what: &str) -> anyhow::Result<()> {
-        let (ours, peer) = (report::median(&self.ours), report::median(&self.peer));
-        let (ours, peer) = (ours.context("no run")?, peer.context("no run")?);
+        let ours = report::median(&self.ours);
+        let peer = report::median(&self.peer);
+        let ours = ours.context("no run")?;
+        let peer = peer.context("no run")?;
         let line = |what: &str, value: String, target| report::figure("crypto", what, &value, target);
         line(what, format!("{ours:.1} us"), "")?;
         line("  OpenSSL 4", format!("{peer:.1} us"), "")?;
@@ -67,7 +72,8 @@ impl Timings {
 
 /// Microseconds of a call.
 fn per_call<T>(mut call: impl FnMut() -> T) -> f64 {
-    let (start, mut calls) = (Instant::now(), 0_u32);
+    let start = Instant::now();
+    let mut calls = 0_u32;
     while start.elapsed() < WORK {
         black_box(call());
         calls += 1;

@@ -26,7 +26,8 @@ const GLANCE: Duration = Duration::from_millis(3);
 pub(crate) async fn run(options: &Options, throughput: Option<f64>) -> anyhow::Result<()> {
     let half = throughput.unwrap_or(THROUGHPUT) / 2.0;
     let rate = options.rate.unwrap_or(half as u64);
-    let (mut medians, mut tails) = (Vec::new(), Vec::new());
+    let mut medians = Vec::new();
+    let mut tails = Vec::new();
     for number in 1..=options.runs {
         let times = measure(options, rate)
             .await

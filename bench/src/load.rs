@@ -80,12 +80,12 @@ impl Counter {
     /// Starts after the newest block.
     pub(crate) async fn start(rpc: Rpc) -> anyhow::Result<Self> {
         let mut counted = rpc.height().await?;
-        let (included, blocks, stop) = (
-            Arc::<AtomicU64>::default(),
-            Arc::<AtomicU64>::default(),
-            Arc::<AtomicBool>::default(),
-        );
-        let (sum, count, end) = (Arc::clone(&included), Arc::clone(&blocks), Arc::clone(&stop));
+        let included = Arc::<AtomicU64>::default();
+        let blocks = Arc::<AtomicU64>::default();
+        let stop = Arc::<AtomicBool>::default();
+        let sum = Arc::clone(&included);
+        let count = Arc::clone(&blocks);
+        let end = Arc::clone(&stop);
         let task = tokio::spawn(async move {
             while !end.load(Ordering::Relaxed) {
                 for height in counted + 1..=rpc.height().await? {
@@ -139,11 +139,9 @@ pub(crate) struct Senders {
 impl Senders {
     /// Sends each queue to its node, as fast as blocks take them.
     pub(crate) fn start(queues: Vec<Vec<Body>>, nodes: &[Rpc], counter: &Counter) -> anyhow::Result<Self> {
-        let (stop, refused, sent) = (
-            Arc::<AtomicBool>::default(),
-            Arc::<AtomicU64>::default(),
-            Arc::<AtomicU64>::default(),
-        );
+        let stop = Arc::<AtomicBool>::default();
+        let refused = Arc::<AtomicU64>::default();
+        let sent = Arc::<AtomicU64>::default();
         let mut tasks = Vec::new();
         for (queue, node) in queues.into_iter().zip(nodes) {
             let sender = Sender {
@@ -165,7 +163,8 @@ impl Senders {
 
     /// The same over the channel, for bodies of [`channel::frames`].
     pub(crate) async fn start_on_channel(queues: Vec<Vec<Body>>, chain: &Chain) -> anyhow::Result<Self> {
-        let (stop, refused) = (Arc::<AtomicBool>::default(), Arc::<AtomicU64>::default());
+        let stop = Arc::<AtomicBool>::default();
+        let refused = Arc::<AtomicU64>::default();
         let mut tasks = Vec::new();
         for (queue, node) in queues.into_iter().zip(&chain.members) {
             let sender = channel::Sender {

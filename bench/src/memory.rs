@@ -55,7 +55,9 @@ async fn measure(groups: u32) -> anyhow::Result<Usage> {
     let members = consortium.members()?;
     let before = members.iter().map(Member::cpu).collect::<anyhow::Result<Vec<_>>>()?;
     load::until(Instant::now() + IDLE).await;
-    let (mut memory_bytes, mut disk_bytes, mut cpu) = (0, 0, Duration::ZERO);
+    let mut memory_bytes = 0;
+    let mut disk_bytes = 0;
+    let mut cpu = Duration::ZERO;
     for (member, before) in members.iter().zip(before) {
         cpu = cpu.max(member.cpu()?.saturating_sub(before));
         memory_bytes = memory_bytes.max(member.resident_bytes()?);

@@ -72,7 +72,8 @@ pub(crate) async fn run(options: &Options, settings: &Settings) -> anyhow::Resul
         let local = under_load(options, None).await?;
         show("rocksdb", &local)?;
         for (engine, aim) in engines() {
-            let (name, stored) = (engine.name(), under_load(options, Some(engine)).await?);
+            let name = engine.name();
+            let stored = under_load(options, Some(engine)).await?;
             show(name, &stored)?;
             let share = format!("{:.0} %", 100.0 * stored.per_second / local.per_second);
             report::figure(PART, &format!("{name}: throughput by RocksDB's"), &share, aim)?;
@@ -136,7 +137,8 @@ async fn under_load(options: &Options, engine: Option<Engine>) -> anyhow::Result
     let counter = Counter::start(node.rpc(GROUP)?).await?;
     let senders = Senders::start(queues, &chain.clients, &counter)?;
     load::until(Instant::now() + WARM_UP).await;
-    let (began, before) = (Instant::now(), counter.included());
+    let began = Instant::now();
+    let before = counter.included();
     load::until(began + options.duration()).await;
     let per_second = (counter.included() - before) as f64 / began.elapsed().as_secs_f64();
     let megabytes = node.resident_bytes()? as f64 / 1e6;
@@ -160,7 +162,8 @@ async fn under_load(options: &Options, engine: Option<Engine>) -> anyhow::Result
 
 /// From the start of a sole sealer with an empty disk to its first block.
 async fn takeover(engine: Engine, slots: u64) -> anyhow::Result<()> {
-    let (name, server) = (engine.name(), Server::start(engine)?);
+    let name = engine.name();
+    let server = Server::start(engine)?;
     let consortium = Consortium::start(&manifests(1, Some(&server))?).await?;
     let node = consortium.member(0)?;
     let rpc = node.rpc(GROUP)?;
@@ -168,7 +171,8 @@ async fn takeover(engine: Engine, slots: u64) -> anyhow::Result<()> {
     // A constructor that stores i at slot i, from SLOTS down to 1.
     let count = SLOTS.to_be_bytes();
     let code = [&[0x61], &count[..], b"\x5b\x80\x80\x55\x60\x01\x90\x03\x80\x60\x03\x57"].concat();
-    let (transactions, empty) = (slots.div_ceil(SLOTS.into()), server.size(DATABASE)?);
+    let transactions = slots.div_ceil(SLOTS.into());
+    let empty = server.size(DATABASE)?;
     for nonce in 0..transactions {
         let (raw, hash) = account.sign(nonce, TxKind::Create, code.clone().into(), GAS);
         rpc.send_raw(&raw).await?;
@@ -183,7 +187,8 @@ async fn takeover(engine: Engine, slots: u64) -> anyhow::Result<()> {
     report::figure(PART, &format!("{name}: bytes a slot, with its history"), &each, "")?;
     node.kill().await?;
     node.lose_disk()?;
-    let (began, _successor) = (Instant::now(), node.start_as_it_is()?);
+    let began = Instant::now();
+    let _successor = node.start_as_it_is()?;
     let (raw, hash) = account.nothing(transactions);
     until("the successor takes a transaction", PATIENCE, || async {
         rpc.send_raw(&raw).await.is_ok()

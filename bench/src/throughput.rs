@@ -135,7 +135,8 @@ pub(crate) async fn editions(options: &Options) -> anyhow::Result<()> {
 }
 
 async fn measure(options: &Options, settings: Settings) -> anyhow::Result<Run> {
-    let (target, mut manifests) = (tempfile::tempdir()?, settings.manifests(options.edition));
+    let target = tempfile::tempdir()?;
+    let mut manifests = settings.manifests(options.edition);
     let mut plan = BackupPlan::to_folder(target.path());
     (plan.spec["every"], plan.spec["fullEvery"]) = ("1s".into(), "1s".into());
     manifests.backups = (0..settings.backed_up).map(|node| (node, plan.clone())).collect();
@@ -145,7 +146,8 @@ async fn measure(options: &Options, settings: Settings) -> anyhow::Result<Run> {
     } else {
         token::sign_all(&chain.accounts, 0, options.transfers_per_account(), chain.token)
     };
-    let (accounts, nodes) = (options.accounts, chain.clients.len());
+    let accounts = options.accounts;
+    let nodes = chain.clients.len();
     let queues = if settings.channel {
         bodies_as(channel::frames, &signed, accounts, nodes, options.batch)
     } else {
@@ -187,7 +189,8 @@ struct Snapshot {
 impl Snapshot {
     async fn take(members: &[Member], counter: &Counter) -> anyhow::Result<Self> {
         let mut nodes = Duration::ZERO;
-        let (mut threads, mut stages) = (BTreeMap::new(), BTreeMap::new());
+        let mut threads = BTreeMap::new();
+        let mut stages = BTreeMap::new();
         for member in members {
             nodes += member.cpu()?;
             for (thread, used) in member.cpu_by_thread()? {
@@ -201,7 +204,9 @@ impl Snapshot {
                 *stages.entry(stage).or_default() += seconds;
             }
         }
-        let (at, included, blocks) = (Instant::now(), counter.included(), counter.blocks());
+        let at = Instant::now();
+        let included = counter.included();
+        let blocks = counter.blocks();
         Ok(Self {
             at,
             included,
@@ -256,7 +261,8 @@ fn show(options: &Options, settings: Settings, runs: &[Run]) -> anyhow::Result<F
         Edition::Standard => "throughput",
         Edition::Sm => "throughput SM",
     };
-    let (per_second, node_micros) = (of(|run| run.per_second), of(|run| run.node_micros));
+    let per_second = of(|run| run.per_second);
+    let node_micros = of(|run| run.node_micros);
     let target = if options.dag_transfer { DAG_TARGET } else { TARGET };
     report::figure(part, "transfers included a second", &format!("{per_second:.0}"), target)?;
     report::figure(

@@ -27,7 +27,8 @@ pub(crate) fn sign_dag_transfers(accounts: &[Account], each: u64) -> Vec<Signed>
     const GAS: u64 = 120_000;
     let count = accounts.len() as u64;
     let one = |number: u64| {
-        let (round, account) = (number / count, &accounts[(number % count) as usize]);
+        let round = number / count;
+        let account = &accounts[(number % count) as usize];
         let user = |number: u64| (number % (USERS_OF_ACCOUNT * count)).to_string();
         let input = if round < USERS_OF_ACCOUNT {
             DagTransfer::userSaveCall::new((user(number), U256::from(u64::MAX))).abi_encode()

@@ -56,10 +56,8 @@ pub(crate) const TWIN: Pinned = Pinned(
 
 /// The creation code of a proxy that nobody can point elsewhere (ERC-1167).
 pub(crate) fn clone_of(code: Address) -> Vec<u8> {
-    let (before, after) = (
-        hex!("3d602d80600a3d3981f3363d3d373d3d3d363d73"),
-        hex!("5af43d82803e903d91602b57fd5bf3"),
-    );
+    let before = hex!("3d602d80600a3d3981f3363d3d373d3d3d363d73");
+    let after = hex!("5af43d82803e903d91602b57fd5bf3");
     [&before[..], &code[..], &after[..]].concat()
 }
 

@@ -82,7 +82,8 @@ pub fn next_change(
 ) -> Result<Option<SafeTransaction>, InvalidSettings> {
     check_settings(desired)?;
     let contracts = &deployment.sides[side];
-    let (validators, threshold) = (accounts(desired), desired.threshold);
+    let validators = accounts(desired);
+    let threshold = desired.threshold;
     let mut calls = owner_calls(contracts.safe, on_chain, &validators, threshold);
     let mut effects = Vec::new();
     if !calls.is_empty() || (&validators, threshold) != (&on_chain.validators, on_chain.threshold) {
@@ -93,7 +94,8 @@ pub fn next_change(
 
     // The list binds deposits only, so that nobody's funds are trapped on the group.
     let list = desired.allow_list.as_ref().filter(|_| side == Side::Foreign);
-    let (nobody, listed) = (BTreeSet::new(), &on_chain.listed);
+    let nobody = BTreeSet::new();
+    let listed = &on_chain.listed;
     let wanted = list.unwrap_or(&nobody);
     let configure = Hook::configureCall {
         limits: desired.limits.into(),
@@ -121,8 +123,10 @@ pub fn next_change(
 
 /// Adds before it removes, so that the Safe never has fewer owners than its threshold.
 fn owner_calls(safe: Address, on_chain: &OnChain, wanted: &[Address], threshold: u8) -> Vec<Call> {
-    let (mut calls, mut owners) = (Vec::new(), on_chain.owners.clone());
-    let (before, after) = (U256::from(on_chain.owners_threshold), U256::from(threshold));
+    let mut calls = Vec::new();
+    let mut owners = on_chain.owners.clone();
+    let before = U256::from(on_chain.owners_threshold);
+    let after = U256::from(threshold);
     for &owner in wanted.iter().filter(|it| !on_chain.owners.contains(it)) {
         let threshold = before;
         calls.push(Call::new(safe, &Safe::addOwnerWithThresholdCall { owner, threshold }));

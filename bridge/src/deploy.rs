@@ -72,7 +72,8 @@ pub async fn deploy(
     let founders = Sides::from_fn(|side| founders[side].unwrap_or_default());
     let deployment = Deployment::new(token, chain_ids, Sides::from_fn(|side| founders[side].0));
     for side in order {
-        let (Party { client, key }, (founder, done)) = (parties[side], founders[side]);
+        let Party { client, key } = parties[side];
+        let (founder, done) = founders[side];
         let batches = script::batches(&deployment, side, &charter);
         let due = batches.iter().zip(script::transcripts(&batches)).enumerate();
         let due: Vec<_> = due.skip_while(|(_, (_, previous))| *previous != done).collect();
@@ -176,7 +177,8 @@ fn shortened(text: String) -> String {
 
 /// Simulates a transfer. A lock that gets less than it is told would mint more than it holds.
 async fn try_token(Party { client, key }: Party<'_>, charter: &Charter) -> anyhow::Result<()> {
-    let (account, token) = (key.address(), charter.token);
+    let account = key.address();
+    let token = charter.token;
     let held: U256 = client
         .call(token, &Erc20::balanceOfCall { account }, Block::Latest)
         .await?;

@@ -111,7 +111,8 @@ impl Deployment {
 
     /// The message of a transfer.
     pub fn message(&self, origin: Side, nonce: u32, recipient: Address, amount: U256) -> Message {
-        let (from, to) = (&self.sides[origin], &self.sides[origin.other()]);
+        let from = &self.sides[origin];
+        let to = &self.sides[origin.other()];
         Message {
             nonce,
             origin: from.domain,

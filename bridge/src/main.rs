@@ -40,7 +40,8 @@ async fn main() -> anyhow::Result<()> {
         bound => bound,
     };
     let listener = listener.with_context(|| format!("listen at {listen}; stop the process that uses this port"))?;
-    let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+    let mut terminate = signal(SignalKind::terminate())?;
+    let mut interrupt = signal(SignalKind::interrupt())?;
     // The agent has nothing to save, so it may end at any point.
     tokio::select! {
         ended = althing_bridge::agent::run(config, listener) => ended.context("serve the status"),

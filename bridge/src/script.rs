@@ -69,7 +69,8 @@ pub(crate) fn transcripts(batches: &[Batch]) -> Vec<B256> {
 
 /// The creations are in the order of [`crate::Contracts::created`]. Each batch needs less than the 2^24 gas of EIP-7825.
 pub(crate) fn batches(deployment: &Deployment, side: Side, charter: &Charter) -> [Batch; 4] {
-    let (own, peer) = (&deployment.sides[side], &deployment.sides[side.other()]);
+    let own = &deployment.sides[side];
+    let peer = &deployment.sides[side.other()];
     let setup = Safe::setupCall {
         owners: charter.validators.clone(),
         threshold: U256::from(charter.threshold),
@@ -150,7 +151,9 @@ fn hook_arguments(deployment: &Deployment, side: Side, charter: &Charter) -> Vec
 fn router(deployment: &Deployment, side: Side, charter: &Charter) -> Vec<Step> {
     let own = &deployment.sides[side];
     // Without a hook of its own, a router has the mailbox's. Amounts are scaled by 1/1.
-    let (hook, ism, owner) = (Address::ZERO, own.hook, own.founder);
+    let hook = Address::ZERO;
+    let ism = own.hook;
+    let owner = own.founder;
     let arguments = |first: B256| (first, U256::ONE, U256::ONE, own.mailbox).abi_encode_params();
     match side {
         Side::Foreign => vec![

@@ -42,7 +42,8 @@ pub struct InvalidSettings(String);
 
 pub fn check_settings(settings: &Settings) -> Result<(), InvalidSettings> {
     let refuse = |why: String| Err(InvalidSettings(why));
-    let (signers, threshold) = (&settings.signers, usize::from(settings.threshold));
+    let signers = &settings.signers;
+    let threshold = usize::from(settings.threshold);
     if signers.len() > SIGNERS_MAX || !(1..=signers.len()).contains(&threshold) {
         return refuse(format!(
             "spec.threshold is {threshold} of {} signers; accepted are 2 to all of at most {SIGNERS_MAX}",
@@ -50,7 +51,8 @@ pub fn check_settings(settings: &Settings) -> Result<(), InvalidSettings> {
         ));
     }
     for signer in signers {
-        let (agency, account) = (&signer.agency, signer.account);
+        let agency = &signer.agency;
+        let account = signer.account;
         if signers.iter().filter(|it| it.agency == *agency).count() >= threshold {
             return refuse(format!(
                 "{agency} alone reaches spec.threshold {threshold}, and could take all tokens; raise the threshold"

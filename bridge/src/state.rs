@@ -46,12 +46,14 @@ impl<'a> Bridge<'a> {
     }
 
     pub async fn balance(&self, side: Side, account: Address) -> Result<U256, Error> {
-        let (token, function) = (self.deployment.token_on(side), Erc20::balanceOfCall { account });
+        let token = self.deployment.token_on(side);
+        let function = Erc20::balanceOfCall { account };
         self.clients[side].call(token, &function, Block::Latest).await
     }
 
     pub async fn amounts(&self, side: Side) -> Result<Amounts, Error> {
-        let (client, own) = (&self.clients[side], &self.deployment.sides[side]);
+        let client = &self.clients[side];
+        let own = &self.deployment.sides[side];
         Ok(Amounts {
             held: held(client, &self.deployment, side, Block::Latest).await?,
             // The last block of an idle group may be days old.
@@ -63,10 +65,8 @@ impl<'a> Bridge<'a> {
     /// Fails with [`Error::Reverted`] and the hook's reason if it would refuse this transfer now.
     pub async fn check(&self, origin: Side, recipient: Address, amount: U256) -> Result<(), Error> {
         let recipient = recipient.into_word();
-        let (hook, function) = (
-            self.deployment.sides[origin].hook,
-            Hook::checkCall { recipient, amount },
-        );
+        let hook = self.deployment.sides[origin].hook;
+        let function = Hook::checkCall { recipient, amount };
         self.clients[origin]
             .call(hook, &function, Block::Pending)
             .await
@@ -93,7 +93,8 @@ impl<'a> Bridge<'a> {
         message: &Message,
         final_height: u64,
     ) -> Result<Transfer, Error> {
-        let (id, to) = (message.id(), origin.other());
+        let id = message.id();
+        let to = origin.other();
         let mut transfer = Transfer {
             id,
             origin,
@@ -105,7 +106,8 @@ impl<'a> Bridge<'a> {
             stage: Stage::Delivered,
             ..Transfer::default()
         };
-        let (mailbox, delivered) = (self.deployment.sides[to].mailbox, Mailbox::deliveredCall { id });
+        let mailbox = self.deployment.sides[to].mailbox;
+        let delivered = Mailbox::deliveredCall { id };
         if self.clients[to].call(mailbox, &delivered, Block::Latest).await? {
             return Ok(transfer);
         }
@@ -125,15 +127,18 @@ impl<'a> Bridge<'a> {
 
     /// The valid signatures that the destination's validators have published on the group.
     async fn signatures(&self, origin: Side, message: &Message) -> Result<BTreeMap<Address, Signature>, Error> {
-        let (client, address) = (&self.clients.home, self.deployment.sides.home.hook);
+        let client = &self.clients.home;
+        let address = self.deployment.sides.home.hook;
         let destination = &self.settings[origin.other()];
         let digest = self.deployment.digest(origin, message, destination.era);
-        let (mut signatures, head) = (BTreeMap::new(), client.height().await?);
+        let mut signatures = BTreeMap::new();
+        let head = client.height().await?;
         // One by one, so that a validator who floods the group spoils only its own signature.
         for &validator in &destination.validators {
             let topics: [B256; 3] = [Hook::Signed::SIGNATURE_HASH, validator.into_word(), message.id()];
             let topics = topics.map(|topic| vec![topic]).into();
-            let (filter, mut from) = (Filter { address, topics }, self.settings.home.first_block);
+            let filter = Filter { address, topics };
+            let mut from = self.settings.home.first_block;
             while from <= head && !signatures.contains_key(&validator) {
                 let (logs, last) = match client.logs(&filter, from, head).await {
                     Err(error) if error.is_too_much() => break,

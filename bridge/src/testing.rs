@@ -87,7 +87,8 @@ pub async fn deploy_token(client: &Client, key: &Key) -> anyhow::Result<Address>
     let code = artifacts::own(include_str!("../contracts/TestToken.hex"));
     let receipt = client.confirm(client.send(key, TxKind::Create, code).await?).await?;
     let token = receipt.contract_address.context("the token's address")?;
-    let (to, amount) = (key.address(), U256::from(SUPPLY));
+    let to = key.address();
+    let amount = U256::from(SUPPLY);
     client
         .transact(key, &Call::new(token, &TestToken::mintCall { to, amount }))
         .await?;
@@ -130,7 +131,9 @@ impl TwoAnvils {
             foreign: Anvil::start(Self::CHAIN_IDS.foreign, options)?,
             home: Anvil::start(Self::CHAIN_IDS.home, &[])?,
         };
-        let (foreign, home, user) = (anvils.foreign.client()?, anvils.home.client()?, key("user")?);
+        let foreign = anvils.foreign.client()?;
+        let home = anvils.home.client()?;
+        let user = key("user")?;
         let clients = Sides { foreign, home };
         for account in settings.signers.iter().map(|it| it.account).chain([user.address()]) {
             for side in Side::BOTH {
@@ -143,7 +146,8 @@ impl TwoAnvils {
             key: &user,
         });
         let deployment = deploy(parties, token, settings, &Artifacts::find()?, &|_| ()).await?;
-        let (spender, amount) = (deployment.sides.foreign.router, U256::MAX);
+        let spender = deployment.sides.foreign.router;
+        let amount = U256::MAX;
         let approve = Call::new(token, &Erc20::approveCall { spender, amount });
         clients.foreign.transact(&user, &approve).await?;
         Ok(Self {

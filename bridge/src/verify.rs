@@ -98,7 +98,8 @@ impl Reader<'_> {
 
         let sides = &self.deployment.sides;
         self.same("the bridge's token", charter.token, self.deployment.token)?;
-        let (foreign, home) = (charter.foreignChainId, charter.homeChainId);
+        let foreign = charter.foreignChainId;
+        let home = charter.homeChainId;
         self.require(
             (foreign, home) == (sides.foreign.chain_id, sides.home.chain_id),
             format_args!("the bridge was deployed between the chains {foreign} and {home}"),
@@ -126,7 +127,9 @@ impl Reader<'_> {
 
     /// All that the Safe could have changed by hand.
     async fn wiring(&self) -> Result<(), VerifyError> {
-        let (own, peer, nobody) = (self.own, &self.deployment.sides[self.side.other()], Address::ZERO);
+        let own = self.own;
+        let peer = &self.deployment.sides[self.side.other()];
+        let nobody = Address::ZERO;
         let owner = Ownable::ownerCall.abi_encode();
         let links = [
             ("the router's owner", own.router, owner.clone(), own.safe),

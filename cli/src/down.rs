@@ -153,7 +153,8 @@ mod tests {
     #[test]
     fn question_names_each_deployed_bridge_once() {
         let directory = tempfile::tempdir().unwrap();
-        let (view, namespace) = (LocalView::new(directory.path()), Namespace::new("default").unwrap());
+        let view = LocalView::new(directory.path());
+        let namespace = Namespace::new("default").unwrap();
         assert_eq!(bridge_warnings(&view), "");
         for agency in ["a", "b"] {
             let agent = AgentName::new(BridgeName::new("rlc").unwrap(), AgencyName::new(agency).unwrap());

@@ -46,8 +46,10 @@ pub(crate) struct Options {
 pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
     let view = LocalView::new(&state::directory(global)?);
     let namespace = state::namespace(&view, options.namespace.as_deref())?;
-    let (layout, node) = (view.layout(), NodeName::new(&*options.logs.node)?);
-    let (folder, captured) = (layout.node(&namespace, &node), layout.output(&namespace, &node));
+    let layout = view.layout();
+    let node = NodeName::new(&*options.logs.node)?;
+    let folder = layout.node(&namespace, &node);
+    let captured = layout.output(&namespace, &node);
     if !folder.is_dir() {
         bail!("no node {node} has run in {namespace}; althing status lists the nodes");
     }

@@ -85,7 +85,8 @@ pub(crate) async fn run_on_nodes(
     format: Format,
 ) -> anyhow::Result<bool> {
     arguments.extend((format == Format::Json).then(|| "--json".to_owned()));
-    let (mut are_intact, mut reports) = (true, BTreeMap::new());
+    let mut are_intact = true;
+    let mut reports = BTreeMap::new();
     for node in nodes {
         output::line_to_stderr(&format!("{doing} {node}"));
         let (is_intact, report) = backend.run_node(node, &arguments).await?;

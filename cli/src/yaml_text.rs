@@ -15,7 +15,9 @@ pub fn to_yaml(value: &impl Serialize) -> anyhow::Result<String> {
 
 /// The documents of a file that are objects, each with its bytes.
 pub fn documents(text: &str) -> Vec<(Range<usize>, Value)> {
-    let (mut ranges, mut start, mut at) = (vec![], 0, 0);
+    let mut ranges = vec![];
+    let mut start = 0;
+    let mut at = 0;
     for line in text.split_inclusive('\n') {
         if line.starts_with("---") {
             ranges.push(start..at);

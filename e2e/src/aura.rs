@@ -13,7 +13,8 @@ use crate::{PATIENCE, Rpc, until};
 pub async fn seals_in_turn(rpc: &Rpc, authorities: usize, step_seconds: u64) -> anyhow::Result<()> {
     const ROTATIONS: u64 = 10;
     let first = rpc.height().await? + 1;
-    let (mut steps, mut authors) = (Vec::<u64>::new(), Vec::new());
+    let mut steps = Vec::<u64>::new();
+    let mut authors = Vec::new();
     for height in first..first + ROTATIONS * authorities as u64 {
         let has_come = || async { rpc.height().await.is_ok_and(|head| head >= height) };
         until(&format!("block {height}"), PATIENCE, has_come).await?;

@@ -36,19 +36,22 @@ pub struct Bridged {
 impl Bridged {
     /// `fields` are further lines of the Bridge's spec, each indented by two spaces. Anvil's blocks are final at once.
     pub async fn start(fields: &str) -> anyhow::Result<Self> {
-        let (anvil, user) = (Anvil::start(FOREIGN_CHAIN_ID, &[])?, key("user")?);
+        let anvil = Anvil::start(FOREIGN_CHAIN_ID, &[])?;
+        let user = key("user")?;
         let foreign = anvil.client()?;
         fund(&foreign, user.address()).await?;
         let token = deploy_token(&foreign, &user).await?;
 
         let folder = tempfile::Builder::new().prefix("althing-bridge-").tempdir()?;
-        let (file, key_file) = (folder.path().join("all.yaml"), folder.path().join("user.key"));
+        let file = folder.path().join("all.yaml");
+        let key_file = folder.path().join("user.key");
         std::fs::write(&key_file, keccak256("user").to_string())?;
         let own = "{name: node-1}\nspec: {agency: agency-";
         let mut text = Manifests::uniform(2, 1)
             .render()
             .replace(&format!("{own}a"), &format!("{own}b"));
-        let (api, url) = ("---\napiVersion: althing.dev/v1alpha1", &anvil.url);
+        let api = "---\napiVersion: althing.dev/v1alpha1";
+        let url = &anvil.url;
         write!(
             text,
             "{api}\nkind: Agency\nmetadata: {{name: agency-b}}\nspec: {{consortium: trade, approval: Manifest}}\n\

@@ -89,10 +89,8 @@ impl JavaSdk {
 
     /// Compiles a scenario and returns its command.
     pub async fn command(self, scenario: &str, SdkFolder(folder): &SdkFolder) -> anyhow::Result<Command> {
-        let (sources, jars) = (
-            repository().join("e2e/clients/java"),
-            cache()?.join("java").join(self.0),
-        );
+        let sources = repository().join("e2e/clients/java");
+        let jars = cache()?.join("java").join(self.0);
         ensure!(
             jars.join(".installed").exists(),
             "{} is not installed; run scripts/setup.sh java",

@@ -104,7 +104,8 @@ impl BackupPlan {
 
     /// As for a store.
     fn render(&self, node: usize) -> (String, String) {
-        let (mut spec, entries) = (self.spec.clone(), &self.secret);
+        let mut spec = self.spec.clone();
+        let entries = &self.secret;
         spec["secretName"] = format!("backup-{node}").into();
         let secret =
             format!("---\napiVersion: v1\nkind: Secret\nmetadata: {{name: backup-{node}}}\nstringData: {entries}\n");
@@ -207,7 +208,9 @@ impl Manifests {
                 StateKind::Storage => "Storage",
                 StateKind::Mpt => "MPT",
             };
-            let (id, sealers, limit) = (group.id, sealers.join(", "), self.max_transactions);
+            let id = group.id;
+            let sealers = sealers.join(", ");
+            let limit = self.max_transactions;
             let consensus = group.consensus;
             let _ = write!(
                 text,

@@ -42,7 +42,8 @@ impl Page {
 
     /// The text below a heading, such as `## Join a group`, up to the next heading of the same or a higher level.
     pub fn section(&self, heading: &str) -> anyhow::Result<Self> {
-        let (mut is_within, mut is_block) = (false, false);
+        let mut is_within = false;
+        let mut is_block = false;
         let mut lines = Vec::new();
         for line in &self.lines {
             is_block ^= line.starts_with(FENCE);
@@ -123,7 +124,8 @@ impl Shell {
 
     /// Another company's machine: gives a program that runs `althing` with a state and ports of its own.
     pub fn add_machine(&mut self, name: &str) -> anyhow::Result<()> {
-        let (state, offset) = (self.folder.path().join(format!("state-{name}")), ports::free_offset()?);
+        let state = self.folder.path().join(format!("state-{name}"));
+        let offset = ports::free_offset()?;
         let script = format!(
             "#!/bin/sh\nALTHING_STATE='{}' ALTHING_PORT_OFFSET={offset} exec althing \"$@\"\n",
             state.display()

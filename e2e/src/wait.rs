@@ -89,7 +89,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn wait_outlasts_its_bound_and_poll_does_not() {
-        let (bound, due) = (Duration::from_secs(1), Instant::now() + Duration::from_secs(30));
+        let bound = Duration::from_secs(1);
+        let due = Instant::now() + Duration::from_secs(30);
         let look = || async { (Instant::now() > due).then_some(()) };
         assert_eq!(poll(bound, look).await, None);
         until_some("a late event", bound, look).await.unwrap();

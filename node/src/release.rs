@@ -37,7 +37,8 @@ impl Release {
 
 impl fmt::Display for Release {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (peers, oldest) = (&self.peer_protocols, format::OLDEST_FORMAT);
+        let peers = &self.peer_protocols;
+        let oldest = format::OLDEST_FORMAT;
         writeln!(f, "peer protocols     {} to {}", peers.start(), peers.end())?;
         writeln!(
             f,

@@ -35,7 +35,8 @@ pub fn sign(key: &PrivateKey, recovery: &mut Recovery) -> Result<(), SignError> 
 /// # Errors
 /// A signature that no account can have made.
 pub fn signers(recovery: &Recovery, cryptography: Cryptography) -> Result<BTreeSet<Address>, RecoveryRefusal> {
-    let (suite, digest) = (suite::of(cryptography), digest(recovery, cryptography));
+    let suite = suite::of(cryptography);
+    let digest = digest(recovery, cryptography);
     let signer = |(index, bytes): (usize, &AccountSignatureBytes)| {
         let signature = AccountSignature::from_bytes(bytes);
         let signer = signature.and_then(|signature| suite.recover_account(&digest, &signature));
@@ -76,7 +77,8 @@ mod tests {
     fn signers_come_from_signatures_and_signing_is_idempotent() {
         for edition in EDITIONS {
             let account = |key: &PrivateKey| key.public().account().unwrap();
-            let (one, other) = (key(edition, 1), key(edition, 2));
+            let one = key(edition, 1);
+            let other = key(edition, 2);
             let mut recovery = recovery();
             for key in [&one, &other, &one] {
                 sign(key, &mut recovery).unwrap();

@@ -28,7 +28,8 @@ pub fn heading(agency: &AgencyName) -> String {
 /// The `config.toml` of a folder at the absolute path `folder`. java-sdk connects to every one of `peers`, which [`peer`] formats.
 pub fn config(agency: &AgencyName, folder: &str, peers: &[String]) -> String {
     // JSON's strings and lists are TOML's too.
-    let (folder, peers) = (json!(folder), json!(peers));
+    let folder = json!(folder);
+    let peers = json!(peers);
     let settings = format!("\n[cryptoMaterial]\ncertPath = {folder}\n\n[network]\n{PEERS}{peers}\n");
     format!("{}{}\n{settings}", heading(agency), checksum(&settings))
 }

@@ -70,7 +70,8 @@ fn counting(name: &str, body: &[u8]) -> Case {
 /// Fills 512 KiB of memory, after a STOP, with hashes masked to BLOCKHASH and PUSH1: the search for jump destinations cannot predict them.
 fn unpredictable_memory() -> Vec<u8> {
     // PUSH3 place; then the hash of the two words above it, AND, OR, MSTORE, 32 lower, until the place is 0.
-    let (hash, store) = (hex!("620800005b604081602001207f"), hex!("178152602090038060045750"));
+    let hash = hex!("620800005b604081602001207f");
+    let store = hex!("178152602090038060045750");
     [&hash[..], &[0x20; 32], &[0x16, 0x7f], &[0x40; 32], &store].concat()
 }
 

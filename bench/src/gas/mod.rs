@@ -91,7 +91,8 @@ pub(crate) fn run(settings: &Settings) -> anyhow::Result<()> {
             over += usize::from(is_over);
             let sign = if is_over { "  OVER" } else { "" };
             let BlockTiming { execution, root } = took;
-            let (execution, root) = (report::milliseconds(execution), report::milliseconds(root));
+            let execution = report::milliseconds(execution);
+            let root = report::milliseconds(root);
             report::line(&format!(
                 "gas         {state:<8}{:<28}{execution:>11}{root:>11}{sign}",
                 case.name
@@ -192,14 +193,16 @@ fn transaction(
 /// The state of block 0 with rules of rights, so that every call and write is measured with its check.
 fn state_with_rights(genesis: &Genesis, rules: &Rules) -> anyhow::Result<ChangeSet> {
     let mut changes = genesis_changes(genesis, B256::ZERO);
-    let (folder, suite) = (tempfile::tempdir()?, Arc::new(StandardSuite));
+    let folder = tempfile::tempdir()?;
+    let suite = Arc::new(StandardSuite);
     let scratch = Ledger::open_or_create(folder.path(), genesis, &changes, sealer()?, suite, &RocksDb::default())?;
     let transactions = (0..)
         .zip(rights::preparation())
         .map(|(nonce, (to, input))| transaction(genesis, nonce, to, input, genesis.gas_limit));
     let transactions = transactions.collect::<anyhow::Result<Vec<_>>>()?;
     // A rule counts from the block after the one that made it.
-    let (state, block) = (scratch.ledger.state_latest(), context(genesis, 0));
+    let state = scratch.ledger.state_latest();
+    let block = context(genesis, 0);
     let made = execute_block(
         rules,
         &state,

@@ -42,12 +42,16 @@ fn of_dag(from: usize, to: usize) -> (Address, Vec<u8>) {
 pub(crate) fn run(runs: usize) -> anyhow::Result<()> {
     let cores = std::thread::available_parallelism()?.get();
     let workers = Workers::new(cores, processor_time).context("this part needs at least two cores")?;
-    let (genesis, suite, folder) = (genesis("storage")?, Arc::new(StandardSuite), tempfile::tempdir()?);
+    let genesis = genesis("storage")?;
+    let suite = Arc::new(StandardSuite);
+    let folder = tempfile::tempdir()?;
     let rules = Rules::of_genesis(&genesis, suite.clone())?;
     let changes = funded(&genesis, &rules)?;
     let opened = Ledger::open_or_create(folder.path(), &genesis, &changes, sealer()?, suite, &RocksDb::default())?;
-    let (state, block) = (opened.ledger.state_latest(), context(&genesis, 1));
-    let (used, cancel) = (RandomIds::default(), AtomicBool::new(false));
+    let state = opened.ledger.state_latest();
+    let block = context(&genesis, 1);
+    let used = RandomIds::default();
+    let cancel = AtomicBool::new(false);
     for (contract, transfer) in [("ERC-20", of_token as Transfer), ("DagTransfer", of_dag)] {
         // With conflicts, all pay the same user.
         for (kind, payees, target) in [
@@ -78,7 +82,8 @@ pub(crate) fn run(runs: usize) -> anyhow::Result<()> {
             }
             let medians = report::median(&times[0]).zip(report::median(&times[1]));
             let (serial, parallel) = medians.context("--runs must be at least 1")?;
-            let (name, both) = (format!("{contract}, {kind}"), format!("{serial:.1}, {parallel:.1} us"));
+            let name = format!("{contract}, {kind}");
+            let both = format!("{serial:.1}, {parallel:.1} us");
             report::figure("parallel", &format!("{name}: serial, parallel"), &both, "")?;
             let ratio = format!("{:.2}", serial / parallel);
             report::figure("parallel", &format!("{name}: times serial"), &ratio, target)?;
@@ -98,7 +103,8 @@ fn funded(genesis: &Genesis, rules: &Rules) -> anyhow::Result<ChangeSet> {
     let calls = (0..).zip([(TxKind::Create, creation)].into_iter().chain(shares));
     let calls = calls.map(|(nonce, (to, input))| transaction(genesis, nonce, to, input, GAS));
     let mut changes = genesis_changes(genesis, B256::ZERO);
-    let (used, cancel) = (RandomIds::default(), AtomicBool::new(false));
+    let used = RandomIds::default();
+    let cancel = AtomicBool::new(false);
     for block in calls.collect::<anyhow::Result<Vec<_>>>()?.chunks(TRANSFERS) {
         let state = MemoryState::new(&changes);
         let made = execute_block(rules, &state, &used, &context(genesis, 0), block, &cancel)?.changes;

@@ -65,7 +65,8 @@ fn called_after(edit: &[u8], name: &str, address: u16, input: &[u8]) -> Case {
 pub(super) fn cases() -> anyhow::Result<Vec<Case>> {
     let digest = keccak256(b"a message");
     let all_ones = [0xff; 32];
-    let (g1, g2) = (padded(&BLS_G1), padded(&BLS_G2));
+    let g1 = padded(&BLS_G1);
+    let g2 = padded(&BLS_G2);
     let number = |value: u64| B256::from(U256::from(value)).0;
     let modexp = |length: usize| {
         let lengths = [number(length as u64); 3].concat();
@@ -167,7 +168,8 @@ fn signed(digest: &B256) -> anyhow::Result<Vec<u8>> {
     let signature = StandardSuite.account_key_of(&[7; 32])?.sign(digest);
     let odd = matches!(signature.signer, Signer::OddY(true));
     let v = B256::from(U256::from(27 + u8::from(odd)));
-    let (r, s) = (B256::from(signature.r), B256::from(signature.s));
+    let r = B256::from(signature.r);
+    let s = B256::from(signature.s);
     Ok([digest.0, v.0, r.0, s.0].concat())
 }
 

@@ -10,7 +10,8 @@ use super::precompiles::called;
 fn input(function: &str, strings: &[&[u8]]) -> Vec<u8> {
     let word = |value: usize| U256::from(value).to_be_bytes::<32>();
     let signature = format!("{function}({})", vec!["string"; strings.len()].join(","));
-    let (mut head, mut tail) = (keccak256(signature).into_iter().take(4).collect::<Vec<_>>(), vec![]);
+    let mut head = keccak256(signature).into_iter().take(4).collect::<Vec<_>>();
+    let mut tail = vec![];
     for string in strings {
         head.extend(word(32 * strings.len() + tail.len()));
         tail.extend(word(string.len()));
@@ -29,7 +30,8 @@ pub(super) fn cases() -> anyhow::Result<Vec<Case>> {
     }
     let long = vec![b'a'; MESSAGE_BYTES_MAX];
     let issuer = group::generate([1; 32])?;
-    let (credential, key) = (group::issue(&issuer, b"", [2; 32])?, group::public_key(&issuer)?);
+    let credential = group::issue(&issuer, b"", [2; 32])?;
+    let key = group::public_key(&issuer)?;
     for (name, message) in [("privacy: group", &[][..]), ("privacy: group, 32 KiB", &long[..])] {
         let signature = group::sign(&credential, message)?;
         let input = input("groupSigVerify", &[signature.as_bytes(), message, key.as_bytes(), b""]);

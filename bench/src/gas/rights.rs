@@ -32,7 +32,8 @@ pub(super) fn preparation() -> Vec<(TxKind, Vec<u8>)> {
 
 pub(super) fn cases() -> [Case; 3] {
     // A jump to no destination fails the case when the call ends otherwise.
-    let (is_refused, succeeds) = (&hex!("5f57")[..], &hex!("155f57")[..]);
+    let is_refused = &hex!("5f57")[..];
+    let succeeds = &hex!("155f57")[..];
     let calls = |name, nonce, check: &[u8]| {
         let body = [
             &hex!("5f5f5f5f5f73")[..],

@@ -36,7 +36,9 @@ pub(crate) fn run(runs: usize) -> anyhow::Result<()> {
 
 /// The median time of one transaction. Each run opens the ledger anew, so that no row is in its caches.
 fn measure(rows: u64, runs: usize) -> anyhow::Result<Duration> {
-    let (genesis, suite, folder) = (genesis("storage")?, Arc::new(StandardSuite), tempfile::tempdir()?);
+    let genesis = genesis("storage")?;
+    let suite = Arc::new(StandardSuite);
+    let folder = tempfile::tempdir()?;
     let rules = Rules::of_genesis(&genesis, suite.clone())?;
     let mut changes = genesis_changes(&genesis, B256::ZERO);
     tables::add_rows(&genesis, &rules, &mut changes, rows)?;
@@ -60,7 +62,8 @@ fn measure(rows: u64, runs: usize) -> anyhow::Result<Duration> {
     let mut times = vec![];
     for _ in 0..runs {
         let state = open()?.ledger.state_latest();
-        let (used, cancel) = (RandomIds::default(), AtomicBool::new(false));
+        let used = RandomIds::default();
+        let cancel = AtomicBool::new(false);
         let began = Instant::now();
         let executed = execute_block(&rules, &state, &used, &context(&genesis, 1), &block, &cancel)?;
         times.push(began.elapsed().div_f64(SELECTS as f64));

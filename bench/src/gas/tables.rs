@@ -107,7 +107,8 @@ pub(super) fn add_rows(genesis: &Genesis, rules: &Rules, changes: &mut ChangeSet
         let block =
             block.map(|(nonce, (to, input))| transaction(genesis, nonce, TxKind::Call(to), input, genesis.gas_limit));
         let block = block.collect::<anyhow::Result<Vec<_>>>()?;
-        let (used, cancel) = (RandomIds::default(), AtomicBool::new(false));
+        let used = RandomIds::default();
+        let cancel = AtomicBool::new(false);
         let mut executed = execute_block(rules, &state, &used, &context(genesis, 0), &block, &cancel)?;
         let is_done = |output: &[u8]| U256::try_from_be_slice(output).is_some_and(|code| code <= U256::ONE);
         let failed = executed
@@ -165,7 +166,8 @@ const FAILS: &[u8] = &hex!("5f57");
 
 /// Makes the calls of `setup` once, and repeats the last. Before each time, it counts up in that call's argument `counted`.
 fn case(name: &str, setup: &[Step], repeated: &Step, counted: Option<usize>, check: &[u8]) -> Case {
-    let (mut code, mut at) = (store(0, &repeated.1), repeated.1.len() + 32);
+    let mut code = store(0, &repeated.1);
+    let mut at = repeated.1.len() + 32;
     for step in setup {
         code.extend([&store(at, &step.1), &call(at, step), SUCCEEDS].concat());
         at += step.1.len() + 32;
@@ -178,10 +180,8 @@ fn case(name: &str, setup: &[Step], repeated: &Step, counted: Option<usize>, che
 
 pub(super) fn cases() -> Vec<Case> {
     let open = |factory, table: &str| step(factory, TableFactory::openTableCall::new((table.into(),)));
-    let (new_entry, new_condition) = (
-        step(handle(1), Table::newEntryCall {}),
-        step(handle(1), Table::newConditionCall {}),
-    );
+    let new_entry = step(handle(1), Table::newEntryCall {});
+    let new_condition = step(handle(1), Table::newConditionCall {});
     // The table, an entry and a condition are the handles 1 to 3.
     let on = |table, more: &[Step]| {
         [
@@ -198,7 +198,8 @@ pub(super) fn cases() -> Vec<Case> {
     let select_rows = |key: &str| step(handle(1), Table::selectCall::new((key.into(), handle(3))));
     let update_rows = |key: &str| step(handle(1), Table::updateCall::new((key.into(), handle(2), handle(3))));
     let insert_row = step(handle(1), Table::insertCall::new(("new".into(), handle(2))));
-    let (small, large) = ([set("a", "x".into())], [set("a", "\0".repeat(32 << 10))]);
+    let small = [set("a", "x".into())];
+    let large = [set("a", "\0".repeat(32 << 10))];
     let (t, kv) = (
         on("t", &[]),
         [open(KV_TABLE_FACTORY, "t"), new_entry.clone(), small[0].clone()],
@@ -218,7 +219,8 @@ pub(super) fn cases() -> Vec<Case> {
             DagTransfer::userSaveCall::new((name.into(), U256::from(u64::MAX))),
         )
     };
-    let (payer, payee) = ("a".repeat(255), "b".repeat(255));
+    let payer = "a".repeat(255);
+    let payee = "b".repeat(255);
     let pay = DagTransfer::userTransferCall::new((payer.clone(), payee, U256::ONE));
     vec![
         counting("new declarations", &[], declare(counter()), 1),

@@ -41,7 +41,8 @@ pub(super) async fn start(gas_limit: u64) -> anyhow::Result<Peer> {
     let genesis = folder.path().join("genesis.json");
     std::fs::write(&genesis, genesis_of(&addresses, gas_limit).to_string())?;
     std::fs::write(folder.path().join(PASSWORD), "")?;
-    let (mut processes, mut clients) = (Vec::new(), Vec::new());
+    let mut processes = Vec::new();
+    let mut clients = Vec::new();
     for (number, signer) in signers.iter().enumerate() {
         let home = DataFolder {
             program: &program,
@@ -93,7 +94,8 @@ fn signers() -> anyhow::Result<Vec<Signer>> {
     let one = |number| {
         let seed = format!("signer {number}");
         // The key that `Account` has for this seed; geth is asked to unlock the address, so another one would be told.
-        let (secret, address) = (keccak256(&seed), Account::of(&seed, CHAIN_ID)?.address());
+        let secret = keccak256(&seed);
+        let address = Account::of(&seed, CHAIN_ID)?.address();
         Ok(Signer { secret, address })
     };
     let mut signers = (0..SIGNERS).map(one).collect::<anyhow::Result<Vec<_>>>()?;
@@ -161,7 +163,8 @@ impl DataFolder<'_> {
     /// The process, not sealing yet.
     fn start(&self, signer: &Signer) -> anyhow::Result<(Process, Rpc)> {
         let [network, rpc, engine] = free_ports()?;
-        let (address, chain_id) = (signer.address.to_string(), CHAIN_ID.to_string());
+        let address = signer.address.to_string();
+        let chain_id = CHAIN_ID.to_string();
         let mut command = self.command();
         command.args(["--networkid", &chain_id, "--port", &network.to_string()]);
         command.args([

@@ -41,10 +41,8 @@ pub(super) async fn run(options: &Options, peer: &Peer, title: &str) -> anyhow::
     counter.stop().await?;
     all_have_the_same(clients, end.height).await?;
     let figures = difference(&begin, &end, included(reader, &begin, &end).await?)?;
-    let (blocks, seconds) = (
-        end.height.saturating_sub(begin.height),
-        (end.at - begin.at).as_secs_f64(),
-    );
+    let blocks = end.height.saturating_sub(begin.height);
+    let seconds = (end.at - begin.at).as_secs_f64();
     report::line(&format!(
         "{:<11} {title}: {:.0} transfers/s, {blocks} blocks in {seconds:.1} s, {refused} refused by pools",
         super::PART,

@@ -190,7 +190,8 @@ impl Run {
 
     /// Waits until so many manifests of a shape are Ready.
     async fn until_ready(&self, shape: &Shape, wanted: usize, begin: Instant) -> anyhow::Result<()> {
-        let (mut counts, mut ready) = (shape.watch_ready(&self.testbed.client), 0);
+        let mut counts = shape.watch_ready(&self.testbed.client);
+        let mut ready = 0;
         let mut progress = tokio::time::interval(Duration::from_secs(10));
         while ready < wanted {
             tokio::select! {

@@ -100,7 +100,8 @@ async fn read(client: &Client, pod: &Pod) -> anyhow::Result<Node> {
     let groups = Api::<DynamicObject>::namespaced_with(client.clone(), &namespace, &resource("Group", "ledgergroups"));
     let mut reports = serde_json::Map::new();
     for group in groups.list(&all).await? {
-        let (spec, status) = (&group.data["spec"], &group.data["status"]);
+        let spec = &group.data["spec"];
+        let status = &group.data["status"];
         let mut sealers = spec["genesis"]["sealers"].as_array().into_iter().flatten();
         if !sealers.any(|sealer| sealer == name) {
             continue;

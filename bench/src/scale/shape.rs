@@ -163,7 +163,8 @@ impl Shape {
             let api: Api<DynamicObject> = Api::all_with(client.clone(), &resource(kind, plural));
             watcher(api, watcher::Config::default()).applied_objects().boxed()
         });
-        let (prefix, mut ready) = (format!("{}-", self.name), BTreeSet::new());
+        let prefix = format!("{}-", self.name);
+        let mut ready = BTreeSet::new();
         stream::select_all(watches).map_ok(move |object| {
             if object.namespace().is_some_and(|name| name.starts_with(&prefix)) && is_ready(&object) {
                 ready.insert(object.uid());

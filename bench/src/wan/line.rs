@@ -92,7 +92,8 @@ impl Route {
         let mut far = socket()?.connect(self.node).await?;
         near.set_nodelay(true)?;
         far.set_nodelay(true)?;
-        let ((from_near, to_near), (from_far, to_far)) = (near.split(), far.split());
+        let (from_near, to_near) = near.split();
+        let (from_far, to_far) = far.split();
         let there = carry(self.line, (&self.from, from_near), (&self.to, to_far));
         let back = carry(self.line, (&self.to, from_far), (&self.from, to_near));
         tokio::try_join!(there, back).map(drop)
@@ -115,7 +116,8 @@ async fn carry(
     let turn = line.bytes_in(TURN).max(PACKET_BYTES);
     // As TCP's window: enough to keep the line full.
     let window = Semaphore::new(line.bytes_in(line.round_trip + 2 * QUEUE) + 2 * turn);
-    let (window, (departures, mut arrivals)) = (&window, mpsc::unbounded_channel());
+    let window = &window;
+    let (departures, mut arrivals) = mpsc::unbounded_channel();
     let send = async move {
         let mut buffer = vec![0; turn];
         loop {
@@ -167,7 +169,9 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn connections_share_the_links_of_their_sites() {
         let [a, b, c] = [(); 3].map(|()| Site::new());
-        let (a, b, c) = (&*a, &*b, &*c);
+        let a = &*a;
+        let b = &*b;
+        let c = &*c;
         let times = [
             crossing_ms([a, b], [b, a], 1).await,
             crossing_ms([a, b], [b, a], 1_000_000).await,
@@ -181,7 +185,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn sender_is_held_up_when_the_receiver_does_not_read() {
-        let (site, (writer, _unread)) = (Site::new(), tokio::io::duplex(1));
+        let site = Site::new();
+        let (writer, _unread) = tokio::io::duplex(1);
         let mut source = tokio::io::repeat(7).take(1_000_000);
         let carried = carry(LINE, (&site, &mut source), (&site, writer));
         tokio::time::timeout(Duration::from_secs(60), carried)

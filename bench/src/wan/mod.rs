@@ -90,7 +90,8 @@ pub(crate) async fn run(options: &Options, settings: &Settings) -> anyhow::Resul
         measure(*sealers, Some(line)).await?;
     }
     let sealers: Vec<String> = sealers.iter().map(u8::to_string).collect();
-    let (sealers, offered) = (sealers.join(","), options.offered);
+    let sealers = sealers.join(",");
+    let offered = options.offered;
     report::command(
         PART,
         &format!(
@@ -131,13 +132,13 @@ async fn measure(
     let counter = Counter::start(chain.clients.first().context("a node")?.clone()).await?;
     let senders = Senders::start(queues, &chain.clients, &counter)?;
     load::until(Instant::now() + WARM_UP).await;
-    let (began, included, cpu) = (Instant::now(), counter.included(), own_cpu()?);
+    let began = Instant::now();
+    let included = counter.included();
+    let cpu = own_cpu()?;
     load::until(began + duration).await;
-    let (seconds, included, cpu) = (
-        began.elapsed().as_secs_f64(),
-        counter.included() - included,
-        own_cpu()? - cpu,
-    );
+    let seconds = began.elapsed().as_secs_f64();
+    let included = counter.included() - included;
+    let cpu = own_cpu()? - cpu;
     ensure!(
         !senders.is_done(),
         "everything was sent before the time was over: raise --offered"
@@ -180,11 +181,14 @@ async fn restart_behind(chain: &Chain, line: Line) -> anyhow::Result<(Vec<Child>
             SocketAddr::from((Ipv4Addr::LOCALHOST, config.p2p.listen_port)),
         ));
     }
-    let (mut nodes, mut routes) = (Vec::new(), JoinSet::new());
+    let mut nodes = Vec::new();
+    let mut routes = JoinSet::new();
     for (index, member) in chain.members.iter().enumerate() {
         // Each dials those that run already, so that no connection is replaced by one from the other end.
         let open = |(to, node): &(_, SocketAddr)| {
-            let (from, to, node) = (sites[index].0.clone(), Clone::clone(to), *node);
+            let from = sites[index].0.clone();
+            let to = Clone::clone(to);
+            let node = *node;
             Ok(Route { line, from, to, node }.open(&mut routes)?.to_string())
         };
         let peers = sites[..index].iter().map(open).collect::<anyhow::Result<Vec<_>>>()?;

@@ -51,7 +51,8 @@ impl Audit {
         signs.extend(self.unknown_deliveries(view, now_ms, is_old));
         let (mut problems, is_own_unknown) = false_signatures(view, board, config, own, is_old, &mut signs);
 
-        let (eras, declared) = (view.eras(), config.reconciled);
+        let eras = view.eras();
+        let declared = config.reconciled;
         let needed = signs.iter().map(|sign| sign.0.saturating_add(1)).max().unwrap_or(0);
         let era_due = if declared > eras.home.max(eras.foreign) {
             Some(Side::Home)
@@ -82,7 +83,8 @@ impl Audit {
     }
 
     fn lost_blocks(&mut self, view: View<'_>) -> Signs {
-        let (mut signs, eras) = (Signs::new(), view.eras());
+        let mut signs = Signs::new();
+        let eras = view.eras();
         for side in Side::BOTH {
             self.lost[side].take_if(|(_, era)| *era < eras.home.min(eras.foreign));
             if let Some((block, era)) = self.lost[side] {
@@ -106,10 +108,12 @@ impl Audit {
     }
 
     fn unknown_deliveries(&mut self, view: View<'_>, now_ms: u64, is_old: impl Fn(u64) -> bool) -> Signs {
-        let (mut signs, before) = (Signs::new(), std::mem::take(&mut self.unknown));
+        let mut signs = Signs::new();
+        let before = std::mem::take(&mut self.unknown);
         for origin in Side::BOTH {
             let known: BTreeSet<B256> = view.histories[origin].open.values().map(|sent| sent.id).collect();
-            let (destination, mut old) = (&view.histories[origin.other()], Vec::new());
+            let destination = &view.histories[origin.other()];
+            let mut old = Vec::new();
             for (id, block) in &destination.delivered {
                 if !known.contains(id) && destination.is_in_era(*block) {
                     let since_ms = before.get(id).copied().unwrap_or(now_ms);
@@ -118,7 +122,8 @@ impl Audit {
                 }
             }
             if !old.is_empty() {
-                let (count, named) = (old.len(), old[..old.len().min(NAMED_MAX)].join(", "));
+                let count = old.len();
+                let named = old[..old.len().min(NAMED_MAX)].join(", ");
                 let sign = format!(
                     "{} has delivered transfers that {origin} does not have, {count} in all ({named})",
                     origin.other()
@@ -141,7 +146,8 @@ fn false_signatures(
 ) -> (Vec<Problem>, bool) {
     let mut offences: BTreeMap<Address, String> = BTreeMap::new();
     let mut counts: BTreeMap<Subject, u8> = BTreeMap::new();
-    let (mut is_own_unknown, mut sign) = (false, None);
+    let mut is_own_unknown = false;
+    let mut sign = None;
     for (subject, signer, since_ms) in board.unknown() {
         is_own_unknown |= signer == own;
         if !is_old(since_ms) {

@@ -133,7 +133,9 @@ impl Core {
             Side::BOTH.into_iter().for_each(|origin| plan.transfers(origin));
         }
         plan.publish();
-        let (wanted, jobs, turn_ms) = (plan.wanted, plan.jobs, plan.turn_ms);
+        let wanted = plan.wanted;
+        let jobs = plan.jobs;
+        let turn_ms = plan.turn_ms;
         self.ready_ms = plan.ready_ms;
         self.failures.retain(|purpose, _| wanted.contains(purpose));
         let again = Sides::from_fn(|side| self.outboxes[side].due(&wanted, now_ms, turn_ms));
@@ -188,9 +190,11 @@ impl Plan<'_> {
 
     /// Publishes the agent's signature, unless it is among those `signed`.
     fn sign(&mut self, signed: &[(Address, Signature)], entry: (u8, u32, B256), digest: impl FnOnce() -> B256) {
-        let ((kind, nonce, subject), key) = (entry, &self.core.key);
+        let (kind, nonce, subject) = entry;
+        let key = &self.core.key;
         if signed.iter().all(|it| it.0 != key.address()) && self.want(Purpose::Publish(subject)) {
-            let (era, Signature { r, s, v }) = (self.view.eras().home, key.sign(digest()));
+            let era = self.view.eras().home;
+            let Signature { r, s, v } = key.sign(digest());
             self.entries.push(Hook::Entry {
                 subject,
                 kind,
@@ -230,7 +234,8 @@ impl Plan<'_> {
     }
 
     fn change(&mut self, side: Side, config: &Config, era_due: Option<Side>) -> Option<Change> {
-        let (core, settings) = (self.core, &self.view.snapshots[side].settings);
+        let core = self.core;
+        let settings = &self.view.snapshots[side].settings;
         let contracts = &core.deployment.sides[side];
         let transaction = if era_due == Some(side) {
             let era = config.reconciled;
@@ -239,7 +244,8 @@ impl Plan<'_> {
         } else {
             next_change(&core.deployment, side, settings, &config.settings).ok()??
         };
-        let (hash, needed) = (transaction.hash, settings.owners_threshold);
+        let hash = transaction.hash;
+        let needed = settings.owners_threshold;
         let signed = core.board.approvals(hash, &settings.owners);
         if settings.owners.contains(&core.key.address()) {
             self.sign(
@@ -262,15 +268,20 @@ impl Plan<'_> {
     }
 
     fn transfers(&mut self, origin: Side) {
-        let (core, view, side) = (self.core, self.view, origin.other());
-        let (deployment, settings) = (&core.deployment, &view.snapshots[side].settings);
+        let core = self.core;
+        let view = self.view;
+        let side = origin.other();
+        let deployment = &core.deployment;
+        let settings = &view.snapshots[side].settings;
         if !settings.validators.contains(&core.key.address()) {
             return;
         }
         // Each delivery is simulated alone, so several could pass that together exceed the daily limit, and be paid for in vain.
-        let (mut left, mut is_first) = (view.snapshots[side].left, true);
+        let mut left = view.snapshots[side].left;
+        let mut is_first = true;
         for sent in view.under_way(origin).filter(|sent| view.is_final(origin, sent)) {
-            let (message, purpose) = (&sent.message, Purpose::Deliver(sent.id));
+            let message = &sent.message;
+            let purpose = Purpose::Deliver(sent.id);
             let signed = core.board.signatures(origin, sent, &settings.validators);
             let entry = (signature_pool::kind(origin), message.nonce, sent.id);
             self.sign(&signed, entry, || deployment.digest(origin, message, settings.era));

@@ -96,7 +96,8 @@ impl History {
 
 /// Removes the transfers from `origin` that have become settled, and returns them.
 pub(super) fn settle(histories: &mut Sides<History>, origin: Side) -> Vec<Sent> {
-    let (from, to) = (&histories[origin], &histories[origin.other()]);
+    let from = &histories[origin];
+    let to = &histories[origin.other()];
     let is_settled = |sent: &&Sent| {
         let delivered = to.delivered.get(&sent.id);
         sent.block <= from.final_height() && delivered.is_some_and(|block| *block <= to.final_height())

@@ -52,7 +52,8 @@ impl Report<'_> {
     }
 
     fn sending(&self, side: Side) -> Option<Problem> {
-        let (outbox, own) = (&self.outboxes[side], self.own);
+        let outbox = &self.outboxes[side];
+        let own = self.own;
         if let Some(needed) = outbox.lacks() {
             let balance = self.view.snapshots[side].balance;
             return Some(Problem {
@@ -102,7 +103,8 @@ impl Report<'_> {
     }
 
     fn chain(&self, side: Side) -> ChainStatus {
-        let (contracts, history) = (&self.deployment.sides[side], &self.view.histories[side]);
+        let contracts = &self.deployment.sides[side];
+        let history = &self.view.histories[side];
         let snapshot = self.view.snapshots[side];
         let settings = &snapshot.settings;
         ChainStatus {

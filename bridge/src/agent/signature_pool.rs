@@ -92,7 +92,8 @@ impl SignaturePool {
             last.truncate(CHANGES_MAX);
             return;
         };
-        let (history, subject) = (&histories[origin], (origin, entry.nonce, entry.subject));
+        let history = &histories[origin];
+        let subject = (origin, entry.nonce, entry.subject);
         if self.held(subject).iter().any(|held| held.signer == signer) {
             return;
         }

@@ -126,7 +126,8 @@ impl Agent {
 
     pub async fn page(&self, path: &str) -> Option<String> {
         let mut stream = TcpStream::connect(self.running.as_ref()?.1).await.ok()?;
-        let (request, mut answer) = (format!("GET {path} HTTP/1.0\r\n\r\n"), String::new());
+        let request = format!("GET {path} HTTP/1.0\r\n\r\n");
+        let mut answer = String::new();
         stream.write_all(request.as_bytes()).await.ok()?;
         stream.read_to_string(&mut answer).await.ok()?;
         Some(answer.split_once("\r\n\r\n")?.1.to_owned())

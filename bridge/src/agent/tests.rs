@@ -236,7 +236,8 @@ impl World {
             let message = Message::decode(&call.message).unwrap();
             let digest = self.deployment.digest(side.other(), &message, 0);
             let recover = |bytes: &[u8]| {
-                let (r, s) = (B256::from_slice(&bytes[..32]), B256::from_slice(&bytes[32..64]));
+                let r = B256::from_slice(&bytes[..32]);
+                let s = B256::from_slice(&bytes[32..64]);
                 Signature { r, s, v: bytes[64] }.signer(digest)
             };
             let signers: BTreeSet<_> = call.metadata[68..].chunks(65).filter_map(recover).collect();
@@ -253,7 +254,8 @@ impl World {
             match *next {
                 Move::Transfer(Side::Home, amount) if self.held(Side::Home) < U256::from(amount) => {}
                 Move::Transfer(side, amount) => {
-                    let (nonce, recipient) = (self.sent(side).count() as u32, Address::repeat_byte(7));
+                    let nonce = self.sent(side).count() as u32;
+                    let recipient = Address::repeat_byte(7);
                     let sent = Some(self.deployment.message(side, nonce, recipient, U256::from(amount)));
                     self.mine(
                         side,
@@ -358,7 +360,8 @@ proptest! {
     #[test]
     fn replacements_are_accepted_by_pools_and_bounded(prices in prop::collection::vec(1..1_000_000_u128, 1..30)) {
         let market = |price| Fees { max: price, tip: Some(price / 3) };
-        let (mut outbox, purpose) = (Outbox::new(1, Address::ZERO), Purpose::Deliver(B256::ZERO));
+        let mut outbox = Outbox::new(1, Address::ZERO);
+        let purpose = Purpose::Deliver(B256::ZERO);
         outbox.advance(7, U256::MAX);
         outbox.market = market(prices[0]);
         let call = Call { to: Address::ZERO, data: [1].into() };
@@ -367,7 +370,8 @@ proptest! {
             outbox.market = market(price);
             let next = outbox.due(&[purpose].into(), turn * TURN_MS, TURN_MS).remove(0);
             prop_assert!(next.nonce == 7 && next.data == last.data && next.fees.max >= price);
-            let (old, new) = (last.fees, next.fees);
+            let old = last.fees;
+            let new = next.fees;
             let is_raised = new.max * 10 >= old.max * 11 && new.tip.unwrap() * 10 >= old.tip.unwrap() * 11;
             prop_assert!(new == old || is_raised && new.max <= 4 * price);
             last = next;
@@ -394,7 +398,8 @@ fn a_nonce_that_a_reorganisation_has_freed_is_filled() {
 #[test]
 fn junk_of_a_validator_is_bounded_and_that_of_others_dropped() {
     let mut world = World::new();
-    let (junk, stranger) = (world.keys[2].address(), Address::repeat_byte(5));
+    let junk = world.keys[2].address();
+    let stranger = Address::repeat_byte(5);
     let entry = |nonce| Hook::Entry {
         kind: signature_pool::kind(Side::Foreign),
         nonce,

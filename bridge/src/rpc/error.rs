@@ -57,7 +57,8 @@ impl Error {
 
     /// Reads the member `error` of an answer.
     pub(super) fn of(endpoint: &str, error: &Value) -> Self {
-        let (code, message) = (error["code"].as_i64(), error["message"].as_str().unwrap_or_default());
+        let code = error["code"].as_i64();
+        let message = error["message"].as_str().unwrap_or_default();
         if code == Some(3) || message.contains("execution reverted") {
             let data = error["data"].as_str().and_then(|data| data.parse::<Bytes>().ok());
             let revert = data.and_then(|data| Revert::abi_decode(&data).ok());

@@ -103,7 +103,8 @@ impl Client {
 
     /// If all endpoints fail, the error is the first refusal, or else the first failure.
     pub async fn request<T: DeserializeOwned>(&self, method: &str, params: Value) -> Result<T, Error> {
-        let (first, count) = (self.current.load(Relaxed), self.endpoints.len());
+        let first = self.current.load(Relaxed);
+        let count = self.endpoints.len();
         let mut errors = Vec::new();
         for index in (first..count).chain(0..first) {
             match self.endpoints[index].request(self.chain_id, method, &params).await {
@@ -164,7 +165,8 @@ impl Client {
         let mut span = self.span.load(Relaxed).min(to.saturating_sub(from).saturating_add(1));
         loop {
             let last = from.saturating_add(span - 1);
-            let (from_block, to_block) = (Block::Number(from), Block::Number(last));
+            let from_block = Block::Number(from);
+            let to_block = Block::Number(last);
             let params = json!([{"address": filter.address, "topics": filter.topics, "fromBlock": from_block, "toBlock": to_block}]);
             match self.request("eth_getLogs", params).await {
                 Ok(logs) => {

@@ -36,11 +36,9 @@ async fn qubit_an_endpoint_that_invents_a_deposit_is_outvoted() {
     let liar = proxy(&rig, Side::Foreign, move |_, answer| {
         *answer = serde_json::from_str(&answer.to_string().replace(&real, &invented)).unwrap();
     });
-    let (liar, second, first) = (
-        liar.await,
-        proxy(&rig, Side::Foreign, |_, _| ()).await,
-        rig.anvils.foreign.url.clone(),
-    );
+    let liar = liar.await;
+    let second = proxy(&rig, Side::Foreign, |_, _| ()).await;
+    let first = rig.anvils.foreign.url.clone();
     rig.declare(|it| it.set_urls(&[&liar, &first]).unwrap());
     rig.deposit(ALICE, 0x1234).await;
     rig.start();
@@ -149,7 +147,9 @@ async fn a_validator_that_floods_a_block_hides_no_signature() {
             *answer = json!({"error": {"code": -32005, "message": "query returned more than 10000 results"}});
         }
     });
-    let (urls, tls, tokens) = (vec![url.await], None, vec![]);
+    let urls = vec![url.await];
+    let tls = None;
+    let tokens = vec![];
     let nodes = Endpoints::Nodes { urls, tls, tokens };
     rig.declare(|it| it.config.chains.home.endpoints = nodes.clone());
     rig.warm_up().await;

@@ -42,7 +42,8 @@ impl Rig {
         let mut settings = testing::settings(&keys[..3], 2);
         adjust(&mut settings);
         let chains = TwoAnvils::start(&settings, options).await.unwrap();
-        let (folder, program) = (TempDir::new().unwrap(), Path::new(env!("CARGO_BIN_EXE_althing-bridge")));
+        let folder = TempDir::new().unwrap();
+        let program = Path::new(env!("CARGO_BIN_EXE_althing-bridge"));
         let urls = Sides::from_fn(|side| vec![chains.anvils[side].url.clone()]);
         let agent = |seed| {
             let mut agent = Agent::new(program, folder.path(), seed, &chains.deployment, &urls, &settings).unwrap();
@@ -108,8 +109,10 @@ impl Rig {
         let mut status = Status::default();
         for _ in 0..2 {
             self.anvil(Side::Home, "anvil_mine", json!([1])).await;
-            let (foreign, home) = (self.clients.foreign.height(), self.clients.home.height());
-            let (foreign, home) = (foreign.await.unwrap(), home.await.unwrap());
+            let foreign = self.clients.foreign.height();
+            let home = self.clients.home.height();
+            let foreign = foreign.await.unwrap();
+            let home = home.await.unwrap();
             let has_read = |it: &Status| {
                 it.chains
                     .iter()
@@ -121,7 +124,8 @@ impl Rig {
     }
 
     pub(crate) async fn balance(&self, side: Side, account: Address) -> u64 {
-        let (token, function) = (self.deployment.token_on(side), Erc20::balanceOfCall { account });
+        let token = self.deployment.token_on(side);
+        let function = Erc20::balanceOfCall { account };
         self.clients[side]
             .call(token, &function, Block::Latest)
             .await
@@ -138,7 +142,8 @@ impl Rig {
     }
 
     pub(crate) async fn fill_lock(&self, amount: u64) {
-        let (to, amount) = (self.deployment.sides.foreign.router, U256::from(amount));
+        let to = self.deployment.sides.foreign.router;
+        let amount = U256::from(amount);
         let call = Call::new(self.deployment.token, &Erc20::transferCall { to, amount });
         self.clients.foreign.transact(&self.user, &call).await.unwrap();
     }

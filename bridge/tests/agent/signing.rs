@@ -85,7 +85,8 @@ async fn hyperlane_a_surplus_stops_nothing_and_a_deficit_does() {
     assert_eq!(rig.completes(1, 1).await.problems, []);
 
     // The token takes 100 out of the lock, as one with an administrator can.
-    let (token, lock) = (rig.deployment.token, rig.deployment.sides.foreign.router);
+    let token = rig.deployment.token;
+    let lock = rig.deployment.sides.foreign.router;
     let theft = Erc20::transferCall {
         to: rig.user.address(),
         amount: U256::from(100),
@@ -101,7 +102,8 @@ async fn hyperlane_a_surplus_stops_nothing_and_a_deficit_does() {
     rig.withdraw(10).await;
     assert_eq!(rig.after_reading(0).await.transfers[0].signers.len(), 0);
 
-    let (to, amount) = (lock, U256::from(99));
+    let to = lock;
+    let amount = U256::from(99);
     let mint = Call::new(token, &TestToken::mintCall { to, amount });
     rig.clients.foreign.transact(&rig.user, &mint).await.unwrap();
     rig.completes(1, 2).await;
@@ -124,7 +126,8 @@ async fn harmony_a_dishonest_agency_is_named_and_spoils_nothing() {
         let call = Call::new(rig.deployment.sides.home.hook, &Hook::publishCall { entries });
         rig.clients.home.transact(key, &call).await.unwrap();
     };
-    let (real, forged) = (message(100), message(9000));
+    let real = message(100);
+    let forged = message(9000);
     for key in [&rig.keys[2], &rig.user] {
         publish(key, forged.id(), rig.deployment.digest(Side::Foreign, &forged, 0)).await;
     }
@@ -175,7 +178,8 @@ async fn tokenbridge_new_validators_sign_the_transfers_under_way() {
     }
     let is_signed = |it: &Status| it.transfers.iter().any(|it| it.stage == Stage::Deliverable);
     rig.agents[0].until(is_signed).await.unwrap();
-    let (client, deployment) = (&rig.clients.foreign, &rig.deployment);
+    let client = &rig.clients.foreign;
+    let deployment = &rig.deployment;
     let old = verify(client, deployment, Side::Foreign, Block::Latest).await.unwrap();
     let change = next_change(deployment, Side::Foreign, &old, &next).unwrap().unwrap();
     let signatures = rig.keys.iter().map(|it| (it.address(), it.sign(change.hash))).collect();

@@ -16,10 +16,8 @@ async fn tokenbridge_new_validators_strand_no_signed_transfer() {
     let message = rig.begin(Foreign, ALICE, 100).await;
     let next = keys([1, 2, 5, 6, 7, 8]);
     assert_eq!(rig.change(Home, &settings(&next, 4), &rig.keys).await, 1);
-    let (on_chain, digest) = (
-        rig.verify(Home).await.unwrap(),
-        rig.deployment.digest(Foreign, &message, 0),
-    );
+    let on_chain = rig.verify(Home).await.unwrap();
+    let digest = rig.deployment.digest(Foreign, &message, 0);
     let delivery = |keys: &[_]| {
         rig.deployment
             .delivery(Foreign, &message, &on_chain, &signatures(keys, digest))
@@ -53,13 +51,11 @@ async fn owners_and_validators_follow_any_change_in_one_step() {
 async fn a_pause_needs_the_threshold_and_is_not_replayed() {
     let rig = Rig::start().await;
     let message = rig.begin(Foreign, rig.user.address(), 100).await;
-    let (paused, mut on_chain) = (
-        Settings {
-            paused: true,
-            ..rig.settings.clone()
-        },
-        rig.verify(Home).await.unwrap(),
-    );
+    let paused = Settings {
+        paused: true,
+        ..rig.settings.clone()
+    };
+    let mut on_chain = rig.verify(Home).await.unwrap();
     let pause = next_change(&rig.deployment, Home, &on_chain, &paused).unwrap().unwrap();
     let with_stranger = signatures(&keys([0, 1, 9]), pause.hash);
     assert_eq!(pause.execution(&on_chain, &with_stranger), None);

@@ -23,10 +23,8 @@ async fn serve(answer: fn(&Value) -> String) -> String {
 
 #[tokio::test]
 async fn dead_endpoints_and_those_of_other_chains_are_passed_over() {
-    let (other, right) = (
-        Anvil::start(8, &[]).unwrap(),
-        serve(|_| json!({"result": "0x2a"}).to_string()).await,
-    );
+    let other = Anvil::start(8, &[]).unwrap();
+    let right = serve(|_| json!({"result": "0x2a"}).to_string()).await;
     let urls = format!("http://127.0.0.1:1\n# a comment\n{}\n{right}\n", other.url);
     assert_eq!(Client::of_urls(7, &urls).unwrap().height().await, Ok(42));
 }
@@ -69,14 +67,12 @@ async fn a_search_for_events_shrinks_to_the_servers_limit() {
         }
     });
     let client = Client::of_urls(7, &url.await).unwrap();
-    let (filter, mut from, mut pages) = (
-        Filter {
-            address: Address::ZERO,
-            topics: Vec::new(),
-        },
-        5,
-        0,
-    );
+    let filter = Filter {
+        address: Address::ZERO,
+        topics: Vec::new(),
+    };
+    let mut from = 5;
+    let mut pages = 0;
     while from <= 2000 {
         (from, pages) = (client.logs(&filter, from, 2000).await.unwrap().1 + 1, pages + 1);
     }

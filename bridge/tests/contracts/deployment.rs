@@ -35,7 +35,8 @@ async fn again(rig: &Rig, foreign: &Client, home: &Client, threshold: u8) -> any
         client: parties[side],
         key: &rig.user,
     });
-    let (settings, artifacts) = (testing::settings(&rig.keys, threshold), Artifacts::find().unwrap());
+    let settings = testing::settings(&rig.keys, threshold);
+    let artifacts = Artifacts::find().unwrap();
     deploy(parties, rig.deployment.token, &settings, &artifacts, &|_| ()).await
 }
 
@@ -126,7 +127,8 @@ async fn hyperlane_a_token_that_takes_a_fee_is_not_deployed() {
 #[tokio::test]
 async fn bad_terms_are_refused_before_any_transaction() {
     let rig = Rig::start().await;
-    let (before, Sides { foreign, home }) = (nonces(&rig).await, &rig.clients);
+    let before = nonces(&rig).await;
+    let Sides { foreign, home } = &rig.clients;
     refused(again(&rig, foreign, home, 1).await, "alone reaches");
     refused(again(&rig, foreign, home, 6).await, "accepted are 2 to all");
     refused(again(&rig, foreign, foreign, 2).await, "two chains with different ids");
@@ -189,12 +191,14 @@ async fn a_deployer_that_takes_a_step_of_its_own_is_found_out() {
 #[tokio::test]
 async fn addresses_that_are_not_this_bridges_are_refused() {
     let rig = Rig::start().await;
-    let (client, Deployment { token, sides }) = (&rig.clients.foreign, rig.deployment);
+    let client = &rig.clients.foreign;
+    let Deployment { token, sides } = rig.deployment;
     let check = async |token, foreign, home| {
         let named = Deployment::new(token, TwoAnvils::CHAIN_IDS, Sides { foreign, home });
         verify(client, &named, Foreign, Block::Latest).await
     };
-    let (foreign, home) = (sides.foreign.founder, sides.home.founder);
+    let foreign = sides.foreign.founder;
+    let home = sides.home.founder;
     refused(check(ALICE, foreign, home).await, "the bridge's token is");
     refused(check(token, token, home).await, "not the bridge's");
     refused(check(token, foreign, ALICE).await, "another second side");
@@ -219,7 +223,8 @@ async fn addresses_that_are_not_this_bridges_are_refused() {
 #[tokio::test]
 async fn every_rewiring_by_the_safe_fails_the_check() {
     let rig = Rig::start().await;
-    let (own, other) = (rig.deployment.sides.foreign, rig.deployment.token);
+    let own = rig.deployment.sides.foreign;
+    let other = rig.deployment.token;
     let give = Ownable::transferOwnershipCall { owner: other };
     let enroll = |domain| Router::enrollRemoteRouterCall {
         domain,

@@ -36,7 +36,8 @@ async fn twice(rig: &Rig, origin: Side, contract: Address) {
 #[tokio::test]
 async fn tokenbridge_two_equal_deposits_in_one_transaction_mint_twice() {
     let rig = Rig::start().await;
-    let (to, amount) = (rig.deployment.token, U256::from(200));
+    let to = rig.deployment.token;
+    let amount = U256::from(200);
     let mint = Call::new(to, &TestToken::mintCall { to, amount });
     rig.send(Foreign, &mint).await.unwrap();
     twice(&rig, Foreign, to).await;
@@ -54,7 +55,8 @@ async fn tokenbridge_two_withdrawals_in_one_transaction_are_paid() {
 
 #[tokio::test]
 async fn tokenbridge_a_message_is_void_on_a_second_bridge() {
-    let (rig, second) = (Rig::start().await, Rig::with(|it| it.threshold = 2).await);
+    let rig = Rig::start().await;
+    let second = Rig::with(|it| it.threshold = 2).await;
     let message = rig.begin(Foreign, ALICE, 100).await;
     let Call { data, .. } = rig.signed(Foreign, &message, &rig.keys[..3]);
     let to = second.deployment.sides.home.mailbox;
@@ -121,7 +123,8 @@ async fn harmony_two_stolen_keys_of_five_mint_nothing() {
     let rig = Rig::start().await;
     let message = rig.invented(100);
     let digest = rig.deployment.digest(Foreign, &message, 0);
-    let (first, second) = (rig.keys[0].sign(digest), rig.keys[1].sign(digest));
+    let first = rig.keys[0].sign(digest);
+    let second = rig.keys[1].sign(digest);
     for signatures in [[first; 3], [first, second, second], [second, first, first]] {
         let call = rig.deployment.process(Foreign, &message, 0, &signatures);
         refused(rig.send(Home, &call).await, "!threshold");
@@ -135,7 +138,8 @@ async fn harmony_two_stolen_keys_of_five_mint_nothing() {
 #[tokio::test]
 async fn wormhole_no_path_goes_around_the_signatures() {
     let rig = Rig::start().await;
-    let (message, home) = (rig.invented(100), rig.deployment.sides.home);
+    let message = rig.invented(100);
+    let home = rig.deployment.sides.home;
     refused(
         rig.send(Home, &rig.signed(Foreign, &message, &keys(10..13))).await,
         "!threshold",
@@ -144,7 +148,9 @@ async fn wormhole_no_path_goes_around_the_signatures() {
     let metadata = <Mailbox::processCall as alloy_sol_types::SolCall>::abi_decode(&other.data)
         .unwrap()
         .metadata;
-    let (origin, sender, message) = (message.origin, message.sender.into_word(), message.encode());
+    let origin = message.origin;
+    let sender = message.sender.into_word();
+    let message = message.encode();
     let body = message.slice(77..);
     refused(
         rig.send(Home, &Call::new(home.router, &handleCall { origin, sender, body }))
@@ -182,7 +188,8 @@ async fn nomad_zeros_prove_nothing() {
 #[tokio::test]
 async fn qubit_there_is_no_message_without_a_deposit() {
     let rig = Rig::start().await;
-    let (message, foreign) = (rig.invented(100), rig.deployment.sides.foreign);
+    let message = rig.invented(100);
+    let foreign = rig.deployment.sides.foreign;
     let dispatch = dispatchCall {
         destination: message.destination,
         recipient: message.receiver.into_word(),
@@ -219,7 +226,8 @@ async fn ronin_2024_nothing_is_left_to_initialize() {
         );
     }
     let rig = Rig::start().await;
-    let (home, owner) = (rig.deployment.sides.home, rig.user.address());
+    let home = rig.deployment.sides.home;
+    let owner = rig.user.address();
     let multisig = Multisig::initializeCall {
         owner,
         validators: vec![owner],
@@ -260,7 +268,8 @@ async fn hyperlane_no_single_key_replaces_the_security_module() {
 #[tokio::test]
 async fn hyperlane_a_plain_transfer_to_the_lock_is_only_a_surplus() {
     let rig = Rig::start().await;
-    let (to, amount) = (rig.deployment.sides.foreign.router, U256::from(7));
+    let to = rig.deployment.sides.foreign.router;
+    let amount = U256::from(7);
     let gift = Call::new(rig.deployment.token, &Erc20::transferCall { to, amount });
     let receipt = rig.send(Foreign, &gift).await.unwrap();
     assert_eq!(rig.unchecked().messages(Foreign, &receipt), []);
@@ -273,7 +282,8 @@ async fn hyperlane_a_plain_transfer_to_the_lock_is_only_a_surplus() {
 #[tokio::test]
 async fn hyperlane_the_locks_vault_backs_nothing_and_takes_nothing() {
     let rig = Rig::start().await;
-    let (lock, user) = (rig.deployment.sides.foreign.router, rig.user.address());
+    let lock = rig.deployment.sides.foreign.router;
+    let user = rig.user.address();
     let held = async || rig.unchecked().amounts(Foreign).await.unwrap().held;
     let take = |assets: u64| Call::new(lock, &withdrawCall::new((U256::from(assets), user, user)));
     rig.begin(Foreign, ALICE, 100).await;
@@ -288,7 +298,8 @@ async fn hyperlane_the_locks_vault_backs_nothing_and_takes_nothing() {
 #[tokio::test]
 async fn a_waiting_transfer_is_delivered_by_hand() {
     let rig = Rig::start().await;
-    let (bridge, receipt) = (rig.bridge().await, rig.transfer(Foreign, BOB, 100).await.unwrap());
+    let bridge = rig.bridge().await;
+    let receipt = rig.transfer(Foreign, BOB, 100).await.unwrap();
     let message = bridge.messages(Foreign, &receipt)[0];
     let state = async |final_height| {
         bridge
@@ -311,10 +322,8 @@ async fn a_waiting_transfer_is_delivered_by_hand() {
         let publish = Call::new(rig.deployment.sides.home.hook, &Hook::publishCall { entries });
         rig.clients.home.transact(key, &publish).await.unwrap();
     }
-    let (to, data) = (
-        rig.deployment.sides.home.mailbox,
-        state(u64::MAX).await.delivery.unwrap(),
-    );
+    let to = rig.deployment.sides.home.mailbox;
+    let data = state(u64::MAX).await.delivery.unwrap();
     rig.send(Home, &Call { to, data }).await.unwrap();
     assert_eq!(
         (state(0).await.stage, rig.balance(Home, BOB).await),

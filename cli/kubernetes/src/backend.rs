@@ -67,7 +67,8 @@ impl ClusterBackend {
             bail!("an agency acts in its namespace; name it with -n");
         }
         let snapshot = read_one(&client, &scope).await?;
-        let (names, namespace) = (index(&snapshot.manifests), snapshot.manifests.namespace.clone());
+        let names = index(&snapshot.manifests);
+        let namespace = snapshot.manifests.namespace.clone();
         let backend = Self {
             tunnels: Tunnels::new(&client, namespace.as_str()),
             client,

@@ -69,7 +69,8 @@ async fn examine_namespace(client: &Client, snapshot: &NamespaceSnapshot) -> Vec
     let notes = warnings::notes(&snapshot.manifests)
         .into_iter()
         .map(|(object, condition)| {
-            let (place, advice) = (format!("{namespace} {object}"), why::remedy(condition.reason));
+            let place = format!("{namespace} {object}");
+            let advice = why::remedy(condition.reason);
             match (condition.reason, condition.message) {
                 (Reason::NoFaultTolerated, message) => Finding::warning(place, Symptom::NoSpareSealer, message, advice),
                 (reason, message) => Finding::warning(

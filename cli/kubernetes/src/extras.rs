@@ -30,7 +30,8 @@ pub(crate) struct Extras {
 impl Extras {
     /// Reads no private key: the API server is asked whether the user could.
     pub(crate) async fn fetch(client: &Client, observation: &Observation) -> Self {
-        let (namespace, own) = (observation.index.namespace.as_str(), &observation.index.own);
+        let namespace = observation.index.namespace.as_str();
+        let own = &observation.index.own;
         let mut extras = Self::default();
         for agency in own {
             let secret = names::key_secret(&Identity::Governance(agency.clone()));

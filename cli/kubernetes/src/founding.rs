@@ -87,7 +87,8 @@ impl Site for Cluster<'_> {
                 let mut params = PatchParams::apply(FIELD_MANAGER);
                 params.dry_run = dry_run;
                 api.patch(name, &params, &Patch::Apply(object)).await.map_err(|error| {
-                    let (kind, why) = (&kind.kind, describe_api_error(&error));
+                    let kind = &kind.kind;
+                    let why = describe_api_error(&error);
                     anyhow!(
                         "apply {kind}/{name}: {why}. The folder is written; correct the cause, and repeat this command"
                     )

@@ -32,7 +32,8 @@ pub(crate) fn index(manifests: &NamespaceManifests) -> NamespaceIndex {
         .iter()
         .filter(|(_, agency)| agency.spec.external.is_none());
     let agreed = manifests.groups.iter();
-    let (nodes, accounts) = (nodes.collect(), accounts.collect());
+    let nodes = nodes.collect();
+    let accounts = accounts.collect();
     NamespaceIndex {
         namespace: manifests.namespace.clone(),
         asks: requested_changes(manifests, &nodes, &accounts),

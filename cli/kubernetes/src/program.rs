@@ -90,7 +90,8 @@ async fn lookout(target: &Target) -> anyhow::Result<StatusClient> {
 }
 
 async fn run(cli: &Cli) -> anyhow::Result<ExitStatus> {
-    let (target, output) = (&cli.target, cli.output);
+    let target = &cli.target;
+    let output = cli.output;
     let is_success = match &cli.command {
         Command::Console(options) => return console::console(target, options, output).await,
         Command::Web(args) => {

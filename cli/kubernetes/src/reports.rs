@@ -236,7 +236,8 @@ mod tests {
         let mute = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let address = format!("http://{}", mute.local_addr().unwrap());
         let client = Client::try_from(kube::Config::new(address.parse().unwrap())).unwrap();
-        let (tunnels, snapshot) = (Tunnels::new(&client, "trade"), healthy().0);
+        let tunnels = Tunnels::new(&client, "trade");
+        let snapshot = healthy().0;
         let answers = fetch_through(&tunnels, &snapshot, Duration::from_secs(3)).await;
         assert_eq!(answers.len(), 4);
         for answer in answers.values() {

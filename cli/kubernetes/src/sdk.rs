@@ -44,7 +44,8 @@ pub(crate) struct Options {
 
 pub(crate) async fn run(target: &Target, options: &Options, format: Format) -> anyhow::Result<bool> {
     let (backend, _) = ClusterBackend::connect(target).await?;
-    let (agency, here) = (&options.sdk.agency, backend.namespace());
+    let agency = &options.sdk.agency;
+    let here = backend.namespace();
     let snapshot = backend.snapshot();
     let agencies = snapshot.manifests.agencies.iter();
     let own: Vec<_> = agencies
@@ -167,7 +168,8 @@ mod tests {
 
     #[test]
     fn group_admits_only_to_the_agencies_of_its_nodes() {
-        let (mut node, mut group) = (examples::node(), examples::group());
+        let mut node = examples::node();
+        let mut group = examples::group();
         let agency = AgencyName::new(&node.spec.agency).unwrap();
         group.spec.local = from_value(json!({"service": {"clientNamespaces": ["far"]}})).unwrap();
         let mut manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());
@@ -181,7 +183,8 @@ mod tests {
 
     #[test]
     fn revocations_are_read_as_nodes_read_them() {
-        let (mut consortium, agency) = (examples::consortium(), examples::agency());
+        let mut consortium = examples::consortium();
+        let agency = examples::agency();
         let list = json!({"sequence": 1, "nodeIds": ["ab".repeat(64)], "serials": ["0a"]});
         consortium.spec.revocations = from_value(list).unwrap();
         let mut manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());

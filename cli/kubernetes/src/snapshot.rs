@@ -61,7 +61,8 @@ pub(crate) async fn read(client: &Client, scope: &Scope) -> anyhow::Result<Vec<N
     }
     let mut snapshot: BTreeMap<String, NamespaceSnapshot> = BTreeMap::new();
     for manifest in try_join_all(althing_crds::kinds!(lists)).await?.into_iter().flatten() {
-        let (namespace, name) = (manifest.metadata().namespace.clone(), manifest.metadata().name.clone());
+        let namespace = manifest.metadata().namespace.clone();
+        let name = manifest.metadata().name.clone();
         if let Some(snapshot) = snapshot_entry(&mut snapshot, namespace) {
             // An object with an invalid name predates the schema.
             snapshot.manifests.insert(&name.unwrap_or_default(), manifest).ok();

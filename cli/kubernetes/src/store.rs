@@ -47,7 +47,8 @@ impl StoreBackend for ClusterBackend {
     }
 
     async fn run_node(&self, node: &NodeName, arguments: &[String]) -> anyhow::Result<(bool, String)> {
-        let (pods, name) = (self.api::<Pod>(), names::pod(node));
+        let pods = self.api::<Pod>();
+        let name = names::pod(node);
         let failed = |error: kube::Error| {
             anyhow!("run {PROGRAM} in pod {name}: {error}; the pod must run, and you need get and create on pods/exec")
         };

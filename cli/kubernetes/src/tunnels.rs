@@ -145,7 +145,8 @@ impl Tunnels {
             return Err(forbidden());
         }
         // It must give up before the request does, whose timeout blames the node.
-        let (limit, ports) = (patience * 2 / 3, [port]);
+        let limit = patience * 2 / 3;
+        let ports = [port];
         let Ok(opened) = tokio::time::timeout(limit, self.pods.portforward(&pod, &ports)).await else {
             return Err(Unreachable::NoTunnel(format!(
                 "port-forward: not open within {} s",
@@ -179,9 +180,8 @@ impl Tunnels {
         path: &str,
         body: Option<&Value>,
     ) -> Result<String, Unreachable> {
-        let (key, idle) = ((node.pod(), door), || {
-            self.idle.lock().unwrap_or_else(PoisonError::into_inner)
-        });
+        let key = (node.pod(), door);
+        let idle = || self.idle.lock().unwrap_or_else(PoisonError::into_inner);
         let kept = idle().get_mut(&key).and_then(Vec::pop);
         let reused = match kept {
             Some(mut connection) => connection.send(path, body).await.ok().map(|text| (connection, text)),

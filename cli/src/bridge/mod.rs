@@ -135,7 +135,9 @@ async fn deploy(
         "Bridge {name} has spec.contracts already; `{} bridge status` checks them",
         site.program
     );
-    let (settings, artifacts, foreign) = (site.settings()?, Artifacts::find()?, read_key(key)?);
+    let settings = site.settings()?;
+    let artifacts = Artifacts::find()?;
+    let foreign = read_key(key)?;
     let home = match agency {
         Some(agency) => Key::parse(&backend.governance_key(&AgencyName::new(agency)?).await?.to_pem())?,
         None => foreign.clone(),
@@ -145,7 +147,8 @@ async fn deploy(
         client: &site.clients[side],
         key: &keys[side],
     });
-    let (threshold, count) = (usize::from(settings.threshold), settings.signers.len());
+    let threshold = usize::from(settings.threshold);
+    let count = settings.signers.len();
     if threshold * 2 <= count {
         output::line_to_stderr(&format!(
             "warning: {threshold} of the {count} agencies, which is no majority, can take all tokens"
@@ -164,7 +167,8 @@ async fn deploy(
          and must be permitted to send on the group: `{} bridge status` lists them.",
         site.program
     ));
-    let (foreign, home) = (sides.foreign.founder.to_string(), sides.home.founder.to_string());
+    let foreign = sides.foreign.founder.to_string();
+    let home = sides.home.founder.to_string();
     match format {
         Format::Json => output::json(&json!({"spec": {"contracts": {"foreign": foreign, "home": home}}})),
         Format::Table => output::text(&format!(

@@ -56,7 +56,8 @@ impl Site {
         choice: &Choice,
     ) -> anyhow::Result<Self> {
         let observation = backend.observe().await?;
-        let (namespace, program) = (&observation.index.namespace, observation.place.program());
+        let namespace = &observation.index.namespace;
+        let program = observation.place.program();
         let manifests = observation.manifests.as_ref();
         let manifests = manifests
             .with_context(|| format!("the manifests of {namespace} cannot be read; `{program} doctor` says why"))?;
@@ -131,7 +132,8 @@ impl Site {
 
     /// Checks the contracts, so that no tokens go to an address that merely stands in a manifest.
     pub(super) async fn verified(&self) -> anyhow::Result<Bridge<'_>> {
-        let (name, program) = (&self.declared.name, self.program);
+        let name = &self.declared.name;
+        let program = self.program;
         let founders = self.declared.contracts;
         let founders =
             founders.with_context(|| format!("Bridge {name} has no spec.contracts; run `{program} bridge deploy`"))?;

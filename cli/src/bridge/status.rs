@@ -29,10 +29,13 @@ pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
             .request("eth_getBalance", json!([account, Block::Latest]));
         coins.push((agency, account, balance.await?));
     }
-    let (deployment, settings) = (&bridge.deployment, &bridge.settings);
+    let deployment = &bridge.deployment;
+    let settings = &bridge.settings;
     if format == Format::Json {
         let chains = Sides::from_fn(|side| {
-            let (own, set, sums) = (&deployment.sides[side], &settings[side], &amounts[side]);
+            let own = &deployment.sides[side];
+            let set = &settings[side];
+            let sums = &amounts[side];
             json!({
                 "chainId": own.chain_id, "domain": own.domain, "token": deployment.token_on(side), "router": own.router,
                 "mailbox": own.mailbox, "hook": own.hook, "safe": own.safe, "held": sums.held, "sent": sums.sent,
@@ -44,7 +47,8 @@ pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
         let signers = coins
             .iter()
             .map(|(agency, account, gas)| json!({"agency": agency, "account": account, "gasBalance": gas}));
-        let (name, signers) = (&site.declared.name, signers.collect::<Vec<_>>());
+        let name = &site.declared.name;
+        let signers = signers.collect::<Vec<_>>();
         return output::json(&json!({
             "name": name.as_str(), "token": settings.home.token, "chains": chains, "signers": signers, "refusal": refusal,
         }));

@@ -29,9 +29,12 @@ struct Seen {
 }
 
 pub(super) async fn begin(site: &Site, origin: Side, args: &TransferArgs, format: Format) -> anyhow::Result<()> {
-    let (key, mut bridge) = (read_key(&args.key)?, site.verified().await?);
-    let (token, account) = (&bridge.settings.home.token, key.address());
-    let (units, recipient) = (amount::parse(&args.amount, token.decimals)?, args.to.unwrap_or(account));
+    let key = read_key(&args.key)?;
+    let mut bridge = site.verified().await?;
+    let token = &bridge.settings.home.token;
+    let account = key.address();
+    let units = amount::parse(&args.amount, token.decimals)?;
+    let recipient = args.to.unwrap_or(account);
     let held = bridge.balance(origin, account).await?;
     ensure!(
         held >= units,
@@ -48,10 +51,8 @@ pub(super) async fn begin(site: &Site, origin: Side, args: &TransferArgs, format
             .await
             .context("approve the lock for the amount")?;
     }
-    let (client, call) = (
-        &site.clients[origin],
-        bridge.deployment.transfer(origin, recipient, units),
-    );
+    let client = &site.clients[origin];
+    let call = bridge.deployment.transfer(origin, recipient, units);
     let hash = client
         .send(&key, call.to.into(), call.data)
         .await
@@ -63,7 +64,8 @@ pub(super) async fn begin(site: &Site, origin: Side, args: &TransferArgs, format
     ));
     client.confirm(hash).await?;
     let begun = Instant::now();
-    let (mut since, mut advice) = (begun, Some(advice(program, hash)));
+    let mut since = begun;
+    let mut advice = Some(advice(program, hash));
     loop {
         if since.elapsed() > PATIENCE {
             since = Instant::now();
@@ -96,8 +98,10 @@ pub(super) async fn begin(site: &Site, origin: Side, args: &TransferArgs, format
 }
 
 async fn approve(bridge: &Bridge<'_>, key: &Key, units: U256) -> anyhow::Result<()> {
-    let (client, token) = (&bridge.clients.foreign, bridge.deployment.token);
-    let (owner, spender) = (key.address(), bridge.deployment.sides.foreign.router);
+    let client = &bridge.clients.foreign;
+    let token = bridge.deployment.token;
+    let owner = key.address();
+    let spender = bridge.deployment.sides.foreign.router;
     let allowed = client
         .call(token, &Erc20::allowanceCall { owner, spender }, Block::Latest)
         .await?;
@@ -131,11 +135,13 @@ fn advice(program: &str, hash: B256) -> String {
 }
 
 pub(super) async fn deliver(site: &Site, hash: B256, key: &Path, format: Format) -> anyhow::Result<()> {
-    let (key, bridge) = (read_key(key)?, site.verified().await?);
+    let key = read_key(key)?;
+    let bridge = site.verified().await?;
     let seen = find(site, &bridge, hash).await?;
     for transfer in seen.transfers.iter().filter(|it| it.stage != Stage::Delivered) {
         let Some(data) = transfer.delivery.clone() else {
-            let (stage, program) = (stage(&bridge, &seen, transfer), site.program);
+            let stage = stage(&bridge, &seen, transfer);
+            let program = site.program;
             bail!("it cannot be delivered yet: {stage}; `{program} status` shows whether the agents work");
         };
         let destination = transfer.origin.other();
@@ -164,7 +170,8 @@ async fn look(site: &Site, bridge: &Bridge<'_>, origin: Side, hash: B256) -> any
     let Some(receipt) = client.receipt(hash).await? else {
         return Ok(None);
     };
-    let (final_height, mut transfers) = (client.final_height(site.finality(origin)).await?, Vec::new());
+    let final_height = client.final_height(site.finality(origin)).await?;
+    let mut transfers = Vec::new();
     for message in bridge.messages(origin, &receipt) {
         transfers.push(bridge.transfer(origin, &receipt, &message, final_height).await?);
     }
@@ -195,10 +202,8 @@ fn print(bridge: &Bridge<'_>, seen: &Seen, format: Format) -> anyhow::Result<()>
         "the transaction has failed after all, and has moved no tokens"
     );
     let line = |transfer: &Transfer| {
-        let (kind, amount) = (
-            transfer.origin.transfer(),
-            amount::of(&bridge.settings.home.token, transfer.amount),
-        );
+        let kind = transfer.origin.transfer();
+        let amount = amount::of(&bridge.settings.home.token, transfer.amount);
         format!(
             "{kind} of {amount} for {}: {}\n",
             transfer.recipient,

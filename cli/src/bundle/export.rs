@@ -102,7 +102,8 @@ pub fn own_nodes<'a>(
 
 /// Whether an agency has, had from the beginning, or is to have a seat or a node in a group.
 pub(super) fn takes_part(manifests: &NamespaceManifests, group: &Group, agency: &str) -> bool {
-    let (genesis, agreed) = (&group.spec.genesis, group.spec.agreed.as_ref());
+    let genesis = &group.spec.genesis;
+    let agreed = group.spec.agreed.as_ref();
     let seats = genesis.committee.iter().flat_map(|committee| &committee.seats);
     let mut seats = seats.map(|seat| &seat.agency).chain(
         agreed
@@ -297,7 +298,8 @@ mod tests {
         let text = yaml(&documents(&manifests, &everything(), &genesis, &mut vec![])).unwrap();
         // kubectl would read a key without quotation marks as a number.
         assert!(text.contains(&format!("{word:?}: {word:?}")), "{text}");
-        let (name, namespace) = ("bundle".to_owned(), Namespace::new("theirs").unwrap());
+        let name = "bundle".to_owned();
+        let namespace = Namespace::new("theirs").unwrap();
         let found = read(&[SourceFile { name, text }], &namespace).unwrap();
         let group = &found.namespaces[&namespace].groups["group-1"];
         assert_eq!(group.spec.genesis.accounts, accounts);

@@ -189,7 +189,8 @@ mod tests {
     use super::*;
 
     fn read(text: &str) -> Result<Option<Command>, ParseError> {
-        let (nodes, accounts) = (BTreeMap::new(), BTreeMap::new());
+        let nodes = BTreeMap::new();
+        let accounts = BTreeMap::new();
         let names = Names {
             nodes: &nodes,
             accounts: &accounts,
@@ -226,7 +227,8 @@ mod tests {
 
     #[test]
     fn sql_keeps_its_quotes_in_a_line_and_as_arguments() {
-        let (nodes, accounts) = (BTreeMap::new(), BTreeMap::new());
+        let nodes = BTreeMap::new();
+        let accounts = BTreeMap::new();
         let names = Names {
             nodes: &nodes,
             accounts: &accounts,

@@ -154,7 +154,8 @@ fn joined(value: &Value, between: &str, part: fn(&Value) -> String) -> String {
 /// JSON over several lines, as FISCO's console lays it out.
 fn pretty(value: &Value, depth: usize) -> String {
     let inside = |open: char, close: char, parts: Vec<String>| {
-        let (inner, outer) = (" ".repeat(INDENT * (depth + 1)), " ".repeat(INDENT * depth));
+        let inner = " ".repeat(INDENT * (depth + 1));
+        let outer = " ".repeat(INDENT * depth);
         let parts: Vec<String> = parts.into_iter().map(|part| format!("{inner}{part}")).collect();
         format!("{open}\n{}\n{outer}{close}", parts.join(",\n"))
     };

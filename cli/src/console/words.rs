@@ -31,7 +31,8 @@ pub(super) fn split_keeping_lists(line: &str) -> Result<Vec<String>, &'static st
 /// The text inside the quotation marks that `text` begins with, and the rest. The only escapes are `\"` and `\\`, in double quotes.
 pub(super) fn unquote(text: &str) -> Option<(String, &str)> {
     let mut characters = text.chars();
-    let (quote, mut inside) = (characters.next()?, String::new());
+    let quote = characters.next()?;
+    let mut inside = String::new();
     loop {
         match characters.next()? {
             end if end == quote => return Some((inside, characters.as_str())),

@@ -36,7 +36,8 @@ fn reported(place: &str, bridge: &BridgeState) -> Vec<Finding> {
         }
     }
     let found = agencies.into_iter().map(|((cause, why, remedy), agencies)| {
-        let (place, symptom) = (format!("{place} at {}", agencies.join(", ")), Symptom::Agent { cause });
+        let place = format!("{place} at {}", agencies.join(", "));
+        let symptom = Symptom::Agent { cause };
         if cause.is_warning() || cause == Cause::CatchingUp {
             Finding::warning(place, symptom, why, remedy)
         } else {
@@ -68,7 +69,8 @@ fn stopped(place: &str, bridge: &BridgeState, signer: &SignerState) -> Finding {
 fn suspension(place: &str, bridge: &BridgeState) -> Option<Finding> {
     let suspended = bridge.signers.iter().filter(|it| it.state == AgentHealth::Suspended);
     let suspended: Vec<_> = suspended.map(|it| it.agency.as_str()).collect();
-    let (left, needed) = (bridge.signers.len() - suspended.len(), bridge.threshold);
+    let left = bridge.signers.len() - suspended.len();
+    let needed = bridge.threshold;
     (left < needed && (1..bridge.own_signers().count()).contains(&suspended.len())).then(|| {
         let why = format!("it is suspended, which leaves {left} of the {needed} signers that a transfer needs");
         let advice = "remove spec.suspend from the Agency, then althing up";
@@ -83,7 +85,8 @@ fn suspension(place: &str, bridge: &BridgeState) -> Option<Finding> {
 
 fn differences<'a>(place: &'a str, bridge: &'a BridgeState) -> impl Iterator<Item = Finding> + 'a {
     bridge.changes.iter().map(move |it| {
-        let (signed, needed) = (it.signers.len(), it.needed);
+        let signed = it.signers.len();
+        let needed = it.needed;
         let why = format!("on {}, {signed} of {needed} have signed: {}", it.side, it.summary);
         let advice = if it.is_signed() {
             "it waits for an agent with coins to execute it; althing bridge status lists the agents' accounts and coins"

@@ -107,10 +107,8 @@ fn examine_dates(node: &str, path: &Path, text: &str, now: Timestamp) -> Vec<Fin
         let subject = certificate.subject().to_string();
         let moment =
             |time: x509_parser::time::ASN1Time| Timestamp::from_second(time.timestamp()).unwrap_or(Timestamp::MAX);
-        let (from, until) = (
-            moment(certificate.validity().not_before),
-            moment(certificate.validity().not_after),
-        );
+        let from = moment(certificate.validity().not_before);
+        let until = moment(certificate.validity().not_after);
         let finding = match () {
             () if now > until => Finding::problem(
                 &location,
@@ -183,7 +181,8 @@ impl<'a> ParsedCertificate<'a> {
 fn examine_chain(node: &str, (path, bundle): (&Path, &str), (trust, trusted): (&Path, &str)) -> Option<Finding> {
     let [bundle, trusted] =
         [bundle, trusted].map(|text| Pem::iter_from_buffer(text.as_bytes()).flatten().collect::<Vec<_>>());
-    let (certificates, roots) = (ParsedCertificate::all(&bundle), ParsedCertificate::all(&trusted));
+    let certificates = ParsedCertificate::all(&bundle);
+    let roots = ParsedCertificate::all(&trusted);
     if roots.is_empty() {
         // `examine_dates` has reported this.
         return None;
@@ -336,7 +335,8 @@ mod tests {
     }
 
     fn folder(edition: Cryptography, trust: &str, years: (i32, i32)) -> Folder {
-        let (ca, key) = (key(edition, 1), key(edition, 2));
+        let ca = key(edition, 1);
+        let key = key(edition, 2);
         let issuer = chain("chain", &ca);
         let material = IssuerMaterial {
             key: &ca,
@@ -350,7 +350,8 @@ mod tests {
         } else {
             chain(trust, &self::key(edition, 9))
         };
-        let (conf, files) = (tempfile::tempdir().unwrap(), NetworkSecurity::of(edition));
+        let conf = tempfile::tempdir().unwrap();
+        let files = NetworkSecurity::of(edition);
         for (file, text) in [
             (&files.chain_certificates, &trusted),
             (&files.certificate, &leaf),

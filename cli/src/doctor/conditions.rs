@@ -85,7 +85,8 @@ pub(super) fn partners_down(scene: &NamespaceStatus) -> impl Iterator<Item = Fin
             None => Some(id.short()),
         });
         let nodes: Vec<_> = down.collect();
-        let (place, why) = (format!("group {}", group.id), liveness(group));
+        let place = format!("group {}", group.id);
+        let why = liveness(group);
         let advice = "call their agencies, and check the addresses and firewalls between you";
         match group.verdict {
             _ if nodes.is_empty() => None,

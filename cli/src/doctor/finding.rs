@@ -50,7 +50,9 @@ impl Finding {
         why: impl Into<String>,
         advice: impl Into<String>,
     ) -> Self {
-        let (what, why, advice) = (symptom.to_string(), why.into(), advice.into());
+        let what = symptom.to_string();
+        let why = why.into();
+        let advice = advice.into();
         Self {
             severity: Severity::Problem,
             symptom,

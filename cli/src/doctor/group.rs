@@ -62,7 +62,8 @@ fn outside<'a>(
 /// The forks that a node holds evidence of.
 pub(super) fn forks(node: &str, metrics: &[Sample]) -> Vec<Finding> {
     let found = named(metrics, FORK).filter(|sample| sample.value > 0.0).map(|sample| {
-        let (group, height) = (sample.label("group"), sample.value);
+        let group = sample.label("group");
+        let height = sample.value;
         Finding::problem(
             format!("{node}, group {group}"),
             Symptom::Forked { height: height as u64 },
@@ -76,7 +77,8 @@ pub(super) fn forks(node: &str, metrics: &[Sample]) -> Vec<Finding> {
 
 /// If no node answers for the group, each has a finding of its own.
 fn without_quorum(scene: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
-    let (live, needed) = (group.possible_voters, group.quorum);
+    let live = group.possible_voters;
+    let needed = group.quorum;
     (group.height.is_some() && group.lacks_quorum()).then(|| {
         let finding = Finding::problem(
             format!("group {}", group.id),
@@ -152,7 +154,8 @@ fn quorum_advice(scene: &NamespaceStatus, group: &GroupState) -> String {
             .hosts(group.id)
             .filter(|(_, it)| it.role == ChainRole::Sealer && it.height.is_some());
         let sealers: Vec<_> = sealers.map(|(node, _)| node.name.as_str()).collect();
-        let (name, own) = (group.label(), sealers.join(","));
+        let name = group.label();
+        let own = sealers.join(",");
         let others = if sealers.len() < group.sealers.len() {
             "[,OTHERS]"
         } else {
@@ -188,7 +191,8 @@ fn stopped(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
         member.declared && member.height.is_none() && ["STOPPED", "DELETED"].contains(&word.trim())
     };
     let found = snapshot.report.groups.iter().filter(is_stopped).map(|member| {
-        let (node, group) = (snapshot.name(), member.group);
+        let node = snapshot.name();
+        let group = member.group;
         Finding::problem(
             format!("{node}, group {group}"),
             Symptom::GroupStopped,

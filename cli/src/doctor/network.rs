@@ -35,7 +35,8 @@ fn has_peers(snapshot: &NodeSnapshot<'_>) -> bool {
 pub(super) fn refusals(node: &str, metrics: &[Sample], search: impl Fn(&[(&str, &str)]) -> String) -> Vec<Finding> {
     let counted = named(metrics, "althing_network_refused").filter(|sample| sample.value > 0.0);
     let here = counted.map(|sample| {
-        let (reason, count) = (sample.label("reason"), sample.value);
+        let reason = sample.label("reason");
+        let count = sample.value;
         let (why, mut advice) = explain(reason);
         if reason == "penalty" && named(metrics, FORK).any(|fork| fork.value > 0.0) {
             advice = "settle the fork first: the peer may be honest, and on the other branch";

@@ -28,7 +28,8 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
 
 /// Readiness is served on the metrics port, so it does not prove that the RPC port works.
 fn refuses_clients(snapshot: &NodeSnapshot<'_>) -> Option<Finding> {
-    let (silence, port) = (snapshot.report.silence.as_ref()?, snapshot.node.process.ports.rpc);
+    let silence = snapshot.report.silence.as_ref()?;
+    let port = snapshot.node.process.ports.rpc;
     let command = format!("ss -tnp dport = :{port}");
     let finding = Finding::problem(
         format!("{}, rpc port {port}", snapshot.name()),

@@ -21,7 +21,8 @@ const CONSORTIUM: &str =
 
 /// The folder with the agency's own manifests and the members' facts. Own manifests that are there stay as they are.
 pub(super) fn join(view: &View, invitation: &Invitation, args: &JoinArgs, ground: Ground) -> anyhow::Result<Folder> {
-    let (to, terms) = (&invitation.to, &invitation.terms);
+    let to = &invitation.to;
+    let terms = &invitation.terms;
     let mut own = args.agency.iter().chain(view.own_agencies().map(|(name, _)| name));
     if let Some(other) = own.find(|it| *it != to) {
         anyhow::bail!(
@@ -51,7 +52,8 @@ pub(super) fn join(view: &View, invitation: &Invitation, args: &JoinArgs, ground
 }
 
 fn add_own(folder: &mut Folder, invitation: &Invitation, args: &JoinArgs, ground: Ground) -> anyhow::Result<()> {
-    let (to, terms) = (&invitation.to, &invitation.terms);
+    let to = &invitation.to;
+    let terms = &invitation.terms;
     let spec = json!({
         "chainId": terms.chain_id,
         "cryptography": terms.cryptography,
@@ -200,7 +202,8 @@ pub(super) fn check_phrases(
 
 /// Fails until the operator has made the keys, and signed the facts and the genesis.
 pub(super) fn application(view: &View, invitation: &Invitation) -> anyhow::Result<Application> {
-    let ((name, agency), group) = (view.own_agency()?, &invitation.terms.group);
+    let (name, agency) = view.own_agency()?;
+    let group = &invitation.terms.group;
     let status = agency.status.clone().unwrap_or_default();
     let pem = status.certificate_signing_request.as_deref();
     let pem = pem.with_context(|| format!("the operator has not made the keys of Agency/{name} yet"))?;
@@ -274,7 +277,9 @@ pub(super) fn application(view: &View, invitation: &Invitation) -> anyhow::Resul
 
 /// The folder with the agency's certificate and the registrar's signed genesis hash.
 pub(super) fn accept(view: &View, welcome: &Welcome, phrases: &[Phrase]) -> anyhow::Result<Folder> {
-    let (from, to, group) = (&welcome.from, &welcome.to, &welcome.group);
+    let from = &welcome.from;
+    let to = &welcome.to;
+    let group = &welcome.group;
     let roots = view.consortium()?.1.spec.trust.iter().flat_map(|it| &it.certificates);
     let (name, agency) = view.own_agency()?;
     ensure!(name == to, "the welcome is for {to}, and you are {name}");

@@ -144,10 +144,8 @@ pub(super) fn check_accepted(view: &View, args: &ApproveArgs, wishes: &Wishes) -
     let applied = view.applied.groups.get(wishes.group.as_str()).map(|it| &it.spec.agreed);
     let declared = view.known.groups.get(wishes.group.as_str()).map(|it| &it.spec.agreed);
     let has_all = applied.zip(declared).is_some_and(|(applied, declared)| {
-        let (applied, declared) = (
-            applied.clone().unwrap_or_default(),
-            declared.clone().unwrap_or_default(),
-        );
+        let applied = applied.clone().unwrap_or_default();
+        let declared = declared.clone().unwrap_or_default();
         declared.members.iter().all(|it| applied.members.contains(it))
             && declared.committee.iter().all(|it| applied.committee.contains(it))
     });

@@ -96,7 +96,8 @@ pub(super) fn check_node_options(
     let mut nodes = folder.objects();
     nodes.retain(|it| it["kind"] == "Node" && it["spec"]["external"].is_null());
     for (index, node) in nodes.iter().enumerate() {
-        let (name, spec) = (name_of(node), &node["spec"]);
+        let name = name_of(node);
+        let spec = &node["spec"];
         if agencies.iter().all(|it| spec["agency"] != it.as_str()) {
             continue;
         }

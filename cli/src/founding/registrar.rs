@@ -113,7 +113,8 @@ pub(super) fn check_invite(view: &View, args: &InviteArgs) -> anyhow::Result<Gro
 
 /// The own Agencies and Nodes, with their signatures over the group if it is applied. Fails until all is signed.
 fn own_facts(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>> {
-    let (args, mut notes) = (ExportArgs::of_group(group.as_str()), vec![]);
+    let args = ExportArgs::of_group(group.as_str());
+    let mut notes = vec![];
     let mut objects = export::documents(&view.known, &args, &GenesisDocuments::new(), &mut notes);
     objects.retain(|it| it["kind"] != "Group");
     notes.retain(|note| !note.starts_with("Group/"));
@@ -219,7 +220,8 @@ fn check_as_applicant(view: &View, objects: &[Value]) -> anyhow::Result<()> {
 
 /// Checks that an application has one agency and its nodes, all signed by the key of its request.
 fn verified(view: &View, application: &Application) -> anyhow::Result<(NamespaceManifests, Request)> {
-    let (name, (consortium, found)) = (&application.from, registrar(view)?);
+    let name = &application.from;
+    let (consortium, found) = registrar(view)?;
     let facts = view.parse_facts(&application.objects)?;
     let agency = facts
         .agencies
@@ -239,7 +241,8 @@ fn verified(view: &View, application: &Application) -> anyhow::Result<(Namespace
     let mut claims = Claims::of_agency(name.as_str(), consortium.as_str(), external);
     claims.nodes.extend(facts.nodes.keys().map(NodeName::as_str));
     claims.check(&view.known).map_err(error_of)?;
-    let (key, newest) = (Some(request.key()), None);
+    let key = Some(request.key());
+    let newest = None;
     let statement = Statement::agency(name.as_str(), consortium.as_str(), external);
     check(
         FIELD,
@@ -272,7 +275,8 @@ fn verified(view: &View, application: &Application) -> anyhow::Result<(Namespace
 
 /// The folder with the agency admitted, and the invitation that it answered.
 pub(super) fn admit(view: &View, application: &Application, args: &AdmitArgs) -> anyhow::Result<(Folder, Invitation)> {
-    let (name, (consortium, found)) = (&application.from, registrar(view)?);
+    let name = &application.from;
+    let (consortium, found) = registrar(view)?;
     let invitation = invitations(view).find(|it| it.to == *name);
     let invitation = invitation.with_context(|| {
         format!("{name} was not invited from this folder, or its invitation was withdrawn; begin with `invite {name}`")
@@ -308,7 +312,8 @@ pub(super) fn admit(view: &View, application: &Application, args: &AdmitArgs) ->
             "another agency has the name or the key of Node/{node}; {name} needs another node"
         );
     }
-    let (mut folder, group) = (view.folder.clone(), &invitation.terms.group);
+    let mut folder = view.folder.clone();
+    let group = &invitation.terms.group;
     let admission = json!({"agency": name, "csrFingerprint": request.fingerprint});
     let path = ["spec", "registrar", "admit"];
     folder.merge(("Consortium", consortium.as_str()), &path, "agency", &[admission])?;
@@ -335,7 +340,8 @@ fn found_group(
     group: &GroupName,
     allows_more: bool,
 ) -> anyhow::Result<()> {
-    let (name, sealers) = (&application.from, &application.sealers);
+    let name = &application.from;
+    let sealers = &application.sealers;
     draft(view, group)?.with_context(|| {
         format!("{group} has started without {name}; run `invite {name}` again, so that it joins by vote")
     })?;
@@ -388,7 +394,8 @@ pub(super) fn add_founder(
 
 /// The hash that the operator will compute. A genesis is recorded once, so a difference must be found before it is applied.
 fn computed_hash(view: &View, group: &GroupName) -> anyhow::Result<String> {
-    let (known, consortium) = (&view.known, view.consortium()?.1);
+    let known = &view.known;
+    let consortium = view.consortium()?.1;
     let spec = &known.groups.get(group).context("no Group")?.spec;
     let ids = known.nodes.iter().filter_map(|(name, it)| {
         let stated = it.spec.external.as_ref().map(|it| &it.node_id);
@@ -413,7 +420,8 @@ fn computed_hash(view: &View, group: &GroupName) -> anyhow::Result<String> {
 
 /// Fails until the operator has issued the certificate and signed the genesis.
 pub(super) fn welcome(view: &View, invitation: &Invitation) -> anyhow::Result<Welcome> {
-    let (to, group) = (&invitation.to, &invitation.terms.group);
+    let to = &invitation.to;
+    let group = &invitation.terms.group;
     let status = view.known.agencies.get(to).and_then(|it| it.status.as_ref());
     let certificate = status.and_then(|it| it.certificate.clone());
     let certificate = certificate.with_context(|| format!("the certificate of {to} is not issued yet"))?;

@@ -143,7 +143,8 @@ impl<S: Site> Session<'_, S> {
 
     /// Looks until `ready` succeeds. Its error says what is waited for.
     async fn until<T>(&self, ready: impl Fn(&View) -> anyhow::Result<T>) -> anyhow::Result<(View, T)> {
-        let (started, mut progress) = (Instant::now(), Progress::new());
+        let started = Instant::now();
+        let mut progress = Progress::new();
         let found = loop {
             let view = self.view().await?;
             let why = match ready(&view) {
@@ -154,7 +155,8 @@ impl<S: Site> Session<'_, S> {
                 break Err(NotApplied(why).into());
             }
             if started.elapsed() >= self.timeout {
-                let (seconds, program) = (self.timeout.as_secs(), self.site.place().program());
+                let seconds = self.timeout.as_secs();
+                let program = self.site.place().program();
                 break Err(anyhow::anyhow!(
                     "after {seconds} s this is still waited for: {why}. `{program} doctor` may say why; repeat this command to go on"
                 ));
@@ -221,7 +223,8 @@ impl<S: Site> Session<'_, S> {
 
     /// A command as its user types it here.
     fn command(&self, view: &View, words: &str) -> String {
-        let (program, namespace) = (self.site.place().program(), &view.known.namespace);
+        let program = self.site.place().program();
+        let namespace = &view.known.namespace;
         format!("{program} {words} -n {namespace} --dir {}", self.dir.display())
     }
 
@@ -262,7 +265,8 @@ impl<S: Site> Session<'_, S> {
         let (view, invitation) = self.until(|view| registrar::invitation(view, args, &group)).await?;
         self.note(terms(&invitation));
         self.report.notes.extend(view.address_notes());
-        let (letter, mut folder) = (Letter::Invitation(Box::new(invitation)), view.folder.clone());
+        let letter = Letter::Invitation(Box::new(invitation));
+        let mut folder = view.folder.clone();
         folder
             .files
             .insert(format!("{}.{INVITED}", args.agency), letter.to_text()?);
@@ -284,7 +288,8 @@ impl<S: Site> Session<'_, S> {
         self.commit(&view, folder, false).await?;
         let (view, application) = self.until(|view| applicant::application(view, &invitation)).await?;
         self.report.notes.extend(view.address_notes());
-        let (asked, allowed) = (view.own_nodes().len(), applicant::nodes_allowed(&invitation));
+        let asked = view.own_nodes().len();
+        let allowed = applicant::nodes_allowed(&invitation);
         if asked > allowed {
             self.note(format!(
                 "Warning: you have {asked} nodes, and a member has only {allowed}. It may have to agree with --allow-more."
@@ -292,7 +297,8 @@ impl<S: Site> Session<'_, S> {
         }
         let (name, agency) = view.own_agency()?;
         let own = Phrase::of(name.as_str(), agency, &[])?;
-        let (answer, mut folder) = (own.answering(application.invitation), view.folder.clone());
+        let answer = own.answering(application.invitation);
+        let mut folder = view.folder.clone();
         folder
             .files
             .insert(APPLICATION_PHRASE_FILE.to_owned(), format!("{answer}\n"));
@@ -346,7 +352,8 @@ impl<S: Site> Session<'_, S> {
             Letter::Welcome(it) => it,
             other => return Err(other.misplaced()),
         };
-        let (view, group) = (self.view().await?, &welcome.group);
+        let view = self.view().await?;
+        let group = &welcome.group;
         let folder = applicant::accept(&view, &welcome, &args.phrases)?;
         let unchecked = applicant::check_phrases(&view, &welcome.from, &args.phrases)?;
         // At once: the report comes only when the nodes run.
@@ -406,7 +413,8 @@ impl<S: Site> Session<'_, S> {
 
     /// Casts the own votes that are missing, and returns the seats that have yet to vote.
     async fn vote(&self, agency: &AgencyName, wishes: &approve::Wishes) -> anyhow::Result<Vec<String>> {
-        let (lookout, started) = (self.site.lookout().await?, Instant::now());
+        let lookout = self.site.lookout().await?;
+        let started = Instant::now();
         let is_asked = |it: &&Approval| {
             let is_subject =
                 it.subject == agency.as_str() || wishes.members.iter().any(|member| member.node == it.subject);
@@ -448,7 +456,8 @@ fn is_founder(view: &View, group: &GroupName) -> bool {
 }
 
 fn terms(invitation: &Invitation) -> String {
-    let (Invitation { from, to, expires, .. }, terms) = (invitation, &invitation.terms);
+    let Invitation { from, to, expires, .. } = invitation;
+    let terms = &invitation.terms;
     let verb = if terms.is_founding() { "found" } else { "join" };
     format!(
         "{from} invites {to} to {verb} {} of {} (chain id {}, {:?} edition), until {expires}.",

@@ -65,7 +65,8 @@ impl Company {
 
     /// Every file of its folder and its state.
     pub(super) fn files(&self) -> BTreeMap<PathBuf, String> {
-        let (mut all, mut open) = (BTreeMap::new(), vec![self.path("git"), self.path("state")]);
+        let mut all = BTreeMap::new();
+        let mut open = vec![self.path("git"), self.path("state")];
         while let Some(path) = open.pop() {
             open.extend(fs::read_dir(&path).into_iter().flatten().map(|it| it.unwrap().path()));
             all.extend(fs::read_to_string(&path).ok().map(|text| (path, text)));

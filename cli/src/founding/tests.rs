@@ -110,7 +110,8 @@ async fn no_private_key_leaves_its_namespace() {
 
 #[tokio::test]
 async fn applicant_authenticates_the_chain_certificate() {
-    let ((a, invitation), (_, false_one)) = (registrar("").await, registrar("").await);
+    let (a, invitation) = registrar("").await;
+    let (_, false_one) = registrar("").await;
     let join = format!("join FILE {}", a.phrase());
     Company::new().refuses(&join, &false_one, "forged").await;
     // A's true facts, with a second root beside the true one.
@@ -300,7 +301,9 @@ async fn replays_are_refused() {
 #[tokio::test]
 async fn bad_files_are_refused_and_change_nothing() {
     let it = Founding::new("").await;
-    let (a, b, new) = (&it.a, &it.b, Company::new());
+    let a = &it.a;
+    let b = &it.b;
+    let new = Company::new();
     let expired = forged(&it.invitation, |it| it["expires"] = json!("2020-01-01T00:00:00Z"));
     let own_object = forged(&it.invitation, |it| {
         it["objects"][1]["spec"] = json!({"agency": "agency-b"})
@@ -378,7 +381,8 @@ async fn registrar_with_one_node_admits_a_default_application() {
 
 #[tokio::test]
 async fn commands_can_be_repeated_and_keep_edits() {
-    let (a, b) = (Company::new(), Company::new());
+    let a = Company::new();
+    let b = Company::new();
     a.runs("init trade --agency agency-a --advertise a.example:4000", "")
         .await;
     assert!(a.read("git/nodes.yaml").contains("a.example:4001"));

@@ -96,7 +96,8 @@ impl View {
     pub(super) fn stalled(&self) -> Vec<String> {
         let message = |object: Value| {
             let found = condition(&object, "Stalled").filter(|it| it["status"] == "True")?;
-            let (kind, message) = (object["kind"].as_str()?, found["message"].as_str()?);
+            let kind = object["kind"].as_str()?;
+            let message = found["message"].as_str()?;
             Some(format!("{kind}/{}: {message}", name_of(&object)))
         };
         self.applied_objects().filter_map(message).collect()
@@ -147,7 +148,8 @@ impl View {
 
     /// Tells the addresses that other agencies are given, and warns of those that hold only here.
     pub(super) fn address_notes(&self) -> Vec<String> {
-        let (mut all, mut local) = (vec![], vec![]);
+        let mut all = vec![];
+        let mut local = vec![];
         for (name, node) in self.known.nodes.iter().filter(|(_, it)| it.spec.external.is_none()) {
             let Some(address) = node.status.as_ref().and_then(|it| it.address.as_deref()) else {
                 continue;

@@ -34,8 +34,10 @@ type Members<'a> = Vec<(String, &'a RawValue)>;
 pub(super) fn import(text: &str) -> anyhow::Result<Imported> {
     let file: &RawValue = serde_json::from_str(text.trim_start_matches('\u{feff}')).context("the file is not JSON")?;
     let (dialect, entries) = find_accounts(file)?;
-    let (mut texts, mut warnings) = (vec![], BTreeSet::new());
-    let (mut listed, mut empty) = (BTreeSet::new(), BTreeSet::new());
+    let mut texts = vec![];
+    let mut warnings = BTreeSet::new();
+    let mut listed = BTreeSet::new();
+    let mut empty = BTreeSet::new();
     for (index, (name, entry)) in entries.iter().enumerate() {
         let address: Address = (name.parse().ok()).with_context(|| {
             format!(
@@ -106,7 +108,8 @@ fn account(
         address: format!("{address:#x}"),
         ..AccountText::default()
     };
-    let (mut seen, mut is_builtin) = (BTreeSet::new(), false);
+    let mut seen = BTreeSet::new();
+    let mut is_builtin = false;
     let fields = members(entry).context("it is not a JSON object such as {\"balance\": \"1000\"}")?;
     for (name, value) in fields.iter().filter(|(_, value)| value.get() != "null") {
         ensure!(seen.insert(name), "it has a field twice; remove one");

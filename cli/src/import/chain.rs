@@ -124,7 +124,9 @@ impl<'a> Chain<'a> {
 
     fn group(&mut self, members: &[Member<'_>], certificates: &'a [Identity]) -> anyhow::Result<Group> {
         let (_, first, _) = members.first().context("a group has no node")?;
-        let (genesis, file, mut lost) = (first.value.clone(), &first.file, first.lost.clone());
+        let genesis = first.value.clone();
+        let file = &first.file;
+        let mut lost = first.lost.clone();
         if let Some((_, other, _)) = members.iter().find(|(_, other, _)| other.value != genesis) {
             bail!(
                 "{file} and {} differ, so these nodes are not in one group; import each chain separately, from a folder of its own",

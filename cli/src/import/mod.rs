@@ -51,7 +51,8 @@ pub(crate) fn run(command: &Command, format: Format) -> anyhow::Result<bool> {
     let files = render::files(&chain, name.as_str());
     manifest::read(&files, &Namespace::new(name.as_str())?).map_err(|errors| {
         let errors: Vec<_> = errors.iter().map(ToString::to_string).collect();
-        let (folder, errors) = (folder.display(), errors.join("; "));
+        let folder = folder.display();
+        let errors = errors.join("; ");
         anyhow!("the chain in {folder} does not fit into manifests: {errors}; change that value in a copy of its files, and import the copy")
     })?;
     write(out, &files)?;
@@ -59,7 +60,9 @@ pub(crate) fn run(command: &Command, format: Format) -> anyhow::Result<bool> {
     for warning in &warnings {
         output::line_to_stderr(&format!("warning: {}", render::printable(warning)));
     }
-    let (agencies, nodes, groups) = (chain.agencies.len(), chain.nodes.len(), chain.groups.len());
+    let agencies = chain.agencies.len();
+    let nodes = chain.nodes.len();
+    let groups = chain.groups.len();
     let out = out.display().to_string();
     match format {
         Format::Json => output::json(&serde_json::json!({

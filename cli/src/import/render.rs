@@ -49,11 +49,9 @@ metadata:
 }
 
 fn consortium(chain: &Chain<'_>, name: &str) -> String {
-    let (head, id, edition) = (
-        head("Consortium", name, name),
-        chain.config.id,
-        chain.config.cryptography,
-    );
+    let head = head("Consortium", name, name);
+    let id = chain.config.id;
+    let edition = chain.config.cryptography;
     format!(
         "# Written by `althing import fisco`. See docs/coming-from-fisco.md.
 # {NOT_CONVERTED}
@@ -80,7 +78,8 @@ fn nodes(chain: &Chain<'_>, name: &str) -> String {
             .iter()
             .flat_map(|config| &config.lost)
             .filter(|line| !is_shared(line));
-        let (origin, id) = (&it.identity.origin, it.identity.node_id.short());
+        let origin = &it.identity.origin;
+        let id = it.identity.node_id.short();
         comment(&format!("From {origin}, whose nodeID began with {id}."))
             + &lost("its config.ini", own)
             + &node(it, name)
@@ -94,20 +93,23 @@ fn node(node: &Node<'_>, namespace: &str) -> String {
         return text + "  # Only the certificate of this sealer was found, so it has default settings.\n";
     };
     let written = |config: &NodeConfig| entries(&render_node_config(config).unwrap_or_default());
-    let (mut settings, defaults) = (written(config), written(&NodeConfig::default()));
+    let mut settings = written(config);
+    let defaults = written(&NodeConfig::default());
     settings.retain(|name, value| {
         let is_taken = name
             .split_once('.')
             .is_some_and(|(section, key)| is_setting(section, key));
         is_taken && defaults.get(name) != Some(value)
     });
-    let (level, megabytes) = (config.log.level, config.log.max_file_mb);
+    let level = config.log.level;
+    let megabytes = config.log.max_file_mb;
     format!("{text}  log:\n    level: {level:?}\n    maxFileSizeMb: {megabytes}\n")
         + &map("  settings:\n", "    ", &settings)
 }
 
 fn group(chain: &Chain<'_>, group: &Group, name: &str) -> String {
-    let (genesis, id) = (&group.genesis, group.genesis.group_id);
+    let genesis = &group.genesis;
+    let id = group.genesis.group_id;
     let lost = lost(&format!("group.{id}.genesis and group.{id}.ini"), group.lost.iter());
     let head = head("Group", &format!("group-{id}"), name);
     let seconds = i64::try_from(genesis.timestamp_ms / 1000).unwrap_or_default();
@@ -118,7 +120,8 @@ fn group(chain: &Chain<'_>, group: &Group, name: &str) -> String {
         ConsensusKind::Pbft => "PBFT",
         ConsensusKind::Aura => "Aura",
     };
-    let (transactions, timeout_ms) = (genesis.consensus.max_transactions, genesis.consensus.timeout_ms);
+    let transactions = genesis.consensus.max_transactions;
+    let timeout_ms = genesis.consensus.timeout_ms;
     let step = genesis.consensus.step_ms;
     let step = step.map_or_else(String::new, |ms| format!("      stepDuration: {ms}ms\n"));
     let gas = group

@@ -109,7 +109,8 @@ fn read_node(folder: &Path) -> anyhow::Result<NodeFolder> {
         let found = Some(folder.join(path)).filter(|it| Path::new(path).is_relative() && it.is_dir());
         found.unwrap_or_else(|| folder.join("conf"))
     };
-    let (security, chain) = (&config.value.security, &mut config.value.chain);
+    let security = &config.value.security;
+    let chain = &mut config.value.chain;
     let sm_certificate = below(&security.data_path).join(IdentityFiles::of(Cryptography::Sm).certificate);
     // Before 2.5, only the files tell the edition.
     let is_sm = chain.cryptography.sm_crypto() || !text.contains("sm_crypto");
@@ -175,7 +176,8 @@ fn list(folder: &Path) -> anyhow::Result<Vec<(String, PathBuf)>> {
 }
 
 fn read(file: &Path) -> anyhow::Result<String> {
-    let (name, mut bytes) = (file.display(), vec![]);
+    let name = file.display();
+    let mut bytes = vec![];
     // Opening a pipe would wait for ever.
     ensure!(
         file.is_file(),

@@ -104,7 +104,8 @@ fn convert<T, E: Into<anyhow::Error>>(
     for _ in 0..REFUSALS_MAX {
         let error: anyhow::Error = match parse(file, &lines.join("\n")) {
             Ok(value) => {
-                let (file, lost) = (file.to_owned(), lost(&whole, &unfit, reason));
+                let file = file.to_owned();
+                let lost = lost(&whole, &unfit, reason);
                 return Ok(Converted { file, value, lost });
             }
             Err(error) => error.into(),

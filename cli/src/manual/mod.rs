@@ -54,7 +54,8 @@ fn as_file(program: Command, place: Platform) -> Command {
 
 fn completion(mut program: Command, matches: &ArgMatches) -> anyhow::Result<()> {
     let shell = *matches.get_one::<Shell>("SHELL").context("which shell?")?;
-    let (name, mut script) = (program.get_name().to_owned(), vec![]);
+    let name = program.get_name().to_owned();
+    let mut script = vec![];
     clap_complete::generate(shell, &mut program, name, &mut script);
     output::text(&String::from_utf8_lossy(&script))
 }
@@ -119,7 +120,8 @@ fn examples_of(place: Platform, path: &str) -> impl Iterator<Item = &'static str
 /// The commands of a program that have no example, and the examples that it would refuse. Its tests expect none.
 pub fn faults<P: Parser>(place: Platform) -> Vec<String> {
     let program = documented(P::command(), place);
-    let (mut faults, mut open) = (vec![], vec![(String::new(), &program)]);
+    let mut faults = vec![];
+    let mut open = vec![(String::new(), &program)];
     while let Some((path, command)) = open.pop() {
         open.extend(
             command

@@ -168,7 +168,8 @@ async fn check_preconditions(
     document: &Recovery,
     fault_model: FaultModel,
 ) -> anyhow::Result<()> {
-    let (id, scene) = (document.group, NamespaceStatus::of(&backend.observe().await?));
+    let id = document.group;
+    let scene = NamespaceStatus::of(&backend.observe().await?);
     let has_quorum = |group: &GroupState| group.live.len() >= group.quorum && !group.stands_still;
     ensure!(
         !scene.group(id).is_some_and(has_quorum),

@@ -30,10 +30,8 @@ pub(crate) struct Options {
 
 pub(crate) fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
     let local = LocalView::new(&state::directory(global)?);
-    let (namespace, agency) = (
-        state::namespace(&local, options.namespace.as_deref())?,
-        &options.sdk.agency,
-    );
+    let namespace = state::namespace(&local, options.namespace.as_deref())?;
+    let agency = &options.sdk.agency;
     let known = local.voters(&namespace)?;
     let names: Vec<_> = known.iter().map(|it| it.as_str()).collect();
     ensure!(
@@ -52,7 +50,8 @@ pub(crate) fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool
         .first()
         .with_context(|| format!("no node of {agency} runs here; start one with althing up -f DIR"))?;
 
-    let (layout, identity) = (local.layout(), Identity::Sdk(agency.clone()));
+    let layout = local.layout();
+    let identity = Identity::Sdk(agency.clone());
     let mut chain = read(&layout.certificate(&namespace, &identity))?;
     if ClientSet::of(config.chain.cryptography) == ClientSet::Chain {
         chain += &read(&layout.certificate(&namespace, &Identity::AgencyCa(agency.clone())))?;

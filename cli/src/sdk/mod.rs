@@ -225,7 +225,8 @@ mod tests {
 
     #[test]
     fn foreign_files_are_never_overwritten() {
-        let (other, fisco) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let other = tempfile::tempdir().unwrap();
+        let fisco = tempfile::tempdir().unwrap();
         folder("ab", "of ab").write(other.path(), Format::Json).unwrap();
         fs::write(fisco.path().join(sdk::KEY), [0xff]).unwrap();
         for place in [other.path(), fisco.path()] {

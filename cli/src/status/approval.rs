@@ -96,8 +96,12 @@ fn on_chain(
     view: &ChainView,
     change: &OpenChange,
 ) -> Approval {
-    let (index, governance, ballot) = (&observation.index, &view.governance, &change.ballot);
-    let (subject, to, names) = (ballot.request.subject(), ballot.request.to(), index.names());
+    let index = &observation.index;
+    let governance = &view.governance;
+    let ballot = &change.ballot;
+    let subject = ballot.request.subject();
+    let to = ballot.request.to();
+    let names = index.names();
     let has_voted = |account: &&Address| governance.has_voted(account, ballot);
     let (voted, missing): (Vec<_>, Vec<_>) = governance.seats().keys().partition(has_voted);
     let with_time = |account| Some((account, governance.vote_of(&subject, account)?.at));

@@ -142,7 +142,8 @@ impl BridgeState {
         let is_common = |it: &Problem| matches!(it.cause, Cause::Unreconciled | Cause::WrongContracts);
         let suspended = self.count(AgentHealth::Suspended);
         let able = self.signers.len() - self.count(AgentHealth::Halted) - self.count(AgentHealth::Down) - suspended;
-        let (own, working) = (self.own_signers().count() - suspended, self.count(AgentHealth::Works));
+        let own = self.own_signers().count() - suspended;
+        let working = self.count(AgentHealth::Works);
         let starting = self.count(AgentHealth::Starting);
         if problems.any(|it| it.cause == Cause::Deficit) {
             BridgeVerdict::Deficit
@@ -279,7 +280,8 @@ pub(crate) mod tests {
     /// A bridge of three own agents, of which two must sign. Each reports these causes, or is stopped.
     pub(crate) fn scene(causes: [Option<&[Cause]>; 3]) -> NamespaceStatus {
         let mut seen = crate::status::tests::observation(vec![]);
-        let (name, agencies) = (BridgeName::new("rlc").unwrap(), ["a", "b", "c"]);
+        let name = BridgeName::new("rlc").unwrap();
+        let agencies = ["a", "b", "c"];
         let spec = json!({
             "group": "group-1", "foreign": {"group": "group-2"}, "token": {"address": ""}, "threshold": 2,
             "signers": agencies.map(|it| json!({"agency": it})), "contracts": {"foreign": "", "home": ""},

@@ -18,7 +18,8 @@ pub fn text<'a>(bridges: impl Iterator<Item = (String, &'a BridgeState)>, width:
             BridgeVerdict::Suspended => Style::Dim,
             _ => Style::Waiting,
         };
-        let (working, own) = (bridge.count(AgentHealth::Works), bridge.own_signers().count());
+        let working = bridge.count(AgentHealth::Works);
+        let own = bridge.own_signers().count();
         let cells = vec![
             name,
             format!("{working} of {own}"),

@@ -104,7 +104,8 @@ impl Observation {
             let governance = &chain.governance;
             return (governance.sealers().as_slice().to_vec(), governance.observers());
         }
-        let (open, recorded) = (self.by_height(id), self.group_status(id).map(|status| &status.facts));
+        let open = self.by_height(id);
+        let recorded = self.group_status(id).map(|status| &status.facts);
         let sealers = open.first().map(|(_, group)| &group.sealers);
         let sealers = sealers.or_else(|| recorded.map(|it| &it.sealers));
         let mut observers: BTreeSet<_> = recorded.iter().flat_map(|it| &it.observers).copied().collect();
@@ -177,7 +178,8 @@ impl Observation {
     }
 
     fn node(&self, name: &NodeName, groups: &[GroupState]) -> NodeState {
-        let (own, answer) = (self.nodes.get(name), self.answers.get(name));
+        let own = self.nodes.get(name);
+        let answer = self.answers.get(name);
         let report = answer.and_then(|answer| answer.report.as_ref().ok());
         let node_id = self.index.nodes.get(name).copied();
         let status = self.status(&ObjectRef::Node(name.clone()));
@@ -225,7 +227,8 @@ impl Observation {
 
     /// `None` if the node has nothing to do with the group.
     fn member(&self, name: &NodeName, group: &GroupState) -> Option<MemberState> {
-        let (id, answer) = (group.id, self.answers.get(name));
+        let id = group.id;
+        let answer = self.answers.get(name);
         let report = answer.and_then(|answer| answer.report.as_ref().ok());
         let reported = report.and_then(|report| report.groups.get(&id));
         let open = reported.filter(|reported| reported.role.is_some());

@@ -43,7 +43,8 @@ pub(super) fn all(observation: &Observation) -> Vec<Certificate> {
         }));
     };
     for status in &observation.statuses {
-        let (facts, holder) = (&status.facts, status.object.name());
+        let facts = &status.facts;
+        let holder = status.object.name();
         let (kind, is_own) = match &status.object {
             ObjectRef::Consortium(name) => {
                 let declared = observation.manifests.as_ref().and_then(|it| it.consortiums.get(name));

@@ -124,7 +124,8 @@ impl StatusClient {
 
     /// The governance state from the first node that gives it; `None` if no node runs the group.
     async fn fetch_chain(&self, observation: &Observation, id: GroupId) -> anyhow::Result<Option<ChainView>> {
-        let (path, request) = (format!("/group/{id}"), rpc::state_request());
+        let path = format!("/group/{id}");
+        let request = rpc::state_request();
         let nodes: Vec<_> = observation.by_height(id).into_iter().map(|it| it.0.clone()).collect();
         let attempts = async {
             let mut outcome = Ok(None);
@@ -159,7 +160,8 @@ impl StatusClient {
         drop(key);
         let hash = signed.first().context("nothing was signed")?.hash;
         let group = act.chain.group;
-        let (path, request) = (format!("/group/{group}"), rpc::send(&signed));
+        let path = format!("/group/{group}");
+        let request = rpc::send(&signed);
         let mut hosts: Vec<_> = scene.hosts(group).filter(|(_, it)| it.height.is_some()).collect();
         hosts.sort_by_key(|(_, member)| (member.is_outside(), member.halted, member.lag));
         let mut refused = None;

@@ -48,7 +48,8 @@ impl DiskForecast {
 
 impl std::fmt::Display for DiskForecast {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let (free, daily) = (self.free_bytes >> 20, self.bytes_per_day.div_ceil(1 << 20));
+        let free = self.free_bytes >> 20;
+        let daily = self.bytes_per_day.div_ceil(1 << 20);
         write!(f, "{} ({free} MiB free, {daily} MiB more a day)", self.lasts())
     }
 }

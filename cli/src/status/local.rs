@@ -173,7 +173,8 @@ impl LocalBackend {
         let agents: Vec<_> = agents.map(|agent| self.ask_agent(agent)).collect();
         let (answers, agents) = tokio::join!(join_all(asked), join_all(agents));
         let (own, answers): (Vec<_>, Vec<_>) = answers.into_iter().unzip();
-        let (statuses, source) = (self.local.statuses(&self.namespace)?, self.source());
+        let statuses = self.local.statuses(&self.namespace)?;
+        let source = self.source();
         let declared = match &source {
             Some(source) => self.declared(source),
             None => Err("no folder is recorded; run althing up -f DIR".to_owned()),
@@ -213,7 +214,8 @@ impl LocalBackend {
     }
 
     async fn ask(&self, node: &LocalNode) -> (OwnNode, Answer) {
-        let (process, ports) = (&node.process, node.process.ports);
+        let process = &node.process;
+        let ports = node.process.ports;
         let mut own = OwnNode {
             agency: Some(process.agency.clone()),
             state: NodeHealth::Stopped,

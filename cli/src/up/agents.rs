@@ -14,7 +14,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Whether there are any agents. One that is late or has a problem is no error here: the Bridge's conditions then name it.
 pub(super) async fn wait(view: &LocalView, timeout: Duration, progress: &mut Progress) -> anyhow::Result<bool> {
-    let (started, lookouts) = (Instant::now(), command::lookouts(view)?);
+    let started = Instant::now();
+    let lookouts = command::lookouts(view)?;
     loop {
         let scenes = command::scenes(&lookouts).await?;
         let bridges = || scenes.iter().flat_map(|scene| &scene.bridges);

@@ -15,8 +15,10 @@ pub(crate) async fn apply(
     until_blocks: bool,
     timeout: Duration,
 ) -> anyhow::Result<()> {
-    let (view, manifests) = (LocalView::new(&settings.state), manifests::read_whole(path)?);
-    let (mut progress, mut remaining) = (Progress::new(), converge::Remaining::default());
+    let view = LocalView::new(&settings.state);
+    let manifests = manifests::read_whole(path)?;
+    let mut progress = Progress::new();
+    let mut remaining = converge::Remaining::default();
     let applied = async {
         let mut edge = LocalEdge::open(settings.clone())?;
         clock::check(&mut edge, &manifests, false)?;

@@ -84,18 +84,20 @@ pub(super) async fn converge(
     let mut starts = BTreeMap::new();
     let mut last_step = Instant::now();
     let mut rounds_with_steps = 0;
-    let (mut voted, mut refused) = (BTreeSet::new(), BTreeSet::new());
+    let mut voted = BTreeSet::new();
+    let mut refused = BTreeSet::new();
     let mut copies = vec![];
     let mut routine = Routine::default();
-    let (mut heard, mut founded, mut repeats) = (BTreeMap::<_, Received>::new(), vec![], 0);
+    let mut heard = BTreeMap::<_, Received>::new();
+    let mut founded = vec![];
+    let mut repeats = 0;
     let mut is_upgrade = false;
     loop {
-        let (mut plans, mut has_new_records) = (Vec::new(), false);
+        let mut plans = Vec::new();
+        let mut has_new_records = false;
         for namespace in manifests.namespaces.values() {
-            let (stored, heard) = (
-                view.bundles(&namespace.namespace)?,
-                heard.entry(&namespace.namespace).or_default(),
-            );
+            let stored = view.bundles(&namespace.namespace)?;
+            let heard = heard.entry(&namespace.namespace).or_default();
             *heard = bundle_gossip::exchange(&view, namespace, heard, &mut refused, progress).await?;
             let reports = LocalReports {
                 heard: heard.clone(),
@@ -136,7 +138,8 @@ pub(super) async fn converge(
                 .clone()
                 .any(|it| matches!(it.verdict, Verdict::Blocked { rule, .. } if rule == wanted))
         };
-        let (is_stopped, is_on_trial) = (waits_for(Rule::UpgradeStopped), waits_for(Rule::NewImageProvenFirst));
+        let is_stopped = waits_for(Rule::UpgradeStopped);
+        let is_on_trial = waits_for(Rule::NewImageProvenFirst);
         let (blocked, needs_pause) = blocked(disruptions.map(|it| (&it.node, &it.verdict)));
         if let Some(step) = plans.iter().find_map(|plan| plan.steps.last()) {
             rounds_with_steps += 1;
@@ -215,7 +218,8 @@ fn untried_starts(plan: &NamespacePlan) -> Option<String> {
         let Step::StartProcess(process) = step else { return None };
         let object = ObjectRef::Node(process.node.clone());
         let facts = &plan.statuses.iter().find(|it| it.object == object)?.facts;
-        let (last, next) = (facts.image.as_ref()?, process.image()?);
+        let last = facts.image.as_ref()?;
+        let next = process.image()?;
         (next != last && Some(next) != facts.previous_image.as_ref()).then_some(process.node.as_str())
     });
     let nodes = nodes.collect::<Vec<_>>().join(", ");

@@ -141,7 +141,8 @@ fn check_not_halted(scenes: &[NamespaceStatus]) -> anyhow::Result<()> {
 /// The groups, and where to look next.
 fn summary(scenes: &[NamespaceStatus]) -> String {
     let ready = command::own_nodes(scenes).filter(|node| node.state == NodeHealth::Ready);
-    let (ready, all) = (ready.count(), command::own_nodes(scenes).count());
+    let ready = ready.count();
+    let all = command::own_nodes(scenes).count();
     let mut groups = command::group_tables(scenes, COLUMNS, Painter::for_stdout());
     let bridges = command::bridges(scenes, COLUMNS, Painter::for_stdout());
     if !bridges.is_empty() {

@@ -29,7 +29,8 @@ pub(super) async fn for_first_blocks(
     let started = Instant::now();
     let mut senders = BTreeMap::<_, Sender>::new();
     let lookouts = command::lookouts(view)?;
-    let (mut copied, mut last_copied) = (0, started);
+    let mut copied = 0;
+    let mut last_copied = started;
     loop {
         let scenes = command::scenes(&lookouts).await?;
         let groups = scenes

@@ -45,7 +45,8 @@ impl Outcome {
 
 /// The transaction of a vote, or of its withdrawal, as of this scene. Fails if the agency cannot make it, or the group could not record it.
 pub fn act(scene: &NamespaceStatus, approval: &Approval, agency: &AgencyName, withdraw: bool) -> anyhow::Result<Act> {
-    let (name, program) = (&approval.group, scene.place.program());
+    let name = &approval.group;
+    let program = scene.place.program();
     let unread = || format!("no node of {} gives the state of group {name}", scene.namespace);
     let group = scene.group(approval.group_id).with_context(unread)?;
     let (view, ballot) = group
@@ -102,9 +103,11 @@ pub async fn cast(
     agency: &AgencyName,
     withdraw: bool,
 ) -> anyhow::Result<Outcome> {
-    let (act, account) = (act(scene, approval, agency, withdraw)?, account(scene, agency)?);
+    let act = act(scene, approval, agency, withdraw)?;
+    let account = account(scene, agency)?;
     lookout.submit(scene, &act).await?;
-    let (started, request) = (Instant::now(), rpc::state_request());
+    let started = Instant::now();
+    let request = rpc::state_request();
     let mut newer = None;
     loop {
         let answer = lookout
@@ -135,7 +138,8 @@ pub async fn cast(
 
 /// The result that a state shows of an account's vote or withdrawal; `None` while it shows none.
 pub fn outcome(state: &Governance, ballot: &Ballot, account: &Address, withdraw: bool) -> Option<Outcome> {
-    let (subject, to) = (ballot.request.subject(), ballot.request.to());
+    let subject = ballot.request.subject();
+    let to = ballot.request.to();
     if state.next_number(&subject) > ballot.number {
         let is_it = state.target_value(&subject) == to;
         return Some(if is_it { Outcome::Passed } else { Outcome::Overtaken });

@@ -33,7 +33,8 @@ fn block(approval: &Approval, program: &str, paint: Painter) -> String {
         names => format!("{before}{}", names.join(", ")),
     };
     text += &field("asked", &listed("by ", &approval.asked_by));
-    let (voted, missing) = (listed(" by ", &approval.voted), listed("; not by ", &approval.missing));
+    let voted = listed(" by ", &approval.voted);
+    let missing = listed("; not by ", &approval.missing);
     text += &field(
         "votes",
         &format!("{} of {}{voted}{missing}", approval.votes, approval.needed),

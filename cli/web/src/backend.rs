@@ -111,7 +111,8 @@ mod tests {
 
     #[test]
     fn one_method_outside_the_list_refuses_a_whole_batch() {
-        let (read, stop) = (json!({"method": "eth_call"}), json!({"method": "stopGroup"}));
+        let read = json!({"method": "eth_call"});
+        let stop = json!({"method": "stopGroup"});
         assert!(only_reads(&read).is_ok() && only_reads(&json!([read, read])).is_ok());
         for request in [json!([read, stop]), json!([[stop]]), stop] {
             assert!(only_reads(&request).is_err(), "{request}");

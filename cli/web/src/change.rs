@@ -152,12 +152,14 @@ impl Consequences {
             }
             Effect::Committee { now, then } => {
                 let seats = group.chain.as_ref().map(|it| it.governance.seats().clone());
-                let (before, mut after) = (seats.clone().unwrap_or_default(), seats.unwrap_or_default());
+                let before = seats.clone().unwrap_or_default();
+                let mut after = seats.unwrap_or_default();
                 if let Some(ChangeRequest::Weight(account, weight)) = request {
                     after.insert(*account, *weight);
                     after.retain(|_, weight| *weight > 0);
                 }
-                let (before, after) = (Power::named(cx, &before, *now), Power::named(cx, &after, *then));
+                let before = Power::named(cx, &before, *now);
+                let after = Power::named(cx, &after, *then);
                 all.committee(cx, Some(&before), &after);
             }
             Effect::Threshold { now, then } => {
@@ -275,7 +277,8 @@ impl Consequences {
             it.majority.needed.to_string()
         });
         let list = |names: &[&str]| cx.language.list(names);
-        let (rulers, blockers) = (then.deciding(), then.blocking());
+        let rulers = then.deciding();
+        let blockers = then.blocking();
         if !rulers.is_empty() {
             let is_new = now.is_some_and(|now| now.deciding() != rulers);
             let text = t!(

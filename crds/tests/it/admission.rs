@@ -304,7 +304,8 @@ fn contracts_are_removed_only_with_the_annotation() {
     let namespace = json!({"metadata": {"name": "trade"}});
     let passes = |old: &Value, new: &Value| ask(&spec, old, new, PERSON, &namespace).unwrap().passed;
     let bare = json!({"metadata": {"name": "rlc"}, "spec": {"threshold": 2}});
-    let (mut deployed, mut allowed) = (bare.clone(), bare.clone());
+    let mut deployed = bare.clone();
+    let mut allowed = bare.clone();
     deployed["spec"]["contracts"] = json!({"foreign": "0x1", "home": "0x2"});
     allowed["metadata"]["annotations"] = json!({ALLOW_DELETE_ANNOTATION: "true"});
     assert!(passes(&bare, &deployed) && passes(&deployed, &deployed) && passes(&deployed, &allowed));

@@ -127,7 +127,8 @@ impl Server {
             Engine::PostgreSql => self.create_postgres_database(database)?,
             Engine::MongoDb => self.create_mongo_user(database)?,
         }
-        let (scheme, port) = (self.engine.name(), self.port);
+        let scheme = self.engine.name();
+        let port = self.port;
         Ok(format!("{scheme}://{USER}:{PASSWORD}@127.0.0.1:{port}/{database}"))
     }
 
@@ -226,7 +227,8 @@ impl Server {
         if self.engine == Engine::MongoDb {
             return self.set_mongo_row(database, group, column, key, value);
         }
-        let (key, value) = (hex::encode(key), hex::encode(value));
+        let key = hex::encode(key);
+        let value = hex::encode(value);
         let sql = format!(
             "INSERT INTO store_{group}.{column} VALUES ('\\x{key}', '\\x{value}') ON CONFLICT (key) DO UPDATE SET value = excluded.value"
         );

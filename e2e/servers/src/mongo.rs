@@ -253,8 +253,10 @@ impl Server {
         key: &[u8],
         value: &[u8],
     ) -> anyhow::Result<()> {
-        let (subtype, bytes) = (BinarySubtype::Generic, value.to_vec());
-        let (id, value) = (format!("{column}/{}", hex::encode(key)), Binary { subtype, bytes });
+        let subtype = BinarySubtype::Generic;
+        let bytes = value.to_vec();
+        let id = format!("{column}/{}", hex::encode(key));
+        let value = Binary { subtype, bytes };
         let update = doc! { "q": { "_id": id }, "u": { "$set": { "v": value } }, "upsert": true };
         self.as_root(
             database,

@@ -74,7 +74,8 @@ impl S3 {
 
     /// A file makes its folder, which is the bucket, and shows that the volumes take writes.
     fn has_bucket(&self, address: &str) -> anyhow::Result<()> {
-        let (mut filer, mut answer) = (TcpStream::connect(("127.0.0.1", self.filer))?, String::new());
+        let mut filer = TcpStream::connect(("127.0.0.1", self.filer))?;
+        let mut answer = String::new();
         filer.set_read_timeout(Some(Duration::from_secs(30)))?;
         let bucket = Self::BUCKET;
         write!(

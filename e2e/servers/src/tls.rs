@@ -14,7 +14,8 @@ pub(crate) fn issue(folder: &Path) -> anyhow::Result<()> {
     let authority = CertifiedIssuer::self_signed(authority, KeyPair::generate()?)?;
     std::fs::write(folder.join("ca.crt"), authority.pem())?;
     for name in ["server", "client"] {
-        let (mut subject, key) = (CertificateParams::new(["127.0.0.1".to_owned()])?, KeyPair::generate()?);
+        let mut subject = CertificateParams::new(["127.0.0.1".to_owned()])?;
+        let key = KeyPair::generate()?;
         subject.distinguished_name.push(DnType::CommonName, name);
         // MongoDB takes a client of its own organisation for a member of the cluster.
         subject.distinguished_name.push(DnType::OrganizationName, name);

@@ -18,10 +18,8 @@ pub struct Vault {
 
 impl Vault {
     pub fn start() -> anyhow::Result<Self> {
-        let (folder, port) = (
-            tempfile::Builder::new().prefix("althing-vault-").tempdir()?,
-            free_port()?,
-        );
+        let folder = tempfile::Builder::new().prefix("althing-vault-").tempdir()?;
+        let port = free_port()?;
         let mut command = Command::new(program("vault", "vault")?);
         command.env("HOME", folder.path()).args([
             "server".to_owned(),
@@ -62,10 +60,8 @@ impl Vault {
 
     /// Makes a periodic token that may update these paths, such as `transit/encrypt/althing`.
     pub fn token(&self, paths: &[&str]) -> anyhow::Result<String> {
-        let (name, file) = (
-            format!("policy-{}", rand::random::<u32>()),
-            self.folder.path().join("policy.hcl"),
-        );
+        let name = format!("policy-{}", rand::random::<u32>());
+        let file = self.folder.path().join("policy.hcl");
         let rules = paths
             .iter()
             .map(|path| format!("path \"{path}\" {{ capabilities = [\"update\"] }}\n"));

@@ -35,7 +35,8 @@ pub(super) fn etcd() -> Program {
 
 /// The API server. The audit log is one file however long the cluster runs: an oracle reads it from its beginning.
 pub(super) fn api_server(network: Network) -> Program {
-    let (node, services) = (network.node(), network.services());
+    let node = network.node();
+    let services = network.services();
     Program::built(
         "kube-apiserver",
         &format!(
@@ -70,7 +71,8 @@ pub(super) fn api_server(network: Network) -> Program {
 
 /// The controllers, each with an account of its own, as a cloud runs them. Nothing here reads Endpoints, which EndpointSlices replace.
 pub(super) fn controller_manager(network: Network) -> Program {
-    let (pods, services) = (network.pods(), network.services());
+    let pods = network.pods();
+    let services = network.services();
     Program::built(
         "kube-controller-manager",
         &format!(

@@ -82,7 +82,8 @@ pub fn main(plan: Plan, cases: &[NamedCase]) -> ExitCode {
     let trials = cases
         .iter()
         .map(|&case| {
-            let (runtime, shared) = (Arc::clone(&runtime), Arc::clone(&shared));
+            let runtime = Arc::clone(&runtime);
+            let shared = Arc::clone(&shared);
             Trial::test(case.name, move || {
                 runtime
                     .block_on(run(case, &shared))
@@ -163,7 +164,8 @@ async fn run(case: NamedCase, shared: &Shared) -> anyhow::Result<()> {
             Err(anyhow!("{}\nfailed: {what}", context.evidence().await))
         }
     };
-    let (took, cluster) = (begun.elapsed().as_secs(), (begun - asked).as_secs());
+    let took = begun.elapsed().as_secs();
+    let cluster = (begun - asked).as_secs();
     eprintln!("    {}: {took} s, after {cluster} s for the cluster", case.name);
     let ended = context.end().await.context("end the case");
     result.and(ended)

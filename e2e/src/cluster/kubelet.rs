@@ -8,7 +8,8 @@ use super::program::Program;
 
 /// How it is started.
 pub(super) fn kubelet(layout: &Layout, network: Network) -> Program {
-    let (name, node) = (layout.name(), network.node());
+    let name = layout.name();
+    let node = network.node();
     Program::built(
         "kubelet",
         &format!(

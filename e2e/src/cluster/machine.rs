@@ -123,7 +123,8 @@ impl Machine {
                  add rule inet {CUT} {hook} {way} != \"lo\" drop"
             )
         };
-        let (comes, goes) = (drop_all("prerouting", "iifname"), drop_all("output", "oifname"));
+        let comes = drop_all("prerouting", "iifname");
+        let goes = drop_all("output", "oifname");
         let rules = format!("add table inet {CUT}; {comes}; {goes}");
         nft(self.name(), &rules).await
     }

@@ -103,7 +103,8 @@ impl Network {
     /// Arguments of the `ip` commands that create the namespace, veth pair, addresses and routes, in order.
     fn making(self, name: &str) -> Vec<String> {
         let outer = interface(name);
-        let (gateway, node) = (self.gateway(), self.node());
+        let gateway = self.gateway();
+        let node = self.node();
         vec![
             format!("netns add {name}"),
             format!("link add {outer} type veth peer name eth0 netns {name}"),
@@ -131,7 +132,9 @@ impl Network {
     /// The commands that link this machine to another cluster's. As between two companies, the link is their only connection.
     fn wiring(self, name: &str, other: Self, other_name: &str) -> Vec<String> {
         let end = |from: Self, from_name: &str, to: Self, to_name: &str| {
-            let (own, far, wire) = (from.node(), to.node(), format!("to-{to_name}"));
+            let own = from.node();
+            let far = to.node();
+            let wire = format!("to-{to_name}");
             [
                 format!("-netns {from_name} address add {own}/32 dev {wire}"),
                 format!("-netns {from_name} link set {wire} up"),
@@ -245,7 +248,8 @@ mod tests {
 
     #[test]
     fn two_clusters_connect_only_at_machine_addresses() {
-        let (one, two) = (Network::new(0).unwrap(), Network::new(1).unwrap());
+        let one = Network::new(0).unwrap();
+        let two = Network::new(1).unwrap();
         let lines = one.wiring("blue", two, "red");
         assert_eq!(
             lines[0],

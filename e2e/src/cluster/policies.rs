@@ -8,7 +8,8 @@ use super::program::Program;
 
 /// Cases, and the operators that they run as processes, dial pods from the gateway.
 pub(super) fn policies(layout: &Layout, network: Network) -> Program {
-    let (node, gateway) = (layout.name(), network.gateway());
+    let node = layout.name();
+    let gateway = network.gateway();
     Program::built(
         "policies",
         &format!("--kubeconfig={ETC}/policies.kubeconfig --node={node} --trusted={gateway}"),

@@ -77,7 +77,8 @@ impl Cluster {
     }
 
     async fn copy(&self, from: &Path, to: &Path) -> anyhow::Result<()> {
-        let (from, to) = (from.join("."), to.display().to_string());
+        let from = from.join(".");
+        let to = to.display().to_string();
         run("cp", &["--archive", &from.display().to_string(), &to])
             .await
             .map(drop)

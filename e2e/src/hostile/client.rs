@@ -112,7 +112,8 @@ async fn loads_large_contracts(members: Vec<Member>) -> anyhow::Result<()> {
     let nodes = nodes.collect::<anyhow::Result<Vec<_>>>()?;
     let first = nodes.first().context("nobody to attack")?;
     let chain_id = first.quantity("eth_chainId", json!([])).await?;
-    let (owner, mut loader) = (Account::of("attacker with contracts", chain_id)?, vec![]);
+    let owner = Account::of("attacker with contracts", chain_id)?;
+    let mut loader = vec![];
     for nonce in 0..130 {
         // Returns 256 KiB that begin with its own address.
         let (raw, _) = owner.sign(nonce, TxKind::Create, hex!("305f52620400005ff3").into(), GAS);

@@ -64,7 +64,8 @@ impl Peer {
     pub async fn in_place_of(member: &Member, others: &[Member]) -> anyhow::Result<Self> {
         member.stop().await?;
         let first = others.first().context("nobody to attack")?;
-        let (rpc, served) = (first.rpc(1)?, wire::group_of(first).await?);
+        let rpc = first.rpc(1)?;
+        let served = wire::group_of(first).await?;
         let group = served.group;
         let network = wire::join_as(member, served, wire::peers_of(member)?).await?;
         let key = wire::read(member, "conf/node.key")?;
@@ -88,7 +89,9 @@ impl Peer {
     }
 
     pub(super) fn attacks(&self, attack: Attack) -> anyhow::Result<JoinHandle<anyhow::Result<()>>> {
-        let (network, group, rpc) = (self.network.clone(), self.group, self.rpc.clone());
+        let network = self.network.clone();
+        let group = self.group;
+        let rpc = self.rpc.clone();
         let liar = Liar {
             key: Arc::clone(&self.key),
             suite: Arc::clone(&self.suite),

@@ -51,16 +51,21 @@ impl LyingSealer {
         for member in honest {
             inner.push(wire::join_as(member, served, vec![]).await?);
         }
-        let (lies, mut relays) = (Arc::<Lies>::default(), JoinSet::new());
+        let lies = Arc::<Lies>::default();
+        let mut relays = JoinSet::new();
         for module in [CONSENSUS, SYNC, TRANSACTIONS] {
-            let (lane, liar, all) = (wire::lane(module), outer.node_id(), inner.clone());
+            let lane = wire::lane(module);
+            let liar = outer.node_id();
+            let all = inner.clone();
             relays.spawn(each_frame(outer.clone(), group, module, move |frame| {
                 if let Some(network) = all.iter().find(|network| network.node_id() == frame.peer) {
                     let _ = network.send(&liar, lane, group, module, frame.payload);
                 }
             }));
             for (index, network) in inner.iter().enumerate() {
-                let (outer, lies, to) = (outer.clone(), Arc::clone(&lies), network.node_id());
+                let outer = outer.clone();
+                let lies = Arc::clone(&lies);
+                let to = network.node_id();
                 relays.spawn(each_frame(network.clone(), group, module, move |frame| {
                     let (lie, count) = match (module, frame.payload.split_first()) {
                         (SYNC, Some((&STATUS, _))) => (Some(wire::false_status()), None),

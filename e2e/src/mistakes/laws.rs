@@ -138,7 +138,8 @@ pub fn problems_are_reported(
         if names.into_iter().all(|name| spec(before, &name) == spec(under, &name)) {
             return vec![];
         }
-        let (before, under) = (consequences(before), consequences(under));
+        let before = consequences(before);
+        let under = consequences(under);
         return if is_unseen || before.same_as(&under).is_err() {
             vec![]
         } else {

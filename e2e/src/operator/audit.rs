@@ -129,7 +129,8 @@ impl Audit {
 
     /// Waits until nothing has been written for `length`, which may have begun before this was asked.
     pub async fn settled(&self, user: &str, length: Duration, bound: Duration) -> anyhow::Result<()> {
-        let (asked, patience) = (Instant::now(), crate::patience(bound));
+        let asked = Instant::now();
+        let patience = crate::patience(bound);
         loop {
             let changes = self.changes(user)?;
             let last = changes.last();

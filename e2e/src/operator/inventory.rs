@@ -41,7 +41,8 @@ impl Inventory {
     /// Everything in the case's namespace, as the administrator reads it.
     pub async fn of(case: &Case) -> anyhow::Result<Self> {
         let key = |item: Value| {
-            let (kind, name) = (item["kind"].as_str()?, item["metadata"]["name"].as_str()?);
+            let kind = item["kind"].as_str()?;
+            let name = item["metadata"]["name"].as_str()?;
             Some((format!("{kind}/{name}"), item))
         };
         let mut found = BTreeMap::new();

@@ -177,7 +177,8 @@ impl Ledger {
         let mut last = anyhow::anyhow!("the group has no member");
         loop {
             for member in &self.members {
-                let (at, begun) = (Timestamp::now(), Instant::now());
+                let at = Timestamp::now();
+                let begun = Instant::now();
                 let rpc = tokio::time::timeout(LOOKUP_PATIENCE, self.rpc(member)).await;
                 let rpc = rpc.context("ask the API server for its address").flatten();
                 let lookup = begun.elapsed();
@@ -273,7 +274,8 @@ async fn tunnel(tls: ClientConfig, host: String, node: SocketAddr) -> anyhow::Re
     let mut open = JoinSet::new();
     open.spawn(async move {
         while let Ok((mut client, _)) = listener.accept().await {
-            let (connector, name) = (connector.clone(), name.clone());
+            let connector = connector.clone();
+            let name = name.clone();
             tokio::spawn(async move {
                 let stream = tokio::time::timeout(CONNECT_PATIENCE, TcpStream::connect(node));
                 let connected = async { connector.connect(name, stream.await??).await };

@@ -160,7 +160,8 @@ struct PodState {
 
 impl PodState {
     fn update(&mut self, pod: &Pod) {
-        let (node, uid) = (node_of(pod), uid(pod));
+        let node = node_of(pod);
+        let uid = uid(pod);
         self.pods.insert(node, (uid, is_up(pod)));
         self.record_outage();
     }

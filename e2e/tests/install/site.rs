@@ -383,10 +383,12 @@ impl Overlay {
     /// The one for an agency is copied and its namespace changed, as its own words say.
     fn new(form: Form) -> anyhow::Result<Self> {
         if form == Form::Hosted {
-            let (path, _copy) = (format!("{KUSTOMIZE}/overlays/hosted"), None);
+            let path = format!("{KUSTOMIZE}/overlays/hosted");
+            let _copy = None;
             return Ok(Self { path, _copy });
         }
-        let (copy, original) = (tempfile::tempdir()?, repository().join(KUSTOMIZE));
+        let copy = tempfile::tempdir()?;
+        let original = repository().join(KUSTOMIZE);
         let overlay = copy.path().join("overlays/per-agency");
         for folder in ["base", "overlays/per-agency"] {
             std::fs::create_dir_all(copy.path().join(folder))?;

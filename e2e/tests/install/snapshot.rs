@@ -92,7 +92,8 @@ impl Snapshot {
 
 fn difference(first: Option<&Value>, second: Option<&Value>) -> String {
     let show = |value: Option<&Value>| value.map_or_else(|| "not there".to_owned(), |value| format!("{value:#}"));
-    let (first, second) = (show(first), show(second));
+    let first = show(first);
+    let second = show(second);
     let mut lines = first.lines().zip(second.lines()).filter(|(one, other)| one != other);
     lines.next().map_or_else(
         || "one goes on after the other ends".to_owned(),

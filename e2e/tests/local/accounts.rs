@@ -12,7 +12,8 @@ const COMMANDS: Duration = Duration::from_secs(180);
 #[tokio::test]
 async fn account_funded_in_the_genesis_pays_another() {
     let _room = room::enter().await;
-    let (desk, page) = (Shell::new().unwrap(), Page::read("genesis-accounts.md").unwrap());
+    let desk = Shell::new().unwrap();
+    let page = Page::read("genesis-accounts.md").unwrap();
     let run = async |commands: &str| desk.run_commands(commands, COMMANDS).await.unwrap();
     let port = run("echo $((8545 + ALTHING_PORT_OFFSET))").await;
     let block = |language: &str, number: usize| page.blocks(language).unwrap()[number].replace("8545", port.trim());

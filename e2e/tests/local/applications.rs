@@ -29,9 +29,12 @@ fn masked(output: &str) -> String {
 #[tokio::test]
 async fn the_tutorial_transfers_an_asset_in_a_table() {
     let _room = room::enter().await;
-    let (shell, page) = (Shell::new().unwrap(), Page::read("first-application.md").unwrap());
+    let shell = Shell::new().unwrap();
+    let page = Page::read("first-application.md").unwrap();
     let blocks = page.blocks("sh").unwrap();
-    let (download, start, steps) = (&blocks[0], &blocks[1], blocks[2..].concat());
+    let download = &blocks[0];
+    let start = &blocks[1];
+    let steps = blocks[2..].concat();
     // In place of the download.
     assert!(download.contains("solcJ-0.5.2.0.jar") && download.contains("native/ecdsa/"));
     let solc = compiler("0.5.2.0", "ecdsa");

@@ -26,7 +26,8 @@ struct Scene {
 impl Scene {
     /// The first `backed_up` nodes have backups in a folder, unless `change` says otherwise.
     async fn start(nodes: usize, backed_up: usize, change: impl FnOnce(&mut Manifests)) -> Self {
-        let (target, mut manifests) = (tempfile::tempdir().unwrap(), Manifests::uniform(nodes, 1));
+        let target = tempfile::tempdir().unwrap();
+        let mut manifests = Manifests::uniform(nodes, 1);
         let plan = |node| (node, BackupPlan::to_folder(target.path()));
         manifests.backups = (0..backed_up).map(plan).collect();
         change(&mut manifests);
@@ -49,7 +50,8 @@ impl Scene {
     /// Each from an account of its own, because a restore takes nonces back. Every node has it afterwards.
     async fn commit(&mut self) -> B256 {
         self.sent += 1;
-        let (rpc, seed) = (self.rpc(0), format!("backups {}", self.sent));
+        let rpc = self.rpc(0);
+        let seed = format!("backups {}", self.sent);
         let (raw, hash) = self.consortium.account(&seed, &rpc).await.unwrap().nothing(0);
         rpc.send_raw(&raw).await.unwrap();
         for node in 0..self.manifests.nodes {
@@ -192,7 +194,8 @@ async fn new_machine_gives_up_no_backup_by_itself() {
     let mut scene = Scene::start(1, 1, |it| it.backups.get_mut(&0).unwrap().spec["keep"] = 1.into()).await;
     scene.commit().await;
     scene.althing("backup").await.unwrap();
-    let (saved, namespace) = (scene.listed().await, scene.consortium.state().join("default"));
+    let saved = scene.listed().await;
+    let namespace = scene.consortium.state().join("default");
     let ledger = std::fs::read_dir(scene.target.path())
         .unwrap()
         .next()
@@ -337,7 +340,8 @@ async fn damaged_or_foreign_backup_is_named_and_not_restored() {
 
     scene.refuses("restore node-0", "stop the node first").await;
     let height = scene.listed().await.iter().rfind(|(_, is_full)| *is_full).unwrap().0;
-    let (unsaved, data) = (scene.commit().await, scene.node(0).folder.join("data/group1"));
+    let unsaved = scene.commit().await;
+    let data = scene.node(0).folder.join("data/group1");
     scene.consortium.down().await.unwrap();
     scene
         .refuses("restore node-0 --group 1 --height 900", "end at block")
@@ -376,7 +380,8 @@ async fn node_returns_when_its_first_starts_are_killed() {
     let mut scene = Scene::start(1, 1, |_| {}).await;
     let last = scene.commit().await;
     scene.althing("backup").await.unwrap();
-    let (node, height) = (scene.node(0), scene.rpc(0).height().await.unwrap());
+    let node = scene.node(0);
+    let height = scene.rpc(0).height().await.unwrap();
     scene.lose_disks(0..1).await;
     // The pauses only spread the kills over the work.
     for pause_ms in (0..10).map(|it| it * 30) {

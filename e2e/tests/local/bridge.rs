@@ -50,9 +50,11 @@ async fn tokens_are_deposited_and_withdrawn() {
     }
 
     // The token takes one unit out of the lock.
-    let (foreign, lock) = (&bridged.clients.foreign, bridged.deployment.sides.foreign.router);
+    let foreign = &bridged.clients.foreign;
+    let lock = bridged.deployment.sides.foreign.router;
     fund(foreign, lock).await.unwrap();
-    let (to, amount) = (ALICE, U256::ONE);
+    let to = ALICE;
+    let amount = U256::ONE;
     let theft = Call::new(bridged.deployment.token, &Erc20::transferCall { to, amount });
     let theft = json!([{"from": lock, "to": theft.to, "data": theft.data}]);
     for (method, params) in [
@@ -93,7 +95,8 @@ async fn a_user_delivers_a_withdrawal_while_the_agents_lack_gas() {
 async fn agents_restart_for_another_program_and_for_no_other_cause() {
     let _room = room::enter().await;
     let bridged = Bridged::start("").await.unwrap();
-    let (consortium, namespace) = (&bridged.consortium, Namespace::new("default").unwrap());
+    let consortium = &bridged.consortium;
+    let namespace = Namespace::new("default").unwrap();
     let [node, agent] = ["althing-node", PROGRAM].map(|name| {
         let copy = consortium.scratch().join(name);
         std::fs::copy(binary(name).unwrap(), &copy).unwrap();
@@ -103,7 +106,8 @@ async fn agents_restart_for_another_program_and_for_no_other_cause() {
         let agents = LocalView::new(&consortium.state()).agents(&namespace).unwrap();
         [0, 1].map(|it| agents[it].pid.unwrap())
     };
-    let (before, options) = (pids(), ["--node-binary", node.to_str().unwrap()]);
+    let before = pids();
+    let options = ["--node-binary", node.to_str().unwrap()];
     consortium.up_with(&options).await.unwrap();
     assert_eq!(pids(), before);
 
@@ -122,7 +126,8 @@ async fn hyperlane(bridged: &Bridged, words: &str) -> String {
     let folder = bridged.consortium.scratch().join("registry");
     let group = bridged.consortium.member(0).unwrap().rpc(1).unwrap();
     for (side, url) in [(Side::Foreign, bridged.anvil.url.as_str()), (Side::Home, group.url())] {
-        let (own, chain) = (bridged.deployment.sides[side], folder.join("chains").join(side.name()));
+        let own = bridged.deployment.sides[side];
+        let chain = folder.join("chains").join(side.name());
         let metadata = json!({
             "name": side.name(), "protocol": "ethereum", "chainId": own.chain_id, "domainId": own.domain, "rpcUrls": [{"http": url}],
             "nativeToken": {"name": "Ether", "symbol": "ETH", "decimals": 18},
@@ -160,7 +165,8 @@ async fn hyperlanes_command_line_reads_the_bridge_and_a_delivery() {
         &format!("warp read --chain foreign --address {}", lock.router),
     )
     .await;
-    let (owner, token) = (lock.safe.to_string(), bridged.deployment.token.to_string());
+    let owner = lock.safe.to_string();
+    let token = bridged.deployment.token.to_string();
     for words in [
         "type: collateral",
         "messageIdMultisigIsm",

@@ -57,7 +57,8 @@ impl Scene {
         };
         let seeds: Vec<String> = (0..signers).map(|it| format!("signer-{it}")).collect();
         let keys: Vec<Key> = seeds.iter().map(|it| testing::key(it).unwrap()).collect();
-        let (settings, user) = (testing::settings(&keys, signers / 2 + 1), testing::key("user").unwrap());
+        let settings = testing::settings(&keys, signers / 2 + 1);
+        let user = testing::key("user").unwrap();
         for key in keys.iter().chain([&user]).filter(|_| anvil.is_some()) {
             testing::fund(&clients.foreign, key.address()).await.unwrap();
         }
@@ -68,7 +69,8 @@ impl Scene {
         });
         let artifacts = Artifacts::find().unwrap();
         let deployment = deploy(parties, token, &settings, &artifacts, &|_| ()).await.unwrap();
-        let (spender, amount) = (deployment.sides.foreign.router, U256::MAX);
+        let spender = deployment.sides.foreign.router;
+        let amount = U256::MAX;
         let approval = Call::new(token, &Erc20::approveCall { spender, amount });
         clients.foreign.transact(&user, &approval).await.unwrap();
         let program = binary(althing_bridge_types::PROGRAM).unwrap();
@@ -98,7 +100,8 @@ impl Scene {
     }
 
     async fn balance(&self, side: Side, account: Address) -> u64 {
-        let (token, function) = (self.deployment.token_on(side), Erc20::balanceOfCall { account });
+        let token = self.deployment.token_on(side);
+        let function = Erc20::balanceOfCall { account };
         self.clients[side]
             .call(token, &function, Block::Latest)
             .await
@@ -118,12 +121,14 @@ impl Scene {
 
     /// The last signer signs a deposit that does not exist, and tries to deliver it alone.
     async fn cheat(&self, nonce: u32) {
-        let (key, hook) = (self.keys.last().unwrap(), self.deployment.sides.home.hook);
+        let key = self.keys.last().unwrap();
+        let hook = self.deployment.sides.home.hook;
         let forged = self
             .deployment
             .message(Side::Foreign, nonce, key.address(), U256::from(1_000_000));
         let signature = key.sign(self.deployment.digest(Side::Foreign, &forged, 0));
-        let (Signature { r, s, v }, subject) = (signature, forged.id());
+        let Signature { r, s, v } = signature;
+        let subject = forged.id();
         let entries = vec![Hook::Entry {
             subject,
             nonce,
@@ -158,10 +163,13 @@ async fn three_hundred_transfers_complete_once_through_all_faults() {
     scene.completes(1, 0).await;
 
     // Each transfer has a recipient of its own, whose balance tells how often it was delivered.
-    let (mut rng, mut expected) = (SeededRng::of(59), BTreeMap::new());
-    let (mut dead_agent, mut node_is_dead) = (0, false);
+    let mut rng = SeededRng::of(59);
+    let mut expected = BTreeMap::new();
+    let mut dead_agent = 0;
+    let mut node_is_dead = false;
     for number in 0..300_u64 {
-        let (origin, amount) = (Side::BOTH[number as usize % 2], 1 + rng.below(1000));
+        let origin = Side::BOTH[number as usize % 2];
+        let amount = 1 + rng.below(1000);
         let recipient = Address::from_word(U256::from(0xabc_0000 + number).into());
         scene.transfer(origin, recipient, amount).await;
         expected.insert((origin.other(), recipient), amount);
@@ -169,7 +177,8 @@ async fn three_hundred_transfers_complete_once_through_all_faults() {
             // The deposits so far become final. One more does not, and is taken back with all deliveries beside it.
             7 | 21 => {
                 scene.anvil("anvil_mine", json!([DEPTH])).await;
-                let (kept, undone) = (scene.clients.foreign.height().await.unwrap(), scene.user.address());
+                let kept = scene.clients.foreign.height().await.unwrap();
+                let undone = scene.user.address();
                 scene.transfer(Side::Foreign, undone, 0xdead).await;
                 scene.transfer(Side::Home, recipient, 1).await;
                 *expected.entry((Side::Foreign, recipient)).or_default() += 1;
@@ -248,7 +257,8 @@ async fn a_recovery_stops_the_bridge_until_it_is_reconciled() {
     for node in &nodes[1..] {
         node.kill().await.unwrap();
     }
-    let (_survivor, rpc) = (nodes[0].start_as_it_is().unwrap(), nodes[0].rpc(1).unwrap());
+    let _survivor = nodes[0].start_as_it_is().unwrap();
+    let rpc = nodes[0].rpc(1).unwrap();
     until("node-0 to answer", PATIENCE, || async { rpc.height().await.is_ok() })
         .await
         .unwrap();
@@ -289,7 +299,8 @@ async fn a_recovery_stops_the_bridge_until_it_is_reconciled() {
         let is_set = |it: &althing_bridge_types::Status| it.chains.iter().any(|it| it.foreign.paused == is_paused);
         scene.agents[0].until(is_set).await.unwrap();
         if is_paused {
-            let (to, amount) = (scene.deployment.sides.foreign.router, U256::from(100));
+            let to = scene.deployment.sides.foreign.router;
+            let amount = U256::from(100);
             let call = Call::new(scene.deployment.token, &Erc20::transferCall { to, amount });
             scene.clients.foreign.transact(&scene.user, &call).await.unwrap();
         }
@@ -319,7 +330,8 @@ async fn new_agents_catch_up_with_a_thousand_deposits() {
     let mut manifests = Manifests::uniform(1, 1);
     manifests.groups[0].consensus = "type: Aura, stepDuration: 2s";
     let mut scene = Scene::new(&manifests, 5).await;
-    let (client, user) = (&scene.clients.foreign, &scene.user);
+    let client = &scene.clients.foreign;
+    let user = &scene.user;
     let call = scene.deployment.transfer(Side::Foreign, ALICE, U256::ONE);
     let mut transaction = Unsigned {
         chain_id: client.chain_id(),

@@ -66,7 +66,8 @@ impl Home {
         assert!(!text.contains("PRIVATE KEY"));
         let file = self.folder.parent().unwrap().join("bundle");
         std::fs::write(&file, text).unwrap();
-        let (file, theirs) = (file.to_str().unwrap(), other.folder.to_str().unwrap());
+        let file = file.to_str().unwrap();
+        let theirs = other.folder.to_str().unwrap();
         other.bundle(&["inspect", file]).await;
         other.bundle(&["diff", file, "-f", theirs]).await;
         let told = other.bundle(&["import", file, "-f", theirs]).await;
@@ -95,7 +96,8 @@ async fn both(a: &Home, b: &Home) {
 #[tokio::test(flavor = "multi_thread")]
 async fn two_agencies_form_and_change_group_through_bundles() {
     let _room = room::enter().await;
-    let (at_a, at_b) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let at_a = tempfile::tempdir().unwrap();
+    let at_b = tempfile::tempdir().unwrap();
     let folders = [&at_a, &at_b].map(|home| home.path().join("manifests"));
     for folder in &folders {
         std::fs::create_dir(folder).unwrap();

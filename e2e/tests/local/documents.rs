@@ -78,7 +78,9 @@ fn role<'a>(status: &'a Value, group: u32, node: &str) -> Option<&'a str> {
 async fn roles_and_seats_change_as_the_page_says() {
     let _room = room::enter().await;
     let reader = Reader::of("operations/changes.md");
-    let (role, join, decide) = ("## Change a role", "## Join a group", "## Decide by hand");
+    let role = "## Change a role";
+    let join = "## Join a group";
+    let decide = "## Decide by hand";
     let groups = "consortium/groups.yaml";
 
     reader.follows(role, 0).await;
@@ -115,11 +117,9 @@ async fn roles_and_seats_change_as_the_page_says() {
 async fn a_group_that_lost_its_quorum_goes_on_as_the_page_says() {
     let _room = room::enter().await;
     let reader = Reader::of("operations/recovery.md");
-    let (try_it, sign, install) = (
-        "## Try it on one machine",
-        "## 2. Let enough agencies sign",
-        "## 3. Install it everywhere",
-    );
+    let try_it = "## Try it on one machine";
+    let sign = "## 2. Let enough agencies sign";
+    let install = "## 3. Install it everywhere";
     let folder = reader.desk.folder();
     std::fs::create_dir(folder.join("trade")).unwrap();
     std::fs::write(folder.join("trade/trade.yaml"), reader.block(try_it, "yaml", 0)).unwrap();

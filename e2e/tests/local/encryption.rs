@@ -35,8 +35,10 @@ async fn names(node: &Member, words: &str) -> EncryptionStatus {
 #[tokio::test]
 async fn vault_wraps_the_key_is_rotated_and_may_be_late() {
     let _room = room::enter().await;
-    let (vault, mut manifests) = (Vault::start().unwrap(), Manifests::uniform(1, 1));
-    let (own, other) = (vault.key("althing").unwrap(), vault.key("other").unwrap());
+    let vault = Vault::start().unwrap();
+    let mut manifests = Manifests::uniform(1, 1);
+    let own = vault.key("althing").unwrap();
+    let other = vault.key("other").unwrap();
     let secret = |key: &str, paths: &[&str]| json!({"vault": key, "token": vault.token(paths).unwrap(), "ca.crt": vault.authority().unwrap()});
     let all = ["transit/encrypt/*", "transit/decrypt/*"];
     manifests.encryption.insert(0, secret(&own, &all));

@@ -35,7 +35,8 @@ async fn five_authorities_have_four_peers_and_seal_in_turn() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_user_stakes_bridged_rlc_in_poco_and_strangers_get_nothing() {
     let _room = room::enter().await;
-    let (shell, page) = (Shell::new().unwrap(), Page::read("home-chain.md").unwrap());
+    let shell = Shell::new().unwrap();
+    let page = Page::read("home-chain.md").unwrap();
     let blocks = page.blocks("sh").unwrap();
     let (install, steps) = blocks.split_first().unwrap();
     // In place of the first block: `scripts/setup.sh poco` has unpacked the same versions.

@@ -46,10 +46,8 @@ async fn honest_clients_are_served(attacks: impl RangeBounds<Attack>) {
         attacker.start(*attack).await.unwrap();
         let begun = Instant::now();
         let served = is_served(&account, attacker.honest()).await;
-        let (took, memory) = (
-            begun.elapsed().as_millis(),
-            attacker.honest()[0].resident_bytes().unwrap() >> 20,
-        );
+        let took = begun.elapsed().as_millis();
+        let memory = attacker.honest()[0].resident_bytes().unwrap() >> 20;
         println!("{name}: {took} ms for {BLOCKS} blocks, {memory} MiB");
         served.context(name).unwrap();
         if *attack == Attack::InventedSealers {
@@ -71,7 +69,8 @@ async fn a_lying_leader_halts_nobody() -> anyhow::Result<()> {
     let _room = room::enter().await;
     let consortium = Consortium::start(&Manifests::uniform(4, 1)).await?;
     let members = consortium.members()?;
-    let (honest, rpc) = (&members[..3], members[0].rpc(1)?);
+    let honest = &members[..3];
+    let rpc = members[0].rpc(1)?;
     let liar = LyingSealer::in_place_of(&consortium, &members[3], honest).await?;
     is_served(&consortium.account("while it lies", &rpc).await?, honest).await?;
     ensure!(liar.lies().proposals.load(Ordering::Relaxed) > 0, "it never led");
@@ -86,7 +85,8 @@ async fn node_catches_up_when_its_first_source_changes_bodies() -> anyhow::Resul
     let _room = room::enter().await;
     let consortium = Consortium::start(&Manifests::uniform(4, 1)).await?;
     let members = consortium.members()?;
-    let (victim, others) = (&members[0], &members[1..3]);
+    let victim = &members[0];
+    let others = &members[1..3];
     let liar = LyingSealer::in_place_of(&consortium, &members[3], &members[..3]).await?;
     victim.stop().await?;
     is_served(&consortium.account("meanwhile", &others[0].rpc(1)?).await?, others).await?;
@@ -112,7 +112,8 @@ async fn sealers_connect_when_outsiders_hold_every_peer_place() -> anyhow::Resul
     };
     let consortium = Consortium::start(&manifests).await?;
     let members = consortium.members()?;
-    let (victim, other) = (&members[0], &members[1]);
+    let victim = &members[0];
+    let other = &members[1];
     victim.stop().await?;
     other.stop().await?;
     let file = victim.folder.join("config.ini");

@@ -72,7 +72,9 @@ async fn java_sdk_reports_fiscos_status_for_a_thousand_refusals() {
 }
 
 async fn queries_restarts_and_administers(agencies: &TwoAgencies) {
-    let (sdk, node, [own, other]) = (JavaSdk::LATEST, &agencies.nodes[0], &agencies.folders);
+    let sdk = JavaSdk::LATEST;
+    let node = &agencies.nodes[0];
+    let [own, other] = &agencies.folders;
     println!("{}", sdk.run("Queries", own, &[]).await.unwrap());
     let restart = async |_: &str| {
         node.kill().await?;
@@ -129,7 +131,9 @@ async fn java_sdk_meets_fiscos_limits_and_the_permission_read() {
             "groupId: 3\n  local: {settings: {flow_control.limit_req: \"5\"}}",
         );
     let agencies = TwoAgencies::start(&text).await;
-    let (consortium, nodes, [of_a, of_b]) = (&agencies.consortium, &agencies.nodes, &agencies.folders);
+    let consortium = &agencies.consortium;
+    let nodes = &agencies.nodes;
+    let [of_a, of_b] = &agencies.folders;
 
     let mut sdk = consortium.althing().unwrap();
     sdk.args(["sdk", "agency-a", "--out"]).arg(&of_a.0);
@@ -173,7 +177,8 @@ async fn older_sdks_work_and_caliper_completes_a_round() {
             .replace("chainId: 20260", "chainId: 1"),
     )
     .await;
-    let (node, folder) = (&agencies.nodes[0], &agencies.folders[0]);
+    let node = &agencies.nodes[0];
+    let folder = &agencies.folders[0];
     for name in ["java-sdk-2.7.2", "java-sdk-2.8.0", "java-sdk-2.9.1", "java-sdk-2.9.3"] {
         println!("{name}: {}", JavaSdk(name).run("Basics", folder, &[]).await.unwrap());
     }

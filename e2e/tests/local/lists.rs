@@ -11,7 +11,8 @@ async fn peer_is_disconnected_when_it_is_blacklisted() {
     let _room = room::enter().await;
     let consortium = Consortium::start(&Manifests::uniform(4, 1)).await.unwrap();
     let nodes = consortium.members().unwrap();
-    let (strict, unwanted) = (&nodes[0], &nodes[3]);
+    let strict = &nodes[0];
+    let unwanted = &nodes[3];
     assert_eq!(strict.metric("althing_network_peers").await, Some(3.0));
 
     let file = strict.folder.join("config.ini");

@@ -28,7 +28,9 @@ impl Load {
         let acknowledged = Arc::new(Mutex::new(Acknowledged::new()));
         let count = Arc::new(AtomicU64::new(0));
         let worker = |(index, account)| {
-            let (stop, acknowledged, count) = (Arc::clone(&stop), Arc::clone(&acknowledged), Arc::clone(&count));
+            let stop = Arc::clone(&stop);
+            let acknowledged = Arc::clone(&acknowledged);
+            let count = Arc::clone(&count);
             let nodes = nodes.to_vec();
             tokio::spawn(async move {
                 for nonce in 0.. {
@@ -74,7 +76,8 @@ async fn include(account: &Account, nonce: u64, nodes: &[Rpc], first: usize, sto
     let started = std::time::Instant::now();
     let mut turn = first + usize::try_from(nonce).unwrap_or(0);
     while started.elapsed() < PATIENCE {
-        let (to, from) = (&nodes[turn % nodes.len()], &nodes[(turn + 1) % nodes.len()]);
+        let to = &nodes[turn % nodes.len()];
+        let from = &nodes[(turn + 1) % nodes.len()];
         turn += 1;
         // Ignore errors (node down, already known, already mined): only the receipt counts.
         let _ = to.send_raw(&raw).await;

@@ -232,7 +232,8 @@ async fn an_observer_that_is_removed_while_it_is_away_learns_of_it() {
     }
     let rpc = scene.nodes[3].admin(1).unwrap();
     assert!(rpc.send_raw(&raw).await.is_err(), "a vote sent here would be lost");
-    let (here, there) = (rpc.height().await.unwrap(), scene.rpc.height().await.unwrap());
+    let here = rpc.height().await.unwrap();
+    let there = scene.rpc.height().await.unwrap();
     assert!(
         here < there,
         "it is at {here} of {there} and gets nothing beyond its removal"

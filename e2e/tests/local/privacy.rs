@@ -34,7 +34,8 @@ async fn system_contracts_answer(sample: &str) {
         "## Sign as one of several keys",
         "## Sign as a member of a group",
     ];
-    let (mut commands, mut expected) = (String::new(), String::new());
+    let mut commands = String::new();
+    let mut expected = String::new();
     for (blocks, output) in examples.map(example) {
         commands += &blocks.concat();
         expected += &output;

@@ -112,7 +112,8 @@ async fn aura_survives_a_vote_restarts_and_a_killed_leader() {
     let mut socket = Socket::open(&node.web_socket(1)).await;
     socket.ask("eth_subscribe", json!(["newHeads"])).await;
     let head = socket.next().await["params"]["result"].take();
-    let (rpc, hash) = (node.rpc(1).unwrap(), json!([head["hash"], false]));
+    let rpc = node.rpc(1).unwrap();
+    let hash = json!([head["hash"], false]);
     let block: Value = rpc.call("eth_getBlockByHash", hash).await.unwrap();
     assert!(head["step"].is_string() && head["author"].is_string(), "{head}");
     assert_eq!((&head["step"], &head["author"]), (&block["step"], &block["miner"]));

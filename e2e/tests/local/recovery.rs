@@ -19,10 +19,8 @@ fn manifest(recovery: &str) -> String {
     let plain = Manifests::uniform(4, 1).render();
     let agency_a = "---\napiVersion: althing.dev/v1alpha1\nkind: Agency\nmetadata: {name: agency-a}\nspec: {consortium: trade, approval: Manifest}\n";
     let agencies = format!("{agency_a}{}", agency_a.replace("agency-a", "agency-b"));
-    let (seat_a, seats) = (
-        "seats: [{agency: agency-a, weight: 1}]",
-        "seats: [{agency: agency-a, weight: 1}, {agency: agency-b, weight: 1}]",
-    );
+    let seat_a = "seats: [{agency: agency-a, weight: 1}]";
+    let seats = "seats: [{agency: agency-a, weight: 1}, {agency: agency-b, weight: 1}]";
     let of = |node: usize, agency: &str| format!("metadata: {{name: node-{node}}}\nspec: {{agency: {agency}}}\n");
     let mut changed = vec![
         (agency_a.to_owned(), agencies),
@@ -124,7 +122,9 @@ impl Scene {
 
     /// Starts a killed node with its old disk, and waits until it answers. Its ports may be taken for a moment by the one that was killed.
     async fn start_again(&self, node: usize) -> Child {
-        let (member, rpc, begun) = (&self.nodes[node], self.rpc(node), Instant::now());
+        let member = &self.nodes[node];
+        let rpc = self.rpc(node);
+        let begun = Instant::now();
         let mut process = member.start_as_it_is().unwrap();
         while rpc.height().await.is_err() {
             assert!(begun.elapsed() < PATIENCE, "{} does not answer", member.name);

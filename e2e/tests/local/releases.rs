@@ -42,12 +42,14 @@ async fn takes_large_contract(rpc: &Rpc, height: u64) -> bool {
 #[tokio::test(flavor = "multi_thread")]
 async fn group_is_upgraded_rolled_back_and_raised_under_load() -> anyhow::Result<()> {
     let _room = room::enter().await;
-    let (server, mut manifests) = (Server::start(Engine::PostgreSql)?, Manifests::uniform(4, 1));
+    let server = Server::start(Engine::PostgreSql)?;
+    let mut manifests = Manifests::uniform(4, 1);
     manifests.stores.insert(3, StorePlan::new(server.uri("node3")?));
     let consortium = Consortium::start(&manifests).await?;
     let nodes = consortium.members()?;
     let clients = nodes.iter().map(|it| it.rpc(1)).collect::<anyhow::Result<Vec<_>>>()?;
-    let (rpc, next) = (&clients[1], binary("althing-node-next")?);
+    let rpc = &clients[1];
+    let next = binary("althing-node-next")?;
     let next = ["--node-binary", &next.to_string_lossy(), "--trial-seconds", "1"];
     let accounts = vec![consortium.account("a", rpc).await?, consortium.account("b", rpc).await?];
     let load = Load::start(accounts, &clients);

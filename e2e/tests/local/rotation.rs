@@ -35,7 +35,8 @@ impl Scene {
             .iter()
             .map(|node| node.rpc(1))
             .collect::<anyhow::Result<Vec<_>>>()?;
-        let (mut accounts, mut sessions) = (vec![], vec![]);
+        let mut accounts = vec![];
+        let mut sessions = vec![];
         for (node, client) in nodes.iter().zip(&clients) {
             accounts.push(consortium.account(&node.name, client).await?);
             sessions.push(node.session(1).await?);
@@ -186,7 +187,8 @@ async fn chain_key_rollover_loses_no_session_or_transaction() {
     let _room = room::enter().await;
     let mut scene = Scene::start().await.unwrap();
     let usual = scene.usual().await.unwrap();
-    let (trust, issuer) = (scene.told("trust").await.unwrap(), scene.told("issuer").await.unwrap());
+    let trust = scene.told("trust").await.unwrap();
+    let issuer = scene.told("issuer").await.unwrap();
     let pace = scene.pace().unwrap();
     scene.keys("[1, 2]").await.unwrap();
     let both = scene.told_anew("trust", &trust).await.unwrap();

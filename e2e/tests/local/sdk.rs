@@ -41,7 +41,8 @@ async fn secp256k1_clients_connect_and_foreign_ones_are_refused() {
     }
 
     // An application of one consortium that trusts the nodes of the other.
-    let ((_, node, own), (_, _, foreign)) = (&standard, &sm);
+    let (_, node, own) = &standard;
+    let (_, _, foreign) = &sm;
     std::fs::copy(own.0.join("ca.crt"), foreign.0.join("ca.crt")).unwrap();
     ask("python3", "ask.py", foreign, node).await.unwrap_err();
     let refused = r#"althing_channel_tls_refused_total{reason="foreign_chain"}"#;
@@ -106,7 +107,8 @@ async fn stolen_key_is_revoked_even_beside_a_wrong_channel_key() {
         put(&node.folder.join("conf/channel.key"), &wrong);
         until("the fault", BOUND, || has_failed(1.0)).await.unwrap();
         assert!(is_served(stolen).await);
-        let (config, list) = (node.folder.join("config.ini"), "[certificate_blacklist]\n");
+        let config = node.folder.join("config.ini");
+        let list = "[certificate_blacklist]\n";
         put(&config, &read(&config).replace(list, &format!("{list}crl.0={key}\n")));
         until("the refusal", BOUND, || async { !is_served(stolen).await })
             .await

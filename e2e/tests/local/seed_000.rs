@@ -30,8 +30,10 @@ impl Client {
     async fn start(consortium: &Consortium, node: usize, group: u32) -> Self {
         let rpc = consortium.member(node).unwrap().rpc(group).unwrap();
         let account = consortium.account("seed 000", &rpc).await.unwrap();
-        let (stop, count) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU64::new(0)));
-        let (stopped, counted) = (Arc::clone(&stop), Arc::clone(&count));
+        let stop = Arc::new(AtomicBool::new(false));
+        let count = Arc::new(AtomicU64::new(0));
+        let stopped = Arc::clone(&stop);
+        let counted = Arc::clone(&count);
         let task = tokio::spawn(async move {
             let mut longest = Duration::ZERO;
             while !stopped.load(Ordering::Relaxed) {

@@ -31,7 +31,8 @@ fn documents(server: &Server, shard: usize) -> u64 {
 #[tokio::test(flavor = "multi_thread")]
 async fn history_survives_a_primary_and_spreads_to_a_new_shard() {
     let _room = room::enter().await;
-    let (server, mut manifests) = (Server::sharded(2, 3).unwrap(), Manifests::uniform(2, 1));
+    let server = Server::sharded(2, 3).unwrap();
+    let mut manifests = Manifests::uniform(2, 1);
     manifests
         .stores
         .insert(1, StorePlan::new(server.uri(DATABASE).unwrap()));
@@ -54,7 +55,8 @@ async fn history_survives_a_primary_and_spreads_to_a_new_shard() {
 
     server.add_shard().unwrap();
     // The balancer would wait until the shards differ by hundreds of megabytes. This is its own command, for the upper half of a range.
-    let (namespace, least) = (format!("{DATABASE}.{LEDGER}"), 1_i64 << 62);
+    let namespace = format!("{DATABASE}.{LEDGER}");
+    let least = 1_i64 << 62;
     let range = format!(r#""min": {{"_id": {{"$numberLong": "{least}"}}}}, "max": {{"_id": {{"$maxKey": 1}}}}"#);
     let command = format!(r#"{{"moveRange": "{namespace}", {range}, "toShard": "shard-2"}}"#);
     server

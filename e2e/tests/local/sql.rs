@@ -27,7 +27,8 @@ fn sign(digest: B256) -> Signature {
 
 /// The formats that [`Account`] does not sign, with two nonces from `nonce` on.
 fn other_formats(chain_id: u64, nonce: u64) -> [String; 3] {
-    let (to, gas_limit) = (TxKind::Call(Address::repeat_byte(7)), 50_000);
+    let to = TxKind::Call(Address::repeat_byte(7));
+    let gas_limit = 50_000;
     let first = TxEip2930 {
         chain_id,
         nonce,
@@ -91,7 +92,10 @@ fn line(object: &Value, fields: &str) -> String {
 }
 
 async fn assert_views_equal_rpc(ask: impl Fn(&str) -> String, rpc: &Rpc) {
-    let (mut blocks, mut transactions, mut receipts, mut logs) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let mut blocks = Vec::new();
+    let mut transactions = Vec::new();
+    let mut receipts = Vec::new();
+    let mut logs = Vec::new();
     for height in 0..=rpc.height().await.unwrap() {
         let number = format!("{height:#x}");
         let block: Value = rpc.call("eth_getBlockByNumber", json!([number, true])).await.unwrap();
@@ -142,14 +146,16 @@ async fn assert_views_equal_rpc(ask: impl Fn(&str) -> String, rpc: &Rpc) {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_auditor_reads_the_chain_and_changes_nothing() {
     let _room = room::enter().await;
-    let (server, mut manifests) = (Server::start(Engine::PostgreSql).unwrap(), Manifests::uniform(1, 1));
+    let server = Server::start(Engine::PostgreSql).unwrap();
+    let mut manifests = Manifests::uniform(1, 1);
     manifests
         .stores
         .insert(0, StorePlan::new(server.uri(DATABASE).unwrap()));
     manifests.funded = Some(Account::of(SEED, 0).unwrap().address());
     let consortium = Consortium::start(&manifests).await.unwrap();
     let rpc = consortium.member(0).unwrap().rpc(1).unwrap();
-    let (bank, holder) = (consortium.account(SEED, &rpc).await.unwrap(), Address::repeat_byte(9));
+    let bank = consortium.account(SEED, &rpc).await.unwrap();
+    let holder = Address::repeat_byte(9);
 
     let coin = token::deploy(&bank, &rpc, "COIN", U256::from(1_000)).await.unwrap();
     let transfers =

@@ -131,7 +131,8 @@ async fn each_wrong_row_is_named(edition: Edition, state: StateKind) {
                 ("missing", key, None, Some(value)),
                 ("added", &other, Some(value), None),
             ] {
-                let (table, name) = (format!("store_1.{column}"), hex::encode(key));
+                let table = format!("store_1.{column}");
+                let name = hex::encode(key);
                 let set = |value: Option<&Vec<u8>>| {
                     let insert =
                         |value| format!("INSERT INTO {table} VALUES ('\\x{name}', '\\x{}')", hex::encode(value));

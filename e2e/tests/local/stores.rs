@@ -29,7 +29,8 @@ fn database(node: usize) -> String {
 
 impl Scene {
     async fn start(engine: Engine, sealers: usize, stored: usize) -> Self {
-        let (server, mut manifests) = (Server::start(engine).unwrap(), Manifests::uniform(sealers, 1));
+        let server = Server::start(engine).unwrap();
+        let mut manifests = Manifests::uniform(sealers, 1);
         for node in sealers - stored..sealers {
             let uri = server.uri(&database(node)).unwrap();
             manifests.stores.insert(node, StorePlan::new(uri));
@@ -65,7 +66,8 @@ impl Scene {
     }
 
     async fn has_caught_up(&self, node: &Member) {
-        let (height, nodes) = (self.rpc.height().await.unwrap(), [self.node(0), node.clone()]);
+        let height = self.rpc.height().await.unwrap();
+        let nodes = [self.node(0), node.clone()];
         self.consortium.agreed(&nodes, 1, height, BLOCK).await.unwrap();
     }
 
@@ -117,7 +119,8 @@ async fn takeover(engine: Engine) {
     // Now the old process is the only one that the first sealer could make a block with.
     process.kill().await.unwrap();
     let votes = || scene.server.rows(&database(1), 1, "votes").unwrap();
-    let (height, stored) = (scene.rpc.height().await.unwrap(), votes());
+    let height = scene.rpc.height().await.unwrap();
+    let stored = votes();
     let waiting = scene.send().await;
     old.thaw().unwrap();
     scene.reports(&old, StoreState::Fenced, "another process").await;
@@ -154,9 +157,11 @@ async fn kills(engine: Engine) {
         let seed = format!("worker {worker}");
         accounts.push(scene.consortium.account(&seed, &scene.rpc).await.unwrap());
     }
-    let (load, mut dice) = (Load::start(accounts, &clients), SeededRng::of(57));
+    let load = Load::start(accounts, &clients);
+    let mut dice = SeededRng::of(57);
     let goes_on = async |more: u64| {
-        let (wanted, load) = (load.count() + more, &load);
+        let wanted = load.count() + more;
+        let load = &load;
         let acknowledged = || async move { load.count() >= wanted };
         until("more acknowledged transactions", BLOCK, acknowledged)
             .await
@@ -164,8 +169,11 @@ async fn kills(engine: Engine) {
     };
     for round in 1..=30 {
         goes_on(5 + dice.below(10)).await;
-        let (node, choice) = (scene.node(1), dice.below(5));
-        let (kills_node, loses_disk, kills_server) = (choice >= 2, choice == 3, choice != 2 && choice != 3);
+        let node = scene.node(1);
+        let choice = dice.below(5);
+        let kills_node = choice >= 2;
+        let loses_disk = choice == 3;
+        let kills_server = choice != 2 && choice != 3;
         println!("round {round}: node {kills_node}, disk {loses_disk}, server {kills_server}");
         if kills_server {
             scene.server.kill().unwrap();
@@ -214,12 +222,12 @@ async fn node_names_each_fault_of_its_store_and_resumes() {
     let _room = room::enter().await;
     let mut scene = Scene::start(Engine::PostgreSql, 4, 2).await;
     scene.blocks(2).await;
-    let (node, neighbour) = (scene.node(3), scene.node(2));
-    let (file, own) = (
-        node.folder.join("store").join(URI_FILE),
-        scene.manifests.stores[&3].uri.clone(),
-    );
-    let (port, wrong_password) = (format!(":{}", scene.server.port()), format!("{PASSWORD}x"));
+    let node = scene.node(3);
+    let neighbour = scene.node(2);
+    let file = node.folder.join("store").join(URI_FILE);
+    let own = scene.manifests.stores[&3].uri.clone();
+    let port = format!(":{}", scene.server.port());
+    let wrong_password = format!("{PASSWORD}x");
     node.stop().await.unwrap();
     let mut process = node.start_as_it_is().unwrap();
     for (uri, state, said) in [

@@ -217,7 +217,8 @@ async fn doctor_and_status_name_a_member_when_only_the_chain_has_it() -> anyhow:
         ..Manifests::uniform(1, 1)
     };
     let consortium = Consortium::start(&manifests).await?;
-    let (sealer, joiner) = (consortium.member(0)?, consortium.member(1)?);
+    let sealer = consortium.member(0)?;
+    let joiner = consortium.member(1)?;
     let vote = ["console", "--as", "agency-a", "addObserver", "node-1"];
     run(consortium.althing()?.args(vote), PATIENCE).await?;
     let doctor = said(&consortium, "doctor").await;

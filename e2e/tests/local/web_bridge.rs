@@ -44,7 +44,8 @@ async fn a_wallet_deposits_withdraws_and_delivers_by_hand() {
     browser.click("#connect").await.unwrap();
     browser.sees("#balance", "1,000,000 TEST").await.unwrap();
 
-    let (zero, stranger) = (format!("0x{:040}", 0), format!("0x{:040}", 77));
+    let zero = format!("0x{:040}", 0);
+    let stranger = format!("0x{:040}", 77);
     send(&mut browser, "50.000000001", "", "limit for one transfer is 50 TEST").await;
     send(&mut browser, "1", &zero, "address 0").await;
     send(&mut browser, "1", &stranger, "not on the bridge's allow-list").await;

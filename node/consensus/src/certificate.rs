@@ -14,13 +14,15 @@ pub(crate) fn verify_quorum(
     sealers: &SealerSet,
     model: FaultModel,
 ) -> Result<(), CertificateError> {
-    let (height, found) = (certificate.height, certificate.signatures.len());
+    let height = certificate.height;
+    let found = certificate.signatures.len();
     let quorum = model.quorum(sealers.len());
     if found < quorum {
         return Err(CertificateError::TooFew { height, found, quorum });
     }
     // Strictly ascending indices rule out duplicates, so the length above counted distinct sealers.
-    let (mut previous, mut signers) = (None, Vec::new());
+    let mut previous = None;
+    let mut signers = Vec::new();
     for sealer in certificate.signatures.iter().map(|signature| signature.sealer) {
         if previous.replace(sealer) >= Some(sealer) {
             return Err(CertificateError::Unordered { height, sealer });

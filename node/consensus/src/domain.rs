@@ -105,7 +105,8 @@ mod tests {
 
     #[test]
     fn domain_of_a_recovery_lasts_from_its_height_on() {
-        let (plain, recovered) = (Domains::from(B256::repeat_byte(1)), recovered());
+        let plain = Domains::from(B256::repeat_byte(1));
+        let recovered = recovered();
         assert_eq!(recovered.at(4, hash), plain.at(4, hash));
         for height in [5, 6, u64::MAX] {
             assert_ne!(recovered.at(height, hash), plain.at(height, hash));

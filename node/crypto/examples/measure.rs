@@ -40,7 +40,8 @@ fn main() {
         let hash = suite.hash_fn();
         let node = suite.node_key(&pkcs8(edition.node_curve.0, &[7; 32], None)).unwrap();
         let account = suite.account_key_of(&[7; 32]).unwrap();
-        let (vote, public_key) = (node.sign(&digest), node.public_key());
+        let vote = node.sign(&digest);
+        let public_key = node.public_key();
         let signature = account.sign(&digest);
         println!("{suite:?}, microseconds:");
         let row = |name: &str, figure: f64| println!("  {name:<32} {figure:>9.2}");

@@ -23,11 +23,15 @@ const STEP: u64 = 50_000;
 
 fn main() -> ExitCode {
     let mut words = std::env::args().skip(1).map(|word| word.parse::<u64>().unwrap());
-    let (count, seed) = (words.next().unwrap_or(100_000), words.next().unwrap_or(1));
+    let count = words.next().unwrap_or(100_000);
+    let seed = words.next().unwrap_or(1);
     let threads = thread::available_parallelism().map_or(1, |n| n.get() as u64);
     println!("{count} cases from seed {seed} on {threads} threads");
-    let (next, panics, accepts) = (AtomicU64::new(0), AtomicU64::new(0), AtomicU64::new(0));
-    let (cases, start) = (Cases::new(), Instant::now());
+    let next = AtomicU64::new(0);
+    let panics = AtomicU64::new(0);
+    let accepts = AtomicU64::new(0);
+    let cases = Cases::new();
+    let start = Instant::now();
     // Each seed has its own cases: the multiplier spreads them over all numbers.
     let first = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
     let work = || {
@@ -57,7 +61,8 @@ fn main() -> ExitCode {
             scope.spawn(work);
         }
     });
-    let (panics, accepts) = (panics.into_inner(), accepts.into_inner());
+    let panics = panics.into_inner();
+    let accepts = accepts.into_inner();
     println!(
         "{count} cases in {:.0} s: {panics} panics, {accepts} false accepts",
         start.elapsed().as_secs_f64()

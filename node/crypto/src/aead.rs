@@ -46,7 +46,8 @@ impl Aead for Aes256Gcm {
     }
 
     fn open(&self, nonce: &[u8; 12], context: &[u8], text: &mut [u8], tag: &[u8; 16]) -> bool {
-        let (nonce, tag) = (Nonce::assume_unique_for_key(*nonce), Tag::from(*tag));
+        let nonce = Nonce::assume_unique_for_key(*nonce);
+        let tag = Tag::from(*tag);
         let opened = self
             .0
             .open_in_place_separate_tag(nonce, Aad::from(context), tag, text, 0..);
@@ -99,7 +100,8 @@ mod tests {
 
     #[test]
     fn the_last_byte_of_a_key_counts_for_sm4() {
-        let (mut text, mut other) = (*b"text", [0; 32]);
+        let mut text = *b"text";
+        let mut other = [0; 32];
         other[31] = 1;
         let tag = Sm4Gcm::new(&[0; 32]).seal(&[7; 12], &[], &mut text);
         assert!(!Sm4Gcm::new(&other).open(&[7; 12], &[], &mut text.clone(), &tag));

@@ -300,7 +300,8 @@ mod tests {
 
     #[test]
     fn every_bit_of_a_signed_certificate_counts() {
-        let (right, signer) = (der(CHAIN), spki(INTERMEDIATE));
+        let right = der(CHAIN);
+        let signer = spki(INTERMEDIATE);
         for position in 0..right.len() {
             let mut wrong = right.clone();
             wrong[position] ^= 1;
@@ -357,7 +358,8 @@ mod tests {
     #[test]
     fn a_signature_in_another_form_than_strict_der_is_refused() {
         let right = signed_under(SM2_ID);
-        let (r, s) = (right.r_bytes(), right.s_bytes());
+        let r = right.r_bytes();
+        let s = right.s_bytes();
         let uint = |bytes: &[u8]| tlv(2, &[if bytes[0] > 127 { &[0][..] } else { &[] }, bytes]);
         assert_eq!(
             tlv(0x30, &[&uint(&r), &uint(&s)]),

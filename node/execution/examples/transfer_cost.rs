@@ -89,7 +89,8 @@ fn main() {
     let owner = Address::repeat_byte(1);
     let token = owner.create(0);
     let account = |n: u64| Address::repeat_byte(2).create(n);
-    let (mut state, used) = (MemoryState::default(), RandomIds::default());
+    let mut state = MemoryState::default();
+    let used = RandomIds::default();
     let mut prepare = vec![transaction(owner, 0, TxKind::Create, creation(owner))];
     prepare.extend((0..TRANSFERS).map(|n| transaction(owner, n + 1, TxKind::Call(token), transfer(account(n)))));
     for chunk in prepare.chunks(500) {

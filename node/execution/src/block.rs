@@ -209,7 +209,9 @@ impl<'a> Execution<'a> {
         }
         match outcome {
             Ok(result) => {
-                let (work, memory_bytes, evm_hash) = (result.work, result.memory_bytes, self.rules.evm_hash());
+                let work = result.work;
+                let memory_bytes = result.memory_bytes;
+                let evm_hash = self.rules.evm_hash();
                 let receipt = receipt(
                     transaction_type,
                     result,
@@ -221,7 +223,8 @@ impl<'a> Execution<'a> {
                 Ok(Ok(()))
             }
             Err(TransactError::Invalid(error)) => {
-                let (gas, chain_id) = (self.block.limits.gas, self.block.ids.evm);
+                let gas = self.block.limits.gas;
+                let chain_id = self.block.ids.evm;
                 Ok(Err(PushRefusal::Invalid(reason(
                     error,
                     &self.machine.ctx.tx,

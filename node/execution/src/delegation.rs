@@ -45,7 +45,8 @@ struct Request {
 /// Applies the transaction's authorisations, and returns the gas to refund. Invalid ones are skipped. If a right is missing, none is applied,
 /// and the first frame will be refused. Their work is part of the intrinsic work, which is counted by now.
 pub(crate) fn apply(evm: &mut Machine<'_>) -> Result<u64, TransactError> {
-    let (host, suite) = (&mut evm.ctx, &**evm.precompiles.rules.suite());
+    let host = &mut evm.ctx;
+    let suite = &**evm.precompiles.rules.suite();
     if host.tx.authorization_list.is_empty() {
         return Ok(0);
     }
@@ -70,7 +71,8 @@ pub(crate) fn apply(evm: &mut Machine<'_>) -> Result<u64, TransactError> {
     if host.chain.denied.is_some() {
         return Ok(0);
     }
-    let (hash, mut existing) = (host.chain.hash, 0);
+    let hash = host.chain.hash;
+    let mut existing = 0;
     for request in requests {
         let mut account = host.journal_mut().load_account_with_code_mut(request.authority)?.data;
         let info = &account.account().info;
@@ -95,7 +97,8 @@ pub(crate) fn apply(evm: &mut Machine<'_>) -> Result<u64, TransactError> {
 /// Returns the reason to deny these authorisations, if any. Clearing needs no right: an account must be able to get rid of harmful code
 /// before it is unfrozen.
 fn check(host: &mut Host<'_>, requests: &[Request]) -> Result<Option<DenialReason>, StateError> {
-    let (signer, height) = (host.tx.caller, host.block.number().saturating_to());
+    let signer = host.tx.caller;
+    let height = host.block.number().saturating_to();
     // Also for a proof of life, which a frozen account may bring: its signatures do not cover this list.
     if system::is_account_frozen(host, signer)? {
         return Ok(Some(DenialReason::Account(signer)));

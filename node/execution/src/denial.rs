@@ -103,7 +103,8 @@ mod tests {
     /// Nodes with different wording would compute different blocks.
     #[test]
     fn messages_stay_as_in_protocol_version_1() {
-        let (account, contract) = (Address::ZERO, Address::ZERO);
+        let account = Address::ZERO;
+        let contract = Address::ZERO;
         let all = [
             DenialReason::Account(account),
             DenialReason::Contract(contract),

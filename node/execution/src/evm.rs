@@ -210,7 +210,8 @@ impl<'a> Handler for FeelessHandler<'a> {
     ) -> Result<(), TransactError> {
         // Before its lists are read: they are work too.
         let check = u64::from(evm.ctx.chain.checks_sender) * SEND_CHECK_WORK;
-        let (needed, accepted) = (intrinsic_work(gas, &evm.ctx.tx) + check, self.work.own);
+        let needed = intrinsic_work(gas, &evm.ctx.tx) + check;
+        let accepted = self.work.own;
         if !evm.ctx.chain.meter.count(needed) {
             return Err(TransactError::IntrinsicWork { needed, accepted });
         }
@@ -250,7 +251,8 @@ impl<'a> Handler for FeelessHandler<'a> {
     ) -> Result<ExecutionResult, TransactError> {
         take_error::<TransactError, _>(evm.ctx().error())?;
         // The journal still knows how to undo this transaction; `run` does so for every error.
-        let (used, bytes) = (evm.ctx.chain.meter.used(), evm.ctx.journaled_state.database.code_bytes);
+        let used = evm.ctx.chain.meter.used();
+        let bytes = evm.ctx.journaled_state.database.code_bytes;
         if used > self.work.block_left {
             return Err(TransactError::BlockWork { used });
         }
@@ -291,7 +293,8 @@ fn admit_without_nonce(evm: &mut Machine<'_>) -> Result<(), TransactError> {
 fn check_balance(transaction: &TxEnv, balance: U256) -> Result<(), TransactError> {
     let value = transaction.value();
     if value > balance {
-        let (fee, balance) = (Box::new(value), Box::new(balance));
+        let fee = Box::new(value);
+        let balance = Box::new(balance);
         return Err(InvalidTransaction::LackOfFundForMaxFee { fee, balance }.into());
     }
     Ok(())

@@ -89,7 +89,8 @@ impl Footprint {
 /// It must run before and after each revert, which takes entries out of the journal.
 #[inline(never)]
 pub(crate) fn settle(host: &mut Host<'_>) -> bool {
-    let (count, journal) = (&mut host.chain.footprint, &host.journaled_state.inner);
+    let count = &mut host.chain.footprint;
+    let journal = &host.journaled_state.inner;
     for entry in journal.journal.get(count.entries..).unwrap_or_default() {
         count.hold(entry_bytes(entry, &journal.warm_addresses));
     }

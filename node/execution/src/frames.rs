@@ -83,7 +83,8 @@ fn begin(evm: &mut Machine<'_>, mut frame: FrameInit) -> Result<Option<FrameResu
 
 /// Runs the innermost frame until it calls or ends. After an excess every frame is out of gas as soon as its turn comes, so none can catch it.
 fn resume<'a>(evm: &mut Machine<'a>) -> Result<FrameInitOrResult<<Machine<'a> as EvmTr>::Frame>, TransactError> {
-    let (frame, host) = (evm.frame_stack.get(), &mut evm.ctx);
+    let frame = evm.frame_stack.get();
+    let host = &mut evm.ctx;
     host.chain.footprint.enter(frame);
     settle(host);
     let mut action = None;
@@ -126,7 +127,8 @@ fn interpret<'a>(
     host: &mut Host<'a>,
     observer: &mut impl StepObserver,
 ) -> InterpreterAction {
-    let (table, gas_table) = (instructions.instruction_table(), instructions.gas_table());
+    let table = instructions.instruction_table();
+    let gas_table = instructions.gas_table();
     let (end, last_work) = loop {
         let surcharge = prices::SURCHARGES[usize::from(interpreter.bytecode.opcode())];
         let before = interpreter.gas.remaining();
@@ -178,7 +180,9 @@ fn count_creation(evm: &mut Machine<'_>) -> Result<(), TransactError> {
 /// Sets the address of a new contract, and counts the work on its initialisation code. The EVM would hash with Keccak-256 whatever genesis
 /// says.
 fn set_create_address(host: &mut Host<'_>, creation: &mut CreateInputs) -> Result<(), TransactError> {
-    let (hash, creator, bytes) = (host.chain.hash, creation.caller(), creation.init_code().len());
+    let hash = host.chain.hash;
+    let creator = creation.caller();
+    let bytes = creation.init_code().len();
     host.chain.meter.count(prices::init_code_work(bytes));
     let address = match creation.scheme() {
         // The nonce is not counted yet, also that of a transaction's sender.

@@ -59,7 +59,8 @@ fn jumpdest<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
 
 /// `SSTORE` with a write permission check. The call frame reverts if permission is denied.
 fn sstore<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
-    let (interpreter, host) = (context.interpreter, context.host);
+    let interpreter = context.interpreter;
+    let host = context.host;
     let contract = interpreter.input.target_address();
     match rights::check_write(host, contract) {
         Ok(None) => {
@@ -93,7 +94,8 @@ fn sstore<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
 
 /// An event, `LOG0` to `LOG4`: large ones are more work.
 fn event<'a, const TOPICS: usize>(context: Context<'_, 'a>) -> InstructionExecResult {
-    let (interpreter, host) = (context.interpreter, context.host);
+    let interpreter = context.interpreter;
+    let host = context.host;
     // Below its offset.
     let bytes = interpreter.stack.peek(1).unwrap_or_default();
     ethereum::host::log::<TOPICS, _>(InstructionContext {
@@ -106,7 +108,8 @@ fn event<'a, const TOPICS: usize>(context: Context<'_, 'a>) -> InstructionExecRe
 
 /// `EXTCODESIZE`. That of a handle is 1, because Solidity checks it before each call.
 fn code_size<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
-    let (interpreter, host) = (context.interpreter, context.host);
+    let interpreter = context.interpreter;
+    let host = context.host;
     let address = Address::from_word(interpreter.stack.peek(0).unwrap_or_default().into());
     let is_handle = host.chain.handles.get(&address).is_some();
     let context = InstructionContext {
@@ -129,7 +132,8 @@ fn loading_code<'a>(
     context: Context<'_, 'a>,
     instruction: impl FnOnce(Context<'_, 'a>) -> InstructionExecResult,
 ) -> InstructionExecResult {
-    let (interpreter, host) = (context.interpreter, context.host);
+    let interpreter = context.interpreter;
+    let host = context.host;
     instruction(InstructionContext {
         interpreter,
         host: &mut *host,
@@ -140,7 +144,8 @@ fn loading_code<'a>(
 
 /// Opcode 0x20, `KECCAK256` by its name: the hash of a piece of memory, by the hash of the group's EVM.
 fn hash<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
-    let (interpreter, host) = (context.interpreter, context.host);
+    let interpreter = context.interpreter;
+    let host = context.host;
     let Some([offset, length]) = interpreter.stack.popn() else {
         return Err(InstructionResult::StackUnderflow);
     };
@@ -170,7 +175,8 @@ fn hash<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
 
 /// `EXTCODEHASH`. An account without code has Keccak's constant in the state, whatever the hash of the group's EVM.
 fn code_hash<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
-    let (interpreter, host) = (context.interpreter, context.host);
+    let interpreter = context.interpreter;
+    let host = context.host;
     ethereum::host::extcodehash(InstructionContext {
         interpreter: &mut *interpreter,
         host: &mut *host,

@@ -84,7 +84,8 @@ pub const fn block_limits(height: u64) -> RangeInclusive<u64> {
 
 /// Whether a block of this height takes the transaction's limit.
 pub fn check_block_limit(transaction: &FiscoTransaction, height: u64) -> Result<(), InvalidReason> {
-    let (found, accepted) = (transaction.request.block_limit, block_limits(height));
+    let found = transaction.request.block_limit;
+    let accepted = block_limits(height);
     if accepted.contains(&found) {
         Ok(())
     } else {

@@ -23,7 +23,8 @@ pub fn trace_block(
     // The block was valid, so none of its randomids had been used.
     let used = RandomIds::default();
     let mut builder = BlockBuilder::new(rules, state, &used, block, cancel);
-    let (mut traces, mut room) = (Vec::new(), Room::new(bytes_max));
+    let mut traces = Vec::new();
+    let mut room = Room::new(bytes_max);
     for (index, transaction) in transactions.iter().enumerate() {
         let machine = builder.machine();
         machine.inspector = (index >= first).then(|| Recorder::new(tracer, room, &machine.ctx));

@@ -90,7 +90,8 @@ pub(crate) fn check_write(host: &mut Host<'_>, contract: Address) -> Result<Opti
     if !host.chain.has_write_rules {
         return Ok(None);
     }
-    let (account, height) = (host.tx.caller(), host.block.number().saturating_to());
+    let account = host.tx.caller();
+    let height = host.block.number().saturating_to();
     let may = system::may_write(host, contract, account, height)?;
     Ok((!may).then_some(DenialReason::Write { account, contract }))
 }

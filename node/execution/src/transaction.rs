@@ -252,10 +252,8 @@ pub fn check_stateless(
     if found < needed {
         return Err(InvalidReason::IntrinsicGas { found, needed });
     }
-    let (needed, accepted) = (
-        intrinsic_work(&initial_gas(rules, &environment), &environment),
-        limits.transaction_work_max(),
-    );
+    let needed = intrinsic_work(&initial_gas(rules, &environment), &environment);
+    let accepted = limits.transaction_work_max();
     if needed > accepted {
         return Err(InvalidReason::IntrinsicWork { needed, accepted });
     }

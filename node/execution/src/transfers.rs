@@ -51,7 +51,8 @@ pub(crate) fn record(host: &mut Host<'_>, event: Option<Log>, result: Option<&Fr
 
 /// `SELFDESTRUCT` hands on the whole balance. If it fails, its frame undoes the event.
 fn self_destruct<'a>(context: InstructionContext<'_, Host<'a>, EthInterpreter>) -> InstructionExecResult {
-    let (interpreter, host) = (context.interpreter, context.host);
+    let interpreter = context.interpreter;
+    let host = context.host;
     let from = interpreter.input.target_address();
     let to = Address::from_word(interpreter.stack.peek(0).unwrap_or_default().into());
     let account = host.journaled_state.inner.state.get(&from);

@@ -257,7 +257,8 @@ impl Document {
             let node = NodeId::new(row.node);
             members.insert(node, role(row.role)?);
             if row.proof_ms != 0 {
-                let (unix_ms, version) = (row.proof_ms, row.version.unwrap_or(1));
+                let unix_ms = row.proof_ms;
+                let version = row.version.unwrap_or(1);
                 proofs.insert(node, Proven { unix_ms, version });
             }
         }
@@ -281,7 +282,8 @@ impl Document {
         let counters = self.counters.into_iter();
         let counters = counters.map(|row| Ok((subject(row.kind, &row.subject)?, row.number)));
         let mut counters = counters.collect::<Result<BTreeMap<_, _>, DecodeError>>()?;
-        let (mut operators, mut frozen) = (BTreeMap::new(), BTreeSet::new());
+        let mut operators = BTreeMap::new();
+        let mut frozen = BTreeSet::new();
         for row in self.accounts {
             let subject = subject(row.kind, row.account.as_slice())?;
             match (&subject, row.since) {

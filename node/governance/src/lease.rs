@@ -188,7 +188,9 @@ impl Governance {
         let Some(lease) = self.lease.as_ref().filter(|lease| !lease.granted) else {
             return;
         };
-        let (node, until_ms, sealers) = (lease.node, lease.until_ms, self.sealers());
+        let node = lease.node;
+        let until_ms = lease.until_ms;
+        let sealers = self.sealers();
         let mut live = self.live(now);
         // A group that tolerates no fault has no quorum without the node. For a pause the node itself counts, so all must be live.
         let may_pause = lease.pause && self.faults_tolerated() == 0;

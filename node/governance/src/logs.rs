@@ -45,7 +45,8 @@ pub fn removal_topics(hash: HashFn) -> [B256; 3] {
 pub fn removals(logs: &[LogData], hash: HashFn) -> Removals {
     let [voted, withdrawn, stepped] = removal_topics(hash);
     let mut votes: BTreeMap<B256, BTreeMap<B256, usize>> = BTreeMap::new();
-    let (mut withdrawals, mut removals) = (BTreeMap::new(), Removals::new());
+    let mut withdrawals = BTreeMap::new();
+    let mut removals = Removals::new();
     for (position, log) in logs.iter().enumerate() {
         match *log.topics() {
             [kind, account, change] if kind == voted => {
@@ -81,7 +82,9 @@ mod tests {
 
     #[test]
     fn removal_omits_withdrawn_votes_and_other_changes() {
-        let (node, id, account) = ("07".repeat(64), B256::ZERO, Address::repeat_byte);
+        let node = "07".repeat(64);
+        let id = B256::ZERO;
+        let account = Address::repeat_byte;
         let voted = |byte, id| {
             Voted {
                 account: account(byte),

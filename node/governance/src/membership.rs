@@ -115,7 +115,8 @@ impl Governance {
     /// Whether the next step of an approved change, deferred or not, is possible with this node and impossible without it.
     pub(crate) fn is_needed_by_a_change(&self, now: BlockTime, node: &NodeId) -> bool {
         // Its own proof is not asked for: the holder of a lease on it can discard that by returning the lease.
-        let (mut with, mut without) = (self.live(now), self.live(now));
+        let mut with = self.live(now);
+        let mut without = self.live(now);
         with.insert(*node);
         without.remove(node);
         let needs = |change| self.step_with(change, &with).is_ok() && self.step_with(change, &without).is_err();
@@ -160,10 +161,8 @@ impl Governance {
             return Err(BlockedReason::NotLive(change.node));
         }
         // Counted in the new set, which must commit the next block. A failed sealer can therefore be removed.
-        let (live, needed) = (
-            live.iter().filter(|node| sealers.contains(node)).count(),
-            self.fault_model.quorum(sealers.len()),
-        );
+        let live = live.iter().filter(|node| sealers.contains(node)).count();
+        let needed = self.fault_model.quorum(sealers.len());
         if live >= needed {
             Ok(next)
         } else {
@@ -172,7 +171,8 @@ impl Governance {
     }
 
     fn apply_step(&mut self, now: BlockTime, index: usize, change: &ApprovedChange, to: Role) {
-        let (node, from) = (change.node, self.role(&change.node));
+        let node = change.node;
+        let from = self.role(&change.node);
         match to {
             Role::Free => {
                 // Proofs are stored in the rows of members, and a lease on a free node would block all others.

@@ -48,7 +48,8 @@ impl Governance {
         if let Some(non_member) = recovery.sealers.as_slice().iter().find(|node| !is_member(node)) {
             return Err(RecoveryRefusal::NotAMember(*non_member));
         }
-        let (found, needed) = (self.weight_of(signers), self.required_weight());
+        let found = self.weight_of(signers);
+        let needed = self.required_weight();
         if found >= needed {
             Ok(())
         } else {

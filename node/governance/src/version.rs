@@ -54,7 +54,8 @@ impl Governance {
     pub(crate) fn agreed_version(&self) -> Option<(u32, u64)> {
         let mut votes: Vec<_> = self.votes.get(&subject())?.iter().collect();
         votes.sort_by_key(|(_, vote)| vote.at.height);
-        let (needed, mut weights) = (self.required_weight(), std::collections::BTreeMap::new());
+        let needed = self.required_weight();
+        let mut weights = std::collections::BTreeMap::new();
         votes.into_iter().find_map(|(account, vote)| {
             let Value::Text(text) = &vote.to else { return None };
             let weight: &mut u64 = weights.entry(text).or_default();

@@ -47,7 +47,8 @@ pub(crate) fn read(file: &[u8]) -> Result<Vec<Block>, Error> {
     let mut blocks = vec![];
     while let Some(label) = lines.by_ref().find_map(|line| boundary(line, "BEGIN")) {
         let broken = |what| Error::malformed(format!("its {label} block {what}"));
-        let (mut digits, mut has_cipher_header) = (Zeroizing::new(vec![]), false);
+        let mut digits = Zeroizing::new(vec![]);
+        let mut has_cipher_header = false;
         loop {
             let line = lines.next().ok_or_else(|| broken("has no END line: it is cut off"))?;
             if boundary(line, "END") == Some(label) {

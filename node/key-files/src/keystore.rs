@@ -36,7 +36,8 @@ pub(crate) fn decrypt(file: &[u8], passphrase: Option<&[u8]>) -> Opened {
     let start: [u8; 16] = bytes(&crypto["cipherparams"], "iv")?
         .try_into()
         .map_err(|_| wrong("iv"))?;
-    let (mut secret, mac) = (Zeroizing::new(bytes(crypto, "ciphertext")?), bytes(crypto, "mac")?);
+    let mut secret = Zeroizing::new(bytes(crypto, "ciphertext")?);
+    let mac = bytes(crypto, "mac")?;
     let derived = derive(crypto, passphrase)?;
     let (cipher_key, mac_key) = derived.split_at(16);
     if keccak256([mac_key, &secret].concat())[..] != mac[..] {
@@ -59,10 +60,13 @@ fn derive(crypto: &Value, passphrase: Option<&[u8]>) -> Result<Zeroizing<[u8; 32
         let found = parameters[field].as_u64().and_then(|it| u32::try_from(it).ok());
         found.and_then(NonZeroU32::new).ok_or_else(|| wrong(field))
     };
-    let (salt, passphrase) = (bytes(parameters, "salt")?, passphrase.ok_or(Error::PassphraseMissing));
+    let salt = bytes(parameters, "salt")?;
+    let passphrase = passphrase.ok_or(Error::PassphraseMissing);
     let mut derived = Zeroizing::new([0; 32]);
     if crypto["kdf"] == "scrypt" {
-        let (n, r, p) = (number("n")?.get(), number("r")?.get(), number("p")?.get());
+        let n = number("n")?.get();
+        let r = number("r")?.get();
+        let p = number("p")?.get();
         check_scrypt(n.into(), r.into(), p.into())?;
         let log_n = u8::try_from(n.ilog2()).ok().filter(|_| n.is_power_of_two());
         let cost = log_n.and_then(|log_n| scrypt::Params::new(log_n, r, p).ok());

@@ -28,7 +28,8 @@ const INTERVAL: u64 = 100;
 
 fn main() {
     let millions: u64 = std::env::args().nth(1).map_or(5, |text| text.parse().unwrap());
-    let (folder, per_block) = (tempfile::tempdir().unwrap(), millions * 1_000_000 / 80);
+    let folder = tempfile::tempdir().unwrap();
+    let per_block = millions * 1_000_000 / 80;
     let ledger = open(folder.path());
     for block in 0..80 {
         write(&ledger, block * per_block..(block + 1) * per_block, 1);
@@ -37,7 +38,8 @@ fn main() {
 
     let ledger = open(folder.path());
     let reads = (0..11).map(|round| {
-        let (state, start) = (ledger.state_latest(), Instant::now());
+        let state = ledger.state_latest();
+        let start = Instant::now();
         for number in 0..1000 {
             assert!(
                 !state
@@ -60,7 +62,8 @@ fn main() {
 fn open(folder: &Path) -> Ledger {
     let storage = RocksDb::default().open(folder).unwrap();
     let options = OpenOptions::default();
-    let (mut genesis, changes) = (genesis(StateKind::Storage), genesis_changes());
+    let mut genesis = genesis(StateKind::Storage);
+    let changes = genesis_changes();
     genesis.snapshot_interval = INTERVAL;
     let opened = Ledger::open_storage(storage, folder, &genesis, &changes, node(1), suite(), options);
     opened.unwrap().ledger

@@ -36,10 +36,13 @@ fn main() {
     idle_groups();
     let folder = tempfile::tempdir().unwrap();
     let ledger = open(folder.path(), kind);
-    let (mut prepare, mut commit, mut cpu) = (Duration::ZERO, Duration::ZERO, Duration::ZERO);
+    let mut prepare = Duration::ZERO;
+    let mut commit = Duration::ZERO;
+    let mut cpu = Duration::ZERO;
     for height in 1..=blocks {
         let content = transfers(&ledger, height);
-        let (start, cpu_start) = (Instant::now(), process_cpu());
+        let start = Instant::now();
+        let cpu_start = process_cpu();
         let prepared = ledger
             .prepare(None, PROTOCOL_VERSION_DEFAULT, &content.changes)
             .unwrap();

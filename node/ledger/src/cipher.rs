@@ -83,7 +83,8 @@ mod tests {
     fn bytes_open_only_unchanged_with_their_key_and_context() {
         for suite in [&StandardSuite as &dyn Suite, &SmSuite] {
             let cipher = |key| Cipher::new(suite, &[key; 32]).unwrap();
-            let (sealed, reader) = (cipher(1).seal(b"here", b"secret"), cipher(1));
+            let sealed = cipher(1).seal(b"here", b"secret");
+            let reader = cipher(1);
             assert_eq!(sealed.len(), 6 + Cipher::OVERHEAD);
             assert_eq!(reader.open(b"here", &sealed).unwrap(), b"secret");
             assert_eq!(reader.open(b"there", &sealed), None);

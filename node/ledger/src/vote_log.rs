@@ -161,7 +161,8 @@ impl VoteLog {
             let opened = cipher.and_then(|cipher| unseal(cipher, read.records));
             read.records = opened.ok_or_else(|| VoteLogError::Key { file: path.into() })?;
         }
-        let (mut bytes, mut live) = (magic(cipher).to_vec(), Vec::new());
+        let mut bytes = magic(cipher).to_vec();
+        let mut live = Vec::new();
         for Record { height, payload } in &read.records {
             let start = bytes.len() as u64;
             encode(cipher, *height, payload, &mut bytes);

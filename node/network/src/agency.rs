@@ -17,7 +17,8 @@ pub(crate) fn verify_agency(pem: &str, trust: &TrustSet, blacklist: &Blacklist, 
     let der = CertificateDer::from_pem_slice(pem.as_bytes()).map_err(|_| "it is no certificate in PEM")?;
     let certificate = parse(&der).map_err(|refusal| refusal.detail)?;
     let name = common_name(certificate.subject()).map_err(|refusal| refusal.detail)?;
-    let (now, validity) = (i64::try_from(now).unwrap_or(i64::MAX), certificate.validity());
+    let now = i64::try_from(now).unwrap_or(i64::MAX);
+    let validity = certificate.validity();
     let mut roots = trust
         .roots
         .iter()

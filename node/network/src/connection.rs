@@ -112,7 +112,8 @@ impl Connection {
     /// Ends it; `why` is for the log.
     pub(crate) fn close(&self, why: &str) {
         if !self.stop.is_cancelled() {
-            let (node_id, lane) = (self.node_id.short(), self.lane.as_str());
+            let node_id = self.node_id.short();
+            let lane = self.lane.as_str();
             tracing::info!(
                 peer = node_id,
                 agency = self.peer().identity.agency,
@@ -193,7 +194,8 @@ impl Connection {
         let quota = context
             .non_members
             .quota_of(self.peer().identity.agency_key, new_budget());
-        let (mut own_budget, mut permit) = (new_budget(), None);
+        let mut own_budget = new_budget();
+        let mut permit = None;
         loop {
             let is_member = context.table.is_member(&self.node_id);
             let cost = if is_member {
@@ -308,7 +310,8 @@ impl Connection {
     /// certificate that we do not trust yet closes no connection.
     fn receive_certificates(&self, context: &NetworkContext, update: CertificateUpdate) -> Result<(), Refusal> {
         let credentials = context.credentials.load();
-        let (direction, time) = (context.direction(self.origin), unix_ms() / 1_000);
+        let direction = context.direction(self.origin);
+        let time = unix_ms() / 1_000;
         if context.table.set_trust(&self.node_id, update.trust_hash) {
             // The peer's trust set changed, so it may now accept certificates that it rejected before.
             context.send_certificates_to_peer(&self.node_id, &credentials);
@@ -350,7 +353,8 @@ impl Connection {
             self.queue.take(&mut batch).await;
             let progress = || self.writing_since.store(context.now_ms().max(1), Ordering::Relaxed);
             progress();
-            let (frames, size) = (batch.len(), batch.iter().map(Frame::wire_bytes).sum::<usize>());
+            let frames = batch.len();
+            let size = batch.iter().map(Frame::wire_bytes).sum::<usize>();
             if let Err(error) = write_batch(to_peer, &mut batch, &mut bytes, progress).await {
                 return error;
             }

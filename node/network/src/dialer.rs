@@ -226,7 +226,8 @@ mod tests {
 
     #[test]
     fn unreachable_peer_is_logged_once_a_minute() {
-        let (mut unreached, start) = (DialFailures::default(), Instant::now());
+        let mut unreached = DialFailures::default();
+        let start = Instant::now();
         let logged_at: Vec<_> = (0..140)
             .filter(|second| unreached.is_due(start + Duration::from_secs(*second)))
             .collect();

@@ -127,7 +127,9 @@ pub(crate) fn take_frame(
     if version != VERSION {
         return Err(FrameError::Version { found: version });
     }
-    let (group, module, sequence) = (header.get_u32(), header.get_u16(), header.get_u32());
+    let group = header.get_u32();
+    let module = header.get_u16();
+    let sequence = header.get_u32();
     let found = length - (HEADER_BYTES - 4);
     let limit = payload_limit(group, module);
     if found > limit {

@@ -293,7 +293,8 @@ impl NetworkHandle {
 
     /// A payload over the limit is a fault of its module. No retry mends it, so it must not pass in silence.
     fn refuses_length(&self, group: GroupId, module: u16, payload: &Bytes) -> bool {
-        let (bytes, accepted) = (payload.len(), self.context.config.limits.payload_bytes_of(module));
+        let bytes = payload.len();
+        let accepted = self.context.config.limits.payload_bytes_of(module);
         if bytes > accepted && self.context.metrics.too_long.inc() == 0 {
             tracing::error!(%group, module, bytes, accepted, "a message is too long for a frame and is not sent; report this");
         }

@@ -422,7 +422,8 @@ mod tests {
     #[test]
     fn smaller_node_id_wins_when_both_ends_dial_at_once() {
         for (own, peer) in [(SMALL, LARGE), (LARGE, SMALL)] {
-            let (ours, theirs) = (origin(1, true), origin(1, false));
+            let ours = origin(1, true);
+            let theirs = origin(1, false);
             let ours_wins = own == SMALL;
             assert_eq!(takes_over(theirs, ours, &own, &peer), ours_wins);
             assert_eq!(takes_over(ours, theirs, &own, &peer), !ours_wins);

@@ -253,7 +253,10 @@ fn build_path<'p>(
 }
 
 fn read_path(path: &VerifiedPath<'_>, roots: &TrustSet, time: u64) -> Result<IssuerPath, Refusal> {
-    let (mut above, mut issuer_key, mut issuer, mut agency_key) = (Vec::new(), None, None, None);
+    let mut above = Vec::new();
+    let mut issuer_key = None;
+    let mut issuer = None;
+    let mut agency_key = None;
     for certificate in path.intermediate_certificates() {
         let der = certificate.der();
         let parsed = parse(&der)?;

@@ -92,7 +92,8 @@ fn prove(credential: &[u8], message: &[u8]) -> Option<Vec<u8>> {
     let (issuer, rest) = credential.split_first_chunk()?;
     let (signature, rest) = rest.split_first_chunk()?;
     let (seed, label) = rest.split_at_checked(size_of::<Seed>())?;
-    let (issuer, hidden) = (issuer_key(issuer)?, [seed.to_vec()]);
+    let issuer = issuer_key(issuer)?;
+    let hidden = [seed.to_vec()];
     // The proof of a false credential would fail on the chain, and could show the issuer who made it.
     let issued = Signature::<Bbs>::from_bytes(signature).ok()?;
     issued.verify(&issuer, Some(&hidden), Some(label)).ok()?;
@@ -124,7 +125,8 @@ mod tests {
 
     #[test]
     fn a_signature_holds_for_one_message_issuer_and_label() {
-        let (signature, key) = (SIGNED.as_bytes(), issuer(1).into_bytes());
+        let signature = SIGNED.as_bytes();
+        let key = issuer(1).into_bytes();
         assert_eq!(verify(signature, b"yes", &key, b"2026"), Ok(true));
         assert_eq!(verify(signature, b"no", &key, b"2026"), Ok(false));
         assert_eq!(verify(signature, b"yes", &key, b"2027"), Ok(false));
@@ -151,7 +153,8 @@ mod tests {
             signature.replace_range(at..at + 96, &format!("{:0<96}", "c"));
             assert_eq!(checked(&signature, &key), Err(SIGNATURE));
         }
-        let (longer, unreduced) = (format!("{:0<672}", *SIGNED), format!("{:f<608}", &SIGNED[..544]));
+        let longer = format!("{:0<672}", *SIGNED);
+        let unreduced = format!("{:f<608}", &SIGNED[..544]);
         for wrong in ["", &SIGNED[..544], &longer, &unreduced] {
             assert_eq!(checked(wrong, &key), Err(SIGNATURE));
         }

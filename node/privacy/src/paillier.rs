@@ -56,7 +56,8 @@ impl Ciphertext {
 
     /// In upper case, as FISCO writes it.
     fn text(&self) -> String {
-        let (length, digits) = (self.modulus.len(), 4 * self.modulus.len());
+        let length = self.modulus.len();
+        let digits = 4 * self.modulus.len();
         format!(
             "{length:04X}{}{:0digits$X}",
             hex::encode_upper(&self.modulus),
@@ -86,7 +87,8 @@ pub fn add(left: &[u8], right: &[u8]) -> Result<String, Malformed> {
 
 /// A new secret key.
 pub fn generate(size: KeySize, seed: Seed) -> Vec<u8> {
-    let (mut random, bits) = (StdRng::from_seed(seed), size as u32);
+    let mut random = StdRng::from_seed(seed);
+    let bits = size as u32;
     loop {
         let [p, q] = [(); 2].map(|()| Integer::generate_prime(&mut random, bits / 2));
         // FISCO's clients derive the length of a ciphertext from the bits of the modulus.
@@ -98,7 +100,8 @@ pub fn generate(size: KeySize, seed: Seed) -> Vec<u8> {
 
 fn decryption_key(secret: &[u8]) -> Result<DecryptionKey, Malformed> {
     let (p, q) = secret.split_at(secret.len() / 2);
-    let (p, q) = (Integer::from_bytes_msf(p), Integer::from_bytes_msf(q));
+    let p = Integer::from_bytes_msf(p);
+    let q = Integer::from_bytes_msf(q);
     if !is_modulus(&(&p * &q).to_bytes_msf()) {
         return Err(SECRET_KEY);
     }
@@ -150,7 +153,8 @@ mod tests {
         let secret = generate(KeySize::Bits2048, [1; 32]);
         let public = public_key(&secret).unwrap();
         let encrypted = |number: i32, seed| encrypt(&public, &number.into(), [seed; 32]).unwrap();
-        let (seven, less) = (encrypted(7, 2), encrypted(-12, 3));
+        let seven = encrypted(7, 2);
+        let less = encrypted(-12, 3);
         assert_ne!(seven, encrypted(7, 4));
         assert_eq!(decrypt(&secret, &sum(&seven, &less).unwrap()), Ok((-5).into()));
         assert_eq!(decrypt(&secret, &text(256, "2")), Err(OTHER_KEY));

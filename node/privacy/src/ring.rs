@@ -147,7 +147,8 @@ mod tests {
     #[test]
     fn the_tag_belongs_to_the_signer_and_has_one_spelling() {
         let two = ring(0..2);
-        let (first, other) = (signed(0, &two), signed(1, &two));
+        let first = signed(0, &two);
+        let other = signed(1, &two);
         assert_eq!(first[..DIGITS], signed(0, &ring([5, 0]))[..DIGITS]);
         let with_tag = |tag: &str| checked(&format!("{tag}{}", &first[DIGITS..]), &two);
         assert_eq!(with_tag(&other[..DIGITS]), Ok(false));
@@ -157,7 +158,8 @@ mod tests {
 
     #[test]
     fn rings_and_lengths_are_bounded() {
-        let (two, most) = (ring(0..2), ring(0..128));
+        let two = ring(0..2);
+        let most = ring(0..128);
         assert_eq!(checked(&signed(9, &most), &most), Ok(true));
         assert_eq!([&two, &most].map(|ring| size(ring.as_bytes())), [2, KEYS_MAX]);
         let signature = signed(0, &two);

@@ -105,7 +105,8 @@ impl GossipTask {
 
     /// Fails only for input that no honest node admits to its pool.
     fn submit(&mut self, peer: NodeId, mut batch: ClientBatch, entered: &mut Vec<Carried>) -> Result<(), PoolError> {
-        let (client, origin) = (batch.client, Origin::of_peer(peer, batch.client));
+        let client = batch.client;
+        let origin = Origin::of_peer(peer, batch.client);
         let room = self.context.pool.with(|pool| pool.room_for_gossip(origin));
         for _ in batch.transactions.drain(room.min(batch.transactions.len())..) {
             self.context.metrics.pool_refused(PoolError::Full.reason());

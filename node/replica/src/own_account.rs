@@ -84,7 +84,8 @@ mod tests {
     #[test]
     fn node_has_one_account_valid_in_its_edition() {
         for edition in Edition::ALL {
-            let (account, suite) = (account(edition), edition.suite());
+            let account = account(edition);
+            let suite = edition.suite();
             assert_eq!(account.address(), super::tests::account(edition).address());
             let transaction = Transaction::decode(call(&account, 1, 2), suite.hash_fn()).unwrap();
             assert_eq!(transaction.fisco().unwrap().request.block_limit, 77);

@@ -114,7 +114,8 @@ impl Context {
 
     /// Only those that the chain lists: an agency certifies any number of other nodes.
     fn member_statuses(&self) -> Vec<(NodeId, Status)> {
-        let (view, now_ms) = (self.view.load(), self.clock.monotonic_ms());
+        let view = self.view.load();
+        let now_ms = self.clock.monotonic_ms();
         let recent = |id: &NodeId| Some((*id, view.recent_status(id, now_ms, STATUS_AGE_MS_MAX)?));
         let members = self.group_sender.audience().members();
         members.iter().filter_map(recent).collect()
@@ -174,10 +175,8 @@ impl PruneTask {
         let (first, waits) = self.first_kept()?;
         self.context.pruning.waits.store(Arc::new(waits));
         let before = ledger.oldest();
-        let (due, kept) = (
-            first.saturating_sub(before.body),
-            ledger.head().height.saturating_sub(first),
-        );
+        let due = first.saturating_sub(before.body);
+        let kept = ledger.head().height.saturating_sub(first);
         let is_resting = self
             .rests_until
             .is_some_and(|until| self.context.clock.monotonic() < until);
@@ -188,7 +187,8 @@ impl PruneTask {
         if oldest.is_whole() || (oldest == before && self.rests_until.is_some()) {
             return Ok(());
         }
-        let (mut sweep, mut worked) = (ledger.sweep(), Duration::ZERO);
+        let mut sweep = ledger.sweep();
+        let mut worked = Duration::ZERO;
         loop {
             let began = self.context.clock.monotonic();
             let is_more = sweep.step()?;
@@ -213,8 +213,10 @@ impl PruneTask {
     /// The first block that stays, and the reason if that is older than the retention.
     fn first_kept(&self) -> Result<(u64, Option<String>), LedgerError> {
         let context = &*self.context;
-        let (ledger, retention) = (&context.ledger, context.pruning.retention);
-        let (head, oldest) = (ledger.head(), ledger.oldest());
+        let ledger = &context.ledger;
+        let retention = context.pruning.retention;
+        let head = ledger.head();
+        let oldest = ledger.oldest();
         let by_blocks = retention.blocks.map(|blocks| (head.height + 1).saturating_sub(blocks));
         // Neither a clock that has jumped nor a block from the future makes blocks old.
         let now_ms = context.clock.unix_ms().min(head.unix_ms());
@@ -226,7 +228,8 @@ impl PruneTask {
             is_of_own_agency: context.group_sender.network().is_of_own_agency(&id),
         };
         let members: Vec<Member> = context.member_statuses().into_iter().map(member).collect();
-        let (others, needed) = (maintenances(retention.copies, &oldest, &members), ledger.first_needed());
+        let others = maintenances(retention.copies, &oldest, &members);
+        let needed = ledger.first_needed();
         let is_troubled = context.halt.reason().is_some() || context.forks.height().is_some();
         let waits = if wanted <= oldest.body.max(1) {
             None

@@ -140,7 +140,8 @@ impl Closed {
 
 #[test]
 fn closed_pool_takes_no_data_in_the_transaction_of_a_node() {
-    let (closed, suite) = (Closed::new(), Edition::Standard.suite());
+    let closed = Closed::new();
+    let suite = Edition::Standard.suite();
     let key = suite.account_key_of(&[9; 32]).unwrap();
     type Change = fn(&mut FiscoRequest);
     let changes: [(Change, usize); 5] = [

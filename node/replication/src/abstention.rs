@@ -202,7 +202,8 @@ mod tests {
         assert_eq!(running.forgets(6), None, "it has not voted");
         running.persisted(8);
         log.extend(running.forgets(7));
-        let (height, bytes) = (8, vec![].into());
+        let height = 8;
+        let bytes = vec![].into();
         log.push(Record::Signed { height, bytes });
         let mut restored = Abstention::new(&log, 3);
         assert_eq!(restored.cited(Some(8), false), None);

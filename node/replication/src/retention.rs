@@ -50,7 +50,8 @@ mod tests {
     use super::*;
 
     fn member(height: u64, change: impl FnOnce(&mut AvailableRange, &mut bool)) -> Member {
-        let (mut holdings, mut is_of_own_agency) = (AvailableRange::default(), false);
+        let mut holdings = AvailableRange::default();
+        let mut is_of_own_agency = false;
         change(&mut holdings, &mut is_of_own_agency);
         let status = Status {
             height,

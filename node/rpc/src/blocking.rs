@@ -19,7 +19,8 @@ pub(crate) async fn run<T: Send + 'static>(
     let permit = acquire(session, pool).await;
     let permit = permit.ok_or_else(|| RpcError::new(UNAVAILABLE, "the listener is closed"))?;
     let guard = CancelOnDrop(Cancel::default());
-    let (session, cancel) = (Arc::clone(session), guard.0.clone());
+    let session = Arc::clone(session);
+    let cancel = guard.0.clone();
     let done = tokio::task::spawn_blocking(move || {
         let _permit = permit;
         work(&session, cancel)

@@ -44,7 +44,8 @@ const IN_THE_WAY_FOR: Duration = Duration::from_secs(1);
 /// Closes a connection whose client read nothing of its answers for a whole `period`, or sooner if others of that client wait for its room.
 pub(crate) async fn close_when_unread(flow: Weak<FlowControl>, period: Duration) {
     let step = period.min(IN_THE_WAY_FOR);
-    let (mut before, mut stalled) = (None, Duration::ZERO);
+    let mut before = None;
+    let mut stalled = Duration::ZERO;
     loop {
         tokio::time::sleep(step).await;
         let Some(flow) = flow.upgrade() else { return };
@@ -174,7 +175,8 @@ impl Connection {
     }
 
     pub(crate) async fn serve(self, stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static, cors: CorsLayer) {
-        let (shutdown, idle) = (self.shutdown.clone(), self.context.limits.idle_timeout);
+        let shutdown = self.shutdown.clone();
+        let idle = self.context.limits.idle_timeout;
         tokio::spawn(close_when_unread(
             Arc::downgrade(&self.flow),
             self.context.limits.unread_timeout,

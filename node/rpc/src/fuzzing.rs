@@ -31,7 +31,8 @@ pub fn parameters(text: &str) {
 /// WebSocket frames that arrive in small pieces. Unless a frame is too long, the bytes come out as they went in.
 pub fn frames(data: &[u8]) {
     let pass = |limit| {
-        let (mut frames, mut out) = (crate::http::websocket::Frames::default(), Vec::new());
+        let mut frames = crate::http::websocket::Frames::default();
+        let mut out = Vec::new();
         for piece in data.chunks(7) {
             frames.push(piece);
             while let Ok(Some(message)) = frames.pop(limit) {

@@ -85,13 +85,13 @@ mod tests {
 
     #[test]
     fn both_ends_come_to_the_same_secret_of_32_octets() {
-        let (ours, theirs) = (CURVE_SM2.start().unwrap(), CURVE_SM2.start().unwrap());
-        let (our_share, their_share) = (ours.pub_key().to_vec(), theirs.pub_key().to_vec());
+        let ours = CURVE_SM2.start().unwrap();
+        let theirs = CURVE_SM2.start().unwrap();
+        let our_share = ours.pub_key().to_vec();
+        let their_share = theirs.pub_key().to_vec();
         assert_ne!(our_share, their_share);
-        let (ours, theirs) = (
-            ours.complete(&their_share).unwrap(),
-            theirs.complete(&our_share).unwrap(),
-        );
+        let ours = ours.complete(&their_share).unwrap();
+        let theirs = theirs.complete(&our_share).unwrap();
         assert_eq!(ours.secret_bytes(), theirs.secret_bytes());
         assert_eq!(ours.secret_bytes().len(), 32);
     }

@@ -159,7 +159,8 @@ mod tests {
 
     #[test]
     fn no_key_of_sm4_leaves_for_the_kernel() {
-        let (key, iv) = (AeadKey::from([1; 32]), Iv::from([2; 12]));
+        let key = AeadKey::from([1; 32]);
+        let iv = Iv::from([2; 12]);
         assert!(Sm4GcmAead.extract_keys(key, iv).is_err());
     }
 

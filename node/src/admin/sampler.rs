@@ -23,7 +23,8 @@ pub struct Sampler {
 impl Sampler {
     pub fn sample(&self) {
         for group in self.groups.running() {
-            let (status, head) = (group.status(), group.ledger().head());
+            let status = group.status();
+            let head = group.ledger().head();
             let highest = group.sync().highest.map_or(0, |highest| highest.height);
             group
                 .metrics()

@@ -53,7 +53,8 @@ mod tests {
 
     #[tokio::test]
     async fn caller_runs_on_when_a_client_s_task_blocks() {
-        let (threads, (release, released)) = (ClientThreads::start().unwrap(), mpsc::channel());
+        let threads = ClientThreads::start().unwrap();
+        let (release, released) = mpsc::channel();
         let mut blocked = None;
         let spawn = async {
             blocked = Some(tokio::spawn(

@@ -152,9 +152,11 @@ pub(super) fn block_logs(
     filter: &LogFilter,
     results: usize,
 ) -> Result<(Vec<LogEntry>, LogCursor), BackendError> {
-    let (height, filter) = (from.height, ledger_filter(filter));
+    let height = from.height;
+    let filter = ledger_filter(filter);
     let view = header(ledger, height)?.ok_or(BackendError::UnknownBlock(height))?;
-    let (mut entries, mut weight) = (Vec::new(), 0);
+    let mut entries = Vec::new();
+    let mut weight = 0;
     for index in u32::try_from(from.transaction).unwrap_or(u32::MAX)..u32::MAX {
         let Some(stored) = ledger.unchecked_receipt(height, index).map_err(error)? else {
             break;

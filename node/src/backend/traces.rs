@@ -20,7 +20,9 @@ pub(super) fn block(
     options: &TraceOptions,
     cancel: &Cancel,
 ) -> Result<Vec<(B256, GethTrace)>, TraceError> {
-    let (tracer, ledger, assembler) = (tracer(options)?, group.ledger(), group.assembler());
+    let tracer = tracer(options)?;
+    let ledger = group.ledger();
+    let assembler = group.assembler();
     let stored = reads::block(ledger, height)?.ok_or(BackendError::UnknownBlock(height))?;
     let Some(parent) = height.checked_sub(1) else {
         return Ok(Vec::new());
@@ -67,7 +69,8 @@ pub(super) fn call(
     context: &CallContext,
     options: &TraceOptions,
 ) -> Result<GethTrace, TraceError> {
-    let (tracer, request) = (tracer(options)?, calls::request(asked));
+    let tracer = tracer(options)?;
+    let request = calls::request(asked);
     let query = |context: &evm::CallContext<'_>| evm::trace_call(context, &request, tracer, options.bytes_max);
     let trace = calls::with_state(group, context, query)?.map_err(TraceError::Call)?;
     trace.map_err(|TraceTooLong| TraceError::TooLong)

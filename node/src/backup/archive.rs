@@ -261,7 +261,8 @@ impl Archive {
     }
 
     fn get(&self, object: &str, attempt: B256) -> anyhow::Result<Vec<u8>> {
-        let (path, shown) = (self.path(object), self.shown(object));
+        let path = self.path(object);
+        let shown = self.shown(object);
         let sealed = self.wait(async {
             match self.store.get(&path).await {
                 Ok(found) if found.meta.size > OBJECT_BYTES_MAX as u64 => Ok(Some(bytes::Bytes::new())),

@@ -119,7 +119,9 @@ impl Worker {
         let group = self.location.group;
         let _span = tracing::error_span!("ledger", chain = self.ledger.genesis().chain_id, %group).entered();
         let interval = Duration::from_secs(self.location.config.interval_seconds);
-        let (mut held, mut due, mut retry) = (None, Instant::now(), RETRY);
+        let mut held = None;
+        let mut due = Instant::now();
+        let mut retry = RETRY;
         let mut sealers = None;
         let begun = self.folder.join(BEGUN_FILE);
         // A restore that was killed has left it. None runs, because the group has the ledger open.
@@ -205,7 +207,8 @@ fn read_record(folder: &Path) -> Option<Record> {
 /// From another process: asks for a backup that begins now, and waits for its end.
 pub(crate) fn request(folder: &Path, is_full: bool) -> anyhow::Result<GoodBackup> {
     const DOES_NOT_RUN: &str = "the group does not run on this node; `status` says why";
-    let (asked, begun) = (folder.join(ASKED_FILE), folder.join(BEGUN_FILE));
+    let asked = folder.join(ASKED_FILE);
+    let begun = folder.join(BEGUN_FILE);
     // One request at a time: a second would replace the first, and take its glance at the lock for the node's.
     let turn = fs::File::open(folder).and_then(|it| it.lock().map(|()| it));
     let _turn = turn.with_context(|| format!("{DOES_NOT_RUN} ({})", folder.display()))?;

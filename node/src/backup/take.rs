@@ -164,7 +164,9 @@ impl Backup<'_> {
 
     /// The newest series that open, and those with blocks that a recovery has given up: no ledger has these any more.
     fn kept(&self, listing: &Listing) -> anyhow::Result<Vec<u64>> {
-        let (head, mut wanted, mut kept) = (self.ledger.head(), self.config.keep, Vec::new());
+        let head = self.ledger.head();
+        let mut wanted = self.config.keep;
+        let mut kept = Vec::new();
         for (&series, numbers) in listing.iter().rev() {
             let number = numbers.last().copied().filter(|_| wanted == 0).unwrap_or(0);
             let is_kept = match self.opened(Name { series, number }) {
@@ -282,7 +284,9 @@ impl Backup<'_> {
         // Other ledgers may need the room. Once the index is sent the parts must stay: it may arrive without an answer.
         written.inspect_err(|_| drop(self.archive.abandon(&index)))?;
         self.archive.finish(&index)?;
-        let (height, bytes, full) = (index.height, index.bytes, index.name.number == 0);
+        let height = index.height;
+        let bytes = index.bytes;
+        let full = index.name.number == 0;
         info!(height, bytes, full, "the ledger is backed up");
         Ok(height)
     }
@@ -391,7 +395,8 @@ mod tests {
 
     #[test]
     fn ledger_never_replaces_a_backup_that_is_ahead_of_it() {
-        let (same, other) = (Some(B256::repeat_byte(1)), Some(B256::repeat_byte(2)));
+        let same = Some(B256::repeat_byte(1));
+        let other = Some(B256::repeat_byte(2));
         let newest = Index {
             format: 6,
             name: Name { series: 1, number: 0 },

@@ -90,7 +90,9 @@ pub(crate) fn run(files: &NodeFiles, options: &Options) -> anyhow::Result<bool> 
     let mut groups = files.group_ids(&node.config)?;
     groups.retain(|group| options.group.is_none_or(|wanted| wanted == group.get()));
     ensure!(!groups.is_empty(), "this node has no such group");
-    let (mut is_good, mut values, mut out) = (true, serde_json::Map::new(), std::io::stdout());
+    let mut is_good = true;
+    let mut values = serde_json::Map::new();
+    let mut out = std::io::stdout();
     for group in groups {
         let (value, lines) = node.act(group, &options.action).unwrap_or_else(|error| {
             is_good = false;
@@ -132,7 +134,8 @@ impl Node<'_> {
             Action::Restore { height } => self.restore(&spec, *height, None, |restore| {
                 self.require_empty_store(&spec)?;
                 let restored = restore.install()?.with_context(|| none(restore.archive))?;
-                let (head, lost) = (&restored.head, restored.lost.count);
+                let head = &restored.head;
+                let lost = restored.lost.count;
                 if height.is_some() {
                     crate::os::durable::replace(&spec.folder.join(schedule::CHOSEN_FILE), head.hash.as_slice())?;
                 }
@@ -205,7 +208,8 @@ fn none(archive: &Archive) -> String {
 }
 
 fn list(archive: &Archive) -> anyhow::Result<Report> {
-    let (mut indexes, mut lines) = (Vec::new(), Vec::new());
+    let mut indexes = Vec::new();
+    let mut lines = Vec::new();
     for (series, numbers) in archive.list()? {
         for number in numbers {
             let index = match archive.index(Name { series, number }) {
@@ -218,7 +222,9 @@ fn list(archive: &Archive) -> anyhow::Result<Report> {
                 index => index?,
             };
             let kind = if number == 0 { "full" } else { "increment" };
-            let (time, height, bytes) = (date(index.taken_ms), index.height, index.bytes);
+            let time = date(index.taken_ms);
+            let height = index.height;
+            let bytes = index.bytes;
             lines.push(format!(
                 "{time}  {kind:9}  to block {height}, {bytes} bytes{}",
                 from_block(index.first)
@@ -241,7 +247,10 @@ fn verify(restore: &Restore<'_>, folder: &Path) -> anyhow::Result<Report> {
     require_confirmed(restore.spec, &ledger, &restore.archive.shown(""))?;
     let head = ledger.head();
     let first = first_block(&ledger);
-    let (height, hash, time, count) = (head.height, head.hash, date(head.unix_ms()), head.transactions_total);
+    let height = head.height;
+    let hash = head.hash;
+    let time = date(head.unix_ms());
+    let count = head.transactions_total;
     let line = format!(
         "the backup is sound: it restores to certified block {height} {hash} of {time}, with {count} transactions{}",
         from_block(first)

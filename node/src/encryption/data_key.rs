@@ -22,7 +22,8 @@ impl DataKey {
     /// Unwraps the key in `file`. Makes one if there is no such file, and no group beside it needs the old one.
     pub(super) fn open(file: PathBuf, provider: &Provider) -> anyhow::Result<Self> {
         if let Some(text) = read_text(&file)? {
-            let (key, wrapped) = (provider.unwrapped(&text)?, text.as_str().to_owned());
+            let key = provider.unwrapped(&text)?;
+            let wrapped = text.as_str().to_owned();
             return Ok(Self { file, key, wrapped });
         }
         if let Some(group) = file.parent().and_then(encrypted_group) {
@@ -34,7 +35,8 @@ impl DataKey {
         }
         let mut key = Key::default();
         getrandom::fill(key.as_mut_slice()).context("make a data key")?;
-        let (first, wrapped) = (provider.wrap(&key)?, String::new());
+        let first = provider.wrap(&key)?;
+        let wrapped = String::new();
         let mut made = Self { file, key, wrapped };
         made.write(first, provider)?;
         Ok(made)
@@ -118,7 +120,8 @@ mod tests {
 
     #[test]
     fn a_lost_file_returns_and_a_changed_one_is_left_alone() {
-        let (folder, provider) = (tempfile::tempdir().unwrap(), provider(&[("key", "a")]).unwrap());
+        let folder = tempfile::tempdir().unwrap();
+        let provider = provider(&[("key", "a")]).unwrap();
         let file = folder.path().join("disk.key");
         let mut running = DataKey::open(file.clone(), &provider).unwrap();
         fs::remove_file(&file).unwrap();

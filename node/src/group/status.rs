@@ -44,7 +44,8 @@ impl Group {
         if self.is_member() {
             return Ok(());
         }
-        let (id, height) = (self.id(), self.ledger().head().height);
+        let id = self.id();
+        let height = self.ledger().head().height;
         Err(match self.role() {
             GroupRole::Removed => format!("this node was removed from group {id}; its ledger ends at block {height}"),
             _ => format!("this node is joining group {id}: at block {height} it is neither sealer nor observer yet"),
@@ -85,7 +86,9 @@ impl Group {
     }
 
     pub fn status(&self) -> GroupStatus {
-        let (consensus, sync, head) = (self.consensus(), self.sync(), self.ledger().head());
+        let consensus = self.consensus();
+        let sync = self.sync();
+        let head = self.ledger().head();
         let halted = self.halted().map(ToString::to_string);
         let behind = self.awaited_checkpoint().is_some()
             || sync
@@ -385,7 +388,8 @@ mod tests {
     #[test]
     fn status_names_failed_dials_when_the_quorum_is_missing() {
         let unreached = [4, 5].map(|peer| {
-            let (address, node_id) = (format!("node-{peer}:30300"), Some(node(peer)));
+            let address = format!("node-{peer}:30300");
+            let node_id = Some(node(peer));
             (PeerAddress { address, node_id }, "refused".to_owned())
         });
         assert_eq!(dial_errors(&consensus(), &unreached), "");

@@ -399,7 +399,8 @@ impl Metrics {
 
     /// Sets the gauges that follow from the group's status.
     pub fn status(&self, status: &GroupStatus, fault_model: FaultModel, block_unix_ms: u64) {
-        let (f, label) = (&self.families, self.label());
+        let f = &self.families;
+        let label = self.label();
         let set = |family: &ByGroup<Gauge>, value: u64| {
             family.get_or_create(&label).set(signed(value));
         };
@@ -418,7 +419,8 @@ impl Metrics {
 
     /// Resets the gauges of a stopped or removed group.
     pub fn inactive(&self) {
-        let (f, label) = (&self.families, self.label());
+        let f = &self.families;
+        let label = self.label();
         for family in [
             &f.sealers_live,
             &f.sealing,
@@ -526,7 +528,8 @@ impl althing_replica::env::Metrics for Metrics {
     }
 
     fn compact(&self, hits: usize, misses: usize) {
-        let (f, label) = (&self.families, self.label());
+        let f = &self.families;
+        let label = self.label();
         f.compact_hits.get_or_create(&label).inc_by(hits as u64);
         f.compact_misses.get_or_create(&label).inc_by(misses as u64);
     }

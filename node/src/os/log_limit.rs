@@ -24,7 +24,8 @@ impl<S: Subscriber> Layer<S> for LogLimit {
         if *statement.level() > Level::WARN && !is_about_peer {
             return true;
         }
-        let (mut statements, now) = (self.0.lock(), Instant::now());
+        let mut statements = self.0.lock();
+        let now = Instant::now();
         let (since, lines) = statements.entry(statement.callsite()).or_insert((now, 0));
         if now.duration_since(*since) >= PERIOD {
             (*since, *lines) = (now, 0);

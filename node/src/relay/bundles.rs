@@ -74,7 +74,8 @@ impl Bundles {
         self.log_refusals(&refused);
         let refusals = refused.iter().map(ToString::to_string).collect();
         let relay = self.relay.lock();
-        let (held, mut bytes) = (relay.held(), 0);
+        let held = relay.held();
+        let mut bytes = 0;
         let unknown = held.iter().filter(|(digest, _)| !known.contains(digest));
         let fitting = unknown.take_while(|(_, it)| {
             let before = bytes;
@@ -161,7 +162,8 @@ impl Bundles {
         };
         let sender = (frame.peer, identity.agency_key);
         let received = self.relay.lock().receive(sender, &frame.payload, self);
-        let (peer, agency) = (frame.peer.short(), identity.agency);
+        let peer = frame.peer.short();
+        let agency = identity.agency;
         match received {
             Ok(()) => {}
             Err(old @ Refusal::Old { .. }) => info!(event = "bundle_refused", peer, agency, "{old}"),

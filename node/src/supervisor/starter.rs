@@ -261,7 +261,8 @@ impl Supervisor {
 
     /// A migration may take hours, in which the node must answer its probes and run its other groups.
     fn migrate(self: &Arc<Self>, group: OpenReplica, format: u32) -> anyhow::Result<()> {
-        let (id, starter) = (group.id(), Arc::clone(self));
+        let id = group.id();
+        let starter = Arc::clone(self);
         self.groups.activate(id);
         let finish = move |preparation: &Preparation| starter.finish_opening(id, Ok(group), preparation);
         let opening = self.groups.openings.begin(id, Some(migrating(id, format, 0)), finish);

@@ -56,7 +56,8 @@ pub(crate) fn load(
 
 /// The files that `config.ini` names, else the node's own.
 fn names(config: &NodeConfig) -> RpcTls {
-    let (named, own) = (&config.rpc.channel_tls, &config.security);
+    let named = &config.rpc.channel_tls;
+    let own = &config.security;
     let file = |named: &Option<String>, default: &str| {
         let default = || Path::new(&own.data_path).join(default).to_string_lossy().into_owned();
         named.clone().unwrap_or_else(default)
@@ -120,7 +121,8 @@ impl Port for ChannelPort {
 }
 
 fn certified(files: &NodeFiles, certificate: &str, key: &str) -> Result<CertifiedKey, RpcTlsError> {
-    let (certificate, key) = (files.pem(certificate)?, files.key_pem(key)?);
+    let certificate = files.pem(certificate)?;
+    let key = files.key_pem(key)?;
     let accepted = "accepted is one secp256k1 key in PEM, unencrypted";
     let scalar = StandardSuite.account_secret(std::str::from_utf8(key.bytes()).unwrap_or_default());
     let scalar = scalar.map_err(|e| content(&key, format!("{e}; {accepted}")))?;

@@ -114,7 +114,8 @@ impl ClientPolicy {
         })?;
         let own_agency = self.own_issuers.contains(&identity.issuer_key);
         if self.own_agency_only && !own_agency {
-            let (name, agency) = (&identity.name, &identity.agency);
+            let name = &identity.name;
+            let agency = &identity.agency;
             let detail = format!("{name:?} of {agency:?} is not of this node's agency, and check_cert_issuer is on");
             return Err(Refusal::new(RefusalReason::ForeignChain, detail));
         }
@@ -166,7 +167,8 @@ impl RpcListenerTls {
     /// node's own certificate unless the network has accepted it. Any other fault keeps the whole configuration.
     pub(crate) fn reload(&self, files: &NodeFiles, config: &NodeConfig, is_own_accepted: bool) -> Vec<RpcTlsError> {
         let current = self.current.load_full();
-        let (old, mut faults) = (&current.shown, Vec::new());
+        let old = &current.shown;
+        let mut faults = Vec::new();
         let mut shown = Shown {
             usual: or_keep(usual_pair(files, &self.names, &*self.port), &old.usual, &mut faults),
             second: or_keep(self.port.second_pair(files), &old.second, &mut faults),
@@ -205,7 +207,8 @@ fn or_keep<T: Clone>(read: Result<T, RpcTlsError>, old: &T, faults: &mut Vec<Rpc
 }
 
 fn usual_pair(files: &NodeFiles, tls: &RpcTls, port: &dyn Port) -> Result<Arc<CertifiedKey>, RpcTlsError> {
-    let (certificate, key) = (files.pem(&tls.certificate)?, files.key_pem(&tls.key)?);
+    let certificate = files.pem(&tls.certificate)?;
+    let key = files.key_pem(&tls.key)?;
     let chain = certificates(&certificate)?;
     let unreadable = |e| content(&key, format!("{e}; accepted is one private key in PEM, unencrypted"));
     let secret = PrivateKeyDer::from_pem_slice(key.bytes()).map_err(unreadable)?;
@@ -281,7 +284,8 @@ impl Shown {
     ) -> Result<ClientPolicy, RpcTlsError> {
         let roots = TrustSet::from_pem(std::slice::from_ref(client_ca), &TlsEdition::standard())
             .map_err(|e| content(client_ca, e))?;
-        let (mut own_issuers, mut own_chain) = (Vec::new(), Vec::new());
+        let mut own_issuers = Vec::new();
+        let mut own_chain = Vec::new();
         for (whose, shown) in [("listener", &self.usual.cert), ("node", &self.own)] {
             match verify_client(shown, &roots, &Blacklist::default(), unix_seconds()) {
                 Ok(own) => {

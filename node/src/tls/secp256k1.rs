@@ -119,9 +119,12 @@ mod tests {
     #[test]
     fn exchange_agrees_and_refuses_every_other_share() {
         let start = || KeyExchange.start().unwrap();
-        let (one, other) = (start(), start());
-        let (share, answer) = (one.pub_key().to_vec(), other.pub_key().to_vec());
-        let (one, other) = (one.complete(&answer).unwrap(), other.complete(&share).unwrap());
+        let one = start();
+        let other = start();
+        let share = one.pub_key().to_vec();
+        let answer = other.pub_key().to_vec();
+        let one = one.complete(&answer).unwrap();
+        let other = other.complete(&share).unwrap();
         assert_eq!(one.secret_bytes(), other.secret_bytes());
         let mut off_curve = share.clone();
         off_curve[64] ^= 1;

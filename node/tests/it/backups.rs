@@ -108,7 +108,8 @@ fn full_target_keeps_its_backups_and_takes_the_new_blocks() {
     };
     let running = Running::start_by(program, &folder.file("config.ini"), folder.ports);
     is_ready(&running);
-    let (target, mut account) = (running.path_inside(&folder.file("target")), Account::new(&running, 1));
+    let target = running.path_inside(&folder.file("target"));
+    let mut account = Account::new(&running, 1);
     // The command sees the folder below the mount.
     let verified = |height| {
         fs::remove_dir_all(folder.file("target").join(&folder.node_id[..16])).unwrap_or_default();
@@ -124,7 +125,8 @@ fn full_target_keeps_its_backups_and_takes_the_new_blocks() {
     assert_eq!(ballast.write(&[0]).unwrap_err().kind(), io::ErrorKind::StorageFull);
 
     // With a page more each time, the backup fails at each of its objects.
-    let (before, mut room) = (files(&target), 0);
+    let before = files(&target);
+    let mut room = 0;
     let height = load(&mut account, 1, 200);
     running.until("a full backup is due", |it| {
         let page = it.page("/metrics");
@@ -161,7 +163,8 @@ fn restore_names_a_cut_or_foreign_object_and_changes_nothing() {
         reaches(folder, "now", load(&mut Account::new(&running, 1), 2, 1));
     }
     let data = folder.file("data/group1");
-    let (before, foreign) = (names_in(&data), files(&other.file("target")));
+    let before = names_in(&data);
+    let foreign = files(&other.file("target"));
     for object in files(&folder.file("target")) {
         let whole = fs::read(&object).unwrap();
         let is_index = |it: &Path| it.parent().unwrap().ends_with("index");
@@ -238,7 +241,8 @@ fn hidden_or_planted_indexes_cost_no_backup() {
     reaches(&folder, "now", height);
     let mut all = files(&folder.file("target")).into_iter();
     let increment = all.find(|it| it.ends_with("index/00000001-00000001")).unwrap();
-    let (indexes, hidden) = (increment.parent().unwrap(), folder.file("hidden"));
+    let indexes = increment.parent().unwrap();
+    let hidden = folder.file("hidden");
     fs::rename(indexes, &hidden).unwrap();
     reaches(&folder, "now", height);
     fs::rename(hidden.join("00000001-00000001"), &increment).unwrap();
@@ -501,7 +505,8 @@ fn watch(mut has_come: impl FnMut() -> bool) {
 #[test]
 fn kills_during_backups_and_restores_lose_no_saved_block() {
     let folder = backed_up(Folder::new(), None, "keep=1");
-    let (target, data) = (folder.file("target"), folder.file("data/group1"));
+    let target = folder.file("target");
+    let data = folder.file("data/group1");
     let mut running = start(&folder);
     is_ready(&running);
     let height = load(&mut Account::new(&running, 1), 5, 100);
@@ -575,7 +580,8 @@ mod long {
         joiner.write("nodes.json", json!({"nodes": [address]}).to_string());
         let first = start(&sealer);
         is_ready(&first);
-        let (mut account, node) = (Account::new(&first, 1), joiner.node_id.clone());
+        let mut account = Account::new(&first, 1);
+        let node = joiner.node_id.clone();
         let admitted = account.send(CONSENSUS, addObserverCall { node }.abi_encode(), 5_000_000);
         receipt(&first, &admitted.unwrap());
         while load(&mut account, 100, 1) < 1_100 {}

@@ -161,7 +161,8 @@ mod long {
         pruner.write("conf/group.1.ini", settings);
         let sealer = start(&pruner);
         sealer.until("ready", |it| it.page("/readyz") == "ready\n");
-        let (mut account, node) = (Account::new(&sealer, 1), keeper.node_id.clone());
+        let mut account = Account::new(&sealer, 1);
+        let node = keeper.node_id.clone();
         let admitted = account.send(CONSENSUS, addObserverCall { node }.abi_encode(), 5_000_000);
         receipt(&sealer, &admitted.unwrap());
         let old = account.send(Address::ZERO, vec![], 21_000).unwrap();
@@ -177,7 +178,8 @@ mod long {
 
         let observer = start(&keeper);
         let seconds = std::env::var("ALTHING_LOAD_SECONDS").map_or(0, |it| it.parse().unwrap());
-        let (end, mut height) = (Instant::now() + Duration::from_secs(seconds), 0);
+        let end = Instant::now() + Duration::from_secs(seconds);
+        let mut height = 0;
         while height < 1_400 || Instant::now() < end {
             height = load(&mut account);
         }
@@ -210,13 +212,15 @@ mod long {
         receipt(&sealer, &hash.unwrap());
 
         drop((sealer, observer));
-        let ((lowest, bytes), (_, all_bytes)) = (on_disk(&pruner), on_disk(&keeper));
+        let (lowest, bytes) = on_disk(&pruner);
+        let (_, all_bytes) = on_disk(&keeper);
         eprintln!("blocks {first} to {height} take {bytes} bytes, all blocks {all_bytes}");
         assert_eq!(lowest, [first; 3]);
         assert!(bytes + first * INPUT_BYTES * 9 / 10 < all_bytes);
 
         pruner.write("conf/group.1.ini", "");
-        let (sealer, observer) = (start(&pruner), start(&keeper));
+        let sealer = start(&pruner);
+        let observer = start(&keeper);
         watch_fetching(&sealer, &old);
         assert_eq!(block(&sealer, 2), block(&observer, 2));
     }

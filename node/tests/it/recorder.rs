@@ -124,7 +124,8 @@ fn record(folder: &Path, consensus: &str) {
         group: GroupId::try_from(1).unwrap(),
         genesis_hash: hash(&one.ask("getBlockHashByNumber", json!([1, "0x0"]))["result"]),
     };
-    let (runtime, line) = (tokio::runtime::Runtime::new().unwrap(), Arc::<Mutex<Line>>::default());
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let line = Arc::<Mutex<Line>>::default();
     let ends = [(0, 1), (1, 0)].map(|(node, as_)| runtime.block_on(stand_in(&folders[node], &folders[as_], served)));
     let networks = ends.each_ref().map(|(network, to, _)| (network.clone(), *to));
     runtime.spawn(relay(ends, served.group, Arc::clone(&line)));

@@ -199,11 +199,10 @@ fn renewed_certificate_is_served_without_disconnects() {
 fn a_session_outlives_the_chain_certificate_it_began_under() {
     let folder = with_tls("required");
     let mut running = start(&folder);
-    let (own, foreign) = (
-        Person::of(&folder.agency, "admin"),
-        Person::of(&folder.chain.agency("agency-b"), "sdk"),
-    );
-    let (mut session, mut stranger) = (own.connect(&folder), foreign.connect(&folder));
+    let own = Person::of(&folder.agency, "admin");
+    let foreign = Person::of(&folder.chain.agency("agency-b"), "sdk");
+    let mut session = own.connect(&folder);
+    let mut stranger = foreign.connect(&folder);
     for client in [&mut session, &mut stranger] {
         assert_eq!(client.ask("getBlockNumber", json!([1])).unwrap()["result"], "0x0");
     }
@@ -233,11 +232,10 @@ fn a_session_outlives_the_chain_certificate_it_began_under() {
 fn blacklisted_client_is_disconnected_and_refused() {
     let folder = with_tls("optional");
     let mut running = start(&folder);
-    let (good, bad) = (
-        Person::of(&folder.agency, "sdk"),
-        Person::of(&folder.chain.agency("agency-b"), "sdk"),
-    );
-    let (mut stays, mut goes) = (good.connect(&folder), bad.connect(&folder));
+    let good = Person::of(&folder.agency, "sdk");
+    let bad = Person::of(&folder.chain.agency("agency-b"), "sdk");
+    let mut stays = good.connect(&folder);
+    let mut goes = bad.connect(&folder);
     for client in [&mut stays, &mut goes] {
         assert_eq!(client.ask("getBlockNumber", json!([1])).unwrap()["result"], "0x0");
     }
@@ -257,10 +255,8 @@ fn blacklisted_client_is_disconnected_and_refused() {
 fn only_administrators_change_groups() {
     let folder = with_tls("optional");
     let _running = start(&folder);
-    let (mut sdk, mut admin) = (
-        Person::of(&folder.agency, "sdk").connect(&folder),
-        Person::of(&folder.agency, "admin").connect(&folder),
-    );
+    let mut sdk = Person::of(&folder.agency, "sdk").connect(&folder);
+    let mut admin = Person::of(&folder.agency, "admin").connect(&folder);
     for method in METHODS.into_iter().filter(|method| *method != "queryGroupStatus") {
         let asked = json!({"timestamp": "1767225600000", "sealers": [folder.node_id]});
         let answer = sdk.ask(method, json!([1, asked])).unwrap();
@@ -365,8 +361,10 @@ fn client_authority_renewal_keeps_sessions_and_access() {
 fn blacklist_applies_under_client_authority() {
     let apart = Apart::new("optional");
     let mut running = start(&apart.folder);
-    let (good, bad) = (Person::of(&apart.authority, "sdk"), Person::of(&apart.authority, "sdk"));
-    let (mut stays, mut goes) = (apart.client(&good), apart.client(&bad));
+    let good = Person::of(&apart.authority, "sdk");
+    let bad = Person::of(&apart.authority, "sdk");
+    let mut stays = apart.client(&good);
+    let mut goes = apart.client(&bad);
     for client in [&mut stays, &mut goes] {
         assert_eq!(client.ask("getBlockNumber", json!([1])).unwrap()["result"], "0x0");
     }
@@ -384,7 +382,8 @@ fn unusable_pair_stays_as_it_was_and_the_blacklist_applies() {
     for file in ["conf/origin_cert/node.key", "conf/node.key"] {
         let apart = Apart::new("optional");
         let mut running = start(&apart.folder);
-        let (good, bad) = (Person::of(&apart.authority, "sdk"), Person::of(&apart.authority, "sdk"));
+        let good = Person::of(&apart.authority, "sdk");
+        let bad = Person::of(&apart.authority, "sdk");
         let mut goes = apart.client(&bad);
         assert_eq!(goes.ask("getBlockNumber", json!([1])).unwrap()["result"], "0x0");
         let put = |file: &str, text: &str| {

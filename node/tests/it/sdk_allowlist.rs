@@ -46,7 +46,8 @@ fn allowlist_admits_its_keys_and_the_administrator() {
 
 /// Reads until these words have come, and returns all that came.
 fn read_until(socket: &mut TcpStream, words: &str) -> String {
-    let (mut text, mut byte) = (String::new(), [0]);
+    let mut text = String::new();
+    let mut byte = [0];
     while !text.ends_with(words) {
         socket
             .read_exact(&mut byte)
@@ -82,11 +83,10 @@ fn check_cert_issuer_disconnects_and_refuses_other_agencies() {
     let folder = with_tls("required");
     let mut running = start(&folder);
     // The same name over another key is another agency.
-    let (own, other) = (
-        Person::of(&folder.agency, "sdk"),
-        Person::of(&folder.chain.agency("agency-a"), "sdk"),
-    );
-    let (mut stays, mut goes) = (own.connect(&folder), other.connect(&folder));
+    let own = Person::of(&folder.agency, "sdk");
+    let other = Person::of(&folder.chain.agency("agency-a"), "sdk");
+    let mut stays = own.connect(&folder);
+    let mut goes = other.connect(&folder);
     assert_eq!(json!([&mut stays, &mut goes].map(code)), json!([null, null]));
     folder.replace(
         "config.ini",

@@ -106,7 +106,8 @@ fn archive_sealer_keeps_old_states_through_both_moves_and_a_takeover() {
     dials(&moving, &other);
     dials(&newcomer, &moving);
     server.connection("node", &moving.file("store")).unwrap();
-    let (steady, node) = (start(&other, ON_DISK), start(&moving, ON_DISK));
+    let steady = start(&other, ON_DISK);
+    let node = start(&moving, ON_DISK);
     is_ready(&steady);
     let mut account = Account::new(&steady, 1);
     let first = emit(&mut account);
@@ -304,7 +305,8 @@ mod long {
 
 #[test]
 fn certificates_above_a_recovery_are_verified_in_its_domain() {
-    let (server, sealer) = (Server::start(Engine::PostgreSql).unwrap(), Folder::new());
+    let server = Server::start(Engine::PostgreSql).unwrap();
+    let sealer = Folder::new();
     let newcomer = sealer.beside();
     for folder in [&sealer, &newcomer] {
         folder.write(
@@ -342,7 +344,8 @@ fn certificates_above_a_recovery_are_verified_in_its_domain() {
 
 #[test]
 fn group_waits_for_its_store_and_notices_a_restore() {
-    let (server, folder) = (Server::start(Engine::PostgreSql).unwrap(), Folder::new());
+    let server = Server::start(Engine::PostgreSql).unwrap();
+    let folder = Folder::new();
     server.connection("node", &folder.file("store")).unwrap();
     folder.replace("store/uri", PASSWORD, "mistaken");
     let mut node = start(&folder, STORED);
@@ -374,7 +377,8 @@ fn group_waits_for_its_store_and_notices_a_restore() {
 
 #[test]
 fn idle_process_learns_of_its_successor_and_stays_fenced() {
-    let (server, old) = (Server::start(Engine::PostgreSql).unwrap(), Folder::new());
+    let server = Server::start(Engine::PostgreSql).unwrap();
+    let old = Folder::new();
     let new = old.beside();
     for file in ["node.key", "node.crt", "node.nodeid", "group.1.genesis"] {
         fs::copy(old.file("conf").join(file), new.file("conf").join(file)).unwrap();

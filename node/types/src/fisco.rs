@@ -131,7 +131,8 @@ struct Wire {
 impl FiscoTransaction {
     /// The bytes that travel and are hashed.
     pub fn encode(&self) -> Bytes {
-        let (request, signature) = (self.request.clone(), &self.signature);
+        let request = self.request.clone();
+        let signature = &self.signature;
         let wire = Wire {
             random_id: request.random_id,
             gas_price: request.gas_price,

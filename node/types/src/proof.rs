@@ -88,7 +88,8 @@ impl ProofTree {
     }
 
     fn new(mut level: Vec<B256>, hash: HashFn) -> Self {
-        let (mut levels, mut bytes) = (Vec::new(), Vec::new());
+        let mut levels = Vec::new();
+        let mut bytes = Vec::new();
         while level.len() > 1 {
             let parents = (0..level.len()).step_by(CHILDREN).map(|first| {
                 bytes.clear();

@@ -279,7 +279,8 @@ pub fn parse_recovery(file_name: &str, text: &str) -> Result<Recovery, RecoveryE
     let mut section = file.section(&["earlier"])?;
     let earlier = section.list("recovery", "a height, a colon, 0x and 64 hex digits", |text| {
         let (height, digest) = text.split_once(':')?;
-        let (height, digest) = (height.parse().ok()?, hash(digest)?);
+        let height = height.parse().ok()?;
+        let digest = hash(digest)?;
         Some(RecoveredHeight { height, digest })
     })?;
     section.finish()?;

@@ -49,7 +49,8 @@ impl Steps {
     /// The time that `author` gives a block when its clock shows `wall_ms`: the nearest in its latest step that has begun, or in its first
     /// step after the parent if that is later. `None` if it does not seal.
     pub fn block_ms(self, parent_ms: u64, wall_ms: u64, author: &NodeId, sealers: &SealerSet) -> Option<u64> {
-        let (position, n) = (sealers.index_of(author)? as u64, sealers.len() as u64);
+        let position = sealers.index_of(author)? as u64;
+        let n = sealers.len() as u64;
         let next = self.after(parent_ms);
         let first = next.saturating_add((position + n - next % n) % n);
         let rotations = self.at(wall_ms).saturating_sub(first) / n;
@@ -59,7 +60,8 @@ impl Steps {
 
     /// The rule of validity, which needs no clock: voters and importers check it alike.
     pub fn check(self, parent_ms: u64, unix_ms: u64, author: &NodeId, sealers: &SealerSet) -> Result<(), StepError> {
-        let (step, parent) = (self.at(unix_ms), self.at(parent_ms));
+        let step = self.at(unix_ms);
+        let parent = self.at(parent_ms);
         if step <= parent {
             Err(StepError::NotAfterParent { step, parent })
         } else if Self::primary(step, sealers) == Some(author) {

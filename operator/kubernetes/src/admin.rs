@@ -113,7 +113,8 @@ async fn ready(State(admin): State<AdminServer>) -> Response {
 async fn metrics(State(admin): State<AdminServer>, Extension(next): Extension<NextScrape>) -> Response {
     let mut next = next.lock().await;
     tokio::time::sleep_until(*next).await;
-    let (started, mut text) = (Instant::now(), String::new());
+    let started = Instant::now();
+    let mut text = String::new();
     let encoded = prometheus_client::encoding::text::encode(&mut text, &admin.registry);
     // All scrapes together get a quarter of one worker.
     *next = started + 4 * started.elapsed();
@@ -157,7 +158,8 @@ mod tests {
     }
 
     async fn is_served(server: SocketAddr, client: u8, padding: usize) -> bool {
-        let (mut stream, mut status) = (connect(server, client).await, [0; 12]);
+        let mut stream = connect(server, client).await;
+        let mut status = [0; 12];
         let request = format!("GET /metrics HTTP/1.1\r\nPadding: {}\r\n\r\n", "x".repeat(padding));
         stream.write_all(request.as_bytes()).await.is_ok()
             && stream.read_exact(&mut status).await.is_ok()

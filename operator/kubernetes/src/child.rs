@@ -172,7 +172,8 @@ impl<'a> ChildBuilder<'a> {
 
     /// The labels and the annotations that come from the template.
     pub fn inherited(&self) -> (BTreeMap<String, String>, BTreeMap<String, String>) {
-        let (labels, mut annotations) = (self.template.labels.clone(), self.template.annotations.clone());
+        let labels = self.template.labels.clone();
+        let mut annotations = self.template.annotations.clone();
         if !(labels.is_empty() && annotations.is_empty()) {
             let keys =
                 json!({"labels": Vec::from_iter(labels.keys()), "annotations": Vec::from_iter(annotations.keys())});

@@ -241,7 +241,8 @@ impl Metrics {
         let namespace = plan.namespace.as_str();
         let mut now = ExportedSeries::default();
         for status in &plan.statuses {
-            let (kind, name) = (status.object.kind(), status.object.name());
+            let kind = status.object.kind();
+            let name = status.object.name();
             if let Some(end) = status.facts.certificate_not_after {
                 let labels = ObjectLabels {
                     namespace: namespace.to_owned(),

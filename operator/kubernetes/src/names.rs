@@ -314,7 +314,8 @@ pub fn owner_of(identity: &Identity) -> ObjectRef {
 
 /// The labels of every child of an object.
 pub fn labels(owner: &ObjectRef, consortium: Option<&ConsortiumName>) -> BTreeMap<String, String> {
-    let (kind, name) = (owner.kind(), owner.name());
+    let kind = owner.kind();
+    let name = owner.name();
     let application = format!("althing-{}", kind.to_ascii_lowercase());
     let mut labels = BTreeMap::from(
         [

@@ -155,7 +155,8 @@ mod tests {
 
     #[test]
     fn changes_that_come_together_are_one_reconciliation() {
-        let (mut waiting, start) = (QueueState::default(), Instant::now());
+        let mut waiting = QueueState::default();
+        let start = Instant::now();
         for millisecond in 0..100 {
             waiting.push("a", start + DEBOUNCE + Duration::from_millis(millisecond));
         }
@@ -171,7 +172,8 @@ mod tests {
 
     #[test]
     fn a_namespace_runs_once_at_a_time_and_no_change_is_lost() {
-        let (mut waiting, start) = (QueueState::default(), Instant::now());
+        let mut waiting = QueueState::default();
+        let start = Instant::now();
         waiting.push("a", start);
         assert_eq!(waiting.next(start), run("a"));
         waiting.push("a", start);
@@ -183,7 +185,8 @@ mod tests {
 
     #[test]
     fn a_sooner_moment_replaces_a_later_one() {
-        let (mut waiting, start) = (QueueState::default(), Instant::now());
+        let mut waiting = QueueState::default();
+        let start = Instant::now();
         waiting.push("a", start + 6000 * DEBOUNCE);
         waiting.push("a", start + DEBOUNCE);
         assert_eq!(waiting.next(start), NextWork::Wait(start + DEBOUNCE));
@@ -191,7 +194,8 @@ mod tests {
 
     #[test]
     fn changes_wait_when_their_namespace_is_paused() {
-        let (mut waiting, start) = (QueueState::default(), Instant::now());
+        let mut waiting = QueueState::default();
+        let start = Instant::now();
         let end = start + SLOW;
         waiting.push("a", start);
         waiting.pause("a", end);
@@ -215,7 +219,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_waiting_task_gets_what_is_pushed_after_a_pause() {
-        let (queue, started) = (Queue::default(), Instant::now());
+        let queue = Queue::default();
+        let started = Instant::now();
         queue.push_after("later", Duration::from_secs(3600));
         assert_eq!(next_after(queue, |queue| queue.push("sooner")).await, "sooner");
         assert!(started.elapsed() >= DEBOUNCE);
@@ -232,7 +237,8 @@ mod tests {
 
     #[test]
     fn quick_namespace_goes_first_when_slow_ones_are_running() {
-        let (queue, start) = (Queue::with_slow_max(1), Instant::now());
+        let queue = Queue::with_slow_max(1);
+        let start = Instant::now();
         for (place, (namespace, took)) in (0..).zip([("a", SLOW), ("b", SLOW), ("c", DEBOUNCE)]) {
             queue.charge(namespace, took);
             queue.inner().push(namespace, start + place * DEBOUNCE);

@@ -19,7 +19,8 @@ struct TooLong;
 
 /// Bounds each line, because a list is one line and a watch has one for each event.
 pub(crate) fn bounded(body: impl Body<Data = Bytes, Error = BoxError>) -> impl Body<Data = Bytes, Error = BoxError> {
-    let (mut line, mut carry) = (0, Vec::new());
+    let mut line = 0;
+    let mut carry = Vec::new();
     StreamBody::new(body.into_data_stream().map(move |data| {
         let data = data?;
         line = if data.contains(&b'\n') { 0 } else { line + data.len() };
@@ -36,7 +37,8 @@ fn replace_invalid(carry: &mut Vec<u8>, data: Bytes) -> Bytes {
     if carry.is_empty() && str::from_utf8(&data).is_ok() {
         return data;
     }
-    let (bytes, mut text) = ([&std::mem::take(carry)[..], &data].concat(), String::new());
+    let bytes = [&std::mem::take(carry)[..], &data].concat();
+    let mut text = String::new();
     for chunk in bytes.utf8_chunks() {
         if !carry.is_empty() {
             text.push('?');

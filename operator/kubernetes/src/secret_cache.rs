@@ -172,7 +172,8 @@ impl SecretCache {
         let entry = Entry::of(&secret.metadata, Item::Secret(SecretMetadata::of(&secret.metadata)));
         if secrets::entry(&secret, althing_key_files::PASSPHRASE).is_some() {
             // The first opening can take a second. Its outcome is remembered, so that later ones may run on the runtime's threads.
-            let (identity, secret) = (identity.clone(), secret.clone());
+            let identity = identity.clone();
+            let secret = secret.clone();
             let _ = tokio::task::spawn_blocking(move || secrets::private_key(&identity, &secret).is_ok()).await;
         }
         let state = key_state(identity, location, &secret);

@@ -154,7 +154,8 @@ fn owner(secret: &Secret) -> Option<String> {
 
 /// The writer of a manifest chooses the Secret's name, and may have no right to Secrets. So the Secret has to name the object in return.
 pub(crate) fn key_state(identity: &Identity, location: &KeyLocation, secret: &Secret) -> KeyState {
-    let (wanted, name) = (names::owner_of(identity), &location.secret);
+    let wanted = names::owner_of(identity);
+    let name = &location.secret;
     match (owner(secret), private_key(identity, secret).map(|key| key.public())) {
         (Some(other), _) if other != wanted.to_string() => KeyState::Unreadable(format!(
             "Secret {name} is {other}'s; one of the two objects needs another name"

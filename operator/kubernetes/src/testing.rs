@@ -244,7 +244,8 @@ impl Fixture {
 
     fn entropy(&mut self) -> impl FnMut(&mut [u8]) + use<> {
         self.draws += 1;
-        let (seed, mut counter) = (self.draws, 0_u64);
+        let seed = self.draws;
+        let mut counter = 0_u64;
         move |bytes: &mut [u8]| {
             for chunk in bytes.chunks_mut(32) {
                 counter += 1;

@@ -188,7 +188,8 @@ pub(super) fn remove_temporaries(folder: &Path) -> Result<(), LocalError> {
     };
     for entry in listed {
         let entry = entry.map_err(|e| LocalError::file("list", folder, e))?;
-        let (name, path) = (entry.file_name(), entry.path());
+        let name = entry.file_name();
+        let path = entry.path();
         let is_folder = entry.file_type().is_ok_and(|kind| kind.is_dir());
         if is_folder && name != "data" && name != "log" {
             remove_temporaries(&path)?;

@@ -18,7 +18,8 @@ pub(super) fn faults(all: &Manifests, namespace: &Namespace) -> Faults {
     let mut faults = Faults::new();
     for (node, object) in all.namespaces.get(namespace).into_iter().flat_map(|it| &it.nodes) {
         for secret in given_secrets(&object.spec) {
-            let (name, keys) = (&secret.name, secret.files.join(", "));
+            let name = &secret.name;
+            let keys = secret.files.join(", ");
             let fault = match all.secrets.get(&(namespace.clone(), name.clone())) {
                 None => format!("Secret {name} of namespace {namespace} is not among the manifests; add it"),
                 Some(found) if secret.files.iter().any(|key| found.get(key).is_some()) => continue,

@@ -39,7 +39,8 @@ mod tests {
     #[test]
     fn no_two_keys_are_equal() {
         for kind in [KeyKind::P256, KeyKind::Secp256k1, KeyKind::Sm2, KeyKind::Sm2Account] {
-            let (one, other) = (make("a key", kind).unwrap(), make("a key", kind).unwrap());
+            let one = make("a key", kind).unwrap();
+            let other = make("a key", kind).unwrap();
             let half = |pem: &str| public_key(kind.purpose(), pem.as_bytes()).unwrap();
             assert_eq!(half(&one).kind(), kind);
             assert_ne!(half(&one), half(&other));

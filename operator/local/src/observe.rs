@@ -21,7 +21,8 @@ use althing_operator::status::{ObjectRef, ObjectStatus};
 /// Everything a plan of the namespace depends on.
 pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<Observed, LocalError> {
     let layout = &supervisor.layout;
-    let (mut processes, mut runs) = (BTreeMap::new(), BTreeMap::new());
+    let mut processes = BTreeMap::new();
+    let mut runs = BTreeMap::new();
     for record in record::all(layout, namespace)? {
         let found = supervisor.observe(&record);
         let run = match found.state {

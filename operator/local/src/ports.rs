@@ -172,10 +172,8 @@ mod tests {
 
     #[test]
     fn offset_passes_over_the_ports_of_another_consortium() {
-        let (mut allocation, requested) = (
-            PortAllocation::default(),
-            requests(&[("a", [None; 4]), ("b", [None; 4])]),
-        );
+        let mut allocation = PortAllocation::default();
+        let requested = requests(&[("a", [None; 4]), ("b", [None; 4])]);
         let metrics_of_the_first = |port| (9545..9549).contains(&port);
         allocation
             .allocate(&requested, first_ports(1000).unwrap(), metrics_of_the_first)

@@ -21,10 +21,8 @@ pub(super) fn name(binary: &Path) -> Result<String, LocalError> {
 }
 
 pub(super) fn sha256(path: &Path) -> io::Result<String> {
-    let (mut file, mut digest) = (
-        BufReader::with_capacity(1 << 20, File::open(path)?),
-        Context::new(&SHA256),
-    );
+    let mut file = BufReader::with_capacity(1 << 20, File::open(path)?);
+    let mut digest = Context::new(&SHA256);
     loop {
         let part = file.fill_buf()?;
         if part.is_empty() {

@@ -66,7 +66,8 @@ impl Supervisor {
     /// Starts a node unless it is running. The record is written before and after the start, so a crash in between leaves no untracked
     /// process.
     pub(super) fn start(&self, process: &Process, children: &mut Children) -> Result<(), LocalError> {
-        let (namespace, node) = (&process.namespace, &process.node);
+        let namespace = &process.namespace;
+        let node = &process.node;
         let before = record::read(&self.layout, namespace, node)?;
         if before.as_ref().is_some_and(|found| self.live(found).is_some()) {
             return self.amend(process);
@@ -145,7 +146,8 @@ impl Supervisor {
         {
             None => Ok(()),
             Some((purpose, number)) => {
-                let (node, holder) = (process.node.clone(), port::holder(number));
+                let node = process.node.clone();
+                let holder = port::holder(number);
                 Err(LocalError::PortTaken {
                     node,
                     purpose,

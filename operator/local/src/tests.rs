@@ -229,7 +229,8 @@ fn a_recorded_genesis_never_changes() {
     let fixture = Fixture::new();
     let mut edge = fixture.edge();
     let record = |document: &str| {
-        let (group, document) = (GroupName::new("group-1").unwrap(), document.to_owned());
+        let group = GroupName::new("group-1").unwrap();
+        let document = document.to_owned();
         Step::RecordGenesis(GenesisRecord {
             group,
             id: 1.try_into().unwrap(),

@@ -37,7 +37,8 @@ impl LocalView {
     /// Looks at a state directory; that it does not exist is an empty one.
     pub fn new(root: &Path) -> Self {
         let none = std::time::Duration::ZERO;
-        let (layout, binary) = (Layout::new(root), PathBuf::from(super::NODE_BINARY));
+        let layout = Layout::new(root);
+        let binary = PathBuf::from(super::NODE_BINARY);
         Self {
             supervisor: Supervisor {
                 layout,

@@ -49,7 +49,8 @@ impl SignedBundle {
     /// The bytes that the agency signs.
     pub fn signed(&self) -> Vec<u8> {
         let length = self.certificate.len() as u64;
-        let (certificate, body) = (self.certificate.as_bytes(), self.body.as_bytes());
+        let certificate = self.certificate.as_bytes();
+        let body = self.body.as_bytes();
         [
             DOMAIN,
             &self.sequence.to_be_bytes(),

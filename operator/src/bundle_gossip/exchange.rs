@@ -88,7 +88,8 @@ impl<'a> Exchange<'a> {
 
     /// The request that hands a node the bundles of its consortium that it lacks; `None` if it has all.
     pub fn hand_over(&self, node: &NodeName, answer: &Answer) -> Option<Value> {
-        let (held, mut bytes) = (&answer.result.held, 0);
+        let held = &answer.result.held;
+        let mut bytes = 0;
         let consortium = self.manifests.consortium_of(&ObjectRef::Node(node.clone()))?;
         let lacking = self.stored.iter();
         let lacking = lacking.filter(|(digest, it)| it.consortium == consortium && !held.contains(digest));

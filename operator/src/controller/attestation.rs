@@ -429,7 +429,8 @@ mod tests {
         };
         assert_eq!(check(Some(&attestation), &right, Some(id)), None);
         assert_eq!(check(None, &right, Some(id)), Some(Reason::AttestationMissing));
-        let (mut renamed, mut of_a_node) = (right.clone(), right.clone());
+        let mut renamed = right.clone();
+        let mut of_a_node = right.clone();
         (renamed.name, of_a_node.kind) = ("agency-e", "Node");
         let others = [
             statement(Some("0x02"), None),
@@ -454,7 +455,8 @@ mod tests {
     #[test]
     fn sequence_grows_with_new_facts_and_older_one_is_refused() {
         let (_, id) = key();
-        let (old, new) = (statement(Some("0x01"), None), statement(Some("0x01"), Some("renewed")));
+        let old = statement(Some("0x01"), None);
+        let new = statement(Some("0x01"), Some("renewed"));
         let (first, record) = signed(&old, None);
         let (second, record) = signed(&new, Some(&record));
         let (third, _) = signed(&old, Some(&record));
@@ -474,9 +476,11 @@ mod tests {
     #[test]
     fn one_sequence_stands_for_one_set_of_facts() {
         let (_, id) = key();
-        let (one, other) = (statement(Some("0x01"), None), statement(Some("0x02"), None));
+        let one = statement(Some("0x01"), None);
+        let other = statement(Some("0x02"), None);
         // A record that was lost with its statuses, or two operators that signed at once: both are number 1.
-        let ((first, _), (second, _)) = (signed(&one, None), signed(&other, None));
+        let (first, _) = signed(&one, None);
+        let (second, _) = signed(&other, None);
         assert_eq!((first.sequence, second.sequence), (1, 1));
         let before = |newest| Baseline {
             key: Some(id),
@@ -547,7 +551,8 @@ mod tests {
 
     #[test]
     fn a_line_s_end_that_an_editor_added_is_no_other_fact() {
-        let (one, other) = (statement(None, Some("pem")), statement(None, Some("pem\n")));
+        let one = statement(None, Some("pem"));
+        let other = statement(None, Some("pem\n"));
         assert_eq!(one.unsigned(1), other.unsigned(1));
     }
 }

@@ -119,7 +119,8 @@ impl Effect {
             }
             &ChangeRequest::Frozen(account, is_frozen) => Self::Frozen { account, is_frozen },
             ChangeRequest::Permission(permission, grantees) => {
-                let (before, after) = (state.permissions().get(*permission).entries(), grantees.entries());
+                let before = state.permissions().get(*permission).entries();
+                let after = grantees.entries();
                 Self::Permission {
                     added: after.difference(before).cloned().collect(),
                     removed: before.difference(after).cloned().collect(),

@@ -147,7 +147,8 @@ impl Comparison<'_> {
         stage: Stage,
         blocked_by: Option<String>,
     ) -> Change {
-        let (subject, to) = (request.subject(), request.to());
+        let subject = request.subject();
+        let to = request.to();
         Change {
             id: id.to_string(),
             from: status_text(&self.state().value(&subject)),
@@ -161,7 +162,8 @@ impl Comparison<'_> {
     }
 
     fn compare(&mut self, entry: &Entry) {
-        let (subject, to) = (entry.request.subject(), entry.request.to());
+        let subject = entry.request.subject();
+        let to = entry.request.to();
         let next = self.state().next_number(&subject);
         let is_decided = self.state().target_value(&subject) == to;
         match (entry.number_on(self.state()).cmp(&next), is_decided) {
@@ -246,7 +248,8 @@ impl Comparison<'_> {
     /// Lists another agency's request while it is possible and not yet listed. A request never causes a vote.
     fn record_request(&mut self, request: &AgencyRequest) {
         let entry = &request.entry;
-        let (subject, to) = (entry.request.subject(), entry.request.to());
+        let subject = entry.request.subject();
+        let to = entry.request.to();
         if entry.number_on(self.state()) != self.state().next_number(&subject)
             || self.state().target_value(&subject) == to
         {
@@ -269,7 +272,8 @@ impl Comparison<'_> {
             force: entry.force,
         };
         let eligible_voters: Vec<Voter> = self.eligible_voters().cloned().collect();
-        let (mut manual_voters, mut refused) = (vec![], None);
+        let mut manual_voters = vec![];
+        let mut refused = None;
         for voter in &eligible_voters {
             if self.chain.governance.has_voted(&voter.account, &ballot) {
                 continue;
@@ -347,7 +351,8 @@ impl Comparison<'_> {
 
     fn record_difference(&mut self, entry: &Entry, why: &str) {
         let subject = entry.request.subject();
-        let (state, to) = (self.state().value(&subject), entry.request.to());
+        let state = self.state().value(&subject);
+        let to = entry.request.to();
         let text = format!(
             "{}: {} on the chain, {} declared; {why}",
             entry.field,

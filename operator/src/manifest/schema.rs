@@ -247,7 +247,8 @@ impl SchemaValidator {
     fn number(&mut self, field: &str, value: &Value, schema: &Value) {
         let limit = |name| schema.get(name).and_then(Value::as_f64);
         let Some(number) = value.as_f64() else { return };
-        let (low, high) = (limit("minimum"), limit("maximum"));
+        let low = limit("minimum");
+        let high = limit("maximum");
         if low.is_some_and(|low| number < low) || high.is_some_and(|high| number > high) {
             let accepted = match (low, high) {
                 (Some(low), Some(high)) => format!("{low} to {high}"),

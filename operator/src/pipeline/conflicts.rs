@@ -23,16 +23,15 @@ use crate::status::{ObjectRef, Reason};
 impl Outcomes {
     /// Holds the object that has brought each conflict about, so that its accepted spec stays in force.
     pub(super) fn refuse_conflicts(&mut self, ctx: &Context<'_>) {
-        let (mut nodes, mut groups) = (BTreeMap::new(), BTreeMap::new());
+        let mut nodes = BTreeMap::new();
+        let mut groups = BTreeMap::new();
         for (name, facts) in self
             .groups
             .iter()
             .filter_map(|(name, it)| Some((name, it.as_ref().ok()?)))
         {
-            let (genesis, voted) = (
-                ChainSettings::from(&facts.genesis.genesis),
-                self.voted_settings(ctx, facts),
-            );
+            let genesis = ChainSettings::from(&facts.genesis.genesis);
+            let voted = self.voted_settings(ctx, facts);
             let config = &facts.group.config;
             let since_vote = voted.as_ref().and_then(|voted| voted.check_group(config).err());
             let since_vote = since_vote.filter(|_| has_edited_group_settings(ctx, name));
@@ -117,7 +116,8 @@ impl Outcomes {
     }
 
     fn voted_settings(&self, ctx: &Context<'_>, facts: &GroupFacts) -> Option<ChainSettings> {
-        let (name, genesis) = (&facts.group.name, &facts.genesis.genesis);
+        let name = &facts.group.name;
+        let genesis = &facts.genesis.genesis;
         let (timeout_ms, sealers) = match self.chain_view(ctx, name).map(|view| &view.governance) {
             Some(governance) => (
                 governance.system_config(&SystemConfig::from(genesis)).timeout_ms,

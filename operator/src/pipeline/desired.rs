@@ -69,7 +69,8 @@ impl Outcomes {
 
     fn store(&self, node: &NodeName) -> Option<(NodeName, DesiredStore)> {
         let own = self.nodes.get(node)?.as_ref().ok()?.own.as_ref()?;
-        let (phase, storage) = (own.store?.phase, own.spec.storage.clone());
+        let phase = own.store?.phase;
+        let storage = own.spec.storage.clone();
         Some((node.clone(), DesiredStore { storage, phase }))
     }
 

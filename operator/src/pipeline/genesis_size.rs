@@ -86,7 +86,8 @@ impl Outcomes {
         new.sort_by_cached_key(|it| (can_be_refused(it), it.group.id));
         let mut refused = vec![];
         for facts in new {
-            let (name, document) = (&facts.group.name, &facts.genesis.document);
+            let name = &facts.group.name;
+            let document = &facts.genesis.document;
             let members = members(name);
             let lack = taken.lack(document, &members, ctx.observed.genesis_room);
             match lack.filter(|_| can_be_refused(facts)) {

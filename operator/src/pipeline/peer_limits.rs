@@ -27,7 +27,8 @@ impl Outcomes {
     pub(super) fn refuse_lack_of_places(&mut self, ctx: &Context<'_>) {
         let sealers = self.group_sealers(ctx);
         let hold = |text: String| Hold::stalled(Reason::InvalidSpec, text);
-        let (mut nodes, mut groups) = (vec![], vec![]);
+        let mut nodes = vec![];
+        let mut groups = vec![];
         for (node, id, config) in self.own_configs() {
             let Some(lack) = lack_of_places(&sealers, config, id) else {
                 continue;
@@ -87,10 +88,8 @@ impl Outcomes {
 
 /// The conflict in words, if the node `id` has fewer places than fellows.
 pub(super) fn lack_of_places(sealers: &[GroupSealers], config: &NodeConfig, id: &NodeId) -> Option<String> {
-    let (places, needed) = (
-        config.p2p.max_nodes,
-        fellows(sealers.iter().map(|it| &it.all), id).len(),
-    );
+    let places = config.p2p.max_nodes;
+    let needed = fellows(sealers.iter().map(|it| &it.all), id).len();
     ((places as usize) < needed).then(|| {
         let groups: Vec<_> = sealers.iter().filter(|it| it.all.contains(id)).collect();
         format!(

@@ -70,7 +70,8 @@ fn check_size(bytes: usize) -> Outcome<()> {
 fn beyond_config_map(groups: &mut Vec<&GroupFacts>, is_run: impl Fn(&GroupFacts) -> bool) -> Vec<Obstacle> {
     let stays = |group: &GroupFacts| is_run(group) || group.genesis.genesis.accounts.is_empty();
     groups.sort_by_key(|group| (!stays(group), group.is_new, group.group.id));
-    let (mut bytes, mut refused) = (0, vec![]);
+    let mut bytes = 0;
+    let mut refused = vec![];
     groups.retain(|group| {
         let with_it = bytes + group.genesis.document.len();
         let fits = stays(group) || with_it <= NODE_KIB_MAX << 10;
@@ -120,7 +121,8 @@ impl Outcomes {
         let mut own: Vec<_> = own.collect();
         own.sort_by_key(|(name, ..)| !ctx.observed.processes.contains_key(*name));
         let sealers = self.group_sealers(ctx);
-        let (mut runtimes, mut bytes) = (NodeRuntimes::new(), 0);
+        let mut runtimes = NodeRuntimes::new();
+        let mut bytes = 0;
         for (name, facts, own) in own {
             let mut runtime = check_size(bytes).and_then(|()| self.run(ctx, cut_offs, &sealers, name, facts, own));
             if let Ok(NodeRuntime { files, process, .. }) = &mut runtime {
@@ -200,7 +202,8 @@ impl Outcomes {
     /// The groups that a node runs, by ascending number, and notes on those left out. One invalid group must block neither the node's other
     /// groups nor its repair.
     fn groups_to_run(&self, ctx: &Context<'_>, node: &NodeName) -> Outcome<(Vec<&GroupFacts>, Vec<String>)> {
-        let (mut groups, mut left_out) = (vec![], vec![]);
+        let mut groups = vec![];
+        let mut left_out = vec![];
         let run = inventory::groups_run(ctx, node);
         for name in self.groups_of(ctx, node) {
             let obstacle = match self.groups.get(&name) {
@@ -259,7 +262,8 @@ impl Outcomes {
         let names = self.groups_of(ctx, node).into_iter();
         let mut groups = names.filter_map(|name| self.groups.get(&name)?.as_ref().ok());
         let group = &groups.find(|known| joins_over_another_genesis(ctx, node, known))?.group;
-        let (name, id) = (&group.name, group.id);
+        let name = &group.name;
+        let id = group.id;
         let text = format!(
             "Group {name}: the node has a group {id} already, with another genesis. Let another node join, or stop this one and \
              move its conf/group.{id}.genesis and data/group{id} away"

@@ -146,11 +146,13 @@ pub fn first(text: &str) -> Result<CertificateFacts, InspectError> {
 /// Checks that the first certificate of `subject` was issued by the first of `issuer`: names, authority, edition and signature. The caller
 /// checks the dates.
 pub fn verify_issued_by(subject: &str, issuer: &str) -> Result<(), InspectError> {
-    let (subject, issuer) = (blocks(subject)?, blocks(issuer)?);
+    let subject = blocks(subject)?;
+    let issuer = blocks(issuer)?;
     let (Some(subject_pem), Some(issuer)) = (subject.first(), issuer.first()) else {
         return Err(InspectError::Malformed("no certificate".to_owned()));
     };
-    let (subject, issuer) = (parse(subject_pem)?, parse(issuer)?);
+    let subject = parse(subject_pem)?;
+    let issuer = parse(issuer)?;
     let issuer_name = common_name(issuer.subject());
     if subject.issuer().as_raw() != issuer.subject().as_raw() {
         return Err(InspectError::Issuer {
@@ -171,7 +173,8 @@ pub fn verify_issued_by(subject: &str, issuer: &str) -> Result<(), InspectError>
 /// An SM2 key is certified by SM2 keys alone, and these certify nothing else.
 fn check_edition(subject: &X509Certificate<'_>, issuer: &X509Certificate<'_>) -> Result<(), InspectError> {
     let edition = |certificate: &X509Certificate<'_>| key_of(certificate).map(|(cryptography, _)| cryptography);
-    let (found, accepted) = (edition(subject), edition(issuer));
+    let found = edition(subject);
+    let accepted = edition(issuer);
     let is_sm = |edition| edition == Some(Cryptography::Sm);
     if is_sm(found) == is_sm(accepted) {
         return Ok(());

@@ -80,7 +80,8 @@ impl From<&Status> for AgentReport {
             remedy: plain(&it.remedy),
         };
         let change = |it: &Change| {
-            let (summary, signed) = (plain(&it.summary), it.signers.len());
+            let summary = plain(&it.summary);
+            let signed = it.signers.len();
             let next = if it.is_signed() {
                 "waits for an agent with coins to execute it"
             } else {

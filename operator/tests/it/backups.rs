@@ -101,7 +101,8 @@ fn node_stays_as_it_is_when_its_backups_cannot_work() {
 
 #[test]
 fn status_has_the_oldest_good_backup_and_names_a_failure() {
-    let (all, mut edge) = (with_backup(&sample(), |_| ()), new_cluster());
+    let all = with_backup(&sample(), |_| ());
+    let mut edge = new_cluster();
     edge.converge(&all, "trade", now());
     edge.report_healthy(&all);
     let mut report = |group: u32, taken_at, error: Option<&str>| {
@@ -135,7 +136,8 @@ fn status_has_the_oldest_good_backup_and_names_a_failure() {
 
 #[test]
 fn group_is_marked_for_good_by_the_first_block_of_its_genesis() {
-    let (all, mut edge) = (sample(), new_cluster());
+    let all = sample();
+    let mut edge = new_cluster();
     edge.converge(&all, "trade", now());
     edge.report_healthy(&all);
     let reports = edge.observed.reports.values_mut();

@@ -91,7 +91,8 @@ fn report(edge: &mut MemoryEdge, letter: char, cause: Cause) {
     let Some(ObservedAgent::Reports(report)) = edge.observed.agents.get_mut(&agent(letter)) else {
         panic!("{letter} does not report");
     };
-    let (message, remedy) = ("it is so".to_owned(), "mend it".to_owned());
+    let message = "it is so".to_owned();
+    let remedy = "mend it".to_owned();
     let place = if cause.is_warning() {
         &mut report.warning
     } else {

@@ -42,7 +42,9 @@ fn document(kind: &str, name: &str, spec: &Value) -> Value {
 
 /// The bundle of agency-a: the agency, node-0 and its hash of group-1.
 fn bundle(plan: &NamespacePlan) -> Vec<Value> {
-    let (of_agency, of_node, of_group) = (facts(plan, &agency()), facts(plan, &node_0()), facts(plan, &group_1()));
+    let of_agency = facts(plan, &agency());
+    let of_node = facts(plan, &node_0());
+    let of_group = facts(plan, &group_1());
     let signed = &of_group.attestations[&AgencyName::new("agency-a").unwrap()];
     let genesis = plan
         .desired
@@ -259,7 +261,8 @@ fn facts_are_refused_when_attestation_is_missing() {
 #[test]
 fn an_older_bundle_is_refused_and_what_was_known_stays_in_force() {
     let mut fixture = fixture();
-    let (old, mut edge) = (fixture.bundle.clone(), MemoryEdge::default());
+    let old = fixture.bundle.clone();
+    let mut edge = MemoryEdge::default();
     let new = fixture.moved();
     let plan = fixture.read_by(&mut edge, &new);
     assert_eq!(facts(&plan, &node_0()).address.as_deref(), Some("moved.example:30300"));
@@ -281,7 +284,8 @@ fn an_older_bundle_is_refused_and_what_was_known_stays_in_force() {
 #[test]
 fn older_bundle_stays_refused_when_its_node_was_deleted() {
     let mut fixture = fixture();
-    let (old, mut edge) = (fixture.bundle.clone(), MemoryEdge::default());
+    let old = fixture.bundle.clone();
+    let mut edge = MemoryEdge::default();
     let new = fixture.moved();
     fixture.read_by(&mut edge, &new);
     fixture.read_by(&mut edge, &new[..1]);
@@ -303,7 +307,8 @@ fn documents_of_a_bundle_may_come_in_any_order() {
 
 #[test]
 fn attestation_is_refused_when_swapped_after_import() {
-    let (fixture, mut edge) = (fixture(), MemoryEdge::default());
+    let fixture = fixture();
+    let mut edge = MemoryEdge::default();
     fixture.read_by(&mut edge, &fixture.bundle);
     let mut swapped = fixture.bundle.clone();
     let theirs = swapped[0].pointer("/spec/external/attestation").unwrap().clone();
@@ -314,7 +319,8 @@ fn attestation_is_refused_when_swapped_after_import() {
 
 #[test]
 fn an_account_swapped_in_git_is_refused_and_the_known_one_stays() {
-    let (fixture, mut edge) = (fixture(), MemoryEdge::default());
+    let fixture = fixture();
+    let mut edge = MemoryEdge::default();
     let known = facts(&fixture.read_by(&mut edge, &fixture.bundle), &agency()).governance_account;
     let mut swapped = fixture.bundle.clone();
     *swapped[0].pointer_mut("/spec/external/governanceAccount").unwrap() = json!(format!("0x{}", "07".repeat(20)));
@@ -328,7 +334,8 @@ fn an_account_swapped_in_git_is_refused_and_the_known_one_stays() {
 
 #[test]
 fn facts_that_cannot_be_read_leave_the_known_ones_in_force() {
-    let (fixture, mut edge) = (fixture(), MemoryEdge::default());
+    let fixture = fixture();
+    let mut edge = MemoryEdge::default();
     fixture.read_by(&mut edge, &fixture.bundle);
     for (number, object, field) in [
         (0, agency(), "certificate"),
@@ -458,7 +465,8 @@ fn advice_names_the_consortium_when_the_chain_id_differs() {
 
 #[test]
 fn two_agencies_that_claim_one_name_are_told_apart() {
-    let (first, mut edge) = (fixture(), MemoryEdge::default());
+    let first = fixture();
+    let mut edge = MemoryEdge::default();
     first.read_by(&mut edge, &first.bundle);
     // Another agency under the same name and the same registrar: its key is another one.
     let all = sample();

@@ -372,7 +372,8 @@ fn node_status_reports_the_earliest_expiry() {
     fixture.edge.observed.identities.get_mut(&own).unwrap().certificate = None;
     let later = now() + SignedDuration::from_hours(24);
     let (_, plan) = fixture.edge.converge(&fixture.all, "trade", later);
-    let (first, second) = (fixture.facts(&listener()).not_after, fixture.facts(&own).not_after);
+    let first = fixture.facts(&listener()).not_after;
+    let second = fixture.facts(&own).not_after;
     assert!(first < second, "the node's was issued a day later");
     let reported = status(&plan, &ObjectRef::Node(node("node-0")));
     assert_eq!(reported.facts.certificate_not_after, Some(first));

@@ -487,7 +487,8 @@ fn a_node_is_dialled_at_the_port_that_it_listens_on() {
 #[test]
 fn drain_waits_when_a_stopped_node_would_lose_its_volume() {
     let (all, mut edge) = running_in_cluster();
-    let (kind, message) = (ObstructionKind::VolumeDeleted, "its claim is being deleted".to_owned());
+    let kind = ObstructionKind::VolumeDeleted;
+    let message = "its claim is being deleted".to_owned();
     edge.observed.processes.get_mut(&node("node-1")).unwrap().state = ProcessState::Stopped;
     edge.observed
         .obstructed

@@ -197,7 +197,8 @@ fn node_folder_and_config_ini_use_edition_file_names() {
         ),
     ] {
         let (_, round) = Fixture::settled(edition);
-        let (node, chain) = (round.node.unwrap(), round.chain.unwrap());
+        let node = round.node.unwrap();
+        let chain = round.chain.unwrap();
         let own = node.own.clone().unwrap();
         let made = node_files(&node, &own, (&chain, &Default::default()), &[], &[]).unwrap();
         let mut paths: Vec<_> = made.files.iter().map(|file| file.at.path.as_str()).collect();

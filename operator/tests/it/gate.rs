@@ -193,7 +193,8 @@ fn later_sealer_still_counts_when_no_own_node_answers() {
         edge.observed.reports.clear();
         edge.observed.unresponsive.insert(node("node-1"));
         edge.observed.processes.get_mut(&node("node-1")).unwrap().state = state;
-        let (name, own) = (GroupName::new("group-1").unwrap(), BTreeSet::from([node("node-1")]));
+        let name = GroupName::new("group-1").unwrap();
+        let own = BTreeSet::from([node("node-1")]);
         let group = DeclaredGroup {
             name: name.clone(),
             id: 1_u32.try_into().unwrap(),

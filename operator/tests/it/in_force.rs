@@ -83,7 +83,8 @@ fn chain_id_can_change_only_until_a_genesis_has_it() {
     let (all, mut edge) = running_in_cluster();
     assert_stays_in_force(&all, &mut edge, "Consortium/trade", edit);
 
-    let (bare, mut edge) = (changed(&all, "trade", |it| it.groups.clear()), MemoryEdge::default());
+    let bare = changed(&all, "trade", |it| it.groups.clear());
+    let mut edge = MemoryEdge::default();
     edge.converge(&bare, "trade", now());
     let plan = edge.plan(&changed(&bare, "trade", edit), "trade", now());
     assert!(status(&plan, "Consortium/trade").is(ConditionType::Ready));
@@ -219,7 +220,8 @@ fn plan_creates_nothing_that_conflicts_with_backup_after_loss() {
 fn deny_and_allow_lists_exempt_sealers_of_shared_groups() {
     let (all, mut edge) = running();
     let id = |name: &str| edge.observed.processes[&node(name)].process.node_id;
-    let (sealers, free) = ([id("node-0"), id("node-1"), id("node-2"), id("node-3")], id("node-5"));
+    let sealers = [id("node-0"), id("node-1"), id("node-2"), id("node-3")];
+    let free = id("node-5");
     let listed = changed(&all, "trade", |namespace| {
         let p2p = namespace
             .nodes

@@ -60,13 +60,11 @@ fn agency_d() -> ObjectRef {
 
 #[test]
 fn agency_requests_certificate_when_chain_key_is_remote() {
-    let (mut hub, mut home) = (
-        MemoryEdge::default(),
-        MemoryEdge {
-            draws: 1000,
-            ..MemoryEdge::default()
-        },
-    );
+    let mut hub = MemoryEdge::default();
+    let mut home = MemoryEdge {
+        draws: 1000,
+        ..MemoryEdge::default()
+    };
     let (_, plan) = hub.converge(&registrar("", ""), "hub", now());
     let consortium = ObjectRef::Consortium("trade".to_owned().try_into().unwrap());
     let chain = facts(&plan, &consortium).certificate.unwrap();
@@ -170,19 +168,18 @@ fn answer_without_account_is_accepted_and_own_account_reported() {
 
 #[test]
 fn agency_stalls_when_answer_has_wrong_chain_or_key() {
-    let (mut hub, mut other) = (
-        MemoryEdge::default(),
-        MemoryEdge {
-            draws: 500,
-            ..MemoryEdge::default()
-        },
-    );
+    let mut hub = MemoryEdge::default();
+    let mut other = MemoryEdge {
+        draws: 500,
+        ..MemoryEdge::default()
+    };
     let consortium = ObjectRef::Consortium("trade".to_owned().try_into().unwrap());
     let chain_of = |edge: &mut MemoryEdge| {
         let (_, plan) = edge.converge(&registrar("", ""), "hub", now());
         facts(&plan, &consortium).certificate.unwrap()
     };
-    let (chain, foreign) = (chain_of(&mut hub), chain_of(&mut other));
+    let chain = chain_of(&mut hub);
+    let foreign = chain_of(&mut other);
     let mut home = MemoryEdge {
         draws: 1000,
         ..MemoryEdge::default()
@@ -209,7 +206,8 @@ fn revocation_list_is_signed_and_refused_when_altered() {
     );
     let consortium = ObjectRef::Consortium("trade".to_owned().try_into().unwrap());
     let reported = facts(&plan, &consortium);
-    let (chain, signed) = (reported.certificate.unwrap(), reported.revocations.unwrap());
+    let chain = reported.certificate.unwrap();
+    let signed = reported.revocations.unwrap();
     let (steps, _) = hub.converge(&registrar("", &list), "hub", now());
     assert!(steps.is_empty(), "it is signed once: {steps:#?}");
 
@@ -239,13 +237,11 @@ fn revocation_list_is_signed_and_refused_when_altered() {
 
 /// The hub with agency D admitted, and D's home with the answer taken in; D's facts.
 fn admitted() -> (MemoryEdge, String, StatusFacts) {
-    let (mut hub, mut home) = (
-        MemoryEdge::default(),
-        MemoryEdge {
-            draws: 1000,
-            ..MemoryEdge::default()
-        },
-    );
+    let mut hub = MemoryEdge::default();
+    let mut home = MemoryEdge {
+        draws: 1000,
+        ..MemoryEdge::default()
+    };
     let consortium = ObjectRef::Consortium("trade".to_owned().try_into().unwrap());
     let chain = facts(&hub.converge(&registrar("", ""), "hub", now()).1, &consortium)
         .certificate
@@ -335,10 +331,8 @@ fn registrar_response(name: &str, request: &str, fingerprint: &str) -> (Vec<Stri
 #[test]
 fn admitted_request_is_not_signed_when_name_is_foreign() {
     let (_, _, reported) = admitted();
-    let (request, fingerprint) = (
-        reported.certificate_signing_request.unwrap(),
-        reported.csr_fingerprint.unwrap(),
-    );
+    let request = reported.certificate_signing_request.unwrap();
+    let fingerprint = reported.csr_fingerprint.unwrap();
     let (steps, _, _) = registrar_response("agency-d", &request, &fingerprint);
     assert!(
         steps.iter().any(|step| step.contains("agency-ca/agency-d")),

@@ -67,7 +67,8 @@ fn failed(why: impl std::fmt::Display) -> MemoryError {
 impl MemoryEdge {
     fn entropy(&mut self) -> impl FnMut(&mut [u8]) + use<> {
         self.draws += 1;
-        let (seed, mut counter) = (self.draws, 0_u64);
+        let seed = self.draws;
+        let mut counter = 0_u64;
         move |bytes: &mut [u8]| {
             for chunk in bytes.chunks_mut(32) {
                 counter += 1;
@@ -356,7 +357,8 @@ pub(crate) fn node(name: &str) -> NodeName {
 
 /// The sample, running.
 pub(crate) fn running() -> (Manifests, MemoryEdge) {
-    let (all, mut edge) = (sample(), MemoryEdge::default());
+    let all = sample();
+    let mut edge = MemoryEdge::default();
     edge.converge(&all, "trade", now());
     (all, edge)
 }
@@ -367,7 +369,8 @@ pub(crate) fn running_in_cluster() -> (Manifests, MemoryEdge) {
         in_cluster: true,
         ..MemoryEdge::default()
     };
-    let (all, mut edge) = (sample(), edge);
+    let all = sample();
+    let mut edge = edge;
     edge.converge(&all, "trade", now());
     edge.report_healthy(&all);
     edge.converge(&all, "trade", now());

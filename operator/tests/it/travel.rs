@@ -84,10 +84,8 @@ impl Home {
     /// Puts an agency's stored bundle into the manifests.
     fn import(&mut self, record: &str) {
         for document in serde_yaml::from_multiple::<Value>(&manifests_of(record).unwrap()).unwrap() {
-            let (kind, name) = (
-                document["kind"].as_str().unwrap(),
-                document["metadata"]["name"].as_str().unwrap(),
-            );
+            let kind = document["kind"].as_str().unwrap();
+            let name = document["metadata"]["name"].as_str().unwrap();
             self.put(kind, name, document["spec"].clone());
         }
     }
@@ -157,7 +155,8 @@ impl Home {
 
 /// A and B after the first contact, with the nodes a-0 and b-0.
 fn acquainted() -> (Home, Home) {
-    let (mut a, mut b) = (Home::new(0), Home::new(1000));
+    let mut a = Home::new(0);
+    let mut b = Home::new(1000);
     let consortium =
         |field: &str, value| json!({"chainId": 20260, "cryptography": edition().to_string(), field: value});
     a.put("Consortium", "trade", consortium("registrar", json!({"managed": {}})));
@@ -200,7 +199,8 @@ fn address(home: &mut Home) -> (String, Option<FactSource>) {
 }
 
 fn exchange(a: &mut Home, b: &mut Home) {
-    let (of_a, of_b) = (a.bundle("a"), b.bundle("b"));
+    let of_a = a.bundle("a");
+    let of_b = b.bundle("b");
     a.hear(of_b);
     b.hear(of_a);
 }
@@ -295,10 +295,8 @@ fn forged_and_huge_bundles_are_refused_with_a_sentence() {
         ..b.bundle("b")
     };
     let body = b.bundle("b").body;
-    let (moved, huge) = (
-        next(body.replace("first:1", "forged:1"), &mut b),
-        next(" ".repeat(BUNDLE_BYTES_MAX), &mut b),
-    );
+    let moved = next(body.replace("first:1", "forged:1"), &mut b);
+    let huge = next(" ".repeat(BUNDLE_BYTES_MAX), &mut b);
     for (bundle, words) in [
         (a.signed("a", moved.clone()), "not signed by the agency's key"),
         (b.signed("b", moved), "a signature of another key or over other facts"),

@@ -220,7 +220,8 @@ fn a_wish_of_an_older_number_is_inert() {
         number,
         force: true,
     };
-    let (in_, out) = (ballot(Role::Observer, 1), ballot(Role::Free, 2));
+    let in_ = ballot(Role::Observer, 1);
+    let out = ballot(Role::Free, 2);
     let voters = ["agency-b", "agency-c"].map(|agency| fixture.account(agency));
     for ballot in [in_, out] {
         for account in voters {

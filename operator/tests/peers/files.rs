@@ -68,7 +68,8 @@ struct FixedEntropy(u64);
 impl FixedEntropy {
     fn next(&mut self) -> impl FnMut(&mut [u8]) + use<> {
         self.0 += 1;
-        let (seed, mut counter) = (self.0, 0_u64);
+        let seed = self.0;
+        let mut counter = 0_u64;
         move |bytes: &mut [u8]| {
             for chunk in bytes.chunks_mut(32) {
                 counter += 1;
@@ -88,7 +89,8 @@ impl PkiFiles {
         let chain_id = Identity::first_chain_ca(ConsortiumName::new("trade").unwrap());
         let agency_id = Identity::AgencyCa(agency_name.clone());
         let clients_id = Identity::ClientAuthority(agency_name);
-        let (node_id, listener_id) = (Identity::Node(node_name.clone()), Identity::Listener(node_name));
+        let node_id = Identity::Node(node_name.clone());
+        let listener_id = Identity::Listener(node_name);
         let mut key =
             |identity: &Identity| PrivateKey::generate(identity.kind().key(edition), &mut draws.next()).unwrap();
         let [chain_key, agency_key, node_key, clients_key, listener_key] =

@@ -16,7 +16,8 @@ fn in_sm() -> PkiFiles {
 
 #[test]
 fn a_node_leads_to_its_chain_by_its_agency_and_to_no_other() {
-    let (ours, others) = (in_sm(), PkiFiles::new(Cryptography::Sm, 100));
+    let ours = in_sm();
+    let others = PkiFiles::new(Cryptography::Sm, 100);
     for peer in PEERS {
         peer.chain(&ours.chain, &ours.agency, &ours.node).unwrap();
         for (what, [chain, agency, node]) in [
@@ -35,7 +36,8 @@ fn a_node_leads_to_its_chain_by_its_agency_and_to_no_other() {
 
 #[test]
 fn a_p_256_leaf_under_an_sm2_agency_of_the_same_name_is_refused() {
-    let (ours, standard) = (in_sm(), PkiFiles::new(Cryptography::Standard, 1));
+    let ours = in_sm();
+    let standard = PkiFiles::new(Cryptography::Standard, 1);
     for peer in PEERS {
         let refusal = peer.chain(&ours.chain, &ours.agency, &standard.node).unwrap_err();
         assert!(!refusal.is_empty(), "{peer:?}");
@@ -71,7 +73,8 @@ fn a_request_is_signed_with_its_own_key() {
 
 #[test]
 fn a_list_is_its_agency_s_and_names_the_node_that_is_revoked() {
-    let (made, others) = (in_sm(), PkiFiles::new(Cryptography::Sm, 100));
+    let made = in_sm();
+    let others = PkiFiles::new(Cryptography::Sm, 100);
     for peer in PEERS {
         let serials = peer.list(&made.agency, &made.list).unwrap();
         assert_eq!(serials.as_slice(), [made.serial.as_str()], "{peer:?}");

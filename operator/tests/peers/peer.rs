@@ -45,7 +45,8 @@ impl Peer {
 
     /// Whether a certificate leads to a root by an authority between.
     pub(crate) fn chain(self, root: &Path, between: &Path, leaf: &Path) -> Result<(), String> {
-        let (at, [root, between, leaf]) = (seconds(), [root, between, leaf].map(text));
+        let at = seconds();
+        let [root, between, leaf] = [root, between, leaf].map(text);
         let said = match self {
             Self::OpenSsl4 => self.run(&[
                 "verify",
@@ -78,7 +79,8 @@ impl Peer {
     pub(crate) fn list(self, agency: &Path, file: &Path) -> Result<Vec<String>, String> {
         let said = match self {
             Self::OpenSsl4 => {
-                let (agency, file) = (text(agency), text(file));
+                let agency = text(agency);
+                let file = text(file);
                 self.run(&["crl", "-noout", "-verify", "-CAfile", agency, "-in", file])?;
                 let shown = self.run(&["crl", "-noout", "-text", "-in", file])?;
                 let serials = shown
@@ -93,7 +95,8 @@ impl Peer {
 
     /// Whether OpenSSL lets a certificate through beside a list. Go's libraries leave lists to who uses them.
     pub(crate) fn revoked(root: &Path, between: &Path, list: &Path, leaf: &Path) -> Result<(), String> {
-        let (at, [root, between, list, leaf]) = (seconds(), [root, between, list, leaf].map(text));
+        let at = seconds();
+        let [root, between, list, leaf] = [root, between, list, leaf].map(text);
         let listed = [
             "verify",
             "-attime",

@@ -87,7 +87,8 @@ impl Endpoints {
             answers.iter().any(|one| votes(one) >= needed)
         };
         let results = gather(asked.iter().map(|at| request(&self.all[*at].client)), suffice).await;
-        let (mut answers, mut failures) = (Vec::new(), Vec::new());
+        let mut answers = Vec::new();
+        let mut failures = Vec::new();
         for (at, result) in asked.into_iter().zip(results) {
             match result {
                 None => {

@@ -111,7 +111,8 @@ impl Request<'_> {
         let from = self.tip.map_or(0, |old| kept(old) + 1).max(self.first_block);
 
         // The state comes first, since an endpoint may drop it while the events are read.
-        let (mut snapshot, mut is_checked) = (None, false);
+        let mut snapshot = None;
+        let mut is_checked = false;
         if self.to == self.head {
             let settings = match self.unchanged(client, is_extended).await {
                 Some(settings) => settings.clone(),
@@ -150,7 +151,8 @@ impl Request<'_> {
     }
 
     async fn snapshot(&self, client: &Client, settings: OnChain) -> Result<Snapshot, Error> {
-        let (own, at) = (&self.deployment.sides[self.side], Block::Number(self.to));
+        let own = &self.deployment.sides[self.side];
+        let at = Block::Number(self.to);
         let held = held(client, self.deployment, self.side, at).await?;
         let left = match settings.limits.per_day {
             Some(_) => client.call(own.hook, &Hook::leftCall, at).await?.toArrive,
@@ -174,7 +176,8 @@ impl Request<'_> {
         let mut events = Events::default();
         for (address, kinds) in sources {
             let topics = vec![kinds];
-            let (filter, mut next) = (Filter { address, topics }, from);
+            let filter = Filter { address, topics };
+            let mut next = from;
             while next <= self.to {
                 let (logs, last) = client.logs(&filter, next, self.to).await?;
                 let asked = logs.iter().filter(|log| (next..=last).contains(&log.block_number.to()));
@@ -187,7 +190,8 @@ impl Request<'_> {
 
     /// A message that is no transfer of this bridge leaves a gap in the nonces, which stops the agent.
     fn note(&self, log: &Log, events: &mut Events) {
-        let (own, block) = (&self.deployment.sides[self.side], log.block_number.to());
+        let own = &self.deployment.sides[self.side];
+        let block = log.block_number.to();
         if let Some(event) = log.decode::<Mailbox::Dispatch>(own.mailbox) {
             let message = self.deployment.decode(self.side, &event.message);
             events.sent.extend(message.map(|message| Sent {

@@ -182,13 +182,12 @@ impl Agent {
 
     async fn read_chain(&mut self, side: Side) -> Result<(), Halt> {
         let patience = self.patience();
-        let (core, endpoints, progress) = (
-            &mut self.core,
-            &mut self.files.endpoints[side],
-            &mut self.progress[side],
-        );
+        let core = &mut self.core;
+        let endpoints = &mut self.files.endpoints[side];
+        let progress = &mut self.progress[side];
         let is_within = |time: Option<Instant>, span: Duration| time.is_some_and(|it| it.elapsed() < span);
-        let (head, history) = (endpoints.height().await?, &core.histories[side]);
+        let head = endpoints.height().await?;
+        let history = &core.histories[side];
         if head < history.final_height() {
             if progress.behind.get_or_insert_with(Instant::now).elapsed() < patience {
                 return Err(Halt::Behind(head, history.final_height()));
@@ -216,7 +215,8 @@ impl Agent {
             Some(block) => block,
             None => {
                 let checked = endpoints.agreed(async |it| Ok(reader::check(it, &deployment, side, head).await?));
-                let (found, config) = (checked.await?.map_err(Halt::Wrong)?, &self.files.config);
+                let found = checked.await?.map_err(Halt::Wrong)?;
+                let config = &self.files.config;
                 // The founding never changes, and a new configuration passes here again.
                 let present = Founding::of(&config.settings);
                 if !config.founding.as_ref().unwrap_or(&present).admits(&found.founding) {
@@ -277,12 +277,11 @@ impl Agent {
 
     async fn read_board(&mut self) -> Result<(), Failure> {
         let core = &mut self.core;
-        let (hook, head) = (
-            core.deployment.sides.home.hook,
-            core.histories.home.tip.map_or(0, |it| it.number),
-        );
+        let hook = core.deployment.sides.home.hook;
+        let head = core.histories.home.tip.map_or(0, |it| it.number);
         while core.board.next <= head {
-            let (senders, from) = (core.board.senders(core.key.address()), core.board.next);
+            let senders = core.board.senders(core.key.address());
+            let from = core.board.next;
             let search = async |it: &_| Ok(reader::board(it, hook, &senders, from, head).await?);
             let found = self.files.endpoints.home.agreed(search).await?;
             for entry in &found.entries {
@@ -302,14 +301,16 @@ impl Agent {
             Source::Nodes { .. } => Block::Pending,
             Source::File(_) => Block::Latest,
         };
-        let (endpoints, account) = (&self.files.endpoints[side], self.core.key.address());
+        let endpoints = &self.files.endpoints[side];
+        let account = self.core.key.address();
         let simulate = async |job: &Job| {
             endpoints
                 .estimate(async |it| reader::gas(it, account, &job.call, at).await)
                 .await
         };
         let estimates = join_all(jobs.iter().map(simulate)).await;
-        let (mut transactions, now_ms) = (Vec::new(), self.now_ms());
+        let mut transactions = Vec::new();
+        let now_ms = self.now_ms();
         for (job, estimate) in jobs.into_iter().zip(estimates) {
             match estimate {
                 Ok(gas) => transactions.extend(self.core.outboxes[side].submit(job, gas, now_ms)),

@@ -65,7 +65,8 @@ impl Published {
             }
             registry.register(name, help, family);
         };
-        let (status, flag) = (&self.status, |is: bool| f64::from(u8::from(is)));
+        let status = &self.status;
+        let flag = |is: bool| f64::from(u8::from(is));
         let causes = Cause::ALL.map(|cause| (cause.name(), flag(status.problem(cause).is_some())));
         gauge(metrics::PROBLEM, "1 while the agent has this problem", "cause", &causes);
         let mut plain = vec![

@@ -150,7 +150,8 @@ impl Archive {
     /// in the middle of a restore. Also returns a warning for each Secret that is left out.
     pub(super) fn of(manifests: &NamespaceManifests, mut items: Vec<Item>) -> anyhow::Result<(Self, Vec<String>)> {
         items.retain(Item::is_kept);
-        let (mut ranks, mut warnings) = (BTreeMap::new(), Vec::new());
+        let mut ranks = BTreeMap::new();
+        let mut warnings = Vec::new();
         for (identity, place) in key_locations(manifests) {
             let is_it = |item: &Item| item.kind == Kind::Secret && item.metadata.name == place.secret;
             let found = items.iter().find(|item| is_it(item));

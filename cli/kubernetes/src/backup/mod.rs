@@ -101,7 +101,9 @@ pub(crate) async fn restore(target: &Target, options: &RestoreArgs, format: Form
         "nothing was restored: the file holds none of the keys that namespace {} has. Check the namespace and the file",
         store.namespace
     );
-    let (mut missing, mut kept, mut conflicts) = (vec![], vec![], vec![]);
+    let mut missing = vec![];
+    let mut kept = vec![];
+    let mut conflicts = vec![];
     for item in &archive.items {
         match store.get(item).await? {
             None => missing.push(item),

@@ -280,7 +280,8 @@ impl EvidenceContext<'_> {
                         .or(group.halted.as_deref())
                         .unwrap_or("not ready");
                     let height = group.role.map_or_else(|| "?".to_owned(), |_| group.height.to_string());
-                    let (live, of) = (group.live.len(), group.sealers.len());
+                    let live = group.live.len();
+                    let of = group.sealers.len();
                     format!("{name} reports for group {id} at height {height}: {words} ({live} of {of} sealers live)")
                 });
                 lines.collect()

@@ -54,7 +54,8 @@ impl Sample {
         let manifests = Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("../../deploy/samples")
             .join(name);
-        let (offset_text, binary) = (offset.to_string(), binary.display().to_string());
+        let offset_text = offset.to_string();
+        let binary = binary.display().to_string();
         let arguments = ["--port-offset", &offset_text, "--node-binary", &binary];
         let up = [&["up", "-f", manifests.to_str().unwrap()][..], &arguments].concat();
         let up = althing(&folder.path().join("state"), &up);
@@ -133,7 +134,8 @@ fn read_key(path: PathBuf) -> PrivateKey {
 #[test]
 fn an_expired_certificate_is_explained_with_its_date() {
     for (edition, name) in SAMPLES {
-        let (sample, files) = (Sample::of(name), IdentityFiles::of(edition));
+        let sample = Sample::of(name);
+        let files = IdentityFiles::of(edition);
         let agency = sample.state().join("trade/identities/agency-ca/agency-a");
         let above = fs::read_to_string(agency.join("certificate.pem")).unwrap();
         let order = CertificateOrder {

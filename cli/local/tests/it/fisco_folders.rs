@@ -18,10 +18,8 @@ fn identity(agency: &str) -> Identity {
         params.distinguished_name.push(DnType::CommonName, name);
         params
     };
-    let (issuer, key) = (
-        Issuer::new(named(agency), KeyPair::generate().unwrap()),
-        KeyPair::generate().unwrap(),
-    );
+    let issuer = Issuer::new(named(agency), KeyPair::generate().unwrap());
+    let key = KeyPair::generate().unwrap();
     Identity {
         certificate: named("node").signed_by(&key, &issuer).unwrap().pem(),
         node_id: alloy_primitives::hex::encode(&key.public_key_raw()[1..]),
@@ -92,7 +90,8 @@ pub(crate) fn build_chain(folder: &Path, second_consensus: &str) {
 
 /// The SM edition of an old release, as one agency has it: its own package, and the certificate of its partner's sealer.
 pub(crate) fn generator(folder: &Path) {
-    let (own, partner) = (identity("bank_one"), identity("Bank2"));
+    let own = identity("bank_one");
+    let partner = identity("Bank2");
     let node = folder.join("nodeA/node_10.0.0.1_30300");
     write(&node.join("config.ini"), &config(0, "id = 1", ""));
     write(&node.join("conf/gmnode.crt"), &own.certificate);

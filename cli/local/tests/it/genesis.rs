@@ -58,7 +58,8 @@ fn the_three_formats_give_the_same_accounts() {
 
 #[test]
 fn empty_accounts_are_left_out_with_a_warning() {
-    let (bob, carol) = ("b0".repeat(20), "ca".repeat(20));
+    let bob = "b0".repeat(20);
+    let carol = "ca".repeat(20);
     let file = json!({"alloc": {"ALICE": {"balance": "1"}, &bob: {"balance": "0x0"}, &carol: {}}});
     let outcome = import(&file.to_string());
     assert_eq!(

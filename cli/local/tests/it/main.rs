@@ -94,7 +94,8 @@ fn completion_and_man_pages_cover_the_commands() {
 #[test]
 fn manifests_that_are_not_accepted_change_nothing() {
     let folder = tempfile::tempdir().unwrap();
-    let (state, manifests) = (folder.path().join("state"), folder.path().join("manifests"));
+    let state = folder.path().join("state");
+    let manifests = folder.path().join("manifests");
     fs::create_dir(&manifests).unwrap();
     let outcome = althing(&state, &["up", "-f", manifests.to_str().unwrap()]);
     assert!(

@@ -96,7 +96,8 @@ pub(super) fn diff(context: ImportContext<'_>, bundle: &Manifests) -> Vec<Change
 }
 
 fn of(context: ImportContext<'_>, bundle: &NamespaceManifests) -> Vec<Change> {
-    let (known, checks) = (context.known, Checks { context, bundle });
+    let known = context.known;
+    let checks = Checks { context, bundle };
     let mut changes = vec![];
     for name in bundle.consortiums.keys() {
         let text = format!(

@@ -21,7 +21,8 @@ fn bundle(exporter: &SignedManifests, groups: &[&str]) -> Vec<Value> {
         groups: groups.iter().map(|group| (*group).to_owned()).collect(),
         recipient: None,
     };
-    let (mut notes, genesis) = (vec![], GenesisDocuments::new());
+    let mut notes = vec![];
+    let genesis = GenesisDocuments::new();
     let found = documents(&exporter.manifests, &args, &genesis, &mut notes);
     assert_eq!(notes, Vec::<String>::new());
     found
@@ -94,7 +95,8 @@ fn refusal(changes: &[Change]) -> &str {
 #[test]
 fn import_adds_new_objects_and_keeps_equal_ones() {
     let exporter = certified();
-    let (known, given) = (namespace(&exporter.certificate), bundle(&exporter, &[]));
+    let known = namespace(&exporter.certificate);
+    let given = bundle(&exporter, &[]);
     let changes = plan_import(&known, JOINS, &given);
     let names = [
         "Agency/agency-a",
@@ -226,7 +228,8 @@ fn exporter_external(exporter: &SignedManifests) -> Value {
 
 #[test]
 fn another_key_or_nodeid_under_a_known_name_is_refused() {
-    let (exporter, other) = (certified(), certified());
+    let exporter = certified();
+    let other = certified();
     let known = imported(namespace(&exporter.certificate), &bundle(&exporter, &[]));
     let changes = plan_import(&known, JOINS, &bundle(&other, &[])[..1]);
     let all = changes[0].refusals.join("\n");

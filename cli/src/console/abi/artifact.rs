@@ -72,7 +72,8 @@ impl Artifact {
 
     /// The creation code: from the artifact, or else from the `.bin` file beside the ABI.
     pub(crate) fn code(&self) -> anyhow::Result<Vec<u8>> {
-        let (name, file) = (&self.name, self.file.with_extension("bin"));
+        let name = &self.name;
+        let file = self.file.with_extension("bin");
         let digits = match &self.bytecode {
             Some(digits) => digits.clone(),
             None => fs::read_to_string(&file).with_context(|| format!("read the bytecode in {}", file.display()))?,

@@ -34,7 +34,8 @@ pub(crate) fn invocation<'a>(
     words: &[&str],
     hash: HashFn,
 ) -> anyhow::Result<(&'a Function, Vec<u8>)> {
-    let (mut fitting, mut errors) = (Vec::new(), Vec::new());
+    let mut fitting = Vec::new();
+    let mut errors = Vec::new();
     for function in abi.functions() {
         let signature = function.signature();
         if function.name == name || signature == name {
@@ -63,13 +64,15 @@ pub(crate) fn invocation<'a>(
 }
 
 fn encode(parameters: &[Param], words: &[&str]) -> anyhow::Result<Vec<u8>> {
-    let (wanted, given) = (parameters.len(), words.len());
+    let wanted = parameters.len();
+    let given = words.len();
     ensure!(wanted == given, "the number of arguments is {given}, not {wanted}");
     let mut values = Vec::with_capacity(given);
     for (index, (parameter, word)) in parameters.iter().zip(words).enumerate() {
         let of = resolve(parameter)?;
         values.push(value::read(&of, word).ok_or_else(|| {
-            let (number, found) = (index + 1, truncated(word));
+            let number = index + 1;
+            let found = truncated(word);
             anyhow!("argument {number} is {found:?}; accepted: {}", value::accepted(&of))
         })?);
     }

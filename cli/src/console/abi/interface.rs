@@ -82,7 +82,8 @@ impl Interface {
         let types = |inputs: &[Param]| inputs.iter().map(Param::selector_type).collect();
         abi.constructor
             .take_if(|constructor| !is_flat(types(&constructor.inputs)));
-        let (mut functions, mut events) = (BTreeMap::new(), BTreeMap::new());
+        let mut functions = BTreeMap::new();
+        let mut events = BTreeMap::new();
         for hash in hashes() {
             functions.extend(abi.functions().map(|it| (selector(hash, &it.signature()), it.clone())));
             for event in abi.events().filter(|event| is_flat(event.signature())) {
@@ -125,7 +126,8 @@ impl Interface {
 
     /// Finds the interface that best describes the contract with this code.
     pub fn best<'a>(among: impl Iterator<Item = &'a Self>, address: Address, code: &[u8]) -> Option<(Fit, usize)> {
-        let (pushed, tail) = (pushed_numbers(code), code.last_chunk::<TAIL_BYTES>());
+        let pushed = pushed_numbers(code);
+        let tail = code.last_chunk::<TAIL_BYTES>();
         let fit = |interface: &Self| {
             if interface.addresses.contains(&address) {
                 return Some(Fit::Address);

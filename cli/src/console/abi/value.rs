@@ -96,7 +96,8 @@ fn list<'a, 't>(
     text: &'a str,
     close: char,
 ) -> Option<(Vec<DynSolValue>, &'a str)> {
-    let (mut values, mut rest) = (Vec::new(), text.trim_ascii_start());
+    let mut values = Vec::new();
+    let mut rest = text.trim_ascii_start();
     loop {
         if let Some(after) = rest.strip_prefix(close) {
             return Some((values, after));

@@ -75,7 +75,8 @@ impl Function {
                 Some(Call::new(CONSENSUS, input))
             }
             [Argument::Text(key), Argument::Text(value)] if self == Self::SetConfig => {
-                let (key, value) = (key.clone(), value.clone());
+                let key = key.clone();
+                let value = value.clone();
                 Some(Call::new(
                     SYSTEM_CONFIG,
                     Configuration::setValueByKeyCall { key, value }.abi_encode(),
@@ -89,7 +90,8 @@ impl Function {
                 ))
             }
             [Argument::Address(user), Argument::Number(weight)] if self == Self::UpdateWeight => {
-                let (user, weight) = (*user, I256::try_from(*weight).ok()?);
+                let user = *user;
+                let weight = I256::try_from(*weight).ok()?;
                 let call = Committee::updateCommitteeMemberWeightCall { user, weight };
                 Some(Call::new(CHAIN_GOVERNANCE, call.abi_encode()))
             }
@@ -101,7 +103,9 @@ impl Function {
     }
 
     fn call_with_address(self, address: althing_types::Address) -> Option<Call> {
-        let (user, account, target) = (address, address, address);
+        let user = address;
+        let account = address;
+        let target = address;
         Some(match self {
             Self::GrantMember => Call::new(
                 CHAIN_GOVERNANCE,
@@ -125,7 +129,8 @@ impl Function {
     }
 
     fn call_about_table(self, table: &str, address: althing_types::Address) -> Option<Call> {
-        let (table, account) = (table.to_owned(), format!("{address:#x}"));
+        let table = table.to_owned();
+        let account = format!("{address:#x}");
         let input = match self {
             Self::Grant(_) | Self::GrantTable => Permission::insertCall { table, account }.abi_encode(),
             Self::Revoke(_) | Self::RevokeTable => Permission::removeCall { table, account }.abi_encode(),

@@ -86,7 +86,9 @@ impl View {
     }
 
     fn call_with_address(self, address: Address) -> Option<Call> {
-        let (user, account, target) = (address, address, address);
+        let user = address;
+        let account = address;
+        let target = address;
         Some(match self {
             Self::MemberWeight => Call::new(
                 CHAIN_GOVERNANCE,

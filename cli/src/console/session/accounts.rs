@@ -81,7 +81,8 @@ impl<P: ConsoleBackend> Session<P> {
 
     pub(super) async fn new_account(&self, file: Option<&str>) -> anyhow::Result<Reply> {
         let account = Account::generate(self.backend.cryptography().await?)?;
-        let (address, file) = (account.address, account.save(file.map(Path::new))?);
+        let address = account.address;
+        let file = account.save(file.map(Path::new))?;
         let file = file.display().to_string();
         let text = format!("newAccount: {address:#x}\nAccountPath: {file}");
         Ok(Reply {
@@ -115,7 +116,8 @@ impl<P: ConsoleBackend> Session<P> {
     }
 
     pub(super) async fn accounts(&self) -> Answer {
-        let (index, current) = (self.backend.index(), self.current_account().ok());
+        let index = self.backend.index();
+        let current = self.current_account().ok();
         let own = index.accounts.iter().filter(|(agency, _)| index.own.contains(*agency));
         let mut rows: Vec<_> = own.map(|(agency, account)| (*account, Some(agency.as_str()))).collect();
         for account in self.stored_accounts().await.into_iter().chain(current) {

@@ -51,7 +51,8 @@ impl<P: ConsoleBackend> Session<P> {
     fn or_latest(&self, address: Option<Address>, artifact: &Artifact) -> anyhow::Result<Address> {
         let latest = self.deployed.get(&(self.group, artifact.name.clone())).copied();
         address.or(latest).with_context(|| {
-            let (name, group) = (&artifact.name, self.group);
+            let name = &artifact.name;
+            let group = self.group;
             format!("latest: this run of the console has deployed no {name} in group {group}; give the address")
         })
     }
@@ -59,7 +60,8 @@ impl<P: ConsoleBackend> Session<P> {
     /// A node of the group, and the group's `evmHash`. The EVM itself is asked, since a console may have no genesis of the group.
     async fn evm_hash(&self) -> Result<(RunningNode, HashFn), Refusal> {
         let (node, _) = self.call_any("getBlockNumber", json!([self.group])).await?;
-        let (path, probe) = (format!("/group/{}", self.group), Address::repeat_byte(0xee).to_string());
+        let path = format!("/group/{}", self.group);
+        let probe = Address::repeat_byte(0xee).to_string();
         let params = json!([{"to": probe}, "latest", {probe.as_str(): {"code": abi::HASH_PROBE}}]);
         let found = self.call_as(&node, &path, "eth_call", params, Access::Public).await?;
         let hash = abi::hashes().into_iter().find(|hash| json!(hash(&[])) == found);
@@ -73,7 +75,8 @@ impl<P: ConsoleBackend> Session<P> {
         artifact: &Artifact,
         words: &[&str],
     ) -> Result<(Reply, Option<Address>), Refusal> {
-        let (code, signer) = (artifact.code()?, self.chosen_signer().await?);
+        let code = artifact.code()?;
+        let signer = self.chosen_signer().await?;
         let (node, hash) = self.evm_hash().await?;
         let input = abi::creation(&artifact.abi, &code, words, hash).map_err(Refusal::usage)?;
         let outcome = self.transact(&node, TxKind::Create, input.into(), &signer).await?;
@@ -126,7 +129,9 @@ impl<P: ConsoleBackend> Session<P> {
 
 /// Shows a call of `contract`, or its creation if there are no `outputs`.
 fn report(outcome: &Outcome, abi: &JsonAbi, contract: Address, outputs: Option<&[Param]>, hash: HashFn) -> Reply {
-    let (mut lines, mut json, mut note) = (Vec::new(), json!({"status": outcome.status}), None);
+    let mut lines = Vec::new();
+    let mut json = json!({"status": outcome.status});
+    let mut note = None;
     if let Some(transaction) = outcome.hash {
         lines.push(format!("transaction hash: {transaction}"));
         json["transactionHash"] = json!(transaction);

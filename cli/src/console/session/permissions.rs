@@ -89,8 +89,10 @@ impl<P: ConsoleBackend> Session<P> {
     ) -> Result<Reply, Refusal> {
         let given =
             resolve(permission, entries, self.names().accounts).map_err(|error| Refusal::usage(error.into()))?;
-        let (signer, (node, mut view)) = (self.signer().await?, self.any_view().await?);
-        let (before, given) = (view.governance.permissions().get(permission).entries(), given.entries());
+        let signer = self.signer().await?;
+        let (node, mut view) = self.any_view().await?;
+        let before = view.governance.permissions().get(permission).entries();
+        let given = given.entries();
         let after = if is_grant { before | given } else { before - given };
         let after = Grantees::new(after).map_err(|error| Refusal::usage(error.into()))?;
         let mut notes = vec![];
@@ -159,7 +161,8 @@ impl<P: ConsoleBackend> Session<P> {
         grantees: &Grantees,
         accounts: &[Address],
     ) -> Vec<String> {
-        let (mut lists, mut unread) = (BTreeMap::new(), None);
+        let mut lists = BTreeMap::new();
+        let mut unread = None;
         for entry in grantees.entries().iter().filter(|_| !accounts.is_empty()) {
             let Grantee::Administrator(administrator) = entry else {
                 continue;

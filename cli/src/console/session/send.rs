@@ -195,9 +195,12 @@ impl<P: ConsoleBackend> Session<P> {
     }
 
     fn count_votes(&self, view: &ChainView, command: &'static str, wish: &ChangeRequest) -> Tally {
-        let (governance, names, program) = (&view.governance, self.names(), self.backend.program());
+        let governance = &view.governance;
+        let names = self.names();
+        let program = self.backend.program();
         let change = governance.change(wish, false);
-        let (subject, to) = (wish.subject(), wish.to());
+        let subject = wish.subject();
+        let to = wish.to();
         let (votes, _) = governance.tally(&subject, &to, false);
         let has_voted = |account: &&Address| {
             let vote = governance.vote_of(&subject, account);

@@ -69,7 +69,8 @@ impl<P: ConsoleBackend> Session<P> {
 
 /// Values are quoted, so that none can pose as a further field. A missing field is empty, as for contracts.
 fn selected(found: &[BTreeMap<String, String>], fields: &[&str]) -> Answer {
-    let (mut lines, mut values) = (Vec::new(), Vec::new());
+    let mut lines = Vec::new();
+    let mut values = Vec::new();
     for row in found {
         let cells = fields
             .iter()

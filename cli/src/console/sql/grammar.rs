@@ -64,13 +64,15 @@ fn statement(parser: &mut Parser<'_>) -> Parsed<Statement> {
             } else {
                 parser.parse_comma_separated(name)?
             };
-            let (table, filter) = (name_after(parser, Keyword::FROM)?, filter(parser)?);
+            let table = name_after(parser, Keyword::FROM)?;
+            let filter = filter(parser)?;
             (table, Operation::Select { fields, filter })
         }
         UPDATE => {
             let table = name(parser)?;
             parser.expect_keyword_is(Keyword::SET)?;
-            let (values, filter) = (parser.parse_comma_separated(assignment)?, filter(parser)?);
+            let values = parser.parse_comma_separated(assignment)?;
+            let filter = filter(parser)?;
             (table, Operation::Update { values, filter })
         }
         DELETE => (name_after(parser, Keyword::FROM)?, Operation::Delete(filter(parser)?)),
@@ -125,7 +127,8 @@ fn assignment(parser: &mut Parser<'_>) -> Parsed<(String, String)> {
 
 fn schema(parser: &mut Parser<'_>) -> Parsed<Schema> {
     const PRIMARY_KEY: [Keyword; 2] = [Keyword::PRIMARY, Keyword::KEY];
-    let (mut keys, mut fields) = (Vec::new(), Vec::new());
+    let mut keys = Vec::new();
+    let mut fields = Vec::new();
     list(parser, |parser| {
         if parser.parse_keywords(&PRIMARY_KEY) {
             keys.extend(list(parser, name)?);
@@ -178,7 +181,8 @@ fn filter(parser: &mut Parser<'_>) -> Parsed<Filter> {
 }
 
 fn comparison(parser: &mut Parser<'_>) -> Parsed<Comparison> {
-    let (field, next) = (name(parser)?, parser.next_token());
+    let field = name(parser)?;
+    let next = parser.next_token();
     let operator = match next.token {
         Token::Eq => "eq",
         Token::Neq => "ne",

@@ -20,7 +20,8 @@ impl Statement {
 
     /// Fails if the statement does not fit the table, or if the contract would give it another meaning than SQL does.
     pub(crate) fn call(&self, schema: &Schema) -> anyhow::Result<Call> {
-        let (table, options) = (self.table.clone(), String::new());
+        let table = self.table.clone();
+        let options = String::new();
         let input = match &self.operation {
             Operation::Describe => return Ok(self.describe()),
             Operation::Create(Schema { key, fields }) => {
@@ -29,7 +30,8 @@ impl Statement {
             }
             Operation::Insert { fields, values } => {
                 let fields = schema.or_all(fields);
-                let (names, count) = (fields.join(", "), values.len());
+                let names = fields.join(", ");
+                let count = values.len();
                 ensure!(fields.len() == count, "{count} values do not fit the fields {names}");
                 let mut entry = schema.entry(fields.into_iter().zip(values.iter().map(String::as_str)))?;
                 let key = entry.remove(schema.key.as_str());
@@ -69,7 +71,8 @@ impl Schema {
     }
 
     fn check(&self, field: &str) -> anyhow::Result<()> {
-        let (all, found) = (self.or_all(&[]), truncated(field));
+        let all = self.or_all(&[]);
+        let found = truncated(field);
         ensure!(
             all.contains(&field),
             "the table has no field {found}; it has {}",
@@ -135,7 +138,8 @@ fn check_range(field: &str, sorted: &[(&str, &str)]) -> anyhow::Result<()> {
         [("eq" | "ne", _)] => {}
         [(_, end)] => drop(number(end)?),
         [(above @ ("ge" | "gt"), low), (below @ ("le" | "lt"), high)] => {
-            let (low, high) = (number(low)?, number(high)?);
+            let low = number(low)?;
+            let high = number(high)?;
             let is_closed = (above, below) == ("ge", "le");
             ensure!(
                 low < high || (low == high && is_closed),

@@ -14,7 +14,8 @@ use crate::{change, t, words};
 pub(super) fn card(cx: &Context, open: &Open<'_>, has_buttons: bool) -> Markup {
     let approval = open.approval;
     // Without a committee the chain reports that no weight is needed, and one vote decides.
-    let (votes, needed) = (approval.votes, approval.needed.max(1));
+    let votes = approval.votes;
+    let needed = approval.needed.max(1);
     let aside = html! {
         @if open.consequences.is_dangerous() { (ui::badge(Tone::Bad, t!(cx, "Dangerous", "高风险"))) }
         (ui::badge(Tone::Neutral, ui::name(approval.group.as_str())))

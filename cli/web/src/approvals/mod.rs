@@ -156,7 +156,8 @@ fn committees(cx: &Context) -> Markup {
             state.seats(),
             change::majority(state.seats().values(), state.threshold()),
         );
-        let (needed, all) = (power.majority.needed, power.majority.all);
+        let needed = power.majority.needed;
+        let all = power.majority.all;
         html! {
             div.row {
                 @for (name, weight) in &power.seats {

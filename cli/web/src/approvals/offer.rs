@@ -97,7 +97,8 @@ impl<'a> Open<'a> {
         if self.group.verdict == Verdict::StandsStill {
             return Some(VoteBlocker::NoQuorum);
         }
-        let (chain, account) = (self.group.chain.as_ref()?, cx.scene.index.accounts.get(offer.agency)?);
+        let chain = self.group.chain.as_ref()?;
+        let account = cx.scene.index.accounts.get(offer.agency)?;
         let ballot = self.approval.ballot.as_ref().filter(|_| !offer.is_withdrawal)?;
         let trial = chain
             .governance
@@ -108,7 +109,8 @@ impl<'a> Open<'a> {
 
     /// The offer that the fields `as` and `do` of the address name, if nothing hinders it.
     pub(super) fn offer_asked_for(&self, cx: &Context) -> Option<Offer<'a>> {
-        let (agency, verb) = (cx.address.query.get("as")?, cx.address.query.get("do")?);
+        let agency = cx.address.query.get("as")?;
+        let verb = cx.address.query.get("do")?;
         let offer = self
             .offers()
             .find(|it| it.agency.as_str() == agency && it.verb() == verb)?;
@@ -160,7 +162,8 @@ impl<'a> Open<'a> {
 
     /// The same vote at the command line.
     pub(super) fn command(&self, cx: &Context, offer: &Offer<'_>) -> String {
-        let (program, id) = (cx.scene.place.program(), short(&self.approval.id));
+        let program = cx.scene.place.program();
+        let id = short(&self.approval.id);
         let withdraw = if offer.is_withdrawal { " --withdraw" } else { "" };
         format!(
             "{program} vote {id} --as {}{withdraw} -n {}",

@@ -27,7 +27,8 @@ const TIMEOUT: Duration = Duration::from_secs(25);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(super) fn confirmation(cx: &Context, open: &Open<'_>, offer: &Offer<'_>) -> Markup {
-    let (agency, approval) = (offer.agency, open.approval);
+    let agency = offer.agency;
+    let approval = open.approval;
     let name = open.name_to_type(cx, offer);
     let seats = cx
         .scene
@@ -185,7 +186,8 @@ async fn receipt(cx: &Context, backend: &Backend, open: &Open<'_>, hash: B256) -
 
 /// `cx` has the scene after the vote, and `before` the change as it was voted on.
 fn result(cx: &Context, before: &Open<'_>, offer: &Offer<'_>, hash: B256, receipt: Option<&Receipt>) -> Page {
-    let (agency, id) = (offer.agency, before.approval.id);
+    let agency = offer.agency;
+    let id = before.approval.id;
     let has = |is_it: &dyn Fn(&GovernanceEvent) -> bool| {
         receipt.is_some_and(|it| it.records.iter().any(|it| is_it(&it.deed)))
     };

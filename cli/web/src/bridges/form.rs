@@ -10,7 +10,9 @@ use crate::t;
 use crate::ui::{self, Tone};
 
 pub(super) fn card(view: View<'_>) -> Markup {
-    let (cx, origin, account) = (view.cx, plan::origin(view), view.account());
+    let cx = view.cx;
+    let origin = plan::origin(view);
+    let account = view.account();
     let field = |name| cx.address.query.get(name).unwrap_or_default();
     let order = plan::order(view);
     // An empty form is not yet a wrong one.
@@ -120,7 +122,9 @@ fn command(view: View<'_>, origin: Side, order: Option<&Order>) -> String {
         |it| amount::number(it.amount, view.token.decimals),
     );
     let to = order.and_then(|it| it.recipient).map(|it| format!(" --to {it}"));
-    let (verb, name) = (verb(origin), &view.bridge.name);
-    let (program, to) = (view.cx.scene.place.program(), to.unwrap_or_default());
+    let verb = verb(origin);
+    let name = &view.bridge.name;
+    let program = view.cx.scene.place.program();
+    let to = to.unwrap_or_default();
     format!("{program} bridge {verb} {amount} --bridge {name} --key FILE{to}")
 }

@@ -109,7 +109,8 @@ fn unread(cx: &Context, bridge: &BridgeState) -> Markup {
 }
 
 fn liveness(cx: &Context, bridge: &BridgeState) -> String {
-    let (working, own) = (bridge.count(AgentHealth::Works), bridge.own_signers().count());
+    let working = bridge.count(AgentHealth::Works);
+    let own = bridge.own_signers().count();
     t!(
         cx,
         "{working} of {own} own agents work",
@@ -118,7 +119,8 @@ fn liveness(cx: &Context, bridge: &BridgeState) -> String {
 }
 
 fn figures(cx: &Context, bridge: &BridgeState) -> Markup {
-    let (state, known) = (verdict(cx, bridge.verdict), View::of(cx, bridge).zip(bridge.sums));
+    let state = verdict(cx, bridge.verdict);
+    let known = View::of(cx, bridge).zip(bridge.sums);
     let sum = |pick: fn(&althing_bridge_types::Sums) -> _| {
         html! { @if let Some((view, sums)) = known { (view.digits(pick(&sums))) " " small { (ui::name(&view.token.symbol)) } } @else { "?" } }
     };

@@ -33,7 +33,9 @@ pub(super) fn origin(view: View<'_>) -> Side {
 
 /// Reads the fields of the address. The error is a sentence.
 pub(super) fn order(view: View<'_>) -> Result<Order, String> {
-    let (query, origin, decimals) = (&view.cx.address.query, origin(view), view.token.decimals);
+    let query = &view.cx.address.query;
+    let origin = origin(view);
+    let decimals = view.token.decimals;
     let recipient = query.get("recipient").map(|it| recipient(view, it)).transpose()?;
     let amount = query.get("amount").and_then(|it| amount::parse(it, decimals).ok());
     let amount = amount.filter(|it| !it.is_zero()).ok_or_else(|| {
@@ -129,8 +131,11 @@ pub(super) fn transfer(view: View<'_>, sender: Address) -> Value {
     };
     let Order { origin, amount, .. } = order;
     let recipient: B256 = order.recipient.unwrap_or(sender).into_word();
-    let (here, token, tokens) = (&view.chains[origin], view.token_on(origin), view.tokens(amount));
-    let (from, to) = (view.chain_name(origin), view.chain_name(origin.other()));
+    let here = &view.chains[origin];
+    let token = view.token_on(origin);
+    let tokens = view.tokens(amount);
+    let from = view.chain_name(origin);
+    let to = view.chain_name(origin.other());
     let checks = json!([
         {"call": call(here.hook, &checkCall { recipient, amount }), "reasons": reasons(view.language())},
         {"call": call(token, &balanceOfCall { account: sender }), "least": amount, "otherwise":
@@ -139,7 +144,8 @@ pub(super) fn transfer(view: View<'_>, sender: Address) -> Value {
     let mut steps = vec![];
     // The twin is burnt by its own contract, which needs no approval.
     if origin == Side::Foreign {
-        let (owner, spender) = (sender, here.router);
+        let owner = sender;
+        let spender = here.router;
         let allowed = |least: U256| json!({"call": call(token, &allowanceCall { owner, spender }), "least": least});
         let approval = |amount| call(token, &approveCall { spender, amount });
         // Some tokens change an allowance only from or to 0.
@@ -178,7 +184,8 @@ pub(super) fn delivery(view: View<'_>, transfer: &Transfer) -> Option<Value> {
 
 /// The reading of an account's balance on the chain that the form sends from.
 pub(super) fn balance(view: View<'_>, account: Address) -> Value {
-    let (side, token) = (origin(view), view.token);
+    let side = origin(view);
+    let token = view.token;
     json!({
         "chainId": format!("{:#x}", view.chains[side].chain_id), "call": call(view.token_on(side), &balanceOfCall { account }),
         "decimals": token.decimals, "symbol": token.symbol,
@@ -188,7 +195,8 @@ pub(super) fn balance(view: View<'_>, account: Address) -> Value {
 
 /// A wallet is told only of a group's endpoint on this machine. Those of a foreign chain are secret, and not known here.
 fn chain(view: View<'_>, side: Side) -> Value {
-    let (id, name) = (view.chains[side].chain_id, view.chain_name(side));
+    let id = view.chains[side].chain_id;
+    let name = view.chain_name(side);
     let hex = format!("{id:#x}");
     let added = view.group(side).and_then(|it| it.endpoint.as_ref()).map(|endpoint| {
         json!({
@@ -269,10 +277,8 @@ mod tests {
     #[test]
     fn deposit_approves_exactly_its_amount_and_withdrawal_nothing() {
         // A double has no room for the last digit.
-        let (deposit, units) = (
-            plan("amount=99.000000000000000001"),
-            U256::from(99 * 10_u128.pow(18) + 1),
-        );
+        let deposit = plan("amount=99.000000000000000001");
+        let units = U256::from(99 * 10_u128.pow(18) + 1);
         assert_eq!(decoded::<approveCall>(&deposit["steps"][1]).amount, units);
         let sent = decoded::<transferRemoteCall>(&deposit["steps"][2]);
         assert_eq!(

@@ -12,7 +12,8 @@ use crate::words::number;
 use crate::{findings, states, t};
 
 pub(super) fn side(view: View<'_>, side: Side) -> Markup {
-    let (cx, chain) = (view.cx, &view.chains[side]);
+    let cx = view.cx;
+    let chain = &view.chains[side];
     let limit = |it: Option<_>| {
         it.map_or_else(
             || html! { span.muted { (t!(cx, "None", "不限")) } },
@@ -105,7 +106,8 @@ pub(super) fn agents(cx: &Context, bridge: &BridgeState) -> Markup {
         ];
         table.row(&it.agency, cells);
     }
-    let (needed, all) = (bridge.threshold, bridge.signers.len());
+    let needed = bridge.threshold;
+    let all = bridge.signers.len();
     let aside = html! { (t!(cx, "{needed} of {all} must sign", "{all} 个中需 {needed} 个签名")) };
     ui::card_with("agents", t!(cx, "Agents", "代理"), aside, html! { (table) })
 }

@@ -59,7 +59,8 @@ pub(super) fn card(view: View<'_>) -> Markup {
 fn progress(view: View<'_>, transfer: &Transfer) -> Markup {
     let origin = &view.chains[transfer.origin];
     let measured = |done: u64, all: u64, text: String| html! { span.row { (ui::meter(Tone::Info, done.min(all).saturating_mul(6) / all.max(1), 6)) (text) } };
-    let (signed, needed) = (transfer.signers.len(), view.chains[transfer.origin.other()].threshold);
+    let signed = transfer.signers.len();
+    let needed = view.chains[transfer.origin.other()].threshold;
     let signatures = html! {
         span.row {
             (ui::meter(Tone::Info, signed as u64, needed.into()))

@@ -116,7 +116,8 @@ fn sealer(view: View<'_>, header: &Header) -> Markup {
 }
 
 fn signatures(header: &Header) -> Markup {
-    let (signed, all) = (header.signature_list.len() as u64, header.sealer_list.len() as u64);
+    let signed = header.signature_list.len() as u64;
+    let all = header.sealer_list.len() as u64;
     html! { @if all > 0 { span.row { (ui::meter(Tone::Good, signed, all)) span.muted.number { (signed) "/" (all) } } } }
 }
 
@@ -197,7 +198,8 @@ pub(super) async fn one(cx: &Context, chain: Chain<'_>, memory: &Memory, height:
 }
 
 fn page(view: View<'_>, (header, count_of_transactions): &Block, head: u64, transactions: Markup) -> Page {
-    let (cx, height) = (view.cx, header.number);
+    let cx = view.cx;
+    let height = header.number;
     let hash = |hash: althing_types::B256| ui::hash(cx, &hash.to_string(), None, None);
     let at = moment(header.timestamp);
     let mut facts = vec![

@@ -188,7 +188,8 @@ impl Chain<'_> {
         &self,
         calls: [(Address, &'static str, Vec<String>); N],
     ) -> anyhow::Result<[Vec<Value>; N]> {
-        let (mut asked, mut requests) = (Vec::new(), Vec::new());
+        let mut asked = Vec::new();
+        let mut requests = Vec::new();
         for (to, function, words) in calls {
             let interface = system_contract(to).context("no system contract is at that address")?;
             let words: Vec<&str> = words.iter().map(String::as_str).collect();

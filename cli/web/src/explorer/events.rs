@@ -62,7 +62,8 @@ async fn search(chain: Chain<'_>, contract: Address, before: Position, head: u64
         if found.reached == 0 || found.entries.len() as u64 > ROWS {
             break;
         }
-        let (from, to) = (found.reached.saturating_sub(span), found.reached - 1);
+        let from = found.reached.saturating_sub(span);
+        let to = found.reached - 1;
         let filter = json!([{"address": contract, "fromBlock": format!("{from:#x}"), "toBlock": format!("{to:#x}")}]);
         match chain.batch(vec![("eth_getLogs", filter)]).await?.take::<Vec<Entry>>() {
             Ok(entries) => {

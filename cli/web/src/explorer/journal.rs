@@ -67,7 +67,8 @@ impl Journal {
         let Some(interface) = system_contract(contract).filter(|_| newest != self.newest) else {
             return Ok(None);
         };
-        let (mut listed, mut next) = (Vec::new(), None);
+        let mut listed = Vec::new();
+        let mut next = None;
         for _ in 0..PAGES {
             let page = chain.list(Some(contract), next, 100).await?;
             listed.extend(page.transactions);
@@ -76,7 +77,8 @@ impl Journal {
                 break;
             }
         }
-        let (mut writes, mut unread) = (Vec::new(), Vec::new());
+        let mut writes = Vec::new();
+        let mut unread = Vec::new();
         for transaction in listed {
             let function = interface.function_name(&transaction.selector);
             let is_write = matches!(function.as_deref(), Some("insert" | "update" | "createTable"));

@@ -137,7 +137,8 @@ impl Memory {
         }
         // Without the right to list ConfigMaps, pages still work, and say so as for a malformed file.
         let found = backend.abi_files().await.unwrap_or_else(|error| {
-            let (name, text) = ("althing.dev/abi".to_owned(), Err(describe_error(&error)));
+            let name = "althing.dev/abi".to_owned();
+            let text = Err(describe_error(&error));
             vec![AbiFile { name, text }]
         });
         let mut hasher = DefaultHasher::new();
@@ -176,7 +177,8 @@ impl Memory {
         let mut contracts = self.by_files(chain, &files, &addresses).await?;
         let names = self.journal(chain, CNS).await?;
         let registrations = names.registrations();
-        let (mut bytes, mut count) = (0, 0);
+        let mut bytes = 0;
+        let mut count = 0;
         for address in addresses {
             let is_exact = |it: &Contract| matches!(it.source, Source::File(_, Fit::Code | Fit::Address));
             let registration = registrations
@@ -234,7 +236,8 @@ impl Memory {
         files: &Files,
         addresses: &[Address],
     ) -> anyhow::Result<BTreeMap<Address, Contract>> {
-        let (mut fits, mut unknown) = (Vec::new(), Vec::new());
+        let mut fits = Vec::new();
+        let mut unknown = Vec::new();
         for &address in addresses {
             let kept = self.kept();
             match kept

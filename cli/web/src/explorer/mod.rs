@@ -35,7 +35,8 @@ use view::{Tab, View, group_name};
 
 /// Answers `/explorer`, `/search`, `/tx/…` and `/groups/…`.
 pub(crate) async fn route(cx: &Context, backend: &Backend, memory: &Memory) -> anyhow::Result<Answer> {
-    let (path, groups) = (cx.path(), &cx.scene.groups);
+    let path = cx.path();
+    let groups = &cx.scene.groups;
     let (group, rest) = match path[..] {
         ["search"] => {
             return Ok(search::page(cx, backend, memory, cx.address.query.get("q").unwrap_or_default()).await);

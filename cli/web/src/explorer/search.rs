@@ -193,7 +193,9 @@ async fn on_chain(cx: &Context, chain: Chain<'_>, memory: &Memory, sought: &Soug
 
 pub(super) async fn page(cx: &Context, backend: &Backend, memory: &Memory, text: &str) -> Answer {
     let sought = Sought::of(text);
-    let (mut hits, mut asked, mut failed) = (Vec::new(), Vec::new(), Vec::new());
+    let mut hits = Vec::new();
+    let mut asked = Vec::new();
+    let mut failed = Vec::new();
     if (1..=TEXT_BYTES_MAX).contains(&text.len()) {
         hits = in_scene(cx, text);
         // A registered contract must not get in the way of a node's name.

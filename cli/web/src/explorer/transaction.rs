@@ -56,7 +56,8 @@ struct Frame {
 impl Frame {
     /// In the order of their beginning, each with its depth.
     fn flattened(&self) -> Vec<(usize, &Self)> {
-        let (mut frames, mut open) = (Vec::new(), vec![(0, self)]);
+        let mut frames = Vec::new();
+        let mut open = vec![(0, self)];
         while let Some((depth, frame)) = open.pop() {
             frames.push((depth, frame));
             open.extend(frame.calls.iter().rev().map(|call| (depth + 1, call)));
@@ -293,9 +294,8 @@ fn portion<T>(view: View<'_>, id: &str, class: &str, all: &[T], item: impl Fn(us
         all.iter().enumerate().skip(from).map(|(index, it)| item(index, it)),
         LIST_BYTES,
     );
-    let (end, link) = (from + items.len(), |from: usize| {
-        format!("{}#{id}", view.cx.address.with(id, Some(&from.to_string())))
-    });
+    let end = from + items.len();
+    let link = |from: usize| format!("{}#{id}", view.cx.address.with(id, Some(&from.to_string())));
     html! {
         ul class=(class) { @for item in &items { (item) } }
         @if items.len() < all.len() {

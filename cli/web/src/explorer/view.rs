@@ -165,7 +165,8 @@ impl View<'_> {
 
     /// A contract's name stands beside its address, since another contract can pose as it.
     pub(super) fn account(&self, address: Address) -> Markup {
-        let (whole, trusted) = (format!("{address:#x}"), self.trusted_name(address));
+        let whole = format!("{address:#x}");
+        let trusted = self.trusted_name(address);
         let link = ui::hash(
             self.cx,
             &whole,

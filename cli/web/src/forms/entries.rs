@@ -62,9 +62,12 @@ impl<'a> Target<'a> {
 
     /// Tries a vote on a copy of the chain's state. Gives the number of the change, and its consequences.
     fn weigh(&self, cx: &Context, request: ChangeRequest) -> Result<(i64, Consequences), Refusal> {
-        let (state, now) = (&self.chain.governance, self.chain.now);
-        let (number, force) = (state.next_number(&request.subject()), false);
-        let (ballot, seat) = (Ballot { request, number, force }, state.seats().keys().next());
+        let state = &self.chain.governance;
+        let now = self.chain.now;
+        let number = state.next_number(&request.subject());
+        let force = false;
+        let ballot = Ballot { request, number, force };
+        let seat = state.seats().keys().next();
         let trial = state
             .clone()
             .vote(now, seat.copied().unwrap_or_default(), &ballot, now.height);
@@ -85,7 +88,8 @@ fn approvals_link(cx: &Context) -> Markup {
 
 pub(super) fn role(cx: &Context, sources: &Sources<'_>) -> Filled {
     let (group_control, target) = Target::chosen(cx, sources);
-    let (nodes, query) = (&sources.manifests.nodes, &cx.address.query);
+    let nodes = &sources.manifests.nodes;
+    let query = &cx.address.query;
     let state = target.as_ref().ok().map(|it| &it.chain.governance);
     // A Node that is not applied yet has no key, and so no history on any chain.
     let id_of = |name: &str| {
@@ -158,7 +162,8 @@ pub(super) fn role(cx: &Context, sources: &Sources<'_>) -> Filled {
 /// The votes that applying a role casts, and those that are missing then. Votes that the chain has already count too.
 fn voters(cx: &Context, sources: &Sources<'_>, target: &Target<'_>, request: ChangeRequest) -> Markup {
     let state = &target.chain.governance;
-    let (number, force) = (state.next_number(&request.subject()), false);
+    let number = state.next_number(&request.subject());
+    let force = false;
     let ballot = Ballot { request, number, force };
     let follows = |name: &AgencyName| {
         let spec = sources.manifests.agencies.get(name).map(|it| &it.spec);
@@ -177,7 +182,8 @@ fn voters(cx: &Context, sources: &Sources<'_>, target: &Target<'_>, request: Cha
     let names = cx
         .language
         .list(&voters.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>());
-    let (weight, needed) = (earlier + cast, state.required_weight().max(1));
+    let weight = earlier + cast;
+    let needed = state.required_weight().max(1);
     html! {
         @if cast > 0 && weight >= needed {
             (t!(cx, "That casts the votes of {names}, which pass the change.", "这会投出 {names} 的票，变更随即通过。"))

@@ -47,7 +47,8 @@ pub(crate) fn route(cx: &Context) -> anyhow::Result<Answer> {
             let Filled { controls, outcome } = form(cx, &sources);
             let outcome = outcome.and_then(|it| checked(cx, &sources, it));
             if let (Ok(Proposal { draft, .. }), Some(_)) = (&outcome, cx.address.query.get("download")) {
-                let (name, text) = (draft.name(), draft.after.clone());
+                let name = draft.name();
+                let text = draft.after.clone();
                 return Ok(Answer::Download { name, text });
             }
             filled(cx, name, title, &controls, &outcome)

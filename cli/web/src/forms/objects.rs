@@ -122,7 +122,8 @@ struct GroupFields<'a> {
 }
 
 pub(super) fn group(cx: &Context, sources: &Sources<'_>) -> Filled {
-    let (manifests, query) = (sources.manifests, &cx.address.query);
+    let manifests = sources.manifests;
+    let query = &cx.address.query;
     let declared = manifests.groups.values().map(|it| i64::from(it.spec.group_id));
     let highest = declared
         .chain(cx.scene.groups.iter().map(|it| i64::from(it.id.get())))
@@ -227,7 +228,8 @@ fn propose_group(cx: &Context, sources: &Sources<'_>, fields: &GroupFields<'_>) 
     object.metadata.namespace = namespace(sources);
 
     let mut consequences = Consequences::default();
-    let (count, faults) = (sealers.len(), kind.fault_model().faults_tolerated(sealers.len()));
+    let count = sealers.len();
+    let faults = kind.fault_model().faults_tolerated(sealers.len());
     consequences.sealers(cx, None, Tolerance { sealers: count, faults });
     if kind == ConsensusKind::Raft {
         let trusting = t!(

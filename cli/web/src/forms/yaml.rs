@@ -89,13 +89,15 @@ fn splice(document: &str, block: &str) -> Option<String> {
         inner.last().map_or(key, |(number, _)| number) + 1
     };
     let spec = lines.iter().position(|line| line.starts_with("spec:"))?;
-    let (indent, end) = (" ".repeat(depth(content(spec + 1).next()?.1)), end_of(spec));
+    let indent = " ".repeat(depth(content(spec + 1).next()?.1));
+    let end = end_of(spec);
     let key = format!("{indent}agreed:");
     let old = (spec..end)
         .find(|it| lines[*it].starts_with(&key))
         .map_or(end..end, |it| it..end_of(it));
     let owned = |line: &&str| (*line).to_owned();
-    let (head, tail) = (lines[..old.start].iter().map(owned), lines[old.end..].iter().map(owned));
+    let head = lines[..old.start].iter().map(owned);
+    let tail = lines[old.end..].iter().map(owned);
     let all = head
         .chain(block.lines().map(|line| format!("{indent}{line}")))
         .chain(tail);

@@ -108,10 +108,8 @@ fn deed(topics: &[B256], data: &[u8]) -> Option<GovernanceEvent> {
 /// input may claim anything.
 pub(super) fn request_of(transaction: &Value) -> Option<ChangeRequest> {
     use ChangeRequest::{Config, Frozen, Operator, Permission, Threshold, Weight};
-    let (to, input) = (
-        Address::deserialize(&transaction["to"]).ok()?,
-        bytes(&transaction["input"])?,
-    );
+    let to = Address::deserialize(&transaction["to"]).ok()?;
+    let input = bytes(&transaction["input"])?;
     let (selector, arguments) = input.split_at_checked(4)?;
     let role = |node: &str, role| Some(ChangeRequest::Role(node.parse().ok()?, role));
     macro_rules! calls {
@@ -160,7 +158,8 @@ mod tests {
     fn votes_are_named_in_both_editions_if_called_directly() {
         let node = NodeId::new([7; 64]);
         let request = ChangeRequest::Role(node, Role::Observer);
-        let (number, force) = (1, false);
+        let number = 1;
+        let force = false;
         let own = abi::vote(
             &Ballot {
                 request: request.clone(),
@@ -181,7 +180,8 @@ mod tests {
 
     #[test]
     fn malformed_logs_are_skipped() {
-        let (id, why) = (B256::repeat_byte(3), "Expired".to_owned());
+        let id = B256::repeat_byte(3);
+        let why = "Expired".to_owned();
         let event = logs::Lapsed { id, why: why.clone() }.encode_log_data();
         let log = |data: Value| json!({"blockNumber": "0x9", "logIndex": "0x1", "transactionHash": id, "topics": event.topics(), "data": data});
         let found = records(&json!([log(json!("0x01")), 7, log(json!(event.data))]));

@@ -17,7 +17,8 @@ use crate::{change, t, words};
 use read::Excerpt;
 
 pub(crate) async fn route(cx: &Context, backend: &Backend) -> anyhow::Result<Answer> {
-    let (scene, query) = (&*cx.scene, &cx.address.query);
+    let scene = &*cx.scene;
+    let query = &cx.address.query;
     let group = match query.get("group") {
         None => scene
             .groups
@@ -109,7 +110,8 @@ fn table(cx: &Context, group: &GroupState, excerpt: &Excerpt) -> Table {
         Column::number(t!(cx, "Block", "区块")),
     ]);
     for record in &excerpt.records {
-        let ((height, index), hash) = (record.position, record.transaction.to_string());
+        let (height, index) = record.position;
+        let hash = record.transaction.to_string();
         let (tone, event, subject) = describe(cx, excerpt, &record.deed);
         let agency = match &record.deed {
             GovernanceEvent::Voted(account, _) | GovernanceEvent::Withdrawn(account, _) => {

@@ -37,7 +37,8 @@ fn call(id: usize, method: &str, parameter: Value) -> Value {
 }
 
 fn search(from: u64, to: u64, topics: Value) -> Value {
-    let (from, to) = (format!("{from:#x}"), format!("{to:#x}"));
+    let from = format!("{from:#x}");
+    let to = format!("{to:#x}");
     call(
         0,
         "eth_getLogs",
@@ -51,7 +52,9 @@ where
     F: Future<Output = anyhow::Result<Value>>,
 {
     let mut found = Excerpt::default();
-    let (mut unread, mut span, mut may_grow) = (Some(before.0), FIRST_SPAN, true);
+    let mut unread = Some(before.0);
+    let mut span = FIRST_SPAN;
+    let mut may_grow = true;
     let mut oldest = 0;
     for _ in 0..SEARCHES_MAX {
         let Some(to) = unread.filter(|_| found.records.len() <= ROWS_MAX) else {
@@ -168,7 +171,8 @@ mod tests {
     fn pages_give_every_event_once_however_they_are_spread() {
         let crowded = (0..60).map(|index| (5_000_000, index));
         let events: Vec<Position> = (0..130).map(|it| (it * 3, 0)).chain(crowded).collect();
-        let (mut read, mut next) = (vec![], Some((90_000_000, u64::MAX)));
+        let mut read = vec![];
+        let mut next = Some((90_000_000, u64::MAX));
         for _ in 0..30 {
             let Some(before) = next else { break };
             let ask = |request| std::future::ready(Ok(answer(&events, &request)));

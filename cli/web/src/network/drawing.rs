@@ -104,7 +104,8 @@ pub(crate) fn drawing(cx: &Context, only: Option<&GroupState>, size: Size) -> Ma
             .take(LINES_MAX)
             .map(|(a, b)| (ring.nodes[*a], ring.nodes[*b]))
         {
-            let (x, y) = ((a.x + b.x) * 0.28, (a.y + b.y) * 0.28);
+            let x = (a.x + b.x) * 0.28;
+            let y = (a.y + b.y) * 0.28;
             let _ = write!(path, "M{a}Q{} {b}", Point { x, y });
         }
         path
@@ -154,7 +155,8 @@ fn clipped(name: &str, letters: usize) -> String {
     if all.len() <= letters {
         return name.to_owned();
     }
-    let (head, tail) = (&all[..letters.saturating_sub(4)], &all[all.len().saturating_sub(3)..]);
+    let head = &all[..letters.saturating_sub(4)];
+    let tail = &all[all.len().saturating_sub(3)..];
     head.iter().chain(&['…']).chain(tail).collect()
 }
 
@@ -178,7 +180,8 @@ fn shape(tone: Tone, side: f64, above: f64) -> Markup {
 }
 
 fn hub(cx: &Context, group: &GroupState, at: Point, radius: f64) -> Markup {
-    let (state, name) = (states::verdict(cx, group.verdict), states::group_name(cx, group));
+    let state = states::verdict(cx, group.verdict);
+    let name = states::group_name(cx, group);
     html! {
         a.hub.(state.tone.class()) href={ "/network/groups/" (group.id) } transform={ "translate(" (at) ")" } translate="no" {
             title { (name) ": " (state.text) }

@@ -39,7 +39,8 @@ pub(crate) fn liveness(cx: &Context, group: &GroupState) -> String {
     } else {
         group.live.len().to_string()
     };
-    let (all, quorum) = (group.sealers.len(), group.quorum);
+    let all = group.sealers.len();
+    let quorum = group.quorum;
     t!(
         cx,
         "{live} of {all} live, {quorum} needed",

@@ -19,7 +19,8 @@ pub(super) struct Point {
 impl Point {
     /// Clockwise from the top, in radians.
     pub(super) fn polar(radius: f64, angle: f64) -> Self {
-        let (x, y) = (radius * angle.sin(), -radius * angle.cos());
+        let x = radius * angle.sin();
+        let y = -radius * angle.cos();
         Self { x, y }
     }
 }
@@ -39,14 +40,14 @@ pub(super) struct Sector {
 
 impl Sector {
     pub(super) fn outline(self) -> String {
-        let (outer, inner) = (RADIUS + BAND, RADIUS - BAND);
-        let (large, at) = (u8::from(self.to - self.from > PI), Point::polar);
-        let (a, b, c, d) = (
-            at(outer, self.from),
-            at(outer, self.to),
-            at(inner, self.to),
-            at(inner, self.from),
-        );
+        let outer = RADIUS + BAND;
+        let inner = RADIUS - BAND;
+        let large = u8::from(self.to - self.from > PI);
+        let at = Point::polar;
+        let a = at(outer, self.from);
+        let b = at(outer, self.to);
+        let c = at(inner, self.to);
+        let d = at(inner, self.from);
         format!("M{a}A{outer} {outer} 0 {large} 1 {b}L{c}A{inner} {inner} 0 {large} 0 {d}Z")
     }
 
@@ -57,11 +58,9 @@ impl Sector {
         } else {
             (self.from, self.to, RADIUS + BAND + 16.0, 1)
         };
-        let (large, a, b) = (
-            u8::from(self.to - self.from > PI),
-            Point::polar(radius, from),
-            Point::polar(radius, to),
-        );
+        let large = u8::from(self.to - self.from > PI);
+        let a = Point::polar(radius, from);
+        let b = Point::polar(radius, to);
         let path = format!("M{a}A{radius} {radius} 0 {large} {sweep} {b}");
         (path, radius * (self.to - self.from))
     }

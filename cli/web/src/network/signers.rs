@@ -113,7 +113,8 @@ pub(super) fn height(member: &MemberState) -> Markup {
 /// A mark for each block, the newest at the right, and the share of those it could sign that it did.
 fn strip(cx: &Context, recent: &Recent, id: Option<&NodeId>) -> (Markup, String) {
     let [mut led, mut signed, mut missed, mut no_part] = [const { String::new() }; 4];
-    let (mut asked, mut given) = (0, 0);
+    let mut asked = 0;
+    let mut given = 0;
     for place in 0..BLOCKS {
         let block = (place + recent.blocks.len())
             .checked_sub(BLOCKS)

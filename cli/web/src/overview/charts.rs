@@ -89,7 +89,8 @@ fn length(cx: &Context, milliseconds: i64) -> String {
 
 /// Each bar has a stub, so that zero and unknown (`None`) still show the chart's extent. Bars above `top` are cut.
 fn chart(label: &str, value: &str, bars: &[Option<f64>], top: f64, [left, right]: &[String; 2]) -> Markup {
-    let (mut filled, mut stubs) = (String::new(), String::new());
+    let mut filled = String::new();
+    let mut stubs = String::new();
     for (position, bar) in bars.iter().enumerate() {
         let (path, height) = match bar.filter(|it| *it > 0.0) {
             Some(bar) => (&mut filled, (bar / top * HEIGHT).clamp(2.0, HEIGHT)),

@@ -50,7 +50,9 @@ pub(crate) fn page(cx: &Context) -> Page {
 fn figures(cx: &Context) -> Markup {
     let scene = &cx.scene;
     let with = |verdict| scene.groups.iter().filter(|it| it.verdict == verdict).count();
-    let (all, stopped, unknown) = (scene.groups.len(), with(Verdict::StandsStill), with(Verdict::Unknown));
+    let all = scene.groups.len();
+    let stopped = with(Verdict::StandsStill);
+    let unknown = with(Verdict::Unknown);
     let (tone, headline) = match (stopped, unknown) {
         (1, _) => (Tone::Bad, t!(cx, "1 group stands still", "1 个群组已停止出块")),
         (2.., _) => (

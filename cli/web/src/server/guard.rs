@@ -150,7 +150,8 @@ mod tests {
     fn the_cookie_reads_only_from_this_origin_and_changes_nothing() {
         let keys = Keys::new(80).unwrap();
         let jar = format!("althing-80=planted; other=节; althing-80={}", keys.cookie);
-        let (cookie, own) = (("cookie", jar.as_str()), ("origin", "http://127.0.0.1:80"));
+        let cookie = ("cookie", jar.as_str());
+        let own = ("origin", "http://127.0.0.1:80");
         let get = |line| admit(&keys, &Method::GET, &[cookie, line], None);
         assert_eq!(get(("sec-fetch-site", "same-origin")), Ok(Admission::Read));
         assert_eq!(get(("host", "localhost:9")), Ok(Admission::Read));

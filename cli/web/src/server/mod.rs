@@ -69,7 +69,8 @@ pub async fn serve(lookout: StatusClient, args: &WebArgs, selectors: Vec<String>
     ));
     output::text(&format!("{address}\n"))?;
     let _redirect = if args.no_open { None } else { open_browser(&address) };
-    let (watch, backend) = (Arc::new(Watch::new(scene)), Arc::new(Backend::new(lookout)));
+    let watch = Arc::new(Watch::new(scene));
+    let backend = Arc::new(Backend::new(lookout));
     let server = Server::new(keys, Arc::clone(&watch), Arc::clone(&backend), selectors);
     let mut looking = tokio::spawn(async move { watch.run(&backend).await });
     let mut connections = FuturesUnordered::new();

@@ -94,7 +94,8 @@ impl Watch {
         let mut heard = None;
         loop {
             self.wanted.notified().await;
-            let (mut read, mut told) = (Instant::now(), Instant::now());
+            let mut read = Instant::now();
+            let mut told = Instant::now();
             while read.elapsed() < LINGER {
                 let began = Instant::now();
                 let old = self.sight.borrow().clone();

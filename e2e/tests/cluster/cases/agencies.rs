@@ -150,10 +150,8 @@ async fn can(case: &Case, user: &str, verb: &str, what: &str, scope: &[String]) 
 }
 
 pub(crate) async fn operators_whose_namespaces_overlap_do_not_fight(case: Case) -> anyhow::Result<()> {
-    let (mine, shared) = (
-        case.within(&case.another_namespace("mine").await?),
-        case.within(&case.another_namespace("shared").await?),
-    );
+    let mine = case.within(&case.another_namespace("mine").await?);
+    let shared = case.within(&case.another_namespace("shared").await?);
     let audit = Audit::begin(&case)?;
     let both = Options {
         namespaces: vec![mine.namespace().to_owned(), shared.namespace().to_owned()],
@@ -177,7 +175,8 @@ pub(crate) async fn operators_whose_namespaces_overlap_do_not_fight(case: Case) 
         whole(home, CONVERGENCE).await?;
         ledger(home, 1).advance(CONVERGENCE).await?;
     }
-    let (ours, theirs) = (first.user(), second.user());
+    let ours = first.user();
+    let theirs = second.user();
     if let Some(audit) = &audit {
         for user in [ours, theirs] {
             audit.settled(user, QUIET, CONVERGENCE).await?;

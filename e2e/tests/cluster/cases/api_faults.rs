@@ -101,7 +101,8 @@ fn faults(call: &Call) -> ProxyAction {
         ProxyAction::Hang,
     ];
     let share = if call.is_watch() { 8 } else { 4 };
-    let (turn, is_hit) = (call.number / share, call.number.is_multiple_of(share));
+    let turn = call.number / share;
+    let is_hit = call.number.is_multiple_of(share);
     match (is_hit, WAYS.get(usize::try_from(turn).unwrap_or_default() % WAYS.len())) {
         // A watch that is not answered, and one whose end is waited for, are cases of their own.
         (true, Some(ProxyAction::Hang | ProxyAction::ResetAfter)) if call.is_watch() => ProxyAction::Reset,

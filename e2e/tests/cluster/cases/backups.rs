@@ -24,7 +24,8 @@ pub(super) struct Reader {
 
 impl Reader {
     pub(super) fn of(case: &Case) -> anyhow::Result<Self> {
-        let (mut shell, namespace) = (Shell::new()?, case.namespace().to_owned());
+        let mut shell = Shell::new()?;
+        let namespace = case.namespace().to_owned();
         case.install_kubectl(&mut shell)?;
         Ok(Self { shell, namespace })
     }

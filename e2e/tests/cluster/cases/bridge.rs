@@ -18,7 +18,8 @@ pub(crate) async fn applied_bridge_carries_a_deposit_and_a_withdrawal(case: Case
         return Ok(());
     };
     let host = cluster.network().gateway().to_string();
-    let (anvil, user) = (Anvil::start(31_337, &["--host", &host])?, key("user")?);
+    let anvil = Anvil::start(31_337, &["--host", &host])?;
+    let user = key("user")?;
     let foreign = anvil.client()?;
     fund(&foreign, user.address()).await?;
     let token = deploy_token(&foreign, &user).await?;

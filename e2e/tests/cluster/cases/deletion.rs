@@ -16,7 +16,8 @@ const COLLECTED: Duration = Duration::from_secs(90);
 pub(crate) async fn node_keeps_identity_and_ledger_when_recreated(case: Case) -> anyhow::Result<()> {
     let running = Running::start(&case, 4).await?;
     let watchdog = Watchdog::start(&running.ledger).await?;
-    let (id, key) = (node_id(&case, "node-0").await?, uid(&case, "secret/node-0-key").await?);
+    let id = node_id(&case, "node-0").await?;
+    let key = uid(&case, "secret/node-0-key").await?;
     let claim = uid(&case, "persistentvolumeclaim/node-0-data").await?;
     let refusal = refused_delete(&case, "ledgernode/node-0").await?;
     for part in [

@@ -227,7 +227,8 @@ async fn repaired(case: &Case, drift: &Drift) -> anyhow::Result<Duration> {
             is_new == !matches!(drift.injection, Merge(_)),
             "the object is another one: {is_new}"
         );
-        let (now, before) = (essence(&now), essence(&before));
+        let now = essence(&now);
+        let before = essence(&before);
         same("", &now, &before)
     })
     .await?;

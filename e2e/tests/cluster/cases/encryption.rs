@@ -12,7 +12,8 @@ const SECRET: &str = "secret/node-0-disk";
 const POD: &str = "pod/node-0-0";
 
 pub(crate) async fn key_of_a_disk_is_awaited_and_rotated_in_its_secret(case: Case) -> anyhow::Result<()> {
-    let (operator, reader) = (Operator::start(&case).await?, Reader::of(&case)?);
+    let operator = Operator::start(&case).await?;
+    let reader = Reader::of(&case)?;
     let git = manifests(1).replace(NODE_0, &format!("{NODE_0}encryption: {{secretName: node-0-disk}}, "));
     case.apply(&git.replace("size: 1Gi", "size: 1Gi, retention: {days: 90}"))
         .await?;
@@ -40,8 +41,10 @@ pub(crate) async fn key_of_a_disk_is_awaited_and_rotated_in_its_secret(case: Cas
     ensure!(first["encryption"]["cipher"] == "AES-256-GCM", "{first}");
     ensure!(first["groups"][0]["past"].is_object(), "it has no retention: {first}");
 
-    let (pod, old) = (uid(&case, POD).await?, reader.types("cat node-0.key").await?);
-    let (new, foreign) = ("a".repeat(64), "b".repeat(64));
+    let pod = uid(&case, POD).await?;
+    let old = reader.types("cat node-0.key").await?;
+    let new = "a".repeat(64);
+    let foreign = "b".repeat(64);
     let rotated = json!({"stringData": {"previous": old, "key": new}});
     case.patch(SECRET, &rotated).await?;
     let before = first["encryption"]["wrappedBy"].take();

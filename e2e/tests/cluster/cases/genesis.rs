@@ -25,10 +25,8 @@ pub(crate) async fn genesis_mismatch_blocks_group_and_names_field(case: Case) ->
         home.text(GROUP, "genesisHash").await?;
     }
     // Both bundles are made before either is read: who sees a difference signs nothing new.
-    let (of_a, of_b) = (
-        a.bundle(&["--for", "agency-b"]).await?,
-        b.bundle(&["--for", "agency-a"]).await?,
-    );
+    let of_a = a.bundle(&["--for", "agency-b"]).await?;
+    let of_b = b.bundle(&["--for", "agency-a"]).await?;
     a.import("agency-b", &of_b, &[]).await?;
     b.import("agency-a", &of_a, &[]).await?;
     for (home, another) in [(a, "agency-b"), (b, "agency-a")] {

@@ -151,7 +151,8 @@ async fn undisturbed(case: &Case) -> anyhow::Result<&'static Vec<Inventory>> {
     UNDISTURBED
         .get_or_try_init(|| async {
             let calm = case.within(&case.another_namespace("calm").await?);
-            let (audit, operator) = (Audit::begin(&calm)?, Operator::start(&calm).await?);
+            let audit = Audit::begin(&calm)?;
+            let operator = Operator::start(&calm).await?;
             let mut ends = vec![];
             for step in STEPS {
                 step.take(&calm).await?;
@@ -347,7 +348,8 @@ impl Interrupted {
             let ended = self.case.eventually("the step to end as usual", PATIENCE, is_so).await;
             return ended.with_context(|| self.operator.log_tail());
         }
-        let (mut deadline, mut known) = (Instant::now() + PATIENCE, self.distinct());
+        let mut deadline = Instant::now() + PATIENCE;
+        let mut known = self.distinct();
         loop {
             // A write that was never tried before is progress, however slowly the machine starts operators.
             if self.distinct() > known {
@@ -384,9 +386,11 @@ impl Interrupted {
     /// The first write is held, before it is forwarded or after it was answered; no later one gets through. At every third start the
     /// lists are those of three starts ago, and the write that follows from them reaches the API server.
     fn arm(&self) {
-        let (armed, writes) = (AtomicBool::new(true), Arc::clone(&self.writes));
+        let armed = AtomicBool::new(true);
+        let writes = Arc::clone(&self.writes);
         let turn = self.count() % 3;
-        let (is_before, is_old) = (turn == 0, turn == 2);
+        let is_before = turn == 0;
+        let is_old = turn == 2;
         self.proxy.schedule(move |call: &Call| {
             if call.is_write() {
                 if !armed.swap(false, Ordering::Relaxed) {

@@ -50,7 +50,8 @@ async fn status(case: &Case, object: &str) -> anyhow::Result<Value> {
 }
 
 pub(crate) async fn renewed_secret_rolls_over_and_a_wrong_one_holds_only_itself(case: Case) -> anyhow::Result<()> {
-    let (desk, owner) = (Desk::new(&case)?, ("Consortium", "trade"));
+    let desk = Desk::new(&case)?;
+    let owner = ("Consortium", "trade");
     let operator = Operator::start(&case).await?;
     desk.renew("chain-pair", owner, P256).await?;
     for mut object in althing_e2e::cluster::documents(&manifests(2))? {
@@ -60,7 +61,8 @@ pub(crate) async fn renewed_secret_rolls_over_and_a_wrong_one_holds_only_itself(
         case.apply(&serde_json::json!(object).to_string()).await?;
     }
     whole(&case, CONVERGENCE).await?;
-    let (old, pods) = (status(&case, "consortium/trade").await?, footprints(&case).await?);
+    let old = status(&case, "consortium/trade").await?;
+    let pods = footprints(&case).await?;
 
     desk.renew("chain-pair", owner, P256).await?;
     let unready = std::sync::OnceLock::new();
@@ -114,7 +116,8 @@ pub(crate) async fn renewed_secret_rolls_over_and_a_wrong_one_holds_only_itself(
 }
 
 pub(crate) async fn keys_under_a_passphrase_run_and_an_agency_gets_a_new_key(case: Case) -> anyhow::Result<()> {
-    let (desk, agency) = (Desk::new(&case)?, ("Agency", "agency-a"));
+    let desk = Desk::new(&case)?;
+    let agency = ("Agency", "agency-a");
     let operator = Operator::start(&case).await?;
     let keystore = althing_e2e::repository().join("node/key-files/tests/testdata/pbkdf2.json");
     let script = format!("echo open sesame >passphrase; cp '{}' key.pem", keystore.display());

@@ -20,7 +20,8 @@ pub(crate) async fn a_missing_key_stalls_its_node_alone_and_is_never_made_again(
     let running = Running::start(&case, 4).await?;
     let watchdog = Watchdog::start(&running.ledger).await?;
     let pods = consortium::pods(&case).await?;
-    let (key, id) = ("secret/node-0-key", node_id(&case, "node-0").await?);
+    let key = "secret/node-0-key";
+    let id = node_id(&case, "node-0").await?;
     let first = case.get(key).await?.context("the key")?;
     for is_labelled in [true, false] {
         delete_kept(&case, key).await?;
@@ -61,8 +62,10 @@ pub(crate) async fn a_missing_key_stalls_its_node_alone_and_is_never_made_again(
 
 pub(crate) async fn node_abstains_until_safe_when_ledger_is_lost(case: Case) -> anyhow::Result<()> {
     let running = Running::start(&case, 4).await?;
-    let (claim, id) = ("persistentvolumeclaim/node-0-data", node_id(&case, "node-0").await?);
-    let (key, lost) = (uid(&case, "secret/node-0-key").await?, uid(&case, claim).await?);
+    let claim = "persistentvolumeclaim/node-0-data";
+    let id = node_id(&case, "node-0").await?;
+    let key = uid(&case, "secret/node-0-key").await?;
+    let lost = uid(&case, claim).await?;
     delete_kept(&case, claim).await?;
     case.kubectl(&["delete", "pod/node-0-0", "--wait=false"]).await?;
     Ledger::new(&case, 1, &["node-1", "node-2", "node-3"])

@@ -28,7 +28,8 @@ pub(crate) async fn two_agencies_that_each_restart_one_of_four_sealers_at_once(c
     let before = all_pods(&homes).await?;
     let watchdog = Watchdog::start(&ledger).await?;
     let watch = PodWatch::over(&[&a.case, &b.case]).await?;
-    let (more, memory) = ("memory: 1100Mi", "memory: 1Gi");
+    let more = "memory: 1100Mi";
+    let memory = "memory: 1Gi";
     let (one, other) = tokio::join!(a.change_nodes(memory, more), b.change_nodes(memory, more));
     one.and(other)?;
     waits_for_the_lease(&case, &homes).await?;

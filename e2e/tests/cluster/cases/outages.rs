@@ -249,7 +249,8 @@ impl Park {
     }
 
     async fn a_small_machine_keeps_its_node(&self) -> anyhow::Result<()> {
-        let (node, before) = (Object::node(self.case(), "node-0"), self.scene.uids().await?);
+        let node = Object::node(self.case(), "node-0");
+        let before = self.scene.uids().await?;
         let usual = node.get().await?["spec"]["resources"].take();
         let requests = json!({"spec": {"resources": {"requests": {"cpu": "1000"}}}});
         node.change(&requests).await?;

@@ -212,7 +212,8 @@ impl Scene {
             held.map(|(node, _)| node_id(self, node))
                 .collect::<anyhow::Result<BTreeSet<_>>>()
         };
-        let (sealers, observers) = (with("Sealer")?, with("Observer")?);
+        let sealers = with("Sealer")?;
+        let observers = with("Observer")?;
         for home in &self.homes {
             // A node that left the group has stale state.
             let member = home.nodes().iter().find(|node| {

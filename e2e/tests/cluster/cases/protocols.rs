@@ -27,7 +27,8 @@ async fn survives(case: &Case, consensus: &'static str, sealers: usize) -> anyho
     let leader = || case.eventually("a leader", CONVERGED, || leader(&scene, &names));
     let watchdog = Watchdog::start(&scene.ledger).await?;
 
-    let (group, node) = (Object::group(case, "group-1"), leader().await?);
+    let group = Object::group(case, "group-1");
+    let node = leader().await?;
     for (change, role, count) in [(1, "Observer", sealers - 1), (2, "Sealer", sealers)] {
         let members = json!([{"node": node, "role": role, "change": change}]);
         group.change(&json!({"spec": {"agreed": {"members": members}}})).await?;

@@ -19,10 +19,8 @@ pub(crate) async fn revocation_disconnects_and_votes_sealer_out_first(case: Case
     // Those that stay: who leaves the group hears nothing of it any more.
     let watchdog = Watchdog::start(&ledger(&case, 3)).await?;
     let scene = Scene { case, running };
-    let (three, four) = (
-        node_id(&scene.case, "node-3").await?,
-        node_id(&scene.case, "node-4").await?,
-    );
+    let three = node_id(&scene.case, "node-3").await?;
+    let four = node_id(&scene.case, "node-4").await?;
 
     scene.set_free(&["node-4"]).await?;
     scene.sees(&["node-0", "node-1", "node-2", "node-3"], &four).await?;

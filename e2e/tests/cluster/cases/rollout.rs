@@ -396,7 +396,8 @@ pub(super) async fn evictions(case: &Case) -> anyhow::Result<Api<Pod>> {
 }
 
 async fn evicted(case: &Case, node: &str) -> anyhow::Result<()> {
-    let (pods, pod) = (evictions(case).await?, format!("{node}-0"));
+    let pods = evictions(case).await?;
+    let pod = format!("{node}-0");
     case.eventually(&format!("{node} to be evicted"), CONVERGED, || async {
         open(case).await?;
         Ok(pods.evict(&pod, &EvictParams::default()).await?)
@@ -406,7 +407,8 @@ async fn evicted(case: &Case, node: &str) -> anyhow::Result<()> {
 }
 
 async fn refused(case: &Case, node: &str) -> anyhow::Result<()> {
-    let (pods, pod) = (evictions(case).await?, format!("{node}-0"));
+    let pods = evictions(case).await?;
+    let pod = format!("{node}-0");
     match pods.evict(&pod, &EvictParams::default()).await {
         Err(kube::Error::Api(status)) if status.code == 429 => Ok(()),
         Err(error) => Err(error).with_context(|| format!("evict {node}")),

@@ -63,7 +63,8 @@ async fn from_beginning_to_end(homes: &[Home]) -> anyhow::Result<()> {
     )
     .await?;
     form(&[b, c], &group(2, &["node-3", "node-4"], &["agency-b", "agency-c"])).await?;
-    let (first, second) = (a.ledger(1, &["node-0"]), b.ledger(2, &["node-3"]));
+    let first = a.ledger(1, &["node-0"]);
+    let second = b.ledger(2, &["node-3"]);
     first.advance(CONVERGENCE).await?;
     second.advance(CONVERGENCE).await?;
     let watchdogs = [Watchdog::start(&first).await?, Watchdog::start(&second).await?];

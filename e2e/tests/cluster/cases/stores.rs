@@ -89,7 +89,8 @@ pub(crate) async fn two_sealers_on_stores_go_on_when_a_machine_dies(case: Case) 
         for node in ["node-0", "node-1"] {
             store.offer(&case, node, node).await?;
             let plain = format!("{{name: {node}}}\nspec: {{agency: agency-a");
-            let (storage, resources) = (storage(node), resources());
+            let storage = storage(node);
+            let resources = resources();
             text = text.replace(&plain, &format!("{plain}, storage: {storage}, resources: {resources}"));
         }
         let scene = Scene::from_text(&case, &text, 2, Options::default()).await?;

@@ -183,7 +183,8 @@ pub(crate) async fn guarded_fields_need_a_second_right(case: Case) -> anyhow::Re
 
 /// Each new object changes the count in the refusal. The operator writes it once in 5 s, however slow the machine is.
 async fn check_reports_are_rate_limited(tenant: &Case) -> anyhow::Result<()> {
-    let (started, mut texts) = (Instant::now(), BTreeSet::new());
+    let started = Instant::now();
+    let mut texts = BTreeSet::new();
     for number in 0..30 {
         let metadata =
             json!({"name": format!("small-{number}"), "labels": {"app.kubernetes.io/managed-by": "althing"}});
@@ -192,7 +193,8 @@ async fn check_reports_are_rate_limited(tenant: &Case) -> anyhow::Result<()> {
             .await?;
         texts.insert(tenant.api::<ConfigMap>().get("althing.operator").await?.data);
     }
-    let (writes, seconds) = (texts.len() as u64 - 1, started.elapsed().as_secs());
+    let writes = texts.len() as u64 - 1;
+    let seconds = started.elapsed().as_secs();
     ensure!(
         writes <= 1 + seconds / 5,
         "the mark was written {writes} times in {seconds} s"

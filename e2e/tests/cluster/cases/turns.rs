@@ -94,7 +94,8 @@ pub(crate) async fn a_pod_stays_when_admission_would_refuse_its_successor(case: 
     case.apply(LIMITS).await?;
     case.kubectl(&["wait", "resourcequota/tight", "--for=jsonpath={.status.used.pods}=4"])
         .await?;
-    let (node, before) = (Object::node(&case, "node-0"), scene.uids().await?);
+    let node = Object::node(&case, "node-0");
+    let before = scene.uids().await?;
     let limit = |memory: &str| json!({"spec": {"resources": {"limits": {"memory": memory}}}});
     for (memory, reason) in [("3Gi", "maximum memory usage"), ("1200Mi", "exceeded quota")] {
         node.change(&limit(memory)).await?;
@@ -190,7 +191,9 @@ async fn try_refused_changes(case: &Case) -> anyhow::Result<()> {
 }
 
 async fn turn_passes_when_a_pod_may_not_be_deleted(running: &Running) -> anyhow::Result<()> {
-    let (case, frozen, next) = (&running.case, node("frozen", ""), node("next", ""));
+    let case = &running.case;
+    let frozen = node("frozen", "");
+    let next = node("next", "");
     case.apply(&frozen).await?;
     case.apply(&next).await?;
     running.is_whole().await?;

@@ -59,7 +59,8 @@ pub(crate) async fn upgrade_stops_at_a_restart_and_passes_a_mirror_policy(case: 
 
 async fn upgrade(case: &Case) -> anyhow::Result<()> {
     let scene = Scene::under(case, 4, with("ALTHING_TRIAL_SECONDS", "25")).await?;
-    let (before, agency) = (scene.uids().await?, Object::agency(case, "agency-a"));
+    let before = scene.uids().await?;
+    let agency = Object::agency(case, "agency-a");
     agency.change(&json!({"spec": {"image": UPSTREAM}})).await?;
     let (first, _) = case
         .eventually("a node to run the new image", CONVERGED, || async {
@@ -121,7 +122,8 @@ pub(crate) async fn suspended_node_and_consortium_keep_their_ledgers(case: Case)
             .context("block 1")
     };
     let first = case.eventually("block 1", TOLD, block).await?;
-    let (one, two) = (Object::node(&case, "node-1"), Object::node(&case, "node-2"));
+    let one = Object::node(&case, "node-1");
+    let two = Object::node(&case, "node-2");
     one.change(&suspend(json!(true))).await?;
     one.wait_for_condition("Suspended", "Suspended", CONVERGED).await?;
     two.change(&suspend(json!(true))).await?;

@@ -63,7 +63,8 @@ pub(crate) async fn object_waits_when_its_reference_is_missing(case: Case) -> an
     let node = document("Node", "node-0", "{agency: agency-z}");
     case.apply(&(agency("agency-y") + &node + &group("node-0, node-9", "")))
         .await?;
-    let (node, group) = (Object::node(&case, "node-0"), Object::group(&case, "group-1"));
+    let node = Object::node(&case, "node-0");
+    let group = Object::group(&case, "group-1");
     let message = node.wait_for_condition("Reconciling", "ReferenceMissing", TOLD).await?;
     speaks_of(&message, &["spec.agency", "agency-z"])?;
     let message = group
@@ -137,7 +138,8 @@ pub(crate) async fn a_volume_that_cannot_bind_is_named_and_made_again(case: Case
         let spec = format!("{{agency: agency-a, deletionPolicy: Delete, storage: {{size: 1Gi{storage}}}}}");
         document("Node", "node-0", &spec)
     };
-    let (wrong, right) = (node(", storageClassName: no-such-class"), node(""));
+    let wrong = node(", storageClassName: no-such-class");
+    let right = node("");
     let claim = "persistentvolumeclaim/node-0-data";
     case.apply(&(consortium() + &agency("agency-a") + &wrong)).await?;
     let object = Object::node(&case, "node-0");
@@ -218,11 +220,14 @@ pub(crate) async fn pod_over_quota_is_reported_and_starts_when_allowed(case: Cas
 pub(crate) async fn a_certificate_that_does_not_chain_is_refused_until_it_does(case: Case) -> anyhow::Result<()> {
     let operator = Operator::start(&case).await?;
     let audit = Audit::begin(&case)?;
-    let (chain, stranger) = (Authority::chain()?, Authority::chain()?);
-    let (agency_b, impostor) = (chain.agency("agency-b")?, stranger.agency("agency-b")?);
+    let chain = Authority::chain()?;
+    let stranger = Authority::chain()?;
+    let agency_b = chain.agency("agency-b")?;
+    let impostor = stranger.agency("agency-b")?;
     let trust = json!({"chainId": 20260, "trust": {"certificates": [chain.certificate]}});
     let external = json!({"consortium": "trade", "external": impostor.as_external("agency-b")?});
-    let ((good, id), (bad, _)) = (agency_b.node("node-b")?, impostor.node("node-b")?);
+    let (good, id) = agency_b.node("node-b")?;
+    let (bad, _) = impostor.node("node-b")?;
     let facts = |certificate: &str| json!({"address": "node-b.example:30300", "certificate": certificate});
     let bad = impostor.node_as_external("node-b", "agency-b", &facts(&bad))?;
     let good = agency_b.node_as_external("node-b", "agency-b", &facts(&good))?;
@@ -236,7 +241,8 @@ pub(crate) async fn a_certificate_that_does_not_chain_is_refused_until_it_does(c
             + &document("Node", "node-b", &node.to_string())),
     )
     .await?;
-    let (agency, node) = (Object::agency(&case, "agency-b"), Object::node(&case, "node-b"));
+    let agency = Object::agency(&case, "agency-b");
+    let node = Object::node(&case, "node-b");
     let message = agency.wait_for_condition("Stalled", "CertificateInvalid", TOLD).await?;
     speaks_of(&message, &["spec.external.certificate", "trade"])?;
     let message = node

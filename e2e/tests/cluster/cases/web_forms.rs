@@ -22,7 +22,8 @@ pub(crate) async fn files_of_the_forms_are_taken_by_kubectl_apply(case: Case) ->
     let role = "/make/role?group=group-1&node=node-3&role=Observer";
     browser.run(download, json!([role, file])).await?;
     case.kubectl(&["apply", "-f", &file]).await?;
-    let (status, node) = (agreed(&case).await?, node_id(&case, "node-3").await?);
+    let status = agreed(&case).await?;
+    let node = node_id(&case, "node-3").await?;
     ensure!(status["observers"] == json!([node]), "{status}");
 
     // The API server's verdict is enough for the others: further pods would only take time.

@@ -76,7 +76,8 @@ pub(crate) async fn a_random_year_loses_no_transaction_and_stops_no_group(case: 
         // Power is cut on machines of our own only.
         return Ok(());
     }
-    let (minutes, seed) = (number(MINUTES, USUAL)?, number(SEED, 1)?);
+    let minutes = number(MINUTES, USUAL)?;
+    let seed = number(SEED, 1)?;
     case.on_machines(MACHINES, async |case| {
         case.apply(&RIGHTS.replace("NAMESPACE", case.namespace())).await?;
         let options = Options {
@@ -216,7 +217,8 @@ impl Year {
             .filter(|(_, pod)| on_it(pod))
             .map(|(node, _)| node)
             .collect();
-        let (evictions, deadline) = (evictions(case).await?, Instant::now() + CONVERGENCE);
+        let evictions = evictions(case).await?;
+        let deadline = Instant::now() + CONVERGENCE;
         // In any order: the operator lets them go one after the other, and says which.
         while let Some(node) = left.pop() {
             // Never cancelled: an eviction that is counted and not carried out closes the budget for two minutes.

@@ -28,7 +28,8 @@ pub(crate) async fn flux_syncs_repairs_prunes_and_reverts_from_a_git_repository(
     sync(&flux, &repository).await?;
     site.is_whole().await?;
     snapshot::of(site).await?.agrees_with_kubectl()?;
-    let (watchdog, traces) = (Watchdog::start(&site.ledger(1)).await?, site.traces().await?);
+    let watchdog = Watchdog::start(&site.ledger(1)).await?;
+    let traces = site.traces().await?;
 
     drift(site, &flux).await?;
     site.is_untouched(&traces, "the drift").await?;

@@ -54,7 +54,8 @@ async fn life(site: &Site, helm: Helm) -> anyhow::Result<()> {
     site.apply_sample().await?;
     site.is_whole().await?;
     snapshot::of(site).await?.agrees_with_kubectl()?;
-    let (watchdog, traces) = (Watchdog::start(&site.ledger(1)).await?, site.traces().await?);
+    let watchdog = Watchdog::start(&site.ledger(1)).await?;
+    let traces = site.traces().await?;
     let system = site.form().system();
     let log_level = "{.spec.template.spec.containers[0].env[?(@.name=='ALTHING_LOG')].value}";
 

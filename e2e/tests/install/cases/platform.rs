@@ -123,7 +123,8 @@ async fn connect_application(case: &Case, shop: &Case) -> anyhow::Result<()> {
         })
         .await
     };
-    let (block, dropped) = (r#""number":"0x2""#, ":8545: i/o timeout");
+    let block = r#""number":"0x2""#;
+    let dropped = ":8545: i/o timeout";
     // Neither label admits a pod of a namespace that no manifest names.
     shop.kubectl(&[
         "label",

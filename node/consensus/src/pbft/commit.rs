@@ -73,7 +73,8 @@ impl Pbft {
     }
 
     fn halt(&mut self, certificate: &VoteCertificate, reason: String) -> bool {
-        let (height, hash) = (certificate.slot.height, certificate.block);
+        let height = certificate.slot.height;
+        let hash = certificate.block;
         self.halted = true;
         self.timers.end_height(&mut self.out);
         self.out.push(Output::Halt { height, hash, reason });

@@ -120,7 +120,8 @@ mod tests {
 
     #[test]
     fn first_vote_in_a_view_counts_and_second_conflicts() {
-        let (a, b) = (B256::repeat_byte(1), B256::repeat_byte(2));
+        let a = B256::repeat_byte(1);
+        let b = B256::repeat_byte(2);
         let mut votes = Votes::default();
         assert_eq!(votes.add(0, a, &by(1)), Insertion::New);
         assert_eq!(votes.add(0, a, &by(1)), Insertion::Old);
@@ -149,7 +150,8 @@ mod tests {
 
     #[test]
     fn certificate_holds_sorted_votes_of_one_view_and_block() {
-        let (a, b) = (B256::repeat_byte(1), B256::repeat_byte(2));
+        let a = B256::repeat_byte(1);
+        let b = B256::repeat_byte(2);
         let mut votes = Votes::default();
         for (view, block, sealer) in [(1, a, 3), (1, a, 1), (1, b, 2), (2, a, 4)] {
             votes.add(view, block, &by(sealer));

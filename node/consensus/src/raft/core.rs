@@ -336,7 +336,9 @@ impl Raft {
     }
 
     pub(super) fn send_in(&mut self, term: u64, to: To, body: Body) {
-        let (sender, height, parent) = (self.me, self.next_height(), self.head.hash);
+        let sender = self.me;
+        let height = self.next_height();
+        let parent = self.head.hash;
         let message = Message {
             sender,
             height,

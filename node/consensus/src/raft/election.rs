@@ -38,7 +38,9 @@ impl Raft {
 
     /// Check-quorum for a leader, and the election timeout for all others.
     pub(super) fn on_round_timer(&mut self) {
-        let (quorum, may_vote, is_unfit) = (self.quorum(), self.may_vote(), self.is_unfit());
+        let quorum = self.quorum();
+        let may_vote = self.may_vote();
+        let is_unfit = self.is_unfit();
         let has_proposed = self.proposal().is_some();
         match &mut self.role {
             Role::Leader { .. } if is_unfit => self.step_aside(),

@@ -100,7 +100,9 @@ pub(super) fn ack_digest(domains: Domains, hash: HashFn, Slot { height, view }: 
 
 impl Message {
     pub fn encode(&self) -> Bytes {
-        let (none, empty, copy) = (B256::ZERO, Bytes::new(), Bytes::copy_from_slice);
+        let none = B256::ZERO;
+        let empty = Bytes::new();
+        let copy = Bytes::copy_from_slice;
         let (kind, earlier_term, block, payload) = match &self.body {
             Body::PreVote { acknowledged } => (PRE_VOTE, *acknowledged, none, empty),
             Body::PreVoteGranted => (PRE_VOTE_GRANTED, 0, none, empty),
@@ -221,7 +223,8 @@ impl Unverified for Wire {
         domains: Domains,
     ) -> Result<Verified, MessageRefusal> {
         let message = self.describe(blocks)?;
-        let (height, view) = (message.height, message.term);
+        let height = message.height;
+        let view = message.term;
         if domains.recovery_of(height) != recovery {
             return Err(MessageRefusal::OtherRecovery);
         }

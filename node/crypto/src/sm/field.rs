@@ -69,7 +69,8 @@ impl Fe {
 
     #[inline]
     pub(super) fn mul(&self, other: &Self) -> Self {
-        let (a, b) = (&self.0, &other.0);
+        let a = &self.0;
+        let b = &other.0;
         let (t0, carry) = mac(0, a[0], b[0], 0);
         let (t1, carry) = mac(0, a[0], b[1], carry);
         let (t2, carry) = mac(0, a[0], b[2], carry);
@@ -190,7 +191,8 @@ const fn reduce(t: [u64; 8]) -> Fe {
 /// Four words with what one step adds to them, and what goes over. `over` is what went over before, and belongs to the last of them.
 #[inline]
 const fn step(q: u64, words: [u64; 4], over: u64) -> ([u64; 4], u64) {
-    let (low, high) = (q << 32, q >> 32);
+    let low = q << 32;
+    let high = q >> 32;
     let (d0, borrow) = sbb(q, low, 0);
     let (d1, borrow) = sbb(0, high, borrow);
     let (d2, borrow) = sbb(0, low, borrow);
@@ -238,7 +240,8 @@ mod tests {
 
         #[test]
         fn the_field_counts_as_plain_numbers_do(a in number(), b in number()) {
-            let (x, y) = (Fe::new(a).unwrap(), Fe::new(b).unwrap());
+            let x = Fe::new(a).unwrap();
+            let y = Fe::new(b).unwrap();
             prop_assert_eq!(x.number(), a);
             prop_assert_eq!(x.mul(&y).number(), a.mul_mod(b, SM2_PRIME));
             prop_assert_eq!(x.square().number(), a.mul_mod(a, SM2_PRIME));

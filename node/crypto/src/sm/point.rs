@@ -59,14 +59,17 @@ static GENERATOR_MULTIPLES: LazyLock<Vec<Affine>> = LazyLock::new(|| {
 impl Affine {
     /// A point of the curve; none where these are the coordinates of no point.
     pub(super) fn new(x: U256, y: U256) -> Option<Self> {
-        let (x, y) = (Fe::new(x)?, Fe::new(y)?);
+        let x = Fe::new(x)?;
+        let y = Fe::new(y)?;
         let three = Fe::ONE.double().add(&Fe::ONE);
         let right = x.square().sub(&three).mul(&x).add(&Fe::new(B)?);
         (y.square() == right).then_some(Self { x, y })
     }
 
     const fn jacobian(self) -> Jacobian {
-        let (x, y, z) = (self.x, self.y, Fe::ONE);
+        let x = self.x;
+        let y = self.y;
+        let z = Fe::ONE;
         Jacobian { x, y, z }
     }
 
@@ -144,7 +147,8 @@ impl Jacobian {
 
     /// The sum of two points, neither of them infinity, that were brought to the same z; the first is this one.
     fn add_scaled(&self, (x1, y1): (Fe, Fe), (x2, y2): (Fe, Fe), z: Fe) -> Self {
-        let (h, r) = (x2.sub(&x1), y2.sub(&y1));
+        let h = x2.sub(&x1);
+        let r = y2.sub(&y1);
         if h.is_zero() {
             return if r.is_zero() { self.double() } else { Self::INFINITY };
         }
@@ -210,7 +214,8 @@ fn multiple_of<T>(digit: i16, odd_multiples: &[T]) -> Option<&T> {
 /// zero (the width-w non-adjacent form).
 fn digits<const WIDTH: usize>(number: U256) -> [i16; DIGITS] {
     let mut digits = [0; DIGITS];
-    let (mut position, mut carry) = (0, 0);
+    let mut position = 0;
+    let mut carry = 0;
     while position < DIGITS {
         if u64::from(position < 256 && number.bit(position)) == carry {
             position += 1;

@@ -69,7 +69,8 @@ impl ValidInputs {
         let node = |key| {
             let curve = edition.node_curve.0;
             let own = suite.node_key(&pkcs8(curve, &[key; 32], None)).unwrap();
-            let (public_key, digest) = (own.public_key(), digest(key));
+            let public_key = own.public_key();
+            let digest = digest(key);
             let point = [&[4][..], &public_key].concat();
             let files = vec![
                 pkcs8(curve, &[key; 32], Some(&point)),

@@ -43,7 +43,8 @@ pub fn estimate_gas(context: &CallContext<'_>, request: &CallRequest) -> Result<
     // Unlike a call, an estimate is for a transaction. Without `from`, its sender is not known.
     let denied = SendPermission::of(context.state)?.check_account(request.from, request.to)?;
     if let Some(denied) = denied.filter(|_| !request.from.is_zero()) {
-        let (output, status) = (denied.output(context.rules.evm_hash()), denied.status());
+        let output = denied.output(context.rules.evm_hash());
+        let status = denied.status();
         return Ok(GasEstimate::Revert { output, status });
     }
     let mut high = allowance(context, request);

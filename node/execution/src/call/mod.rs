@@ -161,7 +161,8 @@ pub enum CallError {
 
 /// Answers `eth_call`: nonce, sender's code and fees are not looked at, `GASPRICE` gives 0. It may do more work than a transaction.
 pub fn call(context: &CallContext<'_>, request: &CallRequest) -> Result<CallOutcome, CallError> {
-    let (gas, work) = (allowance(context, request), context.block.limits.call_work_max());
+    let gas = allowance(context, request);
+    let work = context.block.limits.call_work_max();
     let (outcome, _) = run_within(context, request, request.access_list.clone(), gas, work)?;
     Ok(self::outcome(context, outcome))
 }

@@ -12,7 +12,8 @@ pub fn trace_call(
     tracer: Tracer,
     bytes_max: usize,
 ) -> Result<Result<GethTrace, TraceTooLong>, CallError> {
-    let (gas, work) = (allowance(context, request), context.block.limits.call_work_max());
+    let gas = allowance(context, request);
+    let work = context.block.limits.call_work_max();
     with_machine(context, |machine, state| {
         machine.inspector = Some(Recorder::new(tracer, Room::new(bytes_max), &machine.ctx));
         let outcome = run_on(machine, context, request, request.access_list.clone(), gas, work)?;

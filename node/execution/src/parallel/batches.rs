@@ -32,7 +32,8 @@ pub(super) fn batches(
         candidates.push(index);
         let mut join = |key| {
             let owner = *owners.entry(key).or_insert(index);
-            let (a, b) = (first_of(&mut links, owner), first_of(&mut links, index));
+            let a = first_of(&mut links, owner);
+            let b = first_of(&mut links, index);
             links[a.max(b)] = a.min(b);
         };
         let input = &transaction.input()[..];

@@ -64,13 +64,13 @@ impl Task<'_> {
             task: self,
             known: Mutex::default(),
         };
-        let (cache, environment) = (
-            StateCache::new(&view, AncestorPolicy::MustExist),
-            self.rules.block_env(self.block),
-        );
+        let cache = StateCache::new(&view, AncestorPolicy::MustExist);
+        let environment = self.rules.block_env(self.block);
         let mut machine = machine(self.rules, self.block, environment, cache, self.cancel);
         machine.ctx.chain.memory_bytes_max = MEMORY_BYTES_MAX;
-        let (mut lane, mut hashes, mut work_of_runs) = (Lane::default(), BloomHashes::default(), 0);
+        let mut lane = Lane::default();
+        let mut hashes = BloomHashes::default();
+        let mut work_of_runs = 0;
         let goes_on = |lane: &Lane| lane.work + self.mean <= self.budget && !self.cancel.load(Ordering::Relaxed);
         let mut last = (self.clock)();
         while goes_on(&lane)
@@ -82,7 +82,8 @@ impl Task<'_> {
                     break;
                 }
                 let speculation = self.run(&mut machine, &view, &mut hashes, *index, self.budget - lane.work);
-                let (host, now) = (&machine.ctx, (self.clock)());
+                let host = &machine.ctx;
+                let now = (self.clock)();
                 let run = Run {
                     speculation,
                     lane: number,
@@ -120,9 +121,11 @@ impl Task<'_> {
         let outcome = transact(machine, transaction, purpose, WorkBounds::alone(work));
         let has_work_left = machine.ctx.chain.meter.left() >= WORK_LEFT_MIN;
         let journal = &mut machine.ctx.journaled_state;
-        let (state, cache) = (&mut journal.inner.state, &mut journal.database);
+        let state = &mut journal.inner.state;
+        let cache = &mut journal.database;
         let speculation = outcome.ok().filter(|_| has_work_left).and_then(|result| {
-            let (work, known) = (result.work, &mut *view.known());
+            let work = result.work;
+            let known = &mut *view.known();
             let speculation = Speculation {
                 words: known.words_used(state, cache)?,
                 accounts: known.accounts_used(state)?,

@@ -76,7 +76,8 @@ pub(crate) struct Speculator<'a> {
 
 impl<'a> Speculator<'a> {
     pub(crate) fn new(workers: &'a Workers, block: &BlockContext) -> Self {
-        let (threads, limits) = (workers.threads(), &block.limits);
+        let threads = workers.threads();
+        let limits = &block.limits;
         Self {
             workers,
             declarations: Declarations::default(),
@@ -107,7 +108,8 @@ impl<'a> Speculator<'a> {
         if self.pause > 0 {
             return;
         }
-        let (threads, limits) = (self.workers.threads(), &progress.block.limits);
+        let threads = self.workers.threads();
+        let limits = &progress.block.limits;
         let mean = (progress.work / progress.transactions as u64).max(1);
         let work_left = limits.block_work_max().saturating_sub(progress.work);
         let budget = self.credit.min(work_left);
@@ -189,10 +191,8 @@ impl<'a> Speculator<'a> {
             return;
         };
         self.credit = self.credit.saturating_sub(*longest);
-        let (wasted, adopted) = (
-            self.unused.drain(..).sum::<u64>(),
-            std::mem::take(&mut self.adopted_work),
-        );
+        let wasted = self.unused.drain(..).sum::<u64>();
+        let adopted = std::mem::take(&mut self.adopted_work);
         let threads = self.workers.threads();
         if wasted >= adopted {
             self.back_off(WINDOW_FIRST * threads);

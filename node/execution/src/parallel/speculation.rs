@@ -77,11 +77,9 @@ pub(super) fn plain(account: &JournalAccount) -> Option<Account> {
 impl Speculation {
     /// Applies it, and returns its receipt, work and memory. None, with nothing changed, if the transaction might end otherwise in its turn.
     pub(crate) fn adopt(self, journal: &mut Journal<StateCache<'_>>, work_left: u64) -> Option<(Receipt, u64, usize)> {
-        let (state, cache, id) = (
-            &mut journal.inner.state,
-            &mut journal.database,
-            journal.inner.transaction_id,
-        );
+        let state = &mut journal.inner.state;
+        let cache = &mut journal.database;
+        let id = journal.inner.transaction_id;
         if self.work > work_left || !self.reads_hold(state) || !self.code_fits(cache) {
             return None;
         }

@@ -40,7 +40,8 @@ impl Workers {
     pub(super) fn run<T: Default + Send>(&self, job: impl Fn(usize) -> T + Sync) -> Option<Vec<T>> {
         let pool = self.pool.try_lock().ok()?;
         let mut results: Vec<T> = std::iter::repeat_with(T::default).take(self.threads).collect();
-        let ((own, others), job) = (results.split_first_mut()?, &job);
+        let (own, others) = results.split_first_mut()?;
+        let job = &job;
         pool.in_place_scope(|scope| {
             for (number, result) in (1..).zip(others) {
                 scope.spawn(move |_| *result = job(number));

@@ -36,10 +36,12 @@ impl Prestate {
         state: &dyn StateReader,
         room: &mut Room,
     ) -> Result<PreStateFrame, StateError> {
-        let (mut before, mut after) = (InMemoryDB::default(), EvmState::default());
+        let mut before = InMemoryDB::default();
+        let mut after = EvmState::default();
         let journal = host.journaled_state.inner.state.iter();
         for (address, account) in journal.filter(|(_, account)| account.transaction_id == self.transaction) {
-            let (mut old, new) = (account.original_info(), self.own_part(account));
+            let mut old = account.original_info();
+            let new = self.own_part(account);
             let is_unchanged = old == new.info && new.storage.is_empty() && !new.is_selfdestructed();
             if self.config.is_diff_mode() && is_unchanged {
                 continue;

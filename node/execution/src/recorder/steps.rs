@@ -63,7 +63,8 @@ impl Steps {
         if !room.take(bytes) {
             return;
         }
-        let (opcode, depth) = (interpreter.bytecode.opcode(), interpreter.input.depth());
+        let opcode = interpreter.bytecode.opcode();
+        let depth = interpreter.input.depth();
         let word = |below| interpreter.stack.peek(below).ok().map(B256::from);
         self.access = match opcode {
             SLOAD | SSTORE if options.is_storage_enabled() => {

@@ -101,7 +101,8 @@ impl<'a> PrecompileProvider<Host<'a>> for Contracts {
             Some(Ok(contract)) => contract,
             Some(Err(refusal)) => {
                 context.chain.meter.count(REFUSAL_WORK);
-                let (output, gas) = (error_output(refusal, context.chain.hash), Gas::new(inputs.gas_limit));
+                let output = error_output(refusal, context.chain.hash);
+                let gas = Gas::new(inputs.gas_limit);
                 return Ok(Some(InterpreterResult::new(InstructionResult::Revert, output, gas)));
             }
         };

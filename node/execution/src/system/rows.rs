@@ -79,7 +79,9 @@ impl<'k> Rows<'k> {
         key_field: &[u8],
     ) -> Result<Selection, ContractError> {
         let end = self.index(storage, 0)?;
-        let (mut selection, mut place, mut skipped) = (Selection::default(), 0, 0);
+        let mut selection = Selection::default();
+        let mut place = 0;
+        let mut skipped = 0;
         while place < end {
             let is_full = selection.rows.len() as u64 >= condition.count;
             if is_full && !storage.read(CRUD, self.slot(place))?.is_zero() {
@@ -126,7 +128,8 @@ impl<'k> Rows<'k> {
 /// The words at 0x1001, by their offset from the base, for rows at these places. A search that stopped early keeps its last place, so the
 /// end that is wrong here is the same before and after a removal, and is not written.
 fn index_of(places: impl Iterator<Item = u64>) -> BTreeMap<u64, u64> {
-    let (mut words, mut end) = (BTreeMap::new(), 0);
+    let mut words = BTreeMap::new();
+    let mut end = 0;
     for place in places {
         if place > end {
             words.insert(end + 1, place);

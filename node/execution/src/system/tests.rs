@@ -99,11 +99,13 @@ fn block_0_has_a_stub_only_from_the_contract_s_version_on() {
 
 #[test]
 fn first_block_of_a_raised_version_adds_the_stub() {
-    let (address, balance) = (CONTRACT.address, U256::from(7));
+    let address = CONTRACT.address;
+    let balance = U256::from(7);
     let first = Rules::of_genesis(&genesis(1), Arc::new(StandardSuite)).unwrap();
     let later = first.at(LATER).unwrap();
     let added = |rules, before: &ChangeSet| {
-        let (state, mut changes) = (MemoryState::new(before), ChangeSet::default());
+        let state = MemoryState::new(before);
+        let mut changes = ChangeSet::default();
         let stubbed = Stubbed::new(rules, &state).unwrap();
         let account = stubbed.account(&address).unwrap().unwrap();
         let code = stubbed.code(&account.code_hash).unwrap();

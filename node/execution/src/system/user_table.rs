@@ -23,7 +23,8 @@ impl From<Exception> for ContractError {
 
 /// Whether the signer may write to the table of this stored name.
 pub(super) fn is_writable(storage: &mut Storage<'_, '_>, table: &str) -> Result<bool, ContractError> {
-    let (signer, height) = (storage.signer(), storage.height());
+    let signer = storage.signer();
+    let height = storage.height();
     Table::named(table).admits(storage, signer, height)
 }
 
@@ -42,7 +43,8 @@ pub(super) fn create(
         return Ok(TABLE_EXISTS);
     }
     let mask = permits::mask(&mut UnmeteredReader(storage.context), Permission::Deploy)?;
-    let (signer, height) = (storage.signer(), storage.height());
+    let signer = storage.signer();
+    let height = storage.height();
     if !permits::may_deploy(storage, mask, signer, height)? {
         return Ok(NO_PERMISSION);
     }

@@ -28,7 +28,8 @@ impl Schema {
     /// Checks the arguments of `createTable`, and returns the row that describes the table.
     pub(crate) fn row_of(name: &str, key_field: &[u8], value_fields: &[u8]) -> Result<Fields, Exception> {
         let key_field = field_name(key_field)?;
-        let (mut known, mut list) = (BTreeSet::from([key_field]), Vec::new());
+        let mut known = BTreeSet::from([key_field]);
+        let mut list = Vec::new();
         for name in value_fields.split(|byte| *byte == b',') {
             let name = field_name(name)?;
             if !known.insert(name) {

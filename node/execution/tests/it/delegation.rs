@@ -265,7 +265,8 @@ fn delegated_account_sends_in_both_formats() {
         group_id: 1,
         ..FiscoRequest::default()
     };
-    let (transaction, sender) = (signed(&request, &SECRET), owner());
+    let transaction = signed(&request, &SECRET);
+    let sender = owner();
     let executed = execute(&chain.state, &[RecoveredTransaction { transaction, sender }]).unwrap();
     assert_eq!(executed.receipts[0].status, status::OK);
 }
@@ -374,7 +375,8 @@ fn delegation_lends_neither_a_write_right_nor_a_seat() {
     );
     let voter = chain.deploy(sender(7), &proxy(CHAIN_GOVERNANCE));
     chain.delegate(8, voter);
-    let (before, vote) = (chain.group(), grantOperatorCall { user: sender(9) }.abi_encode());
+    let before = chain.group();
+    let vote = grantOperatorCall { user: sender(9) }.abi_encode();
     chain.call(sender(8), owner(), vote.clone());
     assert_eq!(chain.group(), before);
     // The proxy reverts because the word at 64 is not zero, and the vote with it.

@@ -172,7 +172,8 @@ impl World {
         let share = |number| (Self::MANAGER, Some(token), token::transfer(user(number), 100));
         chain.block(&(0..Self::USERS).map(share).collect::<Vec<_>>());
         (0..Self::USERS / 2).for_each(|number| fund(&mut chain.state, user(2 * number), 1_000));
-        let (proxies, others) = ([counters[0], place(4), CRUD].map(proxy), [FACTORY, DESTROYER, PROBE]);
+        let proxies = [counters[0], place(4), CRUD].map(proxy);
+        let others = [FACTORY, DESTROYER, PROBE];
         let codes = others.into_iter().chain(proxies.iter().map(Vec::as_slice));
         chain
             .state
@@ -194,7 +195,8 @@ impl World {
     /// In the order of their kinds, each has an effect.
     fn table_call(&self, kind: u64, a: u64, b: u64) -> (Address, Vec<u8>) {
         // Few names, so that the shop's rows stay few.
-        let (name, price) = ((a % 3).to_string(), I256::unchecked_from(b + 1));
+        let name = (a % 3).to_string();
+        let price = I256::unchecked_from(b + 1);
         match kind {
             0 => (self.shop, addCall { name, price }.abi_encode()),
             1 => (self.shop, totalCall::new((I256::ZERO, price + price)).abi_encode()),
@@ -217,7 +219,8 @@ impl World {
             let (to, input) = self.table_call(kind, a, b);
             return (Some(to), input, 0);
         }
-        let (counter, amount) = (self.counters[self.below(2) as usize], U256::from(small));
+        let counter = self.counters[self.below(2) as usize];
+        let amount = U256::from(small);
         let init = [
             init_code(COUNTER),
             hex!("600160015533ff").into(),
@@ -350,15 +353,20 @@ impl World {
 fn serial_and_parallel_execution_agree_in_random_blocks() {
     let blocks: u64 = std::env::var(BLOCKS_VARIABLE).map_or(400, |text| text.parse().unwrap());
     let pools = [2, 3, 8].map(workers);
-    let (mut adopted, mut discarded, mut included, mut reverted) = (0, 0, 0, 0);
+    let mut adopted = 0;
+    let mut discarded = 0;
+    let mut included = 0;
+    let mut reverted = 0;
     let mut world = World::new(0);
     let mut effects = [0; 3];
     for number in 0..blocks {
         if number % 40 == 0 {
             world = World::new(number);
         }
-        let (offered, workers) = (world.offer(), &pools[number as usize % pools.len()]);
-        let (skipped, state) = ([(); 2].map(|()| world.below(100) as usize), &mut world.chain.state);
+        let offered = world.offer();
+        let workers = &pools[number as usize % pools.len()];
+        let skipped = [(); 2].map(|()| world.below(100) as usize);
+        let state = &mut world.chain.state;
         let serial = build(None, state, &offered, &skipped);
         assert!(
             serial == build(Some(workers), state, &offered, &skipped),
@@ -400,7 +408,8 @@ fn serial_and_parallel_execution_agree_in_random_blocks() {
 
 #[test]
 fn handles_names_and_table_grants_succeed_and_are_adopted() {
-    let (workers, mut world) = (workers(2), World::new(0));
+    let workers = workers(2);
+    let mut world = World::new(0);
     let calls = (0..TABLE_CALLS).map(|kind| world.table_call(kind, 1, 1));
     let grants = [true, false].map(|is_granted| (PERMISSION, table_grant("goods", is_granted)));
     for (nonce, (to, input)) in (0..).zip(calls.chain(grants).collect::<Vec<_>>()) {
@@ -423,7 +432,8 @@ fn counts(slots: impl Iterator<Item = u64>) -> Vec<RecoveredTransaction> {
 
 #[test]
 fn independent_calls_are_adopted_and_conflicts_tried_seldom() {
-    let (workers, state) = (workers(2), state_with(&[(place(1), COUNTER)]));
+    let workers = workers(2);
+    let state = state_with(&[(place(1), COUNTER)]);
     let (_, report) = verify(&workers, &state, &counts(0..600)).unwrap();
     assert_eq!((report.adopted, report.discarded), (599, 0));
     let (_, report) = verify(&workers, &state, &counts((0..1_000).map(|_| 0))).unwrap();
@@ -488,7 +498,8 @@ fn failed_precompiled_contract_has_the_work_of_its_turn() {
     let call = Tx::call(user(1), 0, Address::with_last_byte(6), vec![0xff; 386_000]);
     transactions[1] = call.gas(GAS).make();
     let (executed, _) = verify(&workers(16), &state_with(&[(place(1), COUNTER)]), &transactions).unwrap();
-    let (intrinsic, lane) = (21_000 + 16 * 386_000, LIMITS.block_work_max() / 16);
+    let intrinsic = 21_000 + 16 * 386_000;
+    let lane = LIMITS.block_work_max() / 16;
     assert!(intrinsic < lane && lane < executed.work[1]);
 }
 
@@ -503,7 +514,8 @@ fn limits_on_loaded_code_are_those_of_serial_execution() {
     let large: Vec<_> = (0x200..0x200 + 140).map(contract).collect();
     let mut contracts = vec![(place(1), COUNTER), (place(2), LOADER)];
     contracts.extend(large.iter().map(|(address, code)| (*address, &code[..])));
-    let (workers, state) = (workers(2), state_with(&contracts));
+    let workers = workers(2);
+    let state = state_with(&contracts);
     let load =
         |number, from: u64, to: u64| Tx::call(user(number), 0, place(2), words(&[0x200 + from, 0x200 + to])).make();
     // The second loads too much only without the first, which the leader leaves out.
@@ -548,7 +560,9 @@ impl<F: Fn(u64) -> Result<(), StateError> + Send + Sync> StateReader for Watched
 
 #[test]
 fn failed_read_counts_only_in_its_turn_and_the_flag_stops_all() {
-    let (workers, state, transactions) = (workers(2), state_with(&[(place(1), COUNTER)]), counts(0..30));
+    let workers = workers(2);
+    let state = state_with(&[(place(1), COUNTER)]);
+    let transactions = counts(0..30);
     let run = |state: &dyn StateReader, cancel: &AtomicBool| {
         let executed = execute_block_on(
             Some(&workers),

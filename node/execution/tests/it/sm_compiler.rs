@@ -69,7 +69,8 @@ fn mappings_arrays_and_hashes_are_what_it_compiled_them_to_be() {
     let data = Bytes::from_static(b"abc");
     assert_eq!(ok(&mut chain, 7, contract, &hashCall { data })[..], sm3_of(b"abc")[..]);
 
-    let (to, amount) = (sender(3), U256::from(40));
+    let to = sender(3);
+    let amount = U256::from(40);
     let (_, _, executed) = chain.call(sender(7), contract, input(&moveCall { to, amount }));
     let log = &executed.receipts[0].logs[0];
     assert_eq!(log.topics(), [sm3_of(Moved::SIGNATURE.as_bytes()), to_b256(to)]);
@@ -138,7 +139,9 @@ fn questions_are_answered_by_the_same_rules_as_blocks() {
         ..AccountOverride::default()
     };
     let overrides: StateOverrides = BTreeMap::from([(pretended, overridden)]);
-    let (rules, block, unchanged) = (rules(), context(chain.height), BlockOverrides::default());
+    let rules = rules();
+    let block = context(chain.height);
+    let unchanged = BlockOverrides::default();
     let context = CallContext {
         rules: &rules,
         state: &chain.state,
@@ -173,7 +176,8 @@ fn questions_are_answered_by_the_same_rules_as_blocks() {
         "the array's first element is at the hash of its slot"
     );
     assert!(matches!(estimate_gas(&context, &read), Ok(GasEstimate::Gas(_))));
-    let (target, account) = (pretended, sender(7));
+    let target = pretended;
+    let account = sender(7);
     let knows = request(contract, input(&knowsCall { target, account }));
     assert_eq!(<(bool, bool)>::abi_decode_params(&answer(&knows)), Ok((true, true)));
     let child = request(contract, input(&childCall {}));

@@ -105,7 +105,8 @@ struct Model {
 
 impl Model {
     fn act(&mut self, act: &Action) {
-        let (now, group) = (self.fixture.now, &mut self.fixture.group);
+        let now = self.fixture.now;
+        let group = &mut self.fixture.group;
         // A refusal leaves everything as it was but for what was too old.
         match act {
             Action::Vote {
@@ -210,7 +211,8 @@ proptest! {
     fn changes_need_current_majority_and_sealers_proven_quorum(acts in acts()) {
         let mut model = Model { fixture: Fixture::new(4, 4), dead: BTreeSet::new(), proved: vec![] };
         let mut forced = BTreeSet::new();
-        let (mut frozen, mut operators) = (BTreeSet::new(), BTreeSet::new());
+        let mut frozen = BTreeSet::new();
+        let mut operators = BTreeSet::new();
         let mut parent = (0, model.fixture.group.sealers());
         for act in &acts {
             let before = model.fixture.group.clone();
@@ -240,7 +242,8 @@ proptest! {
                     }
                 }
             }
-            let (was, is) = (&parent.1, model.fixture.group.sealers());
+            let was = &parent.1;
+            let is = model.fixture.group.sealers();
             prop_assert!(!is.is_empty());
             let changed = was.as_slice().iter().filter(|node| !is.contains(node)).count()
                 + is.as_slice().iter().filter(|node| !was.contains(node)).count();

@@ -239,7 +239,8 @@ impl Greed {
         };
         for seat in seats {
             let renewal = request(fixture, number, LEASE_MS_MAX);
-            let (now, group) = (fixture.now, &mut fixture.group);
+            let now = fixture.now;
+            let group = &mut fixture.group;
             drop(match self {
                 Self::Renews => group.ask_lease(now, account(*seat), &renewal),
                 _ => group.return_lease(now, account(*seat), node(number), renewal.asked_in),

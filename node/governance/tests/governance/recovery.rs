@@ -97,7 +97,8 @@ fn recovery_sets_sealers_demotes_others_and_voids_pending() {
     fixture.group.take_events();
     assert!(fixture.group.needs_proofs());
     fixture.next_block(SECOND);
-    let (epoch, recovery) = (fixture.group.epoch(), recovery(&fixture, &[1, 5]));
+    let epoch = fixture.group.epoch();
+    let recovery = recovery(&fixture, &[1, 5]);
     assert_eq!(check(&fixture, &recovery, &[1, 2, 3]), Ok(()));
     assert_eq!(
         fixture.group.recover(fixture.now, &recovery, ID),
@@ -115,7 +116,8 @@ fn recovery_sets_sealers_demotes_others_and_voids_pending() {
     assert!(!fixture.group.has_lapsed(&void), "who declared it decides anew");
     assert_eq!(fixture.group.epoch(), epoch + 1);
     let events = fixture.group.take_events();
-    let (id, height) = (ID, recovery.height);
+    let id = ID;
+    let height = recovery.height;
     assert!(events.contains(&Event::Recovered { id, height }), "{events:?}");
     assert!(events.iter().any(|event| matches!(
         event,
@@ -153,7 +155,8 @@ fn recovery_excludes_other_sealer_changes_in_its_block() {
 #[test]
 fn later_recovery_must_list_the_earlier_ones() {
     let mut fixture = Fixture::new(4, 1);
-    let (first, height) = (recovery(&fixture, &[1, 2]), fixture.now.height);
+    let first = recovery(&fixture, &[1, 2]);
+    let height = fixture.now.height;
     fixture.group.recover(fixture.now, &first, ID).unwrap();
     fixture.group = Governance::decode(&fixture.group.encode()).unwrap();
     fixture.next_block(SECOND);

@@ -101,7 +101,8 @@ fn sealer_that_goes_back_or_falls_silent_holds_the_version() {
 #[test]
 fn withdrawn_or_expired_votes_raise_nothing() {
     let mut fixture = voted();
-    let (now, subject) = (fixture.now, raise(2).subject());
+    let now = fixture.now;
+    let subject = raise(2).subject();
     fixture.group.withdraw(now, account(1), &subject, now.height).unwrap();
     prove(&mut fixture, 1..=4, 2);
     assert_eq!(fixture.group.protocol_version(), 1);

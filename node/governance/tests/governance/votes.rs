@@ -106,7 +106,8 @@ fn a_vote_that_was_withdrawn_does_not_count() {
 fn stale_withdrawal_leaves_newer_vote_in_place() {
     let mut fixture = Fixture::new(4, 4);
     fixture.vote(1, observer(9)).unwrap();
-    let (seen, subject) = (fixture.now.height, Subject::Node(node(9)));
+    let seen = fixture.now.height;
+    let subject = Subject::Node(node(9));
     fixture.next_block(1_000);
     fixture.vote(1, ChangeRequest::Role(node(9), Role::Sealer)).unwrap();
     let refused = fixture.group.withdraw(fixture.now, account(1), &subject, seen);
@@ -121,7 +122,8 @@ fn stale_withdrawal_leaves_newer_vote_in_place() {
 #[test]
 fn a_late_copy_of_a_vote_that_was_taken_back_is_no_vote() {
     let mut fixture = Fixture::new(4, 4);
-    let (seen, subject) = (fixture.now.height, Subject::Node(node(9)));
+    let seen = fixture.now.height;
+    let subject = Subject::Node(node(9));
     fixture.next_block(1_000);
     fixture.vote(1, observer(9)).unwrap();
     let voted_in = fixture.now.height;
@@ -156,7 +158,8 @@ fn a_late_copy_of_a_vote_that_was_taken_back_is_no_vote() {
 #[test]
 fn ended_vote_is_kept_while_earlier_votes_are_accepted() {
     let mut fixture = Fixture::new(4, 4);
-    let (seen, subject) = (fixture.now.height - 1, Subject::Node(node(9)));
+    let seen = fixture.now.height - 1;
+    let subject = Subject::Node(node(9));
     fixture.vote(1, observer(9)).unwrap();
     let height = fixture.now.height;
     fixture
@@ -171,7 +174,8 @@ fn ended_vote_is_kept_while_earlier_votes_are_accepted() {
     // Then it is forgotten, and so is whoever decided before it.
     fixture.now.height = height + 1_001;
     for seen in [0, seen, height] {
-        let (height, accepted) = (height + 1_001, 1_000);
+        let height = height + 1_001;
+        let accepted = 1_000;
         assert_eq!(
             fixture.vote_as_of(1, observer(9), seen),
             Err(GovernanceRefusal::VoteTooOld { seen, height, accepted })
@@ -191,7 +195,8 @@ fn a_late_copy_of_a_vote_does_not_overwrite_a_newer_one() {
     fixture.vote(1, observer(9)).unwrap();
     fixture.next_block(1_000);
     fixture.vote(1, ChangeRequest::Role(node(9), Role::Sealer)).unwrap();
-    let (height, what) = (fixture.now.height, "this account voted on it");
+    let height = fixture.now.height;
+    let what = "this account voted on it";
     fixture.next_block(1_000);
     assert_eq!(
         fixture.vote_as_of(1, observer(9), seen),
@@ -228,7 +233,8 @@ fn late_vote_is_void_when_signed_under_another_committee() {
     let seen = fixture.now.height;
     fixture.next_block(1_000);
     fixture.agree(&ChangeRequest::Weight(account(4), 0));
-    let (height, what) = (fixture.now.height, "the committee was changed");
+    let height = fixture.now.height;
+    let what = "the committee was changed";
     fixture.next_block(1_000);
     assert_eq!(
         fixture.vote_as_of(1, observer(9), seen),
@@ -245,7 +251,8 @@ fn votes_that_ended_lately_take_the_room_of_open_ones() {
     let mut fixture = Fixture::new(4, 4);
     for number in 100..116 {
         fixture.vote(1, observer(number)).unwrap();
-        let (now, subject) = (fixture.now, Subject::Node(node(number)));
+        let now = fixture.now;
+        let subject = Subject::Node(node(number));
         fixture.group.withdraw(now, account(1), &subject, now.height).unwrap();
     }
     let refused = fixture.vote(1, observer(200)).unwrap_err();

@@ -110,7 +110,8 @@ impl Inner {
         senders: &[Address],
         receipts: &[Receipt],
     ) -> Result<(), LedgerError> {
-        let (height, is_on) = (block.height(), self.indexes_accounts.load(Ordering::Relaxed));
+        let height = block.height();
+        let is_on = self.indexes_accounts.load(Ordering::Relaxed);
         for (key, indexes) in entries(block, senders, receipts, is_on) {
             batch.put(Column::Meta, key, indexes);
         }
@@ -179,7 +180,8 @@ impl Ledger {
             (height, 0) => height.saturating_sub(1).min(head),
             (height, _) => height.min(head),
         };
-        let (mut work, mut scanned) = (0, 0);
+        let mut work = 0;
+        let mut scanned = 0;
         // The list ends with the oldest block whose receipts the ledger has.
         while height >= self.oldest().receipt.max(1) && page.next.is_none() {
             if work > query.work || scanned == SCANNED_BLOCKS_MAX || is_cancelled() {

@@ -60,7 +60,8 @@ impl Ledger {
             keys::height(head.height),
             committed.certificate.encode(),
         );
-        let (senders, receipts) = (&committed.senders, &committed.receipts);
+        let senders = &committed.senders;
+        let receipts = &committed.receipts;
         self.inner
             .index_accounts(&mut batch, &committed.block, senders, receipts)?;
         let layer = committed.prepared.layer().clone();
@@ -162,7 +163,8 @@ pub(super) fn write_head(batch: &mut Batch, head: &Head, sealers_changed: bool) 
 
 /// Everything that must fit before a byte is written.
 fn check(inner: &Inner, parent: &Head, committed: &BlockCommit) -> Result<(), LedgerError> {
-    let (block, layer) = (&committed.block, committed.prepared.layer());
+    let block = &committed.block;
+    let layer = committed.prepared.layer();
     let height = block.height();
     let mismatch = |what, found: String, expected: String| {
         Err(LedgerError::Mismatch {

@@ -43,7 +43,8 @@ impl Term {
 
 /// Adds a block's entries to `batch`: one for each term, with the indexes of its transactions. A block without logs has none.
 pub(super) fn write(batch: &mut Batch, salt: &TopicSalt, height: u64, receipts: &[Receipt]) {
-    let (mut terms, mut topics_left) = (Vec::new(), TOPICS_MAX);
+    let mut terms = Vec::new();
+    let mut topics_left = TOPICS_MAX;
     for (index, Receipt { logs, .. }) in (0u32..).zip(receipts).filter(|(_, it)| !it.logs.is_empty()) {
         terms.push((Term::AnyLog, index));
         let runs = logs.chunk_by(|one, next| one.address == next.address);
@@ -171,7 +172,8 @@ impl NextEntry {
 
 impl Cursor {
     fn new(term: Term) -> Self {
-        let (prefix, entry) = (term.prefix(), NextEntry::Unread);
+        let prefix = term.prefix();
+        let entry = NextEntry::Unread;
         Self { prefix, entry }
     }
 

@@ -94,8 +94,11 @@ impl Ledger {
     pub fn logs(&self, query: &LogQuery, is_cancelled: impl Fn() -> bool) -> Result<LogPage, LedgerError> {
         let LogFilter { addresses, topics } = &query.filter;
         let mut index = IndexSearch::new(self.inner.storage.as_ref(), &self.inner.salt, addresses, topics);
-        let (mut height, last) = (query.from, query.to.min(self.head().height));
-        let (mut entries, mut room, mut work) = (Vec::new(), query.limit, 0);
+        let mut height = query.from;
+        let last = query.to.min(self.head().height);
+        let mut entries = Vec::new();
+        let mut room = query.limit;
+        let mut work = 0;
         let end = loop {
             if height > last {
                 break PageEnd::Complete;

@@ -43,7 +43,8 @@ impl Ledger {
 
     /// Brings back nothing: compare [`Ledger::oldest`] afterwards with what is needed.
     pub fn hold(&self, height: u64) -> Hold {
-        let (hold, mut holds) = (Arc::new(height), self.inner.holds.lock());
+        let hold = Arc::new(height);
+        let mut holds = self.inner.holds.lock();
         holds.retain(|other| other.strong_count() > 0);
         holds.push(Arc::downgrade(&hold));
         Hold(hold)

@@ -126,7 +126,8 @@ impl Ledger {
         identity: NodeId,
         suite: Arc<dyn Suite>,
     ) -> Result<Self, OpenError> {
-        let (hash, folder) = (suite.hash_fn(), Path::new("the store"));
+        let hash = suite.hash_fn();
+        let folder = Path::new("the store");
         let damaged = |source| match source {
             LedgerError::Storage { source, .. } => OpenError::Storage {
                 folder: folder.into(),

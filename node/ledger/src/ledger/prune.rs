@@ -58,7 +58,8 @@ impl Ledger {
 
     /// The first block that is not older than this time, or the head. Blocks whose header is missing count as older.
     pub fn first_since(&self, unix_ms: u64) -> Result<u64, LedgerError> {
-        let (mut low, mut high) = (self.oldest().header, self.head().height);
+        let mut low = self.oldest().header;
+        let mut high = self.head().height;
         while low < high {
             let middle = low.midpoint(high);
             match self.inner.header_record(middle)? {
@@ -132,7 +133,8 @@ impl Sweep {
         };
         let is_by_height = matches!(column, Column::Bodies | Column::Receipts);
         let from = self.next.as_slice().max(prefix).to_vec();
-        let (mut batch, mut bytes) = (Batch::default(), 0);
+        let mut batch = Batch::default();
+        let mut bytes = 0;
         for (row, entry) in self.ledger.inner.storage.iterate(column, &from).enumerate() {
             let (key, value) = entry.during("look for pruned rows")?;
             self.next = key.to_vec();

@@ -35,7 +35,8 @@ impl Ledger {
                 transactions,
             } = stored.block.as_ref();
             let transactions = transactions.len() as u32;
-            let (section, header) = (section.clone(), header.clone());
+            let section = section.clone();
+            let header = header.clone();
             return Ok(Some(StoredHeader {
                 hash: stored.hash,
                 transactions,
@@ -114,7 +115,8 @@ impl Ledger {
     /// A transaction with its sender; none when there is no such block or index.
     pub fn transaction(&self, height: u64, index: u32) -> Result<Option<RecoveredTransaction>, LedgerError> {
         let recovered = |transaction: &Arc<Transaction>, sender: &Address| {
-            let (transaction, sender) = (transaction.clone(), *sender);
+            let transaction = transaction.clone();
+            let sender = *sender;
             RecoveredTransaction { transaction, sender }
         };
         let at = index as usize;

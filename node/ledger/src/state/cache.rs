@@ -195,7 +195,8 @@ mod tests {
     #[test]
     fn old_reader_neither_sees_nor_overwrites_latest_values() {
         let cache = StateCache::new(1 << 20, 1);
-        let (address, slot) = (Address::ZERO, U256::from(7));
+        let address = Address::ZERO;
+        let slot = U256::from(7);
         cache.insert_slot(1, &address, &slot, U256::from(1));
         assert_eq!(cache.slot(1, &address, &slot), Some(U256::from(1)));
         cache.advance(&layer(2, 7, 2));

@@ -61,7 +61,8 @@ pub(crate) fn read_chunk(
     first: &[u8],
     end: Option<&[u8]>,
 ) -> Result<Vec<u8>, LedgerError> {
-    let (mut chunk, never) = (Vec::new(), AtomicBool::new(false));
+    let mut chunk = Vec::new();
+    let never = AtomicBool::new(false);
     walk(storage, storage, height, first, end, &never, |key, value| {
         add(&mut chunk, key, value)
     })?;

@@ -72,11 +72,14 @@ impl StateHasher {
         if !self.uses_thread {
             return;
         }
-        let (storage, hash, cancelled) = (Arc::clone(&self.storage), self.hash, Arc::clone(&self.cancelled));
+        let storage = Arc::clone(&self.storage);
+        let hash = self.hash;
+        let cancelled = Arc::clone(&self.cancelled);
         let span = info_span!("state_hash", group = %self.group, height = base);
         let thread = std::thread::Builder::new().name("state-hash".to_owned());
         let spawned = thread.spawn(move || {
-            let (_entered, began) = (span.enter(), Instant::now());
+            let _entered = span.enter();
+            let began = Instant::now();
             let walked = full_state_hash(storage.as_ref(), base, hash, &cancelled);
             match &walked {
                 Ok(None) => {}

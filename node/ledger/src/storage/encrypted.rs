@@ -77,7 +77,8 @@ impl Encrypted {
             return Ok(sealed);
         }
         self.cipher.open(&place(column, key), &sealed).ok_or_else(|| {
-            let (column, key) = (column.name(), alloy_primitives::hex::encode(key));
+            let column = column.name();
+            let key = alloy_primitives::hex::encode(key);
             StorageError::Corrupt(format!("the row {key} of {column} is not one that this node encrypted"))
         })
     }

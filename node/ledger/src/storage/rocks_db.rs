@@ -257,7 +257,8 @@ impl Storage for Database {
         options.set_exclusive_manual_compaction(false);
         // Otherwise a file of deletions may be moved to the last level unread, and stay there.
         options.set_bottommost_level_compaction(rocksdb::BottommostLevelCompaction::ForceOptimized);
-        let (from, to) = (stored_key(column, from), stored_key(column, to));
+        let from = stored_key(column, from);
+        let to = stored_key(column, to);
         self.db
             .compact_range_cf_opt(self.handle(column)?, Some(from), Some(to), &options);
         // A file of the log keeps its rows, also the deleted ones, until every family in it is flushed.

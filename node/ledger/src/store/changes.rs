@@ -60,7 +60,9 @@ impl Changes {
         {
             return;
         }
-        let (mut changes, mut height, mut old) = (Self::default(), None, Bytes::new());
+        let mut changes = Self::default();
+        let mut height = None;
+        let mut old = Bytes::new();
         for operation in batch.operations() {
             let key = || Bytes::copy_from_slice(&operation.key);
             let value = || Bytes::from(operation.value.clone().unwrap_or_default());
@@ -132,7 +134,8 @@ pub(super) fn block_batch(
     suite: &dyn Suite,
     height: u64,
 ) -> Result<(Batch, StoredHeader), StorageError> {
-    let (key, mut batch) = (keys::height(height), Batch::default());
+    let key = keys::height(height);
+    let mut batch = Batch::default();
     let mut copy = |column, key: &[u8]| {
         let value = required(source, column, key)?;
         batch.put(column, key, value.clone());

@@ -55,8 +55,10 @@ impl Horizon {
 
     /// Drops one batch, and returns whether more is due.
     pub(super) fn prune(self, copy: &LocalCopy, head: u64) -> Result<bool, StorageError> {
-        let (first, kept) = (copy.link.disk.binding().oldest, self.first_kept(head));
-        let (mut batch, mut height) = (Batch::default(), first);
+        let first = copy.link.disk.binding().oldest;
+        let kept = self.first_kept(head);
+        let mut batch = Batch::default();
+        let mut height = first;
         while height < kept.min(first + BLOCKS_MAX) && batch.len() < ROWS_MAX {
             drop_block(copy, height, &mut batch)?;
             height += 1;
@@ -70,7 +72,8 @@ impl Horizon {
 
 /// After a takeover or an upload, the disk has only a part of a block's rows.
 fn drop_block(copy: &LocalCopy, height: u64, batch: &mut Batch) -> Result<(), StorageError> {
-    let (local, key) = (copy.local(), keys::height(height));
+    let local = copy.local();
+    let key = keys::height(height);
     let row = local.get(Column::Changes, &key)?;
     let changes = row
         .map(|row| Changes::read(height, &row))

@@ -118,7 +118,8 @@ impl Link {
                 written => written?,
             }
             self.monitor.wrote(lane, began.elapsed());
-            let (link, owner) = (Arc::clone(self), owner.clone());
+            let link = Arc::clone(self);
+            let owner = owner.clone();
             return Ok(Claim { link, lane, owner });
         }
         Err(StorageError::Unavailable(
@@ -169,8 +170,12 @@ impl Claim {
 
     /// Returns when the batch is durable. After an error it may be stored or not, and neither lane takes another.
     pub(super) fn write(&mut self, batch: &Batch) -> Result<(), StorageError> {
-        let (link, began, nothing) = (&*self.link, Instant::now(), Batch::default());
-        let (mut from, mut to, mut failures) = (self.owner.clone(), self.owner.clone(), 0);
+        let link = &*self.link;
+        let began = Instant::now();
+        let nothing = Batch::default();
+        let mut from = self.owner.clone();
+        let mut to = self.owner.clone();
+        let mut failures = 0;
         loop {
             link.monitor.fault().map_or(Ok(()), Err)?;
             // Each attempt has a record of its own, so of several that are under way at most one follows `from`.

@@ -70,8 +70,10 @@ impl LocalCopy {
 
     /// The store's receipts of one block, compared with its header.
     fn stored_receipts(&self, height: u64) -> Result<Vec<Entry>, StorageError> {
-        let (reader, key) = (&self.link.reader, keys::height(height));
-        let (header, body) = (self.header(height)?, required(reader, Column::Bodies, &key)?);
+        let reader = &self.link.reader;
+        let key = keys::height(height);
+        let header = self.header(height)?;
+        let body = required(reader, Column::Bodies, &key)?;
         let mut rows = reader.entries(Column::Receipts, &key, &key);
         proven::receipts(&*self.link.suite, &header, &body, &mut rows)
     }

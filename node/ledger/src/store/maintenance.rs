@@ -89,14 +89,16 @@ impl Maintenance {
 
     /// Runs until the monitor is stopped. Its log lines have the caller's span.
     pub fn spawn(self, name: String) -> std::io::Result<MaintenanceThread> {
-        let (monitor, span) = (Arc::clone(self.monitor()), tracing::Span::current());
+        let monitor = Arc::clone(self.monitor());
+        let span = tracing::Span::current();
         let thread = std::thread::Builder::new().name(name);
         let thread = Some(thread.spawn(move || span.in_scope(|| self.run()))?);
         Ok(MaintenanceThread { monitor, thread })
     }
 
     fn run(mut self) {
-        let (monitor, mut probed) = (Arc::clone(self.monitor()), Instant::now());
+        let monitor = Arc::clone(self.monitor());
+        let mut probed = Instant::now();
         loop {
             let can_work = monitor.fault().or_else(|| monitor.silence()).is_none();
             let worked = if can_work { self.work() } else { Ok(false) };

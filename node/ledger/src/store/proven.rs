@@ -28,9 +28,14 @@ pub(super) fn receipts(
     body_row: &[u8],
     rows: &mut Entries<'_>,
 ) -> Result<Vec<Entry>, StorageError> {
-    let (height, hash, body) = (header.header.number, suite.hash_fn(), body(suite, header, body_row)?);
+    let height = header.header.number;
+    let hash = suite.hash_fn();
+    let body = body(suite, header, body_row)?;
     let changed = || StorageError::Corrupt(format!("the receipts of block {height} are not those of its header"));
-    let (mut taken, mut transactions, mut receipts, mut logs) = (Vec::new(), Vec::new(), Vec::new(), 0_u64);
+    let mut taken = Vec::new();
+    let mut transactions = Vec::new();
+    let mut receipts = Vec::new();
+    let mut logs = 0_u64;
     for index in 0..header.transactions {
         let position = keys::position(height, index);
         let found = rows.next().transpose()?.filter(|(key, _)| key[..] == position);

@@ -182,7 +182,8 @@ pub(crate) fn prove(root: B256, source: &dyn NodeSource, key: &B256) -> Result<V
     } else {
         Node::Stored(root)
     };
-    let (mut rest, mut proof) = (Nibbles::unpack(key), Vec::new());
+    let mut rest = Nibbles::unpack(key);
+    let mut proof = Vec::new();
     loop {
         if let Node::Stored(hash) = &node {
             let encoded = source.node(hash)?;
@@ -290,7 +291,9 @@ mod tests {
     proptest! {
         #[test]
         fn updated_trie_matches_rebuilt_root_and_proves_every_key(rounds in changes()) {
-            let (mut nodes, mut root, mut entries) = (Nodes::new(), EMPTY_ROOT_HASH, BTreeMap::new());
+            let mut nodes = Nodes::new();
+            let mut root = EMPTY_ROOT_HASH;
+            let mut entries = BTreeMap::new();
             for round in rounds {
                 let mut fresh = Nodes::new();
                 let mut trie = Trie::at(root, &nodes, keccak);

@@ -96,7 +96,8 @@ fn a_folder_is_refused_unchanged_without_its_own_key() {
 #[test]
 fn a_vote_log_keeps_its_records_when_it_becomes_encrypted() {
     let folder = tempfile::tempdir().unwrap();
-    let (file, own) = (folder.path().join("votes.log"), cipher(1));
+    let file = folder.path().join("votes.log");
+    let own = cipher(1);
     VoteLog::open(&file).unwrap().log.append(2, SECRET).unwrap();
     let mut log = VoteLog::open_with(&file, Some(&own)).unwrap().log;
     // Enough to make it write the file anew.
@@ -121,7 +122,8 @@ fn a_vote_log_keeps_its_records_when_it_becomes_encrypted() {
 }
 
 fn ledger(folder: &Path) -> Result<Ledger, OpenError> {
-    let (genesis, engines) = (genesis(StateKind::Storage), Engines::encrypted(cipher(1)));
+    let genesis = genesis(StateKind::Storage);
+    let engines = Engines::encrypted(cipher(1));
     Ledger::open_or_create(folder, &genesis, &genesis_changes(), node(1), suite(), &engines).map(|it| it.ledger)
 }
 

@@ -109,7 +109,8 @@ fn reader_never_sees_half_of_a_batch() {
         std::thread::scope(|scope| {
             // The writer runs until the reader has seen many different batches, so the two overlap on any scheduler.
             let reader = scope.spawn(|| {
-                let (mut seen, began) = (BTreeSet::new(), Instant::now());
+                let mut seen = BTreeSet::new();
+                let began = Instant::now();
                 while seen.len() < 50 {
                     let pair = first_bytes(storage.iterate(Column::Slots, &[]));
                     assert_eq!(pair[0], pair[1]);

@@ -22,9 +22,11 @@ const PRUNED: Oldest = Oldest {
 };
 
 fn reopen(storage: &Arc<InMemory>) -> Ledger {
-    let (mut genesis, options) = (genesis(StateKind::Storage), OpenOptions::default());
+    let mut genesis = genesis(StateKind::Storage);
+    let options = OpenOptions::default();
     genesis.snapshot_interval = 100;
-    let (storage, changes) = (storage.clone(), genesis_changes());
+    let storage = storage.clone();
+    let changes = genesis_changes();
     let opened = Ledger::open_storage(storage, "m".as_ref(), &genesis, &changes, node(1), suite(), options);
     let ledger = opened.unwrap().ledger;
     ledger.set_account_index(true);
@@ -93,7 +95,8 @@ fn old_rows_go_and_roots_stay_when_a_sweep_is_cut_anywhere() {
             break;
         }
     }
-    let (rows, kept) = (|column| storage.iterate(column, &[]).count() as u64, HEAD - 100);
+    let rows = |column| storage.iterate(column, &[]).count() as u64;
+    let kept = HEAD - 100;
     let columns = [Column::Bodies, Column::Receipts, Column::Transactions, Column::History];
     // Also the bodies of block 0, and of the two at which sealer sets begin.
     assert_eq!(columns.map(rows), [kept + 3, kept, kept, 4 * kept]);
@@ -159,8 +162,10 @@ fn pruned_blocks_return_with_their_indexes() {
         rows.collect::<Vec<_>>()
     };
     let old = |height| {
-        let (stored, receipts) = (ledger.block(height), ledger.receipts(height));
-        let (stored, receipts) = (stored.unwrap().unwrap(), receipts.unwrap().unwrap());
+        let stored = ledger.block(height);
+        let receipts = ledger.receipts(height);
+        let stored = stored.unwrap().unwrap();
+        let receipts = receipts.unwrap().unwrap();
         OldBlock {
             hash: stored.hash,
             block: stored.block.clone(),
@@ -169,7 +174,8 @@ fn pruned_blocks_return_with_their_indexes() {
             senders: stored.senders.clone(),
         }
     };
-    let (before, blocks) = (rows(), (1..=100).rev().map(old).collect::<Vec<_>>());
+    let before = rows();
+    let blocks = (1..=100).rev().map(old).collect::<Vec<_>>();
     ledger.prune_below(u64::MAX).unwrap();
     sweep(&ledger);
     assert_eq!(ledger.missing_block(), Ok(Some((100, blocks[0].hash))));
@@ -187,7 +193,8 @@ fn rocksdb_returns_the_space_of_deleted_rows() {
         let tables = files.filter(|file| file.path().extension().is_some_and(|it| it == "sst"));
         tables.map(|file| file.metadata().map_or(0, |it| it.len())).sum()
     };
-    let (mut written, mut deleted) = (Batch::default(), Batch::default());
+    let mut written = Batch::default();
+    let mut deleted = Batch::default();
     for key in (0..10_000_u64).map(u64::to_be_bytes) {
         written.put(Column::Bodies, key, keccak256(key).to_vec());
         deleted.delete(Column::Bodies, key);
@@ -204,7 +211,8 @@ fn rocksdb_returns_the_space_of_deleted_rows() {
 fn rocksdb_also_returns_the_space_in_its_log() {
     let folder = tempfile::tempdir().unwrap();
     let storage = RocksDb::default().open(folder.path()).unwrap();
-    let (mut written, mut deleted) = (Batch::default(), Batch::default());
+    let mut written = Batch::default();
+    let mut deleted = Batch::default();
     // Its family has far too little to be flushed.
     written.put(Column::Headers, [1], [1]);
     written.put(Column::Bodies, [1], vec![0; 9 << 20]);

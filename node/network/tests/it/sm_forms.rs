@@ -27,7 +27,8 @@ async fn handshake_fails_when_signed_with_certificate_identifier() {
 /// signed with an algorithm that has NULL for parameters.
 fn of_a_commercial_authority(root: &pki::Authority) -> NodeFiles {
     let other_form = |key: &pki::Key| Some(pki::spki(&[SM2_CURVE, SM2_CURVE], &key.point()));
-    let (agency_key, key) = (pki::key(), pki::key());
+    let agency_key = pki::key();
+    let key = pki::key();
     let agency_spki = other_form(&agency_key);
     let agency = root.agency_for("agency-b", agency_key, |params| {
         params.spki = agency_spki;
@@ -45,7 +46,8 @@ async fn nodes_connect_both_ways_with_either_algorithm_encoding() {
         return;
     }
     let root = chain("trade");
-    let (one, other) = (root.agency("agency-a").node("node-0"), of_a_commercial_authority(&root));
+    let one = root.agency("agency-a").node("node-0");
+    let other = of_a_commercial_authority(&root);
     for (first, second) in [(&one, &other), (&other, &one)] {
         let serving = start(first, &root, &[]).await;
         let dialling = start(second, &root, &[&serving]).await;

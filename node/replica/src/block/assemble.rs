@@ -475,7 +475,8 @@ fn invalid(why: impl Into<String>) -> AssembleError {
 
 /// Describes the first field in which a proposed block differs from this node's result.
 fn difference(own: &Block, found: &Block) -> Option<String> {
-    let (a, b) = (&own.header, &found.header);
+    let a = &own.header;
+    let b = &found.header;
     let fields: [(&str, String, String); 9] = [
         ("parentHash", a.parent_hash.to_string(), b.parent_hash.to_string()),
         ("number", a.number.to_string(), b.number.to_string()),

@@ -156,7 +156,8 @@ impl Fixture {
     /// A block with these calls of the system configuration.
     fn set(&mut self, settings: &[(&str, &str)]) {
         let call = |(key, value): &(&str, &str)| {
-            let (key, value) = ((*key).to_owned(), (*value).to_owned());
+            let key = (*key).to_owned();
+            let value = (*value).to_owned();
             (SYSTEM_CONFIG, setValueByKeyCall { key, value }.abi_encode())
         };
         let calls: Vec<_> = settings.iter().map(call).collect();
@@ -360,7 +361,8 @@ fn recovered_block_begins_with_the_signed_recovery() {
 fn block_is_refused_when_its_recovery_is_invalid() {
     let fixture = Fixture::new();
     let first = unsigned_recovery(&fixture);
-    let (ledger, parent) = (&fixture.ledger, fixture.parent());
+    let ledger = &fixture.ledger;
+    let parent = fixture.parent();
     let built = fixture
         .assembler
         .build(ledger, &parent, Some(first), Offer::default(), &sealer(), 0);
@@ -463,7 +465,8 @@ fn later_nonces_are_kept_when_deployment_takes_a_nonce() {
     let fixture = Fixture::new();
     let mut offered = vec![fisco(1, 500, TxKind::Create, &[])];
     offered.extend(fixture.transfers(2));
-    let (ledger, parent) = (&fixture.ledger, fixture.parent());
+    let ledger = &fixture.ledger;
+    let parent = fixture.parent();
     let built = fixture
         .assembler
         .build(ledger, &parent, None, offered[..].into(), &sealer(), 0);
@@ -486,7 +489,8 @@ fn unusable_transactions_are_reported_to_the_pool() {
     let sealed = fixture.build(&fixture.assembler, &[call(7, b"")]);
     fixture.write(sealed);
     let offered = [call(7, b""), fisco(8, 1, TxKind::Create, &[]), call(9, b"")];
-    let (ledger, parent) = (&fixture.ledger, fixture.parent());
+    let ledger = &fixture.ledger;
+    let parent = fixture.parent();
     let built = fixture
         .assembler
         .build(ledger, &parent, None, offered[..].into(), &sealer(), 0);
@@ -566,7 +570,8 @@ fn a_transaction_that_takes_too_long_is_left_out() {
 #[test]
 fn block_leaves_out_a_client_when_its_allowance_is_used() {
     let fixture = Fixture::new();
-    let (greedy, other) = (Origin::client(1), Origin::client(2));
+    let greedy = Origin::client(1);
+    let other = Origin::client(2);
     let clients = [greedy, greedy, other, greedy, other];
     let offered = (0..5).map(|id| call(id, b""));
     let waiting: Vec<_> = clients.into_iter().zip(offered).collect();

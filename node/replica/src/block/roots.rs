@@ -23,7 +23,8 @@ impl Roots {
         state_root: B256,
         known: Option<B256>,
     ) -> Self {
-        let (hash, each) = (suite.hash_fn(), || transactions.iter().map(|it| &*it.transaction));
+        let hash = suite.hash_fn();
+        let each = || transactions.iter().map(|it| &*it.transaction);
         let of_transactions = || {
             let raw = || each().map(|it| it.raw().to_vec()).collect::<Vec<_>>();
             known.unwrap_or_else(|| suite.ordered_root(&raw()))

@@ -19,7 +19,8 @@ pub struct UsedIds {
 impl UsedIds {
     /// Loads the randomids of the ledger's newest blocks.
     pub(crate) fn of(ledger: &Ledger) -> Result<Self, LedgerError> {
-        let (heights, hash) = (RandomIds::remembered(ledger.head().height), ledger.suite().hash_fn());
+        let heights = RandomIds::remembered(ledger.head().height);
+        let hash = ledger.suite().hash_fn();
         let mut ids = RandomIds::after(heights.start() - 1);
         for height in heights {
             let block = ledger.random_ids(height)?;
@@ -69,7 +70,8 @@ impl UsedIds {
     pub fn check_limit(&self, transaction: &FiscoTransaction, before: u64) -> Result<(), InvalidReason> {
         let next = self.ids.read().head().saturating_add(1);
         check_block_limit(transaction, next)?;
-        let (found, first) = (transaction.request.block_limit, next.saturating_add(before));
+        let found = transaction.request.block_limit;
+        let first = next.saturating_add(before);
         if found < first {
             Err(InvalidReason::BlockLimit {
                 found,

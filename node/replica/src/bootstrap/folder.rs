@@ -155,7 +155,8 @@ mod tests {
             (&[(SCRATCH, "old"), (LEDGER, "new")], "new"),
         ];
         for (found, expected) in moments {
-            let (group, engines) = (tempfile::tempdir().unwrap(), Engines::default());
+            let group = tempfile::tempdir().unwrap();
+            let engines = Engines::default();
             let ledger = group.path().join(LEDGER);
             for (folder, name) in found {
                 let mut batch = Batch::default();

@@ -88,12 +88,14 @@ impl Driver {
             let verified = message.verify(recovery, &|_: &Bytes| None, context.suite.as_ref(), self.domains)?;
             return Ok((verified, signed));
         };
-        let (debtor, now_ms) = (Debtor { peer: *peer, role }, context.clock.monotonic_ms());
+        let debtor = Debtor { peer: *peer, role };
+        let now_ms = context.clock.monotonic_ms();
         if admitted != Some(role) {
             self.admit_block(debtor, &sealers)?;
         }
         let context = &self.context;
-        let (hash, micros) = (Cell::new(None), Cell::new(0));
+        let hash = Cell::new(None);
+        let micros = Cell::new(0);
         let metered = |bytes: &Bytes| {
             let cpu = self.context.clock.cpu_timer();
             let block = context.blocks.describe(bytes);

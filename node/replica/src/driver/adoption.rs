@@ -67,7 +67,8 @@ impl Driver {
     /// Raises the alarm until the node has a block of that height, or another recovery file.
     pub(super) fn recovery_offered(&mut self, peer: NodeId, offered: RecoveredHeight) -> Result<(), HaltReason> {
         if self.recovery.offered.replace(offered) != Some(offered) {
-            let (group, RecoveredHeight { height, digest }) = (self.context.ledger.genesis().group_id, offered);
+            let group = self.context.ledger.genesis().group_id;
+            let RecoveredHeight { height, digest } = offered;
             error!(
                 alarm = "recovery_refused", %group, peer = %peer.short(),
                 "group {group} does not take block {height} of a peer: it carries recovery {digest}, which is not installed on this node. \
@@ -112,7 +113,8 @@ impl Driver {
         if self.recovery.status != RecoveryStatus::Done {
             self.evaluate_file()?;
         }
-        let (head, recovery) = (self.context.ledger.head().height, &mut self.recovery);
+        let head = self.context.ledger.head().height;
+        let recovery = &mut self.recovery;
         recovery.offered = recovery.offered.filter(|offered| offered.height > head);
         let refused = recovery.offered.is_some() || matches!(recovery.status, RecoveryStatus::Refused(_));
         self.context.metrics.recovery_refused(refused);
@@ -120,7 +122,8 @@ impl Driver {
     }
 
     fn evaluate_file(&mut self) -> Result<(), HaltReason> {
-        let (context, recovery) = (&self.context, &self.recovery);
+        let context = &self.context;
+        let recovery = &self.recovery;
         let status = evaluate(
             &recovery.installed,
             self.adopted(),

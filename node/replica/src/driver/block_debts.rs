@@ -104,7 +104,8 @@ mod tests {
 
     #[test]
     fn proposals_get_a_twelfth_of_the_time_when_none_is_committed() {
-        let (mut debts, mut read) = (BlockDebts::default(), 0);
+        let mut debts = BlockDebts::default();
+        let mut read = 0;
         for now_ms in (0..120_000).step_by(100) {
             if debts.admits(leader(1), 4, now_ms) {
                 debts.charge(leader(1), Some(BLOCK), 100_000, now_ms);

@@ -57,7 +57,8 @@ impl Driver {
     }
 
     fn take_compact(&mut self, peer: &NodeId, compact: Compact) -> Result<(), MessageRefusal> {
-        let (found, accepted) = (compact.bytes, self.limits().block_bytes);
+        let found = compact.bytes;
+        let accepted = self.limits().block_bytes;
         if found > accepted {
             let what = "the block of a compact message";
             return Err(malformed(DecodeError::TooLong { what, found, accepted }));
@@ -65,7 +66,9 @@ impl Driver {
         if !compact.is_of_use_at(self.context.consensus.load().height) {
             return Ok(());
         }
-        let (peer, role, sealers) = (*peer, compact.role(), self.next_sealers());
+        let peer = *peer;
+        let role = compact.role();
+        let sealers = self.next_sealers();
         self.admit_block(Debtor { peer, role }, &sealers)?;
         let source = Source {
             peer,
@@ -86,7 +89,8 @@ impl Driver {
     }
 
     fn take_request(&mut self, peer: &NodeId, request: Request) -> Result<(), MessageRefusal> {
-        let (failed_rounds, group_sender) = (self.context.consensus.load().failed_rounds, &self.context.group_sender);
+        let failed_rounds = self.context.consensus.load().failed_rounds;
+        let group_sender = &self.context.group_sender;
         if let Some(answer) =
             self.offers
                 .answer(*peer, request, failed_rounds, group_sender.network().queued_bytes(peer))?
@@ -151,7 +155,8 @@ impl Driver {
     }
 
     fn charge_rebuild(&mut self, Source { peer, role, .. }: Source, cpu: &CpuTimer) {
-        let (seconds, now_ms) = (cpu.seconds(), self.context.clock.monotonic_ms());
+        let seconds = cpu.seconds();
+        let now_ms = self.context.clock.monotonic_ms();
         self.context.metrics.stage("compact", seconds);
         self.block_debts
             .add(Debtor { peer, role }, (seconds * 1e6) as u64, now_ms);

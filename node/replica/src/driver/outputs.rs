@@ -81,10 +81,8 @@ impl Driver {
                 parent,
                 may_be_empty,
             } => {
-                let (period_ms, now_ms) = (
-                    self.context.active_config.config().heartbeat_ms,
-                    self.context.clock.monotonic_ms(),
-                );
+                let period_ms = self.context.active_config.config().heartbeat_ms;
+                let now_ms = self.context.clock.monotonic_ms();
                 let may_be_empty = may_be_empty || self.heartbeat.is_due(period_ms, now_ms);
                 self.job(Job::Build {
                     slot,

@@ -10,7 +10,8 @@ use crate::halt_reason::HaltReason;
 
 impl Driver {
     pub(super) fn take_mark(&mut self, peer: &NodeId, message: Message) -> Result<(), HaltReason> {
-        let (now_ms, was_comparing) = (self.context.clock.monotonic_ms(), self.takeover.is_comparing());
+        let now_ms = self.context.clock.monotonic_ms();
+        let was_comparing = self.takeover.is_comparing();
         match self.takeover.receive(*peer, message, self.consensus.as_ref(), now_ms) {
             Reaction::Outputs(outputs) => self.release(was_comparing, outputs),
             Reaction::Lost(lost) => {
@@ -18,7 +19,8 @@ impl Driver {
                 self.abstain(lost)
             }
             Reaction::Forged => {
-                let (name, error) = ("signature", "it shows a mark that this node did not sign".into());
+                let name = "signature";
+                let error = "it shows a mark that this node did not sign".into();
                 self.refuse(peer, &MessageRefusal::Invalid { name, error });
                 Ok(())
             }

@@ -31,10 +31,8 @@ impl Executor {
 
     /// A proposal must carry the recovery that this node has adopted, and none otherwise.
     pub(super) fn check_recovery(&self, sealed: &SealedBlock) -> Result<(), AssembleError> {
-        let (found, wanted) = (
-            sealed.carried.as_ref().map(|carried| carried.digest),
-            self.required_recovery().map(|adopted| adopted.digest),
-        );
+        let found = sealed.carried.as_ref().map(|carried| carried.digest);
+        let wanted = self.required_recovery().map(|adopted| adopted.digest);
         let describe = |digest: Option<B256>| digest.map_or_else(|| "none".to_owned(), |digest| digest.to_string());
         if found == wanted {
             Ok(())

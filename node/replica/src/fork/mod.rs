@@ -48,7 +48,8 @@ pub(crate) fn tick(context: &Context) {
     };
     while context.clock.elapsed(began) < TICK_BUDGET && forks.inbox.serve(&mut take) {}
 
-    let (head, now_ms) = (context.ledger.head(), context.clock.monotonic_ms());
+    let head = context.ledger.head();
+    let now_ms = context.clock.monotonic_ms();
     for (peer, status) in &context.view.load().peers {
         let is_member = context.group_sender.audience().receives(peer);
         // A ledger that began with a snapshot lacks the headers before it.
@@ -106,7 +107,8 @@ fn advance(context: &Context, peer: &NodeId, step: Option<Step>) {
 /// Records a fork if the peer's block proves one, and then returns this node's block. A block that proves none is no offence: its
 /// holder may be on the other side of a recovery.
 fn judge(context: &Context, peer: &NodeId, other: &Certified) -> Option<Certified> {
-    let (ledger, height) = (&context.ledger, other.certificate.height);
+    let ledger = &context.ledger;
+    let height = other.certificate.height;
     let own = Decided {
         block: certified(context, height)?,
         genesis: ledger.genesis_hash(),

@@ -60,7 +60,8 @@ impl Decided {
     /// Whether the same sealers have certified another block at this height. The two sides of a recovery sign in different domains,
     /// so a block of one is no proof on the other.
     pub(super) fn conflicts_with(&self, other: &Certified, protocol: &dyn Protocol, suite: &dyn Suite) -> bool {
-        let (Certified { header, certificate }, height) = (other, self.height());
+        let Certified { header, certificate } = other;
+        let height = self.height();
         let recovered = self.recovery.map(|digest| RecoveredHeight { height, digest });
         let domains = Domains::new(self.genesis, recovered);
         certificate.height == height
@@ -101,7 +102,8 @@ mod tests {
         let short = (1..=40).flat_map(|head| (1..=head).map(move |parted| (parted, head)));
         for (parted, head) in short.chain([(1, 1 << 24), (7_654_321, 1 << 24), (1 << 24, 1 << 24)]) {
             let ledgers = [ledger(1, parted, head + 5), ledger(2, parted, head)];
-            let (mut next, mut messages) = (step(0, head, ledgers[0]), 0);
+            let mut next = step(0, head, ledgers[0]);
+            let mut messages = 0;
             while let Some(Step::Narrow(marks)) = next {
                 messages += 1;
                 assert!(marks.len() as u64 <= PARTS + 1 && messages <= 6, "{parted} of {head}");
@@ -140,7 +142,8 @@ mod tests {
 
     /// A block that the first three keys have certified. `content` tells blocks apart.
     fn certified(content: u64, parent_hash: B256, recovery: Option<B256>, keys: &[Arc<dyn NodeKey>]) -> Certified {
-        let (hash, height) = (StandardSuite.hash_fn(), HEIGHT);
+        let hash = StandardSuite.hash_fn();
+        let height = HEIGHT;
         let header = Header {
             number: height,
             parent_hash,

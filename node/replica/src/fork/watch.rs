@@ -77,14 +77,16 @@ impl Forks {
     }
 
     pub(super) fn record(&self, own: &Decided, other: &Certified, peer: &NodeId) -> io::Result<()> {
-        let (height, raised) = (own.height(), self.height());
+        let height = own.height();
+        let raised = self.height();
         if raised.is_some_and(|raised| raised != height) || self.folder.is_settled(height) {
             return Ok(());
         }
         // A full disk must not silence the alarm. The next exchange tries the file again.
         let kept = self.folder.keep(own, other, peer);
         if raised.is_none() {
-            let (own, other) = (own.block.certificate.block, other.certificate.block);
+            let own = own.block.certificate.block;
+            let other = other.certificate.block;
             warn!(peer = %peer.short(), height, %own, %other, "a peer holds another certified block");
             self.set(Some(height));
         }

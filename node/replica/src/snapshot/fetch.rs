@@ -192,7 +192,8 @@ impl Fetch {
     }
 
     fn ask(&mut self, suits: impl Fn(&Status) -> bool) {
-        let (peers, now_ms) = (self.peers(suits), self.context.clock.monotonic_ms());
+        let peers = self.peers(suits);
+        let now_ms = self.context.clock.monotonic_ms();
         for (peer, ask) in self.downloads.asks(now_ms, &peers) {
             self.context.group_sender.snapshot_ask(&peer, ask.encode());
         }

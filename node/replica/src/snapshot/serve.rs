@@ -101,7 +101,8 @@ impl Server {
 
     /// Ends the visits of members that have caught up or are gone, and drops the indexes that none of the others uses.
     fn review(&mut self, now_ms: u64) {
-        let (view, newest) = (self.context.view.load(), self.newest().unwrap_or(0));
+        let view = self.context.view.load();
+        let newest = self.newest().unwrap_or(0);
         let ledger = &self.context.ledger;
         let recent = ledger
             .head()
@@ -189,7 +190,8 @@ impl Server {
 
     /// None until the state is walked, which this begins.
     fn index(&mut self, peer: NodeId, base: u64, now_ms: u64) -> Option<&SnapshotIndex> {
-        let (newest, known) = (self.newest()?, self.visits.get(&peer).map(|visit| visit.base));
+        let newest = self.newest()?;
+        let known = self.visits.get(&peer).map(|visit| visit.base);
         let ledger = &self.context.ledger;
         if !(ledger.oldest().state..=newest).contains(&base) || !ledger.genesis().snapshots().is_at(base) {
             return None;

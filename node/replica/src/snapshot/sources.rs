@@ -66,7 +66,8 @@ fn fitting(elements: impl Iterator<Item = Result<Vec<u8>, LedgerError>>) -> Resu
         }
         payload.extend(element);
     }
-    let (mut list, payload_length) = (Vec::new(), payload.len());
+    let mut list = Vec::new();
+    let payload_length = payload.len();
     alloy_rlp::Header {
         list: true,
         payload_length,

@@ -79,7 +79,9 @@ async fn collect(fetch: &mut Fetch) -> Result<Answers, Break> {
         fetch.downloads.want_from(peer, offer.clone());
         fetch.downloads.want_from(peer, Item::Changes { after: 0 });
     }
-    let (mut offers, mut candidates, mut failed) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+    let mut offers = BTreeMap::new();
+    let mut candidates = BTreeMap::new();
+    let mut failed = Vec::new();
     loop {
         let Delivery { peer, item, bytes } = match fetch.next(suits, deadline_ms).await {
             Ok(Some(delivery)) => delivery,

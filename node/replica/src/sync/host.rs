@@ -19,7 +19,8 @@ impl SyncHost for Context {
             hash: stored.hash,
             unix_ms: stored.unix_ms(),
         };
-        let (voted, halted) = (self.voted.load(Ordering::Relaxed), self.halt.reason().is_some());
+        let voted = self.voted.load(Ordering::Relaxed);
+        let halted = self.halt.reason().is_some();
         Local {
             holdings: self.holdings(),
             is_below_checkpoint: self.awaited_checkpoint().is_some(),

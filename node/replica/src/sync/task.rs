@@ -102,7 +102,8 @@ impl SyncTask {
 
     /// Expires old transactions, taking into account whether a quorum could have included them.
     fn expire(&self, now_ms: u64) {
-        let (height, consensus) = (self.context.ledger.head().height, self.context.consensus.load());
+        let height = self.context.ledger.head().height;
+        let consensus = self.context.consensus.load();
         let votes = consensus.abstaining_through.is_none_or(|through| through <= height);
         let live = live(
             self.context.own,
@@ -188,7 +189,8 @@ impl SyncTask {
     }
 
     fn send(&self, to: To, message: &SyncMessage) {
-        let (group_sender, bytes) = (&self.context.group_sender, message.encode());
+        let group_sender = &self.context.group_sender;
+        let bytes = message.encode();
         match (to, message) {
             (To::All, _) => group_sender.status_to_all(bytes),
             (To::One(peer), SyncMessage::Status(_)) => group_sender.status_to(&peer, bytes),
@@ -201,7 +203,8 @@ impl SyncTask {
     }
 
     fn publish(&self) {
-        let (view, height) = (self.sync.view(), self.context.ledger.head().height);
+        let view = self.sync.view();
+        let height = self.context.ledger.head().height;
         let highest = view.highest.map_or(0, |status| status.height);
         self.context.metrics.sync(view.syncing, highest.max(height));
         if *self.context.view.load() != view {

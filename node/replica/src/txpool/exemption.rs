@@ -55,7 +55,8 @@ mod tests {
 
     #[test]
     fn refusals_do_not_delay_the_return_of_an_allowance() {
-        let (mut allowances, sealers) = (Allowances::default(), SealerSet::new(vec![NodeId::new([1; 64])]));
+        let mut allowances = Allowances::default();
+        let sealers = SealerSet::new(vec![NodeId::new([1; 64])]);
         let observer = Origin::of_peer(NodeId::new([2; 64]), 0);
         let taken = |now_ms| (0..100).filter(|_| allowances.take(observer, &sealers, now_ms)).count();
         assert_eq!([0, 500, 1_000, 60_000].map(taken), [3, 0, 1, 3]);

@@ -159,7 +159,8 @@ impl Pool {
         if self.too_long.peek(&hash) == Some(&TRIES) {
             return Err(PoolError::TooLong);
         }
-        let (sender, slot) = (recovered.sender, Slot::of(&recovered.transaction));
+        let sender = recovered.sender;
+        let slot = Slot::of(&recovered.transaction);
         let next = self.known_nonce(&sender).unwrap_or(account_nonce);
         let old = self.waiting(&(sender, slot));
         match (slot, old) {
@@ -267,7 +268,8 @@ impl Pool {
     }
 
     fn place(&mut self, recovered: RecoveredTransaction, origin: Origin, slot: Slot, next: u64, now_ms: u64) {
-        let (sender, hash) = (recovered.sender, recovered.transaction.hash());
+        let sender = recovered.sender;
+        let hash = recovered.transaction.hash();
         let size = recovered.transaction.raw().len();
         self.bytes += size;
         self.by_hash.insert(hash, (sender, slot));
@@ -327,10 +329,8 @@ impl Pool {
         };
         queue.first_missing = queue.first_missing.max(queue.next);
         while let Some(waiting) = queue.waiting.get_mut(&queue.first_missing) {
-            let (slot, size) = (
-                Slot::Nonce(queue.first_missing),
-                waiting.recovered.transaction.raw().len(),
-            );
+            let slot = Slot::Nonce(queue.first_missing);
+            let size = waiting.recovered.transaction.raw().len();
             waiting.sequence = Some(self.next_sequence);
             self.scheduler
                 .insert(queue.origin, self.next_sequence, sender, slot, weight(size));
@@ -433,7 +433,8 @@ impl Pool {
         let Some(queue) = self.senders.get_mut(&sender) else {
             return;
         };
-        let (gone, origin) = (queue.unordered.remove(&id), queue.origin);
+        let gone = queue.unordered.remove(&id);
+        let origin = queue.origin;
         self.forget_if_empty(sender);
         if let Some(waiting) = gone {
             self.forget(origin, &waiting);
@@ -548,7 +549,8 @@ impl Pool {
         let Some(queue) = self.senders.get_mut(&sender) else {
             return;
         };
-        let (gone, origin) = (queue.truncate(nonce), queue.origin);
+        let gone = queue.truncate(nonce);
+        let origin = queue.origin;
         self.forget_if_empty(sender);
         for waiting in gone.into_values() {
             self.forget(origin, &waiting);

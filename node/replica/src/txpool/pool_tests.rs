@@ -514,7 +514,8 @@ fn flood_goes_before_a_client_only_for_as_many_turns() {
 
 #[test]
 fn missing_nonce_has_room_when_later_ones_fill_the_share() {
-    let (mut pool, client) = (pool_with_shares_of_1024(), of_peer(1, 2));
+    let mut pool = pool_with_shares_of_1024();
+    let client = of_peer(1, 2);
     for nonce in 1..=1024 {
         pool.insert(transaction(1, nonce, 0), client, 0, 0).unwrap();
     }

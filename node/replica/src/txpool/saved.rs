@@ -42,7 +42,8 @@ impl TxPool {
             });
             saved.collect::<Vec<_>>()
         });
-        let (count, path) = (saved.len(), file.display());
+        let count = saved.len();
+        let path = file.display();
         if count == 0 {
             return;
         }

@@ -447,7 +447,8 @@ mod tests {
         let peer = Origin::of_peer(NodeId::new([1; 64]), 2);
         let attackers = [Origin::client(1), Origin::client(2), peer];
         for (blocks_before, own_use) in [(0, 50), (1, 50), (100, 0), (100, 50)] {
-            let (mut scheduler, honest) = (Scheduler::default(), Origin::client(3));
+            let mut scheduler = Scheduler::default();
+            let honest = Origin::client(3);
             insert(&mut scheduler, honest, 0, 3);
             (0..own_use).for_each(|_| scheduler.charge(honest, of_time(20_000)));
             scheduler.remove(honest, 0);

@@ -72,7 +72,8 @@ mod tests {
 
     #[test]
     fn signature_is_verified_once_when_transaction_repeats() {
-        let (senders, mut verified) = (Senders::default(), 0);
+        let senders = Senders::default();
+        let mut verified = 0;
         for _ in 0..3 {
             let found = senders.find::<()>(transaction(1), |transaction| {
                 verified += 1;

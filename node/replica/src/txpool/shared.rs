@@ -202,7 +202,8 @@ impl TxPool {
 
     /// The first `limit` executable transactions that `is_due` selects by origin and by age in milliseconds.
     pub fn waiting_hashes(&self, limit: usize, is_due: impl Fn(Origin, u64) -> bool) -> Vec<B256> {
-        let (now_ms, pool) = (self.clock.monotonic_ms(), self.lock());
+        let now_ms = self.clock.monotonic_ms();
+        let pool = self.lock();
         let due = pool.to_gossip(|origin, since_ms| is_due(origin, now_ms.saturating_sub(since_ms)));
         due.take(limit).collect()
     }

@@ -59,7 +59,8 @@ mod tests {
 
     /// Takes a sample of height and work every ten seconds; gives the standstill's seconds, and whether a probe is due.
     fn sampled<const N: usize>(has_quorum: bool, samples: [(u64, bool); N]) -> [(u64, bool); N] {
-        let (mut standstill, mut now_ms) = (Standstill::default(), 0);
+        let mut standstill = Standstill::default();
+        let mut now_ms = 0;
         samples.map(|(height, has_work)| {
             now_ms += 10_000;
             standstill.update(now_ms, height, has_work, has_quorum);

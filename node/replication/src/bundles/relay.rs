@@ -101,7 +101,8 @@ impl Relay {
         match self.held.get(&listed.key).map(|held| held.listed) {
             Some(held) if held == listed => return Ok(()),
             Some(held) if held.version() > listed.version() => {
-                let (found, held) = (listed.sequence, held.sequence);
+                let found = listed.sequence;
+                let held = held.sequence;
                 return Err(Refusal::Old { found, held });
             }
             None if self.held.len() >= AGENCIES_MAX => return Err(Refusal::Full),
@@ -161,7 +162,9 @@ impl Relay {
     /// The messages that are due. One that the network drops needs no care.
     pub fn tick(&mut self, now_ms: u64) -> Vec<(NodeId, Bytes)> {
         self.checks.clear();
-        let (mut messages, mut list, mut served) = (vec![], None, BTreeSet::new());
+        let mut messages = vec![];
+        let mut list = None;
+        let mut served = BTreeSet::new();
         let mut peers: Vec<_> = self.peers.iter_mut().collect();
         peers.sort_by_key(|(_, peer)| peer.served_ms);
         for (id, peer) in peers {

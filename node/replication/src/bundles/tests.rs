@@ -153,10 +153,8 @@ fn liar_hides_no_bundle_and_spends_only_its_own_checks() {
         sequence: u64::MAX,
         digest: B256::ZERO,
     };
-    let (claim, forged) = (
-        Message::List(vec![claim]),
-        Message::Bundle(signed_by(9, 1, u64::MAX, "")),
-    );
+    let claim = Message::List(vec![claim]);
+    let forged = Message::Bundle(signed_by(9, 1, u64::MAX, ""));
     for _ in 0..3 {
         line.nodes[1].receive(peer(9), &claim.encode(), &Chain).unwrap();
         let flood = (0..20).map(|_| line.nodes[1].receive(peer(9), &forged.encode(), &Chain));

@@ -161,7 +161,8 @@ impl Rebuilds {
             return Ok(None);
         };
         rebuild.awaited -= 1;
-        let (mut rest, mut bytes) = (&transactions[..], 0);
+        let mut rest = &transactions[..];
+        let mut bytes = 0;
         for position in request.positions(rebuild.parts.len()) {
             let raw = Header::decode_bytes(&mut rest, false).map_err(|error| DecodeError::malformed(WHAT, error))?;
             let named = Named::new(raw, hash_fn);
@@ -241,7 +242,8 @@ impl Rebuild {
 
     fn put(&mut self, position: usize, part: Option<Part>) {
         let weight = |part: &Option<Part>| part.as_ref().map_or((1, 0), |part| (0, part.named.bytes));
-        let (new, old) = (weight(&part), weight(&self.parts[position]));
+        let new = weight(&part);
+        let old = weight(&self.parts[position]);
         self.missing = self.missing + new.0 - old.0;
         self.held = self.held + new.1 - old.1;
         self.parts[position] = part;
@@ -270,7 +272,8 @@ impl Rebuild {
         if self.is_full() {
             let hashes = self.parts.iter().flatten().map(|part| part.named.hash);
             if self.held == self.compact.bytes && digest(hashes, hash_fn) == self.compact.digest {
-                let (message, hits) = (self.message(), self.parts.len().saturating_sub(self.requested));
+                let message = self.message();
+                let hits = self.parts.len().saturating_sub(self.requested);
                 return Step::Rebuilt { message, hits };
             }
             self.distrust_pool();

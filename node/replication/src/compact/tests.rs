@@ -138,7 +138,8 @@ impl Pair {
 
 #[test]
 fn message_is_rebuilt_at_once_when_the_pool_has_all() {
-    let (mut pair, all) = (Pair::default(), transactions(0..200, 90));
+    let mut pair = Pair::default();
+    let all = transactions(0..200, 90);
     let compact = Message::Compact(pair.offer(&all, 200).unwrap()).encode();
     assert!(compact.len() * 8 < pair.message.len(), "{}", compact.len());
     assert_eq!(pair.send(&all, &all, 0), pair.rebuilt(200));
@@ -147,7 +148,8 @@ fn message_is_rebuilt_at_once_when_the_pool_has_all() {
 
 #[test]
 fn small_blocks_and_unshared_transactions_travel_whole() {
-    let (mut pair, all) = (Pair::default(), transactions(0..100, 90));
+    let mut pair = Pair::default();
+    let all = transactions(0..100, 90);
     assert_eq!([pair.offer(&[], 0), pair.offer(&all[..5], 5)], [None, None]);
     let compact = pair.offer(&all, 99).unwrap();
     pair.rebuilds
@@ -157,7 +159,8 @@ fn small_blocks_and_unshared_transactions_travel_whole() {
 
 #[test]
 fn block_that_was_decoded_before_needs_no_pool() {
-    let (mut pair, all) = (Pair::default(), transactions(0..100, 90));
+    let mut pair = Pair::default();
+    let all = transactions(0..100, 90);
     let compact = pair.offer(&all, 90).unwrap();
     pair.rebuilds
         .begin(sealer(1), compact, named(&all), (0, ROUND_MS), &find(&[]));
@@ -166,7 +169,8 @@ fn block_that_was_decoded_before_needs_no_pool() {
 
 #[test]
 fn only_missing_transactions_are_requested_after_a_wait() {
-    let (mut pair, all) = (Pair::default(), transactions(0..100, 90));
+    let mut pair = Pair::default();
+    let all = transactions(0..100, 90);
     let pool = [&all[..9], &all[10..99]].concat();
     assert_eq!(pair.send(&all, &pool, 0), None);
     let due_ms = pair.rebuilds.wake_ms().unwrap();
@@ -180,7 +184,8 @@ fn only_missing_transactions_are_requested_after_a_wait() {
 
 #[test]
 fn nothing_is_requested_when_gossip_arrives_in_time() {
-    let (mut pair, all) = (Pair::default(), transactions(0..8, 200_000));
+    let mut pair = Pair::default();
+    let all = transactions(0..8, 200_000);
     assert_eq!(pair.send(&all, &[], 0), None);
     for count in 1..8 {
         assert_eq!(pair.at(count as u64 * 100, &all[8 - count..]), None);
@@ -198,7 +203,8 @@ fn no_arrivals_delay_the_request_beyond_a_third_of_the_round() {
         let mut pair = Pair::default();
         assert_eq!(pair.send(&all, &[], 0), None);
         let asked_ms = (1..=100).find_map(|count| {
-            let (now_ms, pool) = (count as u64 * every_ms, &all[..count]);
+            let now_ms = count as u64 * every_ms;
+            let pool = &all[..count];
             let step = if repeats {
                 pair.send(&all, pool, now_ms)
             } else {
@@ -237,7 +243,9 @@ fn wait_is_short_once_the_sender_has_answered_fast() {
 
 #[test]
 fn whole_block_is_requested_when_a_short_id_collides() {
-    let (mut pair, all, other) = (Pair::default(), transactions(0..100, 90), transactions(100..101, 90));
+    let mut pair = Pair::default();
+    let all = transactions(0..100, 90);
+    let other = transactions(100..101, 90);
     let collides = |id: ShortId| find(&all[1..])(id).or_else(|| Some(other[0].as_ref().into()));
     let compact = pair.offer(&all, 100).unwrap();
     pair.rebuilds
@@ -250,7 +258,8 @@ fn whole_block_is_requested_when_a_short_id_collides() {
 
 #[test]
 fn sender_is_blamed_when_its_answer_differs_from_its_digest() {
-    let (mut pair, all) = (Pair::default(), transactions(0..100, 90));
+    let mut pair = Pair::default();
+    let all = transactions(0..100, 90);
     pair.send(&all, &[], 0);
     let step = pair.at(WAIT_MAX_MS, &[]);
     let mut answer = pair.answer(step, 100);
@@ -263,7 +272,8 @@ fn sender_is_blamed_when_its_answer_differs_from_its_digest() {
 
 #[test]
 fn ids_do_not_expand_beyond_the_declared_bytes() {
-    let (mut pair, large) = (Pair::default(), transactions(0..1, 200_000));
+    let mut pair = Pair::default();
+    let large = transactions(0..1, 200_000);
     let mut compact = pair.offer(&vec![Arc::clone(&large[0]); 20], 20).unwrap();
     compact.bytes = 300_000;
     pair.rebuilds
@@ -275,7 +285,8 @@ fn ids_do_not_expand_beyond_the_declared_bytes() {
 
 #[test]
 fn request_is_repeated_when_its_message_is() {
-    let (mut pair, all) = (Pair::default(), transactions(0..100, 90));
+    let mut pair = Pair::default();
+    let all = transactions(0..100, 90);
     pair.send(&all, &all[1..], 0);
     assert!(matches!(pair.at(WAIT_MAX_MS, &[]), Some(Step::Ask { .. })));
     let step = pair.send(&all, &[], 2_000);
@@ -286,7 +297,8 @@ fn request_is_repeated_when_its_message_is() {
 
 #[test]
 fn each_sending_buys_a_peer_two_answers() {
-    let (mut pair, all) = (Pair::default(), transactions(0..100, 90));
+    let mut pair = Pair::default();
+    let all = transactions(0..100, 90);
     for _ in 0..2 {
         let request = Request::new(pair.offer(&all, 100).unwrap().digest, &[true; 200]);
         let answered = [2, 2, 2, 3].map(|peer| pair.offers.answer(node(peer), request.clone(), 0, 0).is_ok());
@@ -296,7 +308,8 @@ fn each_sending_buys_a_peer_two_answers() {
 
 #[test]
 fn large_answer_stays_behind_a_long_queue_in_view_0_only() {
-    let (mut pair, all) = (Pair::default(), transactions(0..2, 200_000));
+    let mut pair = Pair::default();
+    let all = transactions(0..2, 200_000);
     let cases = [(2, 0, 1 << 20), (1, 0, 1 << 20), (2, 1, 1 << 20), (2, 0, 1_000)];
     let answered = cases.map(|(count, view, queued_bytes)| {
         let request = Request::new(pair.offer(&all, 2).unwrap().digest, &vec![true; count]);

@@ -164,7 +164,8 @@ impl Gossip {
         for carried in &mut transactions {
             carried.client = forwarded(peer, carried.client);
         }
-        let (sealers, mut members) = (host.sealers(), host.members());
+        let sealers = host.sealers();
+        let mut members = host.members();
         let rest = self.unreached(host, &members, wanted);
         members.retain(|member| member != peer && wanted.includes(member, &sealers));
         // A sealer that was not asked for has the transactions already.
@@ -203,7 +204,8 @@ impl Gossip {
     fn sole_recipient(&mut self, host: &dyn GossipHost) -> Option<NodeId> {
         let (before, turn) = self.announced;
         self.announced = (host.height(), turn.wrapping_add(1));
-        let (sealers, mut members) = (host.sealers(), host.members());
+        let sealers = host.sealers();
+        let mut members = host.members();
         members.retain(|member| sealers.contains(member));
         members.sort_unstable();
         // Each node begins elsewhere, or all would tell the same sealer at once.
@@ -237,7 +239,8 @@ impl Gossip {
 
 /// A repeated hash would draw its transaction each time. The order stays, because it is that of the nonces.
 fn distinct_hashes(payload: &[u8]) -> Result<Vec<B256>, DecodeError> {
-    let (mut hashes, mut seen) = (decode_hashes(payload)?, BTreeSet::new());
+    let mut hashes = decode_hashes(payload)?;
+    let mut seen = BTreeSet::new();
     hashes.retain(|hash| seen.insert(*hash));
     Ok(hashes)
 }
@@ -288,7 +291,8 @@ mod tests {
 
     #[test]
     fn repeated_hash_is_requested_and_answered_once() {
-        let (repeated, once) = ([9, 7, 9, 9, 7].map(B256::repeat_byte), [9, 7].map(B256::repeat_byte));
+        let repeated = [9, 7, 9, 9, 7].map(B256::repeat_byte);
+        let once = [9, 7].map(B256::repeat_byte);
         for (purpose, expected) in [
             (Purpose::Announcement, encode_hashes(Purpose::Request, &once)),
             (Purpose::Request, encode(&Backlog(1).requested(&once, 0), Wanted::NONE)),
@@ -304,7 +308,8 @@ mod tests {
 
     #[test]
     fn backlog_goes_to_one_sealer_in_turn_until_blocks_stop() {
-        let (mut gossip, mut now_ms) = (Gossip::new(node(2)), 0);
+        let mut gossip = Gossip::new(node(2));
+        let mut now_ms = 0;
         let told = [1, 2, 3, 3].map(|height| {
             now_ms += ANNOUNCE_MS;
             let outputs = gossip.step(now_ms, &Backlog(height), GossipEvent::Wake);

@@ -124,7 +124,8 @@ pub fn decode(payload: &[u8]) -> Result<Frame, DecodeError> {
 
 /// Counts the transactions of a frame before anything is allocated for them. A client without any counts as one.
 fn check_count(mut payload: &[u8]) -> alloy_rlp::Result<()> {
-    let (mut clients, mut count) = (Header::decode_bytes(&mut payload, true)?, 0);
+    let mut clients = Header::decode_bytes(&mut payload, true)?;
+    let mut count = 0;
     while !clients.is_empty() {
         let mut fields = Header::decode_bytes(&mut clients, true)?;
         u64::decode(&mut fields)?;
@@ -143,7 +144,8 @@ fn check_count(mut payload: &[u8]) -> alloy_rlp::Result<()> {
 
 /// Splits by encoded bytes and by number: peers cut off the sender of a frame that is too long.
 pub(super) fn frames(transactions: &[Carried]) -> impl Iterator<Item = &[Carried]> {
-    let (mut bytes, mut count) = (0, 0);
+    let mut bytes = 0;
+    let mut count = 0;
     transactions.chunk_by(move |last, _| {
         (bytes, count) = (bytes + last.raw.len() + WRAPPING_BYTES, count + 1);
         let has_room = bytes < FRAME_BYTES && count < FRAME_TRANSACTIONS_MAX;

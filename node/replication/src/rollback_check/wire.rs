@@ -57,7 +57,8 @@ impl Message {
 }
 
 pub(super) fn digest(signer: &Signer, recovery: B256, VoteSequence { height, count }: VoteSequence) -> B256 {
-    let (height, count) = (height.to_be_bytes(), count.to_be_bytes());
+    let height = height.to_be_bytes();
+    let count = count.to_be_bytes();
     (signer.suite.hash_fn())(&[DOMAIN, signer.genesis.as_slice(), recovery.as_slice(), &height, &count].concat())
 }
 

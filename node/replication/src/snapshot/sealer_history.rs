@@ -125,7 +125,8 @@ impl SealerHistory {
 
     /// The committee's signatures cannot be checked without the state before. The administrator's word stands for them.
     fn recovered(&self, change: &Change) -> Result<Set, Unproven> {
-        let (document, header) = (Recovery::decode(&change.recovery).map_err(lie)?, &change.block.header);
+        let document = Recovery::decode(&change.recovery).map_err(lie)?;
+        let header = &change.block.header;
         let recovered = RecoveredHeight {
             height: header.number,
             digest: document.digest(self.trust.hash_fn()),

@@ -260,7 +260,8 @@ const HASHES: Item = Item::Hashes {
 
 #[test]
 fn an_item_of_several_pages_is_put_together() {
-    let (mut downloads, peers) = (Downloads::new(0), [node(1)]);
+    let mut downloads = Downloads::new(0);
+    let peers = [node(1)];
     let item: Vec<u8> = (0..2 * PAGE_BYTES + 5).map(|at| (at % 251) as u8).collect();
     downloads.want(HASHES);
     let received = [(); 3].map(|()| {
@@ -304,7 +305,8 @@ fn an_item_goes_to_another_peer_when_the_first_fails() {
 
 #[test]
 fn an_item_that_one_peer_drips_comes_from_another() {
-    let (mut downloads, peers) = (Downloads::new(0), [node(1), node(2)]);
+    let mut downloads = Downloads::new(0);
+    let peers = [node(1), node(2)];
     downloads.want(HASHES);
     let (dripper, mut ask) = downloads.asks(0, &peers).remove(0);
     let mut others = Vec::new();
@@ -326,7 +328,9 @@ fn an_item_that_one_peer_drips_comes_from_another() {
 
 #[test]
 fn requests_read_back_and_lists_are_bounded() {
-    let (height, first, last) = (u64::MAX, u64::MAX, 2);
+    let height = u64::MAX;
+    let first = u64::MAX;
+    let last = 2;
     for item in [
         Item::Offer {
             height,
@@ -350,7 +354,8 @@ fn requests_read_back_and_lists_are_bounded() {
             block: B256::repeat_byte(1),
         },
     ] {
-        let (id, page) = (u64::MAX, u64::MAX);
+        let id = u64::MAX;
+        let page = u64::MAX;
         let ask = Ask { id, page, item };
         assert_eq!(Ask::decode(&ask.encode()), Ok(ask));
     }

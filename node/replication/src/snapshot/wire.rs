@@ -147,7 +147,8 @@ impl Ask {
             (6, &[first, last], &[block]) => Item::Headers { first, last, block },
             (kind, ..) => return Err(DecodeError::malformed(WHAT, format!("kind {kind}, or its fields"))),
         };
-        let (id, page) = (record.id, record.page);
+        let id = record.id;
+        let page = record.page;
         Ok(Self { id, page, item })
     }
 }

@@ -57,7 +57,8 @@ pub struct SyncedBlock {
 /// Takes the blocks of one answer: the first, and then as many as fit. The one that does not fit must be left out, or two large
 /// blocks would exceed the frame and could never be fetched.
 pub(super) fn one_answer(blocks: impl Iterator<Item = SyncedBlock>) -> Vec<SyncedBlock> {
-    let (mut answer, mut bytes) = (Vec::new(), 0);
+    let mut answer = Vec::new();
+    let mut bytes = 0;
     for synced in blocks {
         bytes += synced.length();
         if bytes <= ANSWER_BYTES || answer.is_empty() {

@@ -73,7 +73,8 @@ mod tests {
     fn peer_gets_one_answer_after_its_pause_when_it_floods() {
         let [flooder, other] = [1, 2].map(|byte| NodeId::new([byte; 64]));
         let request = |from| Request { from, count: 1 };
-        let (now, ms) = (7, Duration::from_millis);
+        let now = 7;
+        let ms = Duration::from_millis;
         for (bytes, took, pause) in [(4_000_000, 1, 250), (100, 10, 40), (100, 9_000, 2_000)] {
             let mut requests = Requests::default();
             requests.charge(flooder, bytes, ms(took), now);

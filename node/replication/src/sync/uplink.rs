@@ -98,7 +98,8 @@ mod tests {
 
     #[test]
     fn nearest_members_take_turns_while_transactions_keep_waiting() {
-        let (mut uplink, members) = (Uplink::default(), [(1, 10, 1), (2, 10, 1), (5, 10, 1), (6, 10, 2)]);
+        let mut uplink = Uplink::default();
+        let members = [(1, 10, 1), (2, 10, 1), (5, 10, 1), (6, 10, 2)];
         let turns = [0, 1, 2, 3].map(|turn| {
             uplink.judge(turn * OWN_AFTER_MS, |_| true);
             choice(&mut uplink, &members, turn * OWN_AFTER_MS).unwrap()

@@ -85,7 +85,8 @@ impl Amop {
             applications: HashMap::new(),
             events: Family::default(),
         };
-        let (subscriptions, requests) = (Gauge::default(), Gauge::default());
+        let subscriptions = Gauge::default();
+        let requests = Gauge::default();
         registry.register(
             "althing_amop_events",
             "Outcomes of AMOP messages and of checks of keys",

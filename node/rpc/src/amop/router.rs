@@ -213,7 +213,9 @@ impl Router {
 
     /// False if the list is over a quota. The connection then keeps those of its topics that it had before.
     fn set_topics(&mut self, connection: Connection, names: &[String]) -> bool {
-        let (mut subscribed, mut published, mut challenges) = (BTreeMap::new(), BTreeSet::new(), BTreeMap::new());
+        let mut subscribed = BTreeMap::new();
+        let mut published = BTreeSet::new();
+        let mut challenges = BTreeMap::new();
         for name in names {
             if let Kind::Challenges(topic) = Kind::of(name) {
                 challenges.insert(topic, name.as_str());
@@ -230,7 +232,8 @@ impl Router {
                 _ => {}
             }
         }
-        let (sender, count) = (Sender::Application(connection), subscribed.len() + published.len());
+        let sender = Sender::Application(connection);
+        let count = subscribed.len() + published.len();
         self.quotas
             .release(sender, Held::topics(self.topic_counts.remove(&connection).unwrap_or(0)));
         let fits = self.quotas.hold(sender, Held::topics(count));
@@ -301,7 +304,8 @@ impl Router {
             }
             .encode()
         };
-        let (mut for_any, mut whole) = (None, true);
+        let mut for_any = None;
+        let mut whole = true;
         for of_node in by_node {
             let Some(first) = of_node.first() else { continue };
             let payload = match first.number {
@@ -317,7 +321,8 @@ impl Router {
     }
 
     fn start(&mut self, mut request: Request, now: Duration, out: &mut impl Outlet) {
-        let (sender, bytes) = (request.sender, request.body.bytes().len());
+        let sender = request.sender;
+        let bytes = request.body.bytes().len();
         if !self.quotas.spend(sender, 1, bytes, now) || !self.quotas.hold(sender, request.held()) {
             out.count(Event::Refused);
             return reply(&request, code::REFUSED, Bytes::new(), out);

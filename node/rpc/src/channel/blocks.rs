@@ -84,7 +84,8 @@ impl Subscription {
         let Some(group) = self.commits.group(&link.session) else {
             return;
         };
-        let (id, head) = (self.commits.id, group.head().height);
+        let id = self.commits.id;
+        let head = group.head().height;
         let first = self.announced.replace(head).map_or(head, |last| last + 1);
         for height in first.max((head + 1).saturating_sub(HEIGHTS_MAX))..=head {
             let content = link.dialect().block(id, height);

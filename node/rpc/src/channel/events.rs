@@ -249,7 +249,8 @@ impl Drop for Filter {
 impl Filter {
     /// java-sdk ignores a pushed error. So a filter outlasts a group that stops or cannot be read, and goes on where it was.
     async fn run(self) {
-        let (session, mut commits) = (&self.link.session, Commits::of(self.asked.group));
+        let session = &self.link.session;
+        let mut commits = Commits::of(self.asked.group);
         let mut next = self.asked.from.map(LogCursor::at);
         while next.is_none_or(|next| next.height <= self.asked.to) {
             let head = commits.group(session).map(|group| group.head().height);
@@ -264,7 +265,8 @@ impl Filter {
             } else {
                 &session.context.computations
             };
-            let (link, asked) = (Arc::clone(&self.link), Arc::clone(&self.asked));
+            let link = Arc::clone(&self.link);
+            let asked = Arc::clone(&self.asked);
             let read = blocking::run(session, pool, move |session, cancel| {
                 let (page, after) = read_page(session, &asked, from, head.min(asked.to), &cancel)?;
                 // Charged under the permit, so that the filter which gets it next sees the backlog.

@@ -49,7 +49,8 @@ impl Header {
         if !(HEADER_BYTES..=FRAME_BYTES_MAX).contains(&length) {
             return Err(BadLength(length));
         }
-        let (kind, mut seq) = (bytes.get_u16(), NO_SEQ);
+        let kind = bytes.get_u16();
+        let mut seq = NO_SEQ;
         bytes.copy_to_slice(&mut seq);
         Ok(Self {
             kind,

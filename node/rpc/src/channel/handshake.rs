@@ -35,7 +35,8 @@ impl Dialect {
     /// The highest version that both sides support.
     pub(super) fn negotiate(body: &[u8]) -> Result<Self, String> {
         let offer: Offer = serde_json::from_slice(body).map_err(|error| format!("the handshake: {error}"))?;
-        let (least, most) = (offer.minimum_support, offer.maximum_support);
+        let least = offer.minimum_support;
+        let most = offer.maximum_support;
         let version = most.min(VERSION_MAX);
         if version < least.max(1) {
             return Err(format!(

@@ -50,7 +50,8 @@ pub(super) struct Outbox {
 
 impl Link {
     pub(super) fn new(session: Session) -> (Arc<Self>, Outbox) {
-        let (queue, ahead) = (mpsc::unbounded_channel(), mpsc::channel(AHEAD_MAX));
+        let queue = mpsc::unbounded_channel();
+        let ahead = mpsc::channel(AHEAD_MAX);
         let messages = mpsc::unbounded_channel();
         let link = Self {
             session: Arc::new(session),
@@ -61,7 +62,9 @@ impl Link {
             messages: messages.0,
             last_written: Mutex::new(Instant::now()),
         };
-        let (queue, ahead, messages) = (queue.1, ahead.1, messages.1);
+        let queue = queue.1;
+        let ahead = ahead.1;
+        let messages = messages.1;
         (Arc::new(link), Outbox { queue, ahead, messages })
     }
 

@@ -56,7 +56,8 @@ impl ChannelListener {
         number: u64,
         shutdown: CancellationToken,
     ) {
-        let (metrics, peer) = (context.metrics.clone(), stream.peer_addr().ok());
+        let metrics = context.metrics.clone();
+        let peer = stream.peer_addr().ok();
         super::link::limit_unsent(&stream);
         // Boxed, so that a connection does not keep the memory of its handshake.
         let accepting = Box::pin(self.accept(context, stream, number));

@@ -24,7 +24,8 @@ pub(super) struct Messages {
 
 impl Messages {
     pub(super) fn new(link: &Arc<Link>) -> Self {
-        let (session, to) = (&link.session, Arc::clone(link));
+        let session = &link.session;
+        let to = Arc::clone(link);
         let amop = session.context.node.amop();
         Self {
             application: amop.connect(session.client_number(), move |message| push(&to, message)),

@@ -74,14 +74,17 @@ impl<'a, S: AsyncRead + Unpin> Reader<'a, S> {
         self.stream.read_exact(&mut head[1..]).await?;
         let header = Header::parse(&head).map_err(|bad| End::Fault(ChannelFault::Malformed, bad.to_string()))?;
         let session = &self.link.session;
-        let (length, limit) = (header.body_bytes, session.limits().body_bytes as usize);
+        let length = header.body_bytes;
+        let limit = session.limits().body_bytes as usize;
         if length > limit {
             let error = format!("the frame has {length} bytes, at most {limit} are accepted");
             return self.discard(header, length, RpcError::new(OVERSIZED, error)).await;
         }
-        let (mut body, mut memory) = (Vec::new(), Vec::new());
+        let mut body = Vec::new();
+        let mut memory = Vec::new();
         while body.len() < length {
-            let (begin, end) = (body.len(), length.min(body.len() + SHORT_BODY_BYTES));
+            let begin = body.len();
+            let end = length.min(body.len() + SHORT_BODY_BYTES);
             while memory.len() < permits_for(end) {
                 let Some(permit) = session.context.bodies.try_acquire(&session.client_id) else {
                     drop((body, memory));

@@ -43,7 +43,8 @@ impl Requests {
 
     /// Begins to answer a frame.
     pub(super) fn answer(&mut self, frame: &Frame, in_flight: InFlight) {
-        let (link, seq) = (Arc::clone(&self.link), frame.seq);
+        let link = Arc::clone(&self.link);
+        let seq = frame.seq;
         let session = Arc::clone(&link.session);
         let answering: futures::future::BoxFuture<'static, _> = match parse(&frame.body, link.session.limits()) {
             Parsed::Single(Err((id, error))) => {

@@ -91,7 +91,8 @@ impl Transactions {
         mut request: Request<'static>,
         in_flight: InFlight,
     ) {
-        let (session, params) = (&self.link.session, params_of(&request));
+        let session = &self.link.session;
+        let params = params_of(&request);
         let admitted = session.admit(fisco::named_group(params));
         let call = admitted.and_then(|()| Call::new(session, params, Cancel::default()));
         let parsed = call.and_then(|call| Ok((fisco::group(&call)?.info().group, call.arguments.required(1, "rlp")?)));
@@ -172,7 +173,8 @@ impl Receipts {
             }
             if next_sweep <= Instant::now() {
                 next_sweep = Instant::now() + RETRY;
-                let (group, pooled) = (self.commits.group(&self.link.session), std::mem::take(&mut self.pooled));
+                let group = self.commits.group(&self.link.session);
+                let pooled = std::mem::take(&mut self.pooled);
                 self.sort(group.as_deref(), pooled);
             }
             self.resume();
@@ -185,7 +187,8 @@ impl Receipts {
 
     #[expect(clippy::vec_box, reason = "the queue allocates room for 32 entries at once")]
     async fn submit(&mut self, batch: Vec<Box<Submission>>) {
-        let (link, dialect) = (&self.link, self.link.dialect());
+        let link = &self.link;
+        let dialect = self.link.dialect();
         let raw = batch.iter().map(|submission| submission.raw.clone()).collect();
         let (group, results) = match self.to_pool(raw).await {
             Ok(submitted) => submitted,
@@ -196,7 +199,8 @@ impl Receipts {
                 return;
             }
         };
-        let (mut repeats, mut owed) = (Vec::new(), Vec::new());
+        let mut repeats = Vec::new();
+        let mut owed = Vec::new();
         for (submission, result) in batch.into_iter().zip(results) {
             let Submission { asked, raw, .. } = *submission;
             let submitted = match result {
@@ -259,7 +263,8 @@ impl Receipts {
 
     /// Pushes the receipts of the first decided transactions. False if the group cannot be read now.
     async fn push_page(&mut self) -> bool {
-        let (session, id) = (&self.link.session, self.commits.id);
+        let session = &self.link.session;
+        let id = self.commits.id;
         let page: Vec<Owed> = self.decided.iter().take(BATCH_MAX).cloned().collect();
         let read = blocking::run(session, &session.context.reads, move |session, _| {
             Ok(read_page(session, &*session.group_of(id)?, &page))
@@ -273,7 +278,8 @@ impl Receipts {
 
 /// The frames of the first transactions, at least one.
 fn read_page(session: &Session, group: &dyn GroupBackend, page: &[Owed]) -> Vec<Frame> {
-    let (mut frames, mut bytes) = (Vec::new(), 0);
+    let mut frames = Vec::new();
+    let mut bytes = 0;
     for (seq, submitted) in page {
         let frame = Frame::new(kind::RECEIPT, *seq, submitted.receipt(session, group));
         bytes += frame.bytes();

@@ -24,7 +24,8 @@ pub(super) fn number(call: &Call<'_>) -> Answer {
 pub(super) fn by_selector(call: &Call<'_>) -> Answer {
     let full = call.arguments.optional(1, "full transactions")?.unwrap_or(false);
     let group = call.group()?;
-    let (view, steps) = (requested_block(call, &*group)?, group.info().steps);
+    let view = requested_block(call, &*group)?;
+    let steps = group.info().steps;
     call.answer(&view.as_ref().map(|view| BlockObject::new(view, full, steps)))
 }
 
@@ -32,7 +33,8 @@ pub(super) fn by_selector(call: &Call<'_>) -> Answer {
 pub(super) fn header(call: &Call<'_>) -> Answer {
     let (group, selector): (_, BlockSelector) = (call.group()?, call.arguments.required(0, "block")?);
     let view = selector.find(&*group)?.map(|height| group.header(height)).transpose()?;
-    let (view, steps) = (view.flatten(), group.info().steps);
+    let view = view.flatten();
+    let steps = group.info().steps;
     let view = view.as_ref();
     call.answer(&view.map(|it| HeaderObject::new(it.hash, &it.header).with_step(steps, it.section.unix_ms)))
 }

@@ -30,7 +30,8 @@ pub(super) fn is_its_batch(methods: &[&str]) -> bool {
 
 /// Keeps the transactions whose sender's nonce was queried just before.
 pub(super) fn retain_queried(session: &Session, group: &dyn GroupBackend, hashes: &mut Vec<B256>, arrived: Instant) {
-    let (queries, id) = (&session.context.nonce_queries, group.info().group);
+    let queries = &session.context.nonce_queries;
+    let id = group.info().group;
     // The sender of one that has left the pool already would take a read of the disk. A single one is held, since ethers sends no more.
     let is_single = hashes.len() == 1;
     hashes.retain(|hash| {
@@ -51,7 +52,8 @@ pub(super) async fn hold(
     if hashes.is_empty() {
         return;
     }
-    let (waits, cache) = (&session.context.receipt_waits, session.limits().client_cache);
+    let waits = &session.context.receipt_waits;
+    let cache = session.limits().client_cache;
     waits.wait_until_committed(group, hashes, deadline).await;
     let height = group.head().height;
     tokio::time::sleep_until(deadline.min(arrived + cache)).await;

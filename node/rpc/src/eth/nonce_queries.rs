@@ -61,8 +61,10 @@ mod tests {
 
     #[test]
     fn nonce_query_counts_once_for_its_account_and_not_for_long() {
-        let (now, queries) = (Instant::now(), NonceQueries::new(WINDOW));
-        let (asked, other) = (Address::repeat_byte(1), Address::repeat_byte(2));
+        let now = Instant::now();
+        let queries = NonceQueries::new(WINDOW);
+        let asked = Address::repeat_byte(1);
+        let other = Address::repeat_byte(2);
         queries.record(group(), asked, now);
         assert!(!queries.take(group(), other, now));
         assert!(queries.take(group(), asked, now));

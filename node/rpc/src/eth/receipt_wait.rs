@@ -84,7 +84,8 @@ impl ReceiptWaits {
     fn try_acquire(&self, count: usize) -> Option<WaitPermits> {
         let permits = u32::try_from(count).ok()?;
         let permit = Arc::clone(&self.semaphore).try_acquire_many_owned(permits).ok()?;
-        let (count, gauge) = (i64::from(permits), self.metrics.receipts_waiting.clone());
+        let count = i64::from(permits);
+        let gauge = self.metrics.receipts_waiting.clone();
         gauge.inc_by(count);
         Some(WaitPermits {
             _permit: permit,
@@ -186,7 +187,8 @@ mod tests {
     #[test]
     fn missed_heads_are_replayed_once_within_limits() {
         let window = Duration::from_secs(2);
-        let (missed, now) = (MissedHeads::new(window), Instant::now());
+        let missed = MissedHeads::new(window);
+        let now = Instant::now();
         assert_eq!(missed.first(7, now), 7);
         missed.record(5, now);
         missed.record(6, now);

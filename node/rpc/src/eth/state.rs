@@ -63,7 +63,8 @@ pub(super) fn storage_at(call: &Call<'_>) -> Answer {
 /// `eth_getStorageValues`: the words of several accounts, all after one block.
 pub(super) fn storage_values(call: &Call<'_>) -> Answer {
     let asked: BTreeMap<Address, Vec<Slot>> = call.arguments.required(0, "slots by account")?;
-    let (found, limit) = (asked.values().map(Vec::len).sum::<usize>(), call.limits().proof_slots);
+    let found = asked.values().map(Vec::len).sum::<usize>();
+    let limit = call.limits().proof_slots;
     if found == 0 {
         return Err(RpcError::invalid("empty request: no slot is named"));
     }

@@ -176,7 +176,9 @@ impl Subscription {
     /// Sends what every block up to the head has for this subscription.
     async fn catch_up(&self, next: &mut LogCursor) -> Result<(), EndReason> {
         while next.height <= self.group.head().height {
-            let (group, topic, from) = (Arc::clone(&self.group), Arc::clone(&self.topic), *next);
+            let group = Arc::clone(&self.group);
+            let topic = Arc::clone(&self.topic);
+            let from = *next;
             let read = self.read(move |session, cancel| read_blocks(session, &*group, &topic, from, &cancel));
             let (messages, after) = read.await?;
             self.send(messages).await?;

@@ -14,7 +14,8 @@ use crate::types::{AccountOverrideObject, BlockOverridesObject, BlockSelector};
 
 /// `debug_traceTransaction`.
 pub(super) fn transaction(call: &Call<'_>) -> Answer {
-    let (options, group) = (options(call, 1)?, call.group()?);
+    let options = options(call, 1)?;
+    let group = call.group()?;
     let hash: B256 = call.arguments.required(0, "hash")?;
     let unknown = || {
         RpcError::new(
@@ -39,7 +40,8 @@ struct TransactionTrace {
 
 /// `debug_traceBlockByNumber` and `debug_traceBlockByHash`.
 pub(super) fn block(call: &Call<'_>) -> Answer {
-    let (options, group) = (options(call, 1)?, call.group()?);
+    let options = options(call, 1)?;
+    let group = call.group()?;
     let height = call.arguments.required::<BlockSelector>(0, "block")?.resolve(&*group)?;
     let traces = bounded(call, &options, || {
         group.trace_block(height, None, &options, &call.cancel)
@@ -59,7 +61,8 @@ struct CallOptions {
 
 /// `debug_traceCall`.
 pub(super) fn call(call: &Call<'_>) -> Answer {
-    let (options, group) = (options(call, 2)?, call.group()?);
+    let options = options(call, 2)?;
+    let group = call.group()?;
     let request = request(call, &*group)?;
     let own: CallOptions = call.arguments.optional(2, "options")?.unwrap_or_default();
     if own.tx_index.is_some() {
@@ -93,7 +96,8 @@ fn bounded<T>(
     let timeout = options.geth.timeout.as_deref();
     let timeout = timeout.map(|text| duration(text).ok_or_else(malformed)).transpose()?;
     let timer = timeout.map(|timeout| {
-        let (cancel, timeout) = (call.cancel.clone(), timeout.min(call.limits().request_timeout));
+        let cancel = call.cancel.clone();
+        let timeout = timeout.min(call.limits().request_timeout);
         tokio::spawn(async move {
             tokio::time::sleep(timeout).await;
             cancel.cancel();

@@ -191,7 +191,8 @@ impl Signature {
     }
 
     fn new(r: U256, s: U256, last: &[u8], v: V) -> Self {
-        let (r, s) = (B256::from(r), B256::from(s));
+        let r = B256::from(r);
+        let s = B256::from(s);
         let signature = [&r[..], &s[..], last].concat().into();
         Self { r, s, signature, v }
     }
@@ -328,7 +329,8 @@ impl Serialize for Logs<'_> {
 impl<'a> ReceiptObject<'a> {
     /// A receipt in the block with this state root.
     pub(super) fn new(mined: &'a MinedReceipt, root: B256) -> Self {
-        let (transaction, location) = (&mined.mined.recovered.transaction, mined.mined.location);
+        let transaction = &mined.mined.recovered.transaction;
+        let location = mined.mined.location;
         let hashed = FiscoReceipt::new(transaction, &mined.receipt, root);
         Self {
             block_hash: location.block_hash,

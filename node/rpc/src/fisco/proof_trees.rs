@@ -55,7 +55,8 @@ fn build(group: &dyn GroupBackend, height: u64) -> Result<BlockTrees, RpcError> 
     let receipts = group.receipts(height).map_err(error::backend)?;
     let (block, receipts) = block.zip(receipts).ok_or_else(|| error::no_block_number(height))?;
     let hash = group.hash_fn();
-    let (each, state_root) = (|| block.transactions.iter().map(|it| &**it), block.header.state_root);
+    let each = || block.transactions.iter().map(|it| &**it);
+    let state_root = block.header.state_root;
     let trees = BlockTrees {
         state_root,
         transactions: ProofTree::of_transactions(each(), hash),

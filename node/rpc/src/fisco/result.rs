@@ -105,7 +105,8 @@ mod tests {
 
     #[test]
     fn a_refusal_has_fiscos_number_and_name() {
-        let (found, accepted) = (1, 2);
+        let found = 1;
+        let accepted = 2;
         for (error, name) in [
             (SubmitError::ChainId { found, accepted }, "InvalidChainId"),
             (SubmitError::GroupId { found, accepted }, "InvalidGroupId"),

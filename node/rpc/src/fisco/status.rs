@@ -43,7 +43,8 @@ pub(super) fn consensus(call: &Call<'_>) -> Answer {
 }
 
 fn own_status(group: &dyn GroupBackend, status: &ConsensusStatus) -> Map<String, Value> {
-    let (info, head) = (group.info(), group.head());
+    let info = group.info();
+    let head = group.head();
     let index = status.sealers.iter().position(|sealer| *sealer == info.own);
     let module = match info.consensus {
         ConsensusKind::Raft => MODULE_RAFT,
@@ -129,7 +130,10 @@ pub(super) fn sync(call: &Call<'_>) -> Answer {
         .session
         .group_even_if_joining(group_id(call)?)
         .map_err(error::group)?;
-    let (info, head, status, pool) = (group.info(), group.head(), group.sync_status(), group.pool_status());
+    let info = group.info();
+    let head = group.head();
+    let status = group.sync_status();
+    let pool = group.pool_status();
     let peer = |peer: crate::backend::PeerHead| PeerObject {
         block_number: peer.head.height,
         genesis_hash: BareHash(peer.genesis_hash),

@@ -49,7 +49,8 @@ pub(crate) async fn read(
         let error = RpcError::new(OVERSIZED, error);
         return Err(Box::new(refusal(StatusCode::PAYLOAD_TOO_LARGE, &error)));
     }
-    let (mut bytes, mut memory) = (BytesMut::new(), Vec::new());
+    let mut bytes = BytesMut::new();
+    let mut memory = Vec::new();
     while let Some(frame) = body.frame().await {
         let data = frame.ok().and_then(|frame| frame.into_data().ok()).unwrap_or_default();
         if data.is_empty() || bytes.len() + data.len() > limit as usize {

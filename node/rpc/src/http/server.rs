@@ -267,7 +267,8 @@ impl Acceptor {
         let number = self.next_connection.fetch_add(1, Ordering::Relaxed);
         let permit = ConnectionPermit::new(permit, &self.context.metrics);
         if let Some(channel) = channel.cloned() {
-            let (context, shutdown) = (Arc::clone(&self.context), self.shutdown.clone());
+            let context = Arc::clone(&self.context);
+            let shutdown = self.shutdown.clone();
             self.tasks.spawn(async move {
                 channel.serve(context, stream, number, shutdown).await;
                 drop(permit);
@@ -284,7 +285,9 @@ impl Acceptor {
             permit: Arc::new(permit),
             client_id,
         };
-        let (tls, cors, clients) = (self.tls.clone(), self.cors.clone(), Arc::clone(&self.clients));
+        let tls = self.tls.clone();
+        let cors = self.cors.clone();
+        let clients = Arc::clone(&self.clients);
         self.tasks.spawn(async move {
             match tls {
                 None => connection.serve(stream, cors).await,
@@ -309,7 +312,8 @@ impl Acceptor {
         let builder = ServerBuilder::with_config(config)
             .to_service_builder()
             .connection_id(number as u32);
-        let (methods, stop) = (self.methods.clone(), stop.clone());
+        let methods = self.methods.clone();
+        let stop = stop.clone();
         let rpc = RpcServiceBuilder::new().layer_fn(Dispatch::new);
         let service = builder.set_rpc_middleware(rpc).build(methods, stop);
         tower::util::BoxCloneSyncService::new(service)

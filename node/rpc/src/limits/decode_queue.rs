@@ -81,9 +81,11 @@ mod tests {
 
     /// The number of such requests that many connections of one client get through while another client takes [`TURNS`] turns.
     async fn passed(bytes: usize, frames: usize) -> usize {
-        let (turns, passed) = (DecodeQueues::default(), Arc::new(AtomicUsize::new(0)));
+        let turns = DecodeQueues::default();
+        let passed = Arc::new(AtomicUsize::new(0));
         for _ in 0..CONNECTIONS {
-            let (queue, passed) = (queue(&turns, "10.0.0.1"), Arc::clone(&passed));
+            let queue = queue(&turns, "10.0.0.1");
+            let passed = Arc::clone(&passed);
             tokio::spawn(async move {
                 for _ in 0..TURNS {
                     request(&queue, bytes, frames).await;

@@ -188,9 +188,12 @@ mod tests {
 
     #[tokio::test]
     async fn client_is_next_although_local_requests_waited_longer() {
-        let (pool, local, other) = (PermitPool::new(1), at("127.0.0.1"), at("10.0.0.1"));
+        let pool = PermitPool::new(1);
+        let local = at("127.0.0.1");
+        let other = at("10.0.0.1");
         let held = pool.acquire(&local).await;
-        let (mut earlier, mut later) = (Box::pin(pool.acquire(&local)), Box::pin(pool.acquire(&other)));
+        let mut earlier = Box::pin(pool.acquire(&local));
+        let mut later = Box::pin(pool.acquire(&other));
         assert!((&mut earlier).now_or_never().is_none() && (&mut later).now_or_never().is_none());
         drop(held);
         assert!((&mut earlier).now_or_never().is_none() && later.now_or_never().is_some());

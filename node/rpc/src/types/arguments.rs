@@ -46,14 +46,12 @@ fn read<'a, T: Deserialize<'a>>(raw: &'a RawValue, index: usize, name: &str) -> 
 
 /// Refuses parameters that nest too deep or hold too many values, before any is decoded: a value of one byte takes a hundred in memory.
 pub(crate) fn check_shape(json: &str, limits: &Limits) -> Result<(), RpcError> {
-    let (
-        (depth, values),
-        Limits {
-            json_depth,
-            json_values,
-            ..
-        },
-    ) = (shape(json), limits);
+    let (depth, values) = shape(json);
+    let Limits {
+        json_depth,
+        json_values,
+        ..
+    } = limits;
     if depth > *json_depth {
         return Err(RpcError::limit(format!(
             "the parameters nest {depth} levels deep, at most {json_depth}"
@@ -70,7 +68,10 @@ pub(crate) fn check_shape(json: &str, limits: &Limits) -> Result<(), RpcError> {
 /// How deep arrays and objects nest in a JSON text, and how many values they hold; an empty one counts as holding one.
 fn shape(json: &str) -> (usize, usize) {
     let mut values = 0;
-    let (mut depth, mut deepest, mut quoted, mut escaped) = (0_usize, 0, false, false);
+    let mut depth = 0_usize;
+    let mut deepest = 0;
+    let mut quoted = false;
+    let mut escaped = false;
     for byte in json.bytes() {
         match byte {
             _ if escaped => escaped = false,

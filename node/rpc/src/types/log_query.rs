@@ -140,7 +140,8 @@ mod tests {
 
     #[test]
     fn query_accepts_single_values_lists_and_null_topics() {
-        let (a, t) = (Address::repeat_byte(1), B256::repeat_byte(2));
+        let a = Address::repeat_byte(1);
+        let t = B256::repeat_byte(2);
         let (_, one) = split(&format!(r#"{{"address":"{a}","topics":["{t}"]}}"#)).unwrap();
         let (_, many) = split(&format!(r#"{{"address":["{a}"],"topics":[["{t}"]]}}"#)).unwrap();
         assert_eq!(one, many);

@@ -75,7 +75,8 @@ impl Withholder {
     fn handover(&self, context: &LiarContext<'_>, peer: usize, height: u64) -> Option<[Message; 2]> {
         let prepared = self.certificate(context, height, Phase::Prepare)?;
         let certificate = self.certificate(context, height, Phase::Commit)?;
-        let (sealers, locked) = (self.sealers.get(&height)?, prepared.slot.view);
+        let sealers = self.sealers.get(&height)?;
+        let locked = prepared.slot.view;
         let first = *self.first_turns.get(&height)?;
         let view = (locked + 1..locked + 9).find(|view| sealers.leader(first, *view) == context.plan.ids.get(peer))?;
         let claim = PreparedClaim {
@@ -119,7 +120,8 @@ impl Liar for Withholder {
 
     /// Leads a peer that abstains to the block below the head.
     fn heard(&mut self, context: &mut LiarContext<'_>, peer: usize, status: Status) -> Outbox {
-        let (next, head) = (status.height + 1, context.head.height);
+        let next = status.height + 1;
+        let head = context.head.height;
         let is_chosen =
             (self.is_eager && next <= head) || (next < head && (next..u64::MAX).contains(&status.abstains_through));
         let Some(messages) = is_chosen.then(|| self.handover(context, peer, next)).flatten() else {

@@ -141,7 +141,8 @@ fn former_sealer_cannot_use_up_the_terms_of_a_lagging_node() {
 
     group.start(2);
     group.split(&[2]);
-    let (height, parent) = (2, group.hash(2, 1).unwrap());
+    let height = 2;
+    let parent = group.hash(2, 1).unwrap();
     let terms = (0..64).flat_map(|bits| [1 << bits, (1 << bits) + 1]).chain([u64::MAX]);
     for term in terms {
         let body = Body::Heartbeat;

@@ -203,12 +203,14 @@ fn term_and_vote_outlive_the_pruning_and_every_restart() {
 
 #[test]
 fn each_height_and_each_recovery_has_terms_of_its_own() {
-    let (mut node, last) = (Node::start(0, vec![]), (HEAD.height + 1) << 24);
+    let mut node = Node::start(0, vec![]);
+    let last = (HEAD.height + 1) << 24;
     assert_eq!(
         [u64::MAX, last, last + 1].map(|term| node.votes(1, term, 0)),
         [false, true, false]
     );
-    let (height, digest) = (HEAD.height + 1, B256::repeat_byte(1));
+    let height = HEAD.height + 1;
+    let digest = B256::repeat_byte(1);
     node.start_core(HEAD, Some(RecoveredHeight { height, digest }));
     assert!(node.votes(1, last + 1, 0));
     node.start_core(Head { height, ..HEAD }, None);
@@ -217,7 +219,8 @@ fn each_height_and_each_recovery_has_terms_of_its_own() {
 
 /// An answer to a heartbeat.
 fn follow(height: u64, term: u64) -> Message {
-    let (proposed, unix_ms) = (0, 0);
+    let proposed = 0;
+    let unix_ms = 0;
     Message {
         height,
         ..message(1, term, Body::Follow { proposed, unix_ms })
@@ -237,7 +240,8 @@ fn follower_that_is_behind_deposes_no_leader() {
 fn overdue_leader_resigns_and_stands_after_the_others() {
     // It builds in vain, or cannot catch up, or has nothing to do.
     for (on, ahead, stays) in [(true, 0, false), (false, 1, false), (false, 0, true)] {
-        let (mut node, reason) = (Node::leader(), WorkReason::Pool);
+        let mut node = Node::leader();
+        let reason = WorkReason::Pool;
         node.step(Input::Work { reason, on });
         let leads = [(); 5].map(|()| {
             node.hears(&follow(HEAD.height + 1 + ahead, HEAD_TERM + 1));

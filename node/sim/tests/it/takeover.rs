@@ -80,7 +80,8 @@ fn rewound_leader(kind: ConsensusKind) -> Scenario {
     // In Aura, this is in the middle of a step, with no round under way.
     scenario.run(1_500);
     let leader = scenario.leader(0).unwrap();
-    let (backup, away) = (scenario.back_up(leader), [1, 2].map(|step| (leader + step) % 4));
+    let backup = scenario.back_up(leader);
+    let away = [1, 2].map(|step| (leader + step) % 4);
     away.into_iter().for_each(|node| scenario.stop(node));
     scenario.submit(leader, &[100]);
     scenario.run(1_200);
@@ -100,7 +101,8 @@ fn rewound_voter() -> Scenario {
     while scenario.leader(0).is_none() {
         scenario.run(1);
     }
-    let (voter, status) = (1 - scenario.leader(0).unwrap(), scenario.status(0));
+    let voter = 1 - scenario.leader(0).unwrap();
+    let status = scenario.status(0);
     scenario.restore(voter, &backups[voter]);
     [voter, 2].into_iter().for_each(|node| scenario.start(node));
     let stand = raft::Message {

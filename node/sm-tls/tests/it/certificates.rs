@@ -18,7 +18,8 @@ use crate::pair::Pair;
 
 /// Whether webpki finds a path from the end over the agency to the root.
 fn path(name: &str, agency: &str) -> Result<(), webpki::Error> {
-    let (end, root) = (certificate(name), certificate("ca"));
+    let end = certificate(name);
+    let root = certificate("ca");
     let now = UnixTime::since_unix_epoch(Duration::from_secs(NOW));
     EndEntityCert::try_from(&end)?
         .verify_for_usage(

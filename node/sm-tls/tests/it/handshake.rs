@@ -93,7 +93,8 @@ fn second_handshake(resumption: bool) -> HandshakeKind {
         server.send_tls13_tickets = 2;
         server.session_storage = rustls::server::ServerSessionMemoryCache::new(4);
     }
-    let (client, server) = (Arc::new(client), Arc::new(server));
+    let client = Arc::new(client);
+    let server = Arc::new(server);
     Pair::new(&client, &server).handshake().unwrap();
     let mut second = Pair::new(&client, &server);
     second.handshake().unwrap();

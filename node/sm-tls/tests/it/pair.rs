@@ -42,7 +42,8 @@ impl Pair {
 
     /// Carries octets to and fro until nobody has any more to say.
     pub(crate) fn handshake(&mut self) -> Result<(), Failure> {
-        let (mut client, mut server) = (None, None);
+        let mut client = None;
+        let mut server = None;
         while self.client.wants_write() || self.server.wants_write() {
             carry(&mut self.client, &mut self.server, &mut server);
             carry(&mut self.server, &mut self.client, &mut client);
@@ -87,7 +88,8 @@ fn transmit<F: SideData, T: SideData>(
     to: &mut ConnectionCommon<T>,
     data: &[u8],
 ) -> Vec<u8> {
-    let (mut sent, mut received) = (0, Vec::new());
+    let mut sent = 0;
+    let mut received = Vec::new();
     while received.len() < data.len() {
         sent += from.writer().write(&data[sent..]).unwrap();
         let mut wire = Vec::new();

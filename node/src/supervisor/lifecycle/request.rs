@@ -114,7 +114,8 @@ mod tests {
 
     #[test]
     fn genesis_ignores_order_and_case_of_request() {
-        let (a, b) = ("ab".repeat(64), "cd".repeat(64));
+        let a = "ab".repeat(64);
+        let b = "cd".repeat(64);
         let one = asked(&json!({"timestamp": "1767225600000", "sealers": [a, b]})).unwrap();
         let other = asked(&json!({"sealers": [b, a.to_uppercase()], "timestamp": 1_767_225_600_000_u64})).unwrap();
         assert_eq!(canonical_document(&one), canonical_document(&other));

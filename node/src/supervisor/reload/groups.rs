@@ -43,7 +43,8 @@ impl GroupWatcher {
 
     /// Handles the changes in the folder since the last poll.
     pub(super) fn poll(&mut self, starter: &Arc<Supervisor>) {
-        let (files, config) = (&starter.files, &starter.config);
+        let files = &starter.files;
+        let config = &starter.config;
         starter
             .groups
             .running()

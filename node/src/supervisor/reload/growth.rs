@@ -46,7 +46,8 @@ impl GrowthWatcher {
 /// By least squares: pruning and the database's rewriting make the size a saw, whose two ends say little.
 fn slope(points: &[(f64, f64)]) -> f64 {
     let mean = |of: fn(&(f64, f64)) -> f64| points.iter().map(of).sum::<f64>() / points.len() as f64;
-    let (x, y) = (mean(|point| point.0), mean(|point| point.1));
+    let x = mean(|point| point.0);
+    let y = mean(|point| point.1);
     let spread: f64 = points.iter().map(|point| (point.0 - x).powi(2)).sum();
     points.iter().map(|point| (point.0 - x) * (point.1 - y)).sum::<f64>() / spread
 }
@@ -65,7 +66,8 @@ mod tests {
     use super::*;
 
     fn rate(minutes: u64, bytes_at: impl Fn(u64) -> u64) -> f64 {
-        let (mut watcher, start) = (GrowthWatcher::default(), Instant::now());
+        let mut watcher = GrowthWatcher::default();
+        let start = Instant::now();
         for minute in 0..=minutes {
             watcher.add(start + Duration::from_secs(60 * minute), bytes_at(minute));
         }

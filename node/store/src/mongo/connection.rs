@@ -133,7 +133,8 @@ impl Connection {
         if let Some(time) = *self.seen.lock() {
             concern.append(cstr!("afterClusterTime"), time);
         }
-        let (limit, time) = (limit as i64, CALL_TIME.as_millis() as i64);
+        let limit = limit as i64;
+        let time = CALL_TIME.as_millis() as i64;
         self.run(rawdoc! {
             "find": collection, "filter": filter, "sort": { "_id": 1 }, "limit": limit, "batchSize": limit, "singleBatch": true,
             "readConcern": concern, "maxTimeMS": time,

@@ -22,7 +22,8 @@ pub(super) fn id(column: Column, key: &[u8]) -> String {
 }
 
 fn document(id: &str, bytes: &[u8]) -> RawDocumentBuf {
-    let (mut document, subtype) = (rawdoc! { "_id": id }, BinarySubtype::Generic);
+    let mut document = rawdoc! { "_id": id };
+    let subtype = BinarySubtype::Generic;
     document.append(cstr!("v"), RawBinaryRef { subtype, bytes });
     document
 }
@@ -54,7 +55,8 @@ pub(super) async fn entries(
 ) -> Result<Vec<Entry>, Failure> {
     let collection = connection.collections.of(column);
     let answer = connection.find(collection, filter, limit).await?;
-    let (mut entries, mut bytes) = (Vec::new(), 0);
+    let mut entries = Vec::new();
+    let mut bytes = 0;
     for head in found(&answer)? {
         let key = head.get_str("_id")?.split_once('/');
         let key = key

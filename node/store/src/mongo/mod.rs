@@ -61,7 +61,8 @@ impl Mongo {
         call: impl AsyncFnOnce(&Connection) -> Result<T, Failure>,
     ) -> Result<T, StoreError> {
         // The driver opens sockets whenever it likes, so the file is compared before each call.
-        let (uri, address) = (self.files.uri()?, self.address());
+        let uri = self.files.uri()?;
+        let address = self.address();
         let result = wait(&address, time, async {
             let known = self.connection.lock().clone().filter(|it| it.uri == uri);
             let connection = match known {
@@ -148,7 +149,8 @@ impl Store for Mongo {
             let Some(found) = connection.record(rules::lane_name(lane)).await? else {
                 return Ok(None);
             };
-            let (epoch, sequence) = (found.get_i64("epoch")?, found.get_i64("sequence")?);
+            let epoch = found.get_i64("epoch")?;
+            let sequence = found.get_i64("sequence")?;
             Ok(Some(rules::owner_of(epoch, sequence, found.get_str("holder")?)))
         })
     }
@@ -171,10 +173,8 @@ impl Store for Mongo {
             return Ok(Vec::new());
         }
         // "g" follows all hex digits.
-        let (first, end) = (
-            documents::id(column, from.max(prefix)),
-            documents::id(column, prefix) + "g",
-        );
+        let first = documents::id(column, from.max(prefix));
+        let end = documents::id(column, prefix) + "g";
         let filter = rawdoc! { "_id": { "$gte": first, "$lt": end } };
         self.read(async |connection| documents::entries(connection, column, filter, limit.min(PAGE_ENTRIES)).await)
     }

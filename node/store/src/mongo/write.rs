@@ -98,11 +98,14 @@ fn replacement(owners: &str, lane: Lane, from: Option<&Owner>, to: &Owner) -> Ra
 
 /// The server removes and inserts many documents at once, but runs upserts one by one.
 fn commands(connection: &Connection, batch: &Batch) -> Vec<RawDocumentBuf> {
-    let (writes, mut commands) = (rules::net_writes(batch), Vec::new());
+    let writes = rules::net_writes(batch);
+    let mut commands = Vec::new();
     let collection = |write: &Operation| connection.collections.of(write.column);
     let collections = writes.chunk_by(|one, next| collection(one) == collection(next));
     for writes in collections.flat_map(|writes| writes.chunks(COMMAND_KEYS)) {
-        let (name, mut ids, mut new) = (collection(writes[0]), RawArrayBuf::new(), Vec::new());
+        let name = collection(writes[0]);
+        let mut ids = RawArrayBuf::new();
+        let mut new = Vec::new();
         for write in writes {
             let id = documents::id(write.column, &write.key);
             if let Some(value) = &write.value {

@@ -43,7 +43,8 @@ pub(super) struct Connection {
 
 impl Connection {
     pub(super) async fn open(files: &Files) -> Result<Self, StoreError> {
-        let (config, address) = (config(files)?, files.address());
+        let config = config(files)?;
+        let address = files.address();
         let tls = MakeRustlsConnect::new(tls(files, config.get_ssl_mode())?);
         let (client, mut socket) = config.connect(tls).await.map_err(|it| errors::explain(&address, &it))?;
         let is_unreplicated = Arc::new(AtomicBool::new(false));

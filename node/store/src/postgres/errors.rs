@@ -18,7 +18,8 @@ pub(super) fn explain(address: &str, error: &Error) -> StoreError {
     if let Some(answer) = error.as_db_error() {
         return of_server(address, answer.code(), answer.message());
     }
-    let (kind, cause) = (error.to_string(), cause(error));
+    let kind = error.to_string();
+    let cause = cause(error);
     // rustls reports a certificate as invalid data. Other errors of I/O are the network's, also during a handshake.
     let io = error.source().and_then(|it| it.downcast_ref::<io::Error>());
     if error.is_closed() || io.is_some_and(|it| it.kind() != io::ErrorKind::InvalidData) {

@@ -112,7 +112,8 @@ impl Postgres {
         for column in Column::ALL {
             // With room in its page, a row is replaced without a new entry in the index.
             let is_updated = matches!(column, Column::Accounts | Column::Slots);
-            let (name, filled) = (column.name(), if is_updated { 80 } else { 100 });
+            let name = column.name();
+            let filled = if is_updated { 80 } else { 100 };
             sql += &format!(
                 "CREATE TABLE {schema}.{name} (key bytea PRIMARY KEY, value bytea NOT NULL) WITH (fillfactor = {filled});"
             );
@@ -181,7 +182,8 @@ impl Store for Postgres {
     }
 
     fn scan(&self, column: Column, from: &[u8], prefix: &[u8], limit: usize) -> Result<Vec<Entry>, StoreError> {
-        let (first, end) = (from.max(prefix), rules::after_prefix(prefix));
+        let first = from.max(prefix);
+        let end = rules::after_prefix(prefix);
         // `octet_length` does not fetch a large value.
         let sql = format!(
             "SELECT key, value FROM (

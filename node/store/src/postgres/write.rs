@@ -18,7 +18,9 @@ pub(super) async fn write(
     if !connection.is_created {
         return Err(rules::not_created(&connection.address));
     }
-    let (lane, new, old) = (rules::lane_name(lane), rules::numbers(to), from.map(rules::numbers));
+    let lane = rules::lane_name(lane);
+    let new = rules::numbers(to);
+    let old = from.map(rules::numbers);
     let mut parameters: Vec<Parameter<'_>> = vec![
         (&lane, Type::TEXT),
         (&new.0, Type::INT8),
@@ -45,7 +47,8 @@ pub(super) async fn write(
         if !table.keys.is_empty() {
             parameters.push((&table.keys, Type::BYTEA_ARRAY));
             parameters.push((&table.values, Type::BYTEA_ARRAY));
-            let (keys, values) = (parameters.len() - 1, parameters.len());
+            let keys = parameters.len() - 1;
+            let values = parameters.len();
             sql += &format!(
                 ", put_{name} AS (INSERT INTO {schema}.{name} SELECT unnest(${keys}), unnest(${values})
                      WHERE EXISTS (SELECT FROM owned) ON CONFLICT (key) DO UPDATE SET value = excluded.value)"

@@ -71,7 +71,8 @@ mod sharded {
 
     #[test]
     fn consecutive_blocks_are_spread_over_the_shards() {
-        let (database, mut batch) = (shared(), Batch::default());
+        let database = shared();
+        let mut batch = Batch::default();
         (0..200_u64).for_each(|height| batch.put(Column::Bodies, height.to_be_bytes(), [7; 32]));
         append(&database.created(), Lane::Blocks, &batch).unwrap();
         let statistics = database
@@ -86,7 +87,8 @@ mod sharded {
 
 /// Leaves a transaction open in the session of a store's last write, as a process does that freezes during its next one.
 fn abandon_a_transaction(database: &Database) -> anyhow::Result<()> {
-    let (frozen, successor) = (database.created(), database.store());
+    let frozen = database.created();
+    let successor = database.store();
     append(&frozen, Lane::Votes, &Batch::default())?;
     tokio::runtime::Runtime::new()?.block_on(Box::pin(async {
         let client = Client::with_uri_str(database.server.uri(&database.name)?).await?;

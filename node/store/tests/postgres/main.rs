@@ -75,7 +75,8 @@ fn settings_that_lose_commits_are_refused() {
 #[test]
 fn a_cancelled_wait_for_a_standby_is_no_success() {
     let database = Database::new(Server::start(Engine::PostgreSql).unwrap());
-    let (server, first) = (&database.server, owner(1, 0, "a"));
+    let server = &database.server;
+    let first = owner(1, 0, "a");
     database.created();
     set(server, "synchronous_standby_names", "absent").unwrap();
     // After a restart, every process of the server has the setting.
@@ -102,7 +103,8 @@ fn a_cancelled_wait_for_a_standby_is_no_success() {
 #[test]
 fn a_full_disk_passes_and_a_lost_table_does_not() {
     let database = shared();
-    let (store, batch) = (database.created(), put(Column::Votes, b"key", b""));
+    let store = database.created();
+    let batch = put(Column::Votes, b"key", b"");
     let sql = |statement| database.server.sql(&database.name, statement).unwrap();
     sql(
         "CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE disk_full; END';

@@ -11,7 +11,8 @@ use super::{append, owner, put};
 
 /// All pages.
 fn entries(store: &Arc<dyn Store>, column: Column, from: &[u8], prefix: &[u8], limit: usize) -> Vec<Entry> {
-    let (mut all, mut from) = (Vec::new(), from.to_vec());
+    let mut all = Vec::new();
+    let mut from = from.to_vec();
     loop {
         let page = store.scan(column, &from, prefix, limit).unwrap();
         assert!(page.len() <= limit);
@@ -40,7 +41,8 @@ pub(crate) fn reads_find_nothing_before_the_first_write(store: &Arc<dyn Store>) 
 
 pub(crate) fn a_write_needs_the_exact_owner_record(store: &Arc<dyn Store>) {
     store.create().unwrap();
-    let (first, last) = (owner(1, 5, "a"), owner(i64::MAX as u64, i64::MAX as u64, "$b'"));
+    let first = owner(1, 5, "a");
+    let last = owner(i64::MAX as u64, i64::MAX as u64, "$b'");
     let mut late = put(Column::Slots, b"late", b"late");
     late.delete(Column::Slots, *b"key");
     assert_eq!(
@@ -76,7 +78,8 @@ pub(crate) fn a_write_needs_the_exact_owner_record(store: &Arc<dyn Store>) {
 pub(crate) fn one_of_many_claims_wins(store: &Arc<dyn Store>) {
     store.create().unwrap();
     for epoch in 1..=5 {
-        let (from, start) = (store.owner(Lane::Votes).unwrap(), Barrier::new(4));
+        let from = store.owner(Lane::Votes).unwrap();
+        let start = Barrier::new(4);
         let claim = |name: &'static str| {
             let batch = put(Column::Votes, &[&[epoch], name.as_bytes()].concat(), b"");
             start.wait();
@@ -103,11 +106,13 @@ pub(crate) fn reads_equal_those_of_an_ordered_map(store: &Arc<dyn Store>) {
             .collect()
     }
     store.create().unwrap();
-    let (random, mut model) = (&mut StdRng::seed_from_u64(1), BTreeMap::new());
+    let random = &mut StdRng::seed_from_u64(1);
+    let mut model = BTreeMap::new();
     for _ in 0..12 {
         let mut batch = Batch::default();
         for column in Column::ALL.into_iter().cycle().take(400) {
-            let (key, value) = (bytes(random), bytes(random));
+            let key = bytes(random);
+            let value = bytes(random);
             if random.random_ratio(1, 3) {
                 model.remove(&(column, key.clone()));
                 batch.delete(column, key);
@@ -118,7 +123,8 @@ pub(crate) fn reads_equal_those_of_an_ordered_map(store: &Arc<dyn Store>) {
         }
         append(store, Lane::Blocks, &batch).unwrap();
         for column in Column::ALL {
-            let (from, mut prefix) = (bytes(random), bytes(random));
+            let from = bytes(random);
+            let mut prefix = bytes(random);
             prefix.pop();
             assert_eq!(
                 store.get(column, &from).unwrap().as_ref(),
@@ -147,7 +153,8 @@ pub(crate) fn large_values_are_whole_and_end_a_page(store: &Arc<dyn Store>) {
     append(store, Lane::Blocks, &put(Column::Bodies, &[0], largest)).unwrap();
     assert!(store.get(Column::Bodies, &[0]).unwrap().unwrap() == largest);
 
-    let (mut batch, value) = (Batch::default(), &largest[1..9 << 20]);
+    let mut batch = Batch::default();
+    let value = &largest[1..9 << 20];
     (0..3).for_each(|key| batch.put(Column::Bodies, [key], value));
     append(store, Lane::Blocks, &batch).unwrap();
     assert!(store.scan(Column::Bodies, b"", b"", 10).unwrap().len() < 3);
@@ -165,10 +172,8 @@ pub(crate) fn a_large_batch_is_stored(store: &Arc<dyn Store>) {
 
 /// More calls than tokio's budget allows a task between two of its `await`s.
 pub(crate) fn calls_may_come_from_a_task(store: &Arc<dyn Store>) {
-    let (store, runtime) = (
-        store.clone(),
-        tokio::runtime::Builder::new_current_thread().build().unwrap(),
-    );
+    let store = store.clone();
+    let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
     let task = runtime.spawn(async move {
         store.create().unwrap();
         append(&store, Lane::Votes, &put(Column::Votes, b"key", b"")).unwrap();

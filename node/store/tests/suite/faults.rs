@@ -13,15 +13,18 @@ fn database(engine: Engine) -> Database {
 
 pub(crate) fn groups_share_a_database_and_nodes_do_not(engine: Engine) {
     let database = database(engine);
-    let (stranger, neighbour) = (database.store_of(2, 1), database.store_of(1, 2));
+    let stranger = database.store_of(2, 1);
+    let neighbour = database.store_of(1, 2);
     // The stranger's connection is older than the tables.
     assert_eq!(stranger.owner(Lane::Blocks), Ok(None));
-    let (store, batch) = (database.store(), put(Column::Meta, b"key", b"value"));
+    let store = database.store();
+    let batch = put(Column::Meta, b"key", b"value");
     assert_refused(append(&store, Lane::Blocks, &batch), "no tables");
     store.create().unwrap();
     append(&store, Lane::Blocks, &batch).unwrap();
 
-    let (from, words) = (store.owner(Lane::Blocks).unwrap(), "belongs to node 01010101");
+    let from = store.owner(Lane::Blocks).unwrap();
+    let words = "belongs to node 01010101";
     assert_refused(
         stranger.write(Lane::Blocks, from.as_ref(), &owner(9, 9, "x"), &batch),
         words,
@@ -56,7 +59,8 @@ pub(crate) fn a_corrected_password_needs_no_restart(engine: Engine) {
 
 pub(crate) fn an_absent_server_is_waited_for(engine: Engine) {
     let database = database(engine);
-    let (store, server) = (database.created(), &database.server);
+    let store = database.created();
+    let server = &database.server;
     let backup = server.back_up().unwrap();
     server.freeze().unwrap();
     assert_unavailable(
@@ -75,7 +79,8 @@ pub(crate) fn an_absent_server_is_waited_for(engine: Engine) {
 
 pub(crate) fn a_kill_loses_no_write_that_returned(engine: Engine) {
     let database = database(engine);
-    let (store, (progress, seen)) = (database.created(), mpsc::channel());
+    let store = database.created();
+    let (progress, seen) = mpsc::channel();
     let writer = store.clone();
     let write = move |number: u64| {
         let mut batch = put(Column::Headers, &number.to_be_bytes(), b"");

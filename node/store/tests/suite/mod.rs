@@ -69,7 +69,8 @@ impl Database {
     pub(crate) fn new(server: impl Into<Arc<Server>>) -> Self {
         static NEXT: AtomicU32 = AtomicU32::new(0);
         let name = format!("node_{}", NEXT.fetch_add(1, Ordering::Relaxed));
-        let (server, folder) = (server.into(), TempDir::new().unwrap());
+        let server = server.into();
+        let folder = TempDir::new().unwrap();
         server.connection(&name, folder.path()).unwrap();
         Self { server, name, folder }
     }

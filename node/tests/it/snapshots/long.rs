@@ -50,7 +50,8 @@ fn fork(height: u64) -> ([Running; 3], Vec<Folder>) {
     folders[1..].iter().for_each(|it| admit(&mut account, it));
     let nonce = account.nonce;
     former.stop();
-    let (data, kept) = (folders[0].file("data"), folders[0].file("kept"));
+    let data = folders[0].file("data");
+    let kept = folders[0].file("kept");
     assert!(
         Command::new("cp")
             .arg("-a")
@@ -60,7 +61,8 @@ fn fork(height: u64) -> ([Running; 3], Vec<Folder>) {
             .success()
     );
 
-    let (former, successor) = (start(&folders[0]), start(&folders[1]));
+    let former = start(&folders[0]);
+    let successor = start(&folders[1]);
     let mut account = Account::new(&former, 1);
     account.nonce = nonce;
     hand_over(&mut account, &folders, &successor);
@@ -73,7 +75,8 @@ fn fork(height: u64) -> ([Running; 3], Vec<Folder>) {
     std::fs::rename(&kept, &data).unwrap();
     folders[0].remove("conf/group.1.checkpoint");
     dial(&folders[1], &[]);
-    let (former, successor) = (start(&folders[0]), start(&folders[1]));
+    let former = start(&folders[0]);
+    let successor = start(&folders[1]);
     is_ready(&former);
     advance(&mut Account::new(&former, 3), Address::ZERO, 100);
 
@@ -103,7 +106,8 @@ fn former_sealer_with_a_longer_chain_is_refused_and_named() {
 #[test]
 fn removed_member_offers_nothing_and_the_joiner_says_so() {
     let folders = folders(3, "storage", 10);
-    let (sealer, removed) = (start(&folders[0]), start(&folders[1]));
+    let sealer = start(&folders[0]);
+    let removed = start(&folders[1]);
     is_ready(&sealer);
     let mut account = Account::new(&sealer, 1);
     folders[1..].iter().for_each(|it| admit(&mut account, it));
@@ -127,7 +131,8 @@ fn removed_member_offers_nothing_and_the_joiner_says_so() {
 #[test]
 fn joiner_follows_the_sealers_and_fetches_older_blocks() {
     let folders = folders(4, "mpt", 525);
-    let (former, successor) = (start(&folders[0]), start(&folders[1]));
+    let former = start(&folders[0]);
+    let successor = start(&folders[1]);
     is_ready(&former);
     let mut account = Account::new(&former, 1);
     folders[1..].iter().for_each(|it| admit(&mut account, it));
@@ -193,7 +198,8 @@ fn a_large_state_comes_from_several_members() {
     advance(&mut account, Address::ZERO, base + base / 5);
     members.iter().for_each(|it| reaches(it, base + base / 5));
 
-    let (began, mut joiner) = (Instant::now(), start(&folders[3]));
+    let began = Instant::now();
+    let mut joiner = start(&folders[3]);
     joiner.until_said(BEGUN);
     while height(&joiner) == 0 {
         let before = joiner.page("/readyz");

@@ -150,7 +150,8 @@ fn saving(random_id: u64, block_limit: u64) -> String {
 
 /// Keeps the pool of a node full up to a height, and then sends one transaction after another. The randomids count from 1.
 fn load(folder: &Folder, full_until: u64) -> Background {
-    let (mut client, mut sent) = (Client::plain(folder.ports.rpc), 0);
+    let mut client = Client::plain(folder.ports.rpc);
+    let mut sent = 0;
     Background::repeat(move || {
         let height = number(&client.ask("eth_blockNumber", json!([])).unwrap()["result"]);
         while sent < (height + 200).min(full_until).max(height + 1) {
@@ -183,9 +184,11 @@ pub(crate) fn forger(
         peers: vec![address(honest), address(victim)],
     };
     let config = Config::new(edition().tls(), "127.0.0.1:0".parse().unwrap(), "a forger");
-    let (runtime, group) = (tokio::runtime::Runtime::new().unwrap(), GroupId::try_from(1).unwrap());
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let group = GroupId::try_from(1).unwrap();
     let network = runtime.block_on(Network::start(config, settings, &mut Registry::default()));
-    let (network, (wake, woken)) = (network.unwrap(), mpsc::channel());
+    let network = network.unwrap();
+    let (wake, woken) = mpsc::channel();
     let inboxes = [9, 12, 13].map(|module| {
         let wake = wake.clone();
         (
@@ -216,7 +219,8 @@ pub(crate) fn forger(
 fn wiped_node_joins_a_pruned_group_and_names_a_forger() {
     // One sealer makes the blocks that nobody may prune much faster than four.
     let folders = folders(5, "storage", 50);
-    let (wiped, liar) = (&folders[3], &folders[4]);
+    let wiped = &folders[3];
+    let liar = &folders[4];
     folders.iter().for_each(|it| it.write("conf/group.1.ini", PRUNING));
     let first = start(&folders[0]);
     is_ready(&first);

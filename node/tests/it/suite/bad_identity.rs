@@ -32,7 +32,8 @@ fn an_unreadable_key_is_named_and_its_content_is_not() {
         ],
     );
     assert!(!folder.start().line.contains("secret"));
-    let (own, other) = (edition().curve(), edition().other().curve());
+    let own = edition().curve();
+    let other = edition().other().curve();
     folder.write(&identity("node.key"), Key::on(other).serialize_pem());
     refuses_before_any_ledger(&folder, &[&identity("node.key"), own.as_str(), other.as_str()]);
 }

@@ -10,7 +10,8 @@ use super::voted::{receipt, two_sealers_with};
 
 /// A batch of the smallest transactions, and their bytes.
 fn batch(account: &mut Account<'_>, count: usize) -> (Value, u64) {
-    let (mut calls, mut bytes) = (Vec::new(), 0);
+    let mut calls = Vec::new();
+    let mut bytes = 0;
     for id in 0..count {
         let raw = account.sign(TxKind::Call(Address::ZERO), vec![], 21_000);
         account.nonce += 1;
@@ -38,7 +39,8 @@ fn transactions_cross_the_line_once() {
         }
     });
     let mut account = Account::new(&nodes[0], 1);
-    let ((first, _), (rest, bytes)) = (batch(&mut account, 1), batch(&mut account, 400));
+    let (first, _) = batch(&mut account, 1);
+    let (rest, bytes) = batch(&mut account, 400);
     include(&nodes, &first);
     let received = || -> u64 {
         let series = |lane| format!("althing_network_bytes_total{{direction=\"received\",lane=\"{lane}\"}}");

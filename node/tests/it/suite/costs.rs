@@ -20,7 +20,8 @@ fn receipt_of(code: &[u8]) -> Value {
     let folder = Folder::new();
     let running = Running::start(&folder.file("config.ini"), folder.ports);
     let hash = Account::new(&running, 1).send_to(TxKind::Create, code.to_vec(), GAS);
-    let (hash, mut receipt) = (hash.unwrap(), Value::Null);
+    let hash = hash.unwrap();
+    let mut receipt = Value::Null;
     running.until("the transaction is in a block", |running| {
         let answer = running.ask("eth_getTransactionReceipt", json!([hash]));
         assert!(answer["error"].is_null(), "{answer}");

@@ -114,7 +114,8 @@ fn node_waits_for_its_key_and_follows_a_rotation() {
     set_key(&folder, "key", "a");
     node.until("ready", |node| node.page("/readyz") == "ready\n");
     let hash = Account::new(&node, 1).send(Address::ZERO, vec![], 21_000).unwrap();
-    let (expected, first) = (receipt(&node, &hash), status(&node));
+    let expected = receipt(&node, &hash);
+    let first = status(&node);
 
     set_key(&folder, "key", "b");
     node.until("it is wrapped anew", |node| {
@@ -138,7 +139,8 @@ fn node_waits_for_its_key_and_follows_a_rotation() {
     folder.remove("encryption/previous");
     assert_eq!(receipt(&start(&folder), &hash), expected);
 
-    let (file, copy) = (folder.file("data/disk.key"), folder.file("copy"));
+    let file = folder.file("data/disk.key");
+    let copy = folder.file("copy");
     fs::rename(&file, &copy).unwrap();
     let mut node = restart(&folder);
     assert!(node.until_said("key_unavailable").contains("disk.key is missing"));

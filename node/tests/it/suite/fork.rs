@@ -53,7 +53,8 @@ fn meet(first: impl FnOnce(&Running, &Folder), second: impl FnOnce(u64) -> u64) 
         .status();
     assert!(copied.unwrap().success());
 
-    let (sealer, mut member) = (start(&one), start(&other));
+    let sealer = start(&one);
+    let mut member = start(&other);
     // Otherwise that block could lengthen either branch after it was measured.
     member.until_barrier_is_committed();
     first(&sealer, &other);

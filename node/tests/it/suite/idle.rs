@@ -81,7 +81,8 @@ fn every_leader_makes_empty_blocks_when_a_heartbeat_is_voted() {
         |height: u64| nodes[1].ask("getBlockByNumber", json!([1, format!("{height:#x}"), false]))["result"].clone();
     let mut leaders = BTreeSet::new();
     for height in voted + 1..=voted + 3 {
-        let (parent, block) = (block(height - 1), block(height));
+        let parent = block(height - 1);
+        let block = block(height);
         assert_eq!(block["transactions"], json!([]));
         leaders.insert(block["sealer"].to_string());
         let pause = number(&block["timestamp"]) - number(&parent["timestamp"]);

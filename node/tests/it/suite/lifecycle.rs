@@ -360,7 +360,8 @@ fn concurrent_starts_and_stops_leave_group_intact() {
     let folder = Folder::new();
     let running = start(&folder);
     seal(&running, 1);
-    let (port, token) = (folder.ports.rpc, &running.token());
+    let port = folder.ports.rpc;
+    let token = &running.token();
     let person = move |methods: [&'static str; 2]| {
         for method in methods.iter().cycle().take(12) {
             let answer = Client::with_token(port, token).ask(method, json!([1])).unwrap();

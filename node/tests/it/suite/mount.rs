@@ -57,7 +57,8 @@ impl Mount {
     /// Swaps the files in, all at once.
     pub(crate) fn publish(&mut self) {
         self.version += 1;
-        let (folder, name) = (self.folder(), format!("..2026_01_01_{}", self.version));
+        let folder = self.folder();
+        let name = format!("..2026_01_01_{}", self.version);
         fs::create_dir(folder.join(&name)).unwrap();
         for (file, text) in &self.files {
             let path = folder.join(&name).join(file);

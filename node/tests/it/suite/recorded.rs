@@ -166,7 +166,8 @@ fn record(to: &Path, consensus: &str, state: &str) {
     let mut account = Account::new(&running, 2);
     let calls = (1..=8).map(|word| mined(&mut account, contract.into(), vec![word; 32]));
     let last = calls.collect::<Vec<_>>().remove(7);
-    let (height, hash) = (&last["blockNumber"], &last["transactionHash"]);
+    let height = &last["blockNumber"];
+    let hash = &last["transactionHash"];
     let questions = [
         ("eth_getBlockByNumber", json!(["0x0", false])),
         ("eth_getBlockByNumber", json!([height, true])),

@@ -61,7 +61,8 @@ fn deploy(running: &Running, account: &mut Account<'_>) -> Address {
 fn frozen_contract_is_refused_by_both_apis_until_unfrozen() {
     let folder = Folder::new();
     let running = start(&folder);
-    let (mut manager, mut other) = (Account::new(&running, 1), Account::new(&running, 2));
+    let mut manager = Account::new(&running, 1);
+    let mut other = Account::new(&running, 2);
     let contract = deploy(&running, &mut manager);
     let stranger = other
         .send(LIFE_CYCLE, freezeCall { target: contract }.abi_encode(), GAS)
@@ -105,7 +106,8 @@ fn rights_hold_after_a_restart_and_on_a_node_that_joins_later() {
         format!("{{\"nodes\": [\"127.0.0.1:{}\"]}}", one.ports.p2p),
     );
     let running = start(&one);
-    let (mut first, mut second) = (Account::new(&running, 1), Account::new(&running, 2));
+    let mut first = Account::new(&running, 1);
+    let mut second = Account::new(&running, 2);
     deploy(&running, &mut second);
     let frozen = freezeAccountCall {
         account: second.address(),
@@ -122,11 +124,13 @@ fn rights_hold_after_a_restart_and_on_a_node_that_joins_later() {
         account: first.address().to_string(),
     };
     receipt(&running, &first.send(PERMISSION, row.abi_encode(), GAS).unwrap());
-    let (first_nonce, second_nonce) = (first.nonce, second.nonce);
+    let first_nonce = first.nonce;
+    let second_nonce = second.nonce;
     drop(running);
 
     let running = start(&one);
-    let (mut first, mut second) = (Account::new(&running, 1), Account::new(&running, 2));
+    let mut first = Account::new(&running, 1);
+    let mut second = Account::new(&running, 2);
     (first.nonce, second.nonce) = (first_nonce, second_nonce);
     let hash = second.send(Address::ZERO, vec![], GAS).unwrap();
     refused(&running, &hash, "0x1f", "AccountFrozen", &named);

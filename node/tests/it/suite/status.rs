@@ -56,7 +56,8 @@ fn node_says_that_it_is_joining_then_a_member_then_removed() {
         let status: Value = serde_json::from_str(&node.page("/status")).unwrap();
         assert_eq!(status["groups"]["1"]["role"], role);
     };
-    let (node, mut account) = (start(), Account::new(&sealer, 1));
+    let node = start();
+    let mut account = Account::new(&sealer, 1);
     says(&node, "joining", "this node is joining group 1");
     call(&mut account, observer_call(&other));
     says(&node, "observer", "ready");

@@ -37,7 +37,8 @@ fn traces_and_calls_have_the_limits_of_their_block() {
     assert_eq!(trace("debug_traceBlockByHash", &mined["blockHash"]), block);
     assert_eq!(trace("debug_traceBlockByNumber", &json!("earliest")), json!([]));
     let estimate = |block: &Value| running.ask("eth_estimateGas", json!([{"input": "0x5f5f614b005f60085afa"}, block]));
-    let (then, now) = (estimate(&mined["blockNumber"]), estimate(&json!("latest")));
+    let then = estimate(&mined["blockNumber"]);
+    let now = estimate(&json!("latest"));
     assert!(then["result"].is_string(), "{then}");
     assert!(now["error"].to_string().contains("19999950 units"), "{now}");
 }
@@ -81,7 +82,8 @@ fn delegation_is_filled_simulated_and_traced() {
     }
     let folder = Folder::new();
     let running = start(&folder);
-    let (key, delegate) = (account_key(9), Address::repeat_byte(7));
+    let key = account_key(9);
+    let delegate = Address::repeat_byte(7);
     let owner = format!("{:#x}", key.address());
     let call_for = |address| {
         let unsigned = Authorization {
@@ -106,10 +108,8 @@ fn delegation_is_filled_simulated_and_traced() {
     );
 
     // The delegate returns 42.
-    let (state, answer) = (
-        json!({delegate.to_string(): {"code": "0x602a5f5260205ff3"}}),
-        json!(B256::with_last_byte(42)),
-    );
+    let state = json!({delegate.to_string(): {"code": "0x602a5f5260205ff3"}});
+    let answer = json!(B256::with_last_byte(42));
     let plan = json!({"blockStateCalls": [{"stateOverrides": state, "calls": [call]}], "returnFullTransactions": true});
     let block = ask("eth_simulateV1", json!([plan]))[0].take();
     assert_eq!(

@@ -26,7 +26,8 @@ pub(crate) fn set_value(account: &mut Account<'_>, key: &str, value: &str) -> Va
 }
 
 fn set(key: &str, value: &str) -> Vec<u8> {
-    let (key, value) = (key.to_owned(), value.to_owned());
+    let key = key.to_owned();
+    let value = value.to_owned();
     setValueByKeyCall { key, value }.abi_encode()
 }
 

@@ -100,8 +100,10 @@ impl ChainSettings {
 
     /// The first conflict of the member `own`'s `config.ini` with the chain.
     pub fn check_node(&self, config: &NodeConfig, own: &NodeId) -> Result<(), Conflict> {
-        let (places, others) = (config.p2p.max_nodes, self.sealers.len().saturating_sub(1));
-        let (response_bytes, block_bytes) = (config.rpc.max_response_bytes, self.block_bytes);
+        let places = config.p2p.max_nodes;
+        let others = self.sealers.len().saturating_sub(1);
+        let response_bytes = config.rpc.max_response_bytes;
+        let block_bytes = self.block_bytes;
         if (places as usize) < others && self.sealers.contains(own) {
             Err(Conflict::TooFewPlaces {
                 places,

@@ -8,7 +8,8 @@ use crate::ini_file::{IniFile, IniWriter};
 
 /// Reads a `group.N.ini`; `file_name` is for errors only.
 pub fn parse_group_config(file_name: &str, text: &str) -> Result<GroupConfig, ConfigError> {
-    let (mut file, mut config) = (IniFile::parse(file_name, text)?, GroupConfig::default());
+    let mut file = IniFile::parse(file_name, text)?;
+    let mut config = GroupConfig::default();
     sections(&mut FileVisitor::Read(&mut file), &mut config)?;
     file.finish()?;
     Ok(config)

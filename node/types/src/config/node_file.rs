@@ -40,7 +40,8 @@ fn origin() -> Syntax<String> {
 /// Reads a `config.ini`; `file_name` is for errors only.
 pub fn parse_node_config(file_name: &str, text: &str) -> Result<NodeConfig, ConfigError> {
     let mut file = IniFile::parse(file_name, text)?;
-    let (mut config, mut tls) = (NodeConfig::default(), TlsKeys::default());
+    let mut config = NodeConfig::default();
+    let mut tls = TlsKeys::default();
     sections(&mut FileVisitor::Read(&mut file), &mut config, &mut tls)?;
     file.finish()?;
     config.rpc.tls = tls.check().map_err(|what| ConfigError::Rule {

@@ -95,7 +95,8 @@ impl TryFrom<Vec<AccountText>> for Accounts {
     type Error = AccountsError;
 
     fn try_from(texts: Vec<AccountText>) -> Result<Self, AccountsError> {
-        let (mut accounts, mut supply) = (Self::default(), U256::ZERO);
+        let mut accounts = Self::default();
+        let mut supply = U256::ZERO;
         for (index, text) in texts.iter().enumerate() {
             let address = hex_bytes(&text.address).and_then(|bytes| Address::try_from(bytes.as_slice()).ok());
             let address = address.ok_or(AccountsError::Address(index + 1))?;

@@ -51,7 +51,8 @@ impl IniFile {
             return self.open_section(line, name.to_owned());
         }
         let (key, value) = text.split_once('=').ok_or_else(malformed)?;
-        let (key, value) = (key.trim().to_owned(), value.trim().to_owned());
+        let key = key.trim().to_owned();
+        let value = value.trim().to_owned();
         if !is_name(&key) || !is_plain_value(&value) {
             return Err(malformed());
         }

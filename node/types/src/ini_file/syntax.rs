@@ -61,7 +61,8 @@ pub(crate) fn parsed<T: FromStr + Display + 'static>(accepted: &str) -> Syntax<T
 }
 
 pub(crate) fn thousandths(range: RangeInclusive<u64>) -> Syntax<u64> {
-    let (low, high) = (thousandths_text(*range.start()), thousandths_text(*range.end()));
+    let low = thousandths_text(*range.start());
+    let high = thousandths_text(*range.end());
     Syntax {
         accepted: format!("a number from {low} to {high} with at most three decimals"),
         read: Box::new(move |text| read_thousandths(text).filter(|number| range.contains(number))),

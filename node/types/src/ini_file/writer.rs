@@ -29,7 +29,8 @@ impl IniWriter {
     /// Writes a text from outside, when it reads back as itself.
     pub fn text(&mut self, key: &str, value: &str) -> Result<&mut Self, IniError> {
         if !is_plain_value(value) {
-            let (section, key) = (self.section.to_owned(), key.to_owned());
+            let section = self.section.to_owned();
+            let key = key.to_owned();
             return Err(IniError::Unwritable {
                 section,
                 key,

@@ -68,7 +68,8 @@ fn list(items: &[Vec<u8>]) -> Vec<u8> {
 fn items() -> Vec<Vec<u8>> {
     let bytes = |bytes: &[u8]| alloy_rlp::encode(bytes);
     let number = |number: u64| alloy_rlp::encode(number);
-    let (request, signature) = (request(), signature());
+    let request = request();
+    let signature = signature();
     vec![
         alloy_rlp::encode(request.random_id),
         number(300_000_000),
@@ -118,7 +119,8 @@ fn java_sdk_transaction_is_encoded_and_decoded_byte_for_byte() {
 
 #[test]
 fn a_signature_of_the_sm_edition_carries_its_key() {
-    let (r, s) = (U256::from(5), U256::from(7));
+    let r = U256::from(5);
+    let s = U256::from(7);
     let signed = request().signed(FiscoSignature::with_key(r, s, &SM_KEY));
     let read = FiscoTransaction::decode(&signed.encode()).unwrap();
     assert_eq!(read, signed);
@@ -240,7 +242,8 @@ fn is_canonical(raw: &[u8]) {
 proptest! {
     #[test]
     fn a_transaction_reads_back(request in requests(), key in any::<[u8; 32]>(), odd in any::<bool>(), sm in any::<bool>()) {
-        let (r, s) = (U256::from_be_bytes(key), U256::from_be_bytes(key) >> 9);
+        let r = U256::from_be_bytes(key);
+        let s = U256::from_be_bytes(key) >> 9;
         let signature = if sm {
             FiscoSignature::with_key(r, s, &SM_KEY)
         } else {

@@ -94,7 +94,8 @@ fn recovery_digest_covers_everything_but_the_signatures() {
 
 #[test]
 fn signatures_are_added_in_any_order_and_none_twice() {
-    let (mut a, mut b) = (recovery(), recovery());
+    let mut a = recovery();
+    let mut b = recovery();
     a.add_signatures([[5; 65].into(), [6; 128].into()]);
     b.add_signatures([[6; 128].into(), [7; 65].into(), [5; 65].into()]);
     assert_eq!(a, b);

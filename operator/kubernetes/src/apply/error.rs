@@ -154,7 +154,8 @@ mod tests {
         let is_counted = |cause: &str| {
             let status = json!({"code": 403, "reason": "Forbidden", "details": {"causes": [{"reason": cause}]}});
             let error = WriteError::of("create", &kube::Error::Api(serde_json::from_value(status).unwrap()));
-            let (mut registry, mut page) = (Registry::default(), String::new());
+            let mut registry = Registry::default();
+            let mut page = String::new();
             Metrics::register(&mut registry).count_failure(Failure::Step(&error));
             prometheus_client::encoding::text::encode(&mut page, &registry).unwrap();
             page.contains("reconcile_errors_total{")

@@ -37,7 +37,8 @@ mod tests {
 
     #[test]
     fn request_waits_only_when_its_own_namespace_is_in_debt() {
-        let (limiter, start) = (RateLimiter::default(), Instant::now());
+        let limiter = RateLimiter::default();
+        let start = Instant::now();
         let send = |namespace, second| {
             limiter
                 .charge(namespace, 1 << 20, start + Duration::from_secs(second))

@@ -53,7 +53,8 @@ impl StepExecutor<'_> {
     /// out, and the failures.
     pub async fn execute_all(&self, steps: &[Step]) -> (usize, Vec<StepFailure>) {
         let signer = Signer::new(self.writer, self.namespace, self.observed, self.locations);
-        let (mut done, mut failures) = (0, vec![]);
+        let mut done = 0;
+        let mut failures = vec![];
         for batch in steps.chunk_by(|one, other| std::mem::discriminant(one) == std::mem::discriminant(other)) {
             let results = batch.iter().filter_map(|step| Some((object_of(step)?, step)));
             let results = results.map(|(object, step)| self.execute_tagged(&signer, object, step));

@@ -496,7 +496,8 @@ mod tests {
             std::future::ready(Ok::<_, tower::BoxError>(response))
         });
         let writer = Writer::new(Client::new(server, "tenant"), Arc::default());
-        let (target, start) = (Target::of(ChildKind::ConfigMap.into()), Instant::now());
+        let target = Target::of(ChildKind::ConfigMap.into());
+        let start = Instant::now();
         for _ in 0..3 {
             writer.apply("tenant", &target, "a", &body).await.unwrap();
         }

@@ -137,7 +137,8 @@ fn manifests(objects: &NamespaceObjects) -> impl Iterator<Item = &dyn Object> {
 
 /// An estimate. The plan and the keys hold copies before any child is counted.
 fn template_copies<'a>(objects: impl Iterator<Item = &'a dyn Object>) -> usize {
-    let (mut largest, mut owners) = (BTreeMap::new(), 0);
+    let mut largest = BTreeMap::new();
+    let mut owners = 0;
     for object in objects.filter(|it| !it.is_external()) {
         owners += 1;
         let Some(it) = object.template() else { continue };
@@ -274,7 +275,8 @@ mod tests {
     #[test]
     fn rendering_stops_when_trusted_certificates_multiply() {
         let fixture = Fixture::four_agencies();
-        let (mut lowering, budget) = (fixture.lowering(), MemoryBudget(1 << 20));
+        let mut lowering = fixture.lowering();
+        let budget = MemoryBudget(1 << 20);
         assert!(crate::lower::lower(&lowering, budget, &NamespaceObjects::new()).is_ok());
         let mut desired = lowering.desired.clone();
         desired.trust.values_mut().for_each(|it| it.push("x".repeat(100_000)));

@@ -317,7 +317,8 @@ impl ObservedPod {
         let container: Option<&ContainerStatus> =
             containers.find(|container| [CONTAINER, AGENT_CONTAINER].contains(&&*container.name));
         let state = container.and_then(|container| container.state.as_ref());
-        let (annotations, labels) = (pod.metadata.annotations.as_ref(), pod.metadata.labels.as_ref());
+        let annotations = pod.metadata.annotations.as_ref();
+        let labels = pod.metadata.labels.as_ref();
         let scheduled = condition("PodScheduled").filter(|scheduled| scheduled.status == "False");
         let mut volumes = pod.spec.iter().flat_map(|spec| &spec.volumes).flatten();
         Self {

@@ -43,7 +43,8 @@ pub(super) async fn follow(client: Client, cache: Arc<ObjectCache>, queue: Arc<Q
 }
 
 async fn drifted(claims: &Api<DynamicObject>) -> kube::Result<BTreeSet<String>> {
-    let (mut machines, mut parameters) = (BTreeSet::new(), ListParams::default().limit(PAGE));
+    let mut machines = BTreeSet::new();
+    let mut parameters = ListParams::default().limit(PAGE);
     loop {
         let page = claims.list(&parameters).await?;
         machines.extend(

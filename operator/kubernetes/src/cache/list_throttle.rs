@@ -37,7 +37,8 @@ impl ListThrottle {
                 .or_insert_with(|| Arc::new(Instant::now().into())),
         );
         let service = tower::service_fn(move |request: hyper::Request<_>| {
-            let (client, next_list) = (client.clone(), Arc::clone(&next_list));
+            let client = client.clone();
+            let next_list = Arc::clone(&next_list);
             async move {
                 if is_watch(request.uri()) {
                     return client.send(request).await;
@@ -89,7 +90,9 @@ mod tests {
             tokio::time::sleep(2 * FREE).await;
             Ok::<_, tower::BoxError>(hyper::Response::new(String::new()))
         });
-        let (client, throttle, started) = (Client::new(server, ""), ListThrottle::default(), Instant::now());
+        let client = Client::new(server, "");
+        let throttle = ListThrottle::default();
+        let started = Instant::now();
         let [first, second, other] =
             [None, None, Some("trade".into())].map(|scope| throttle.wrap(client.clone(), scope, true));
         tokio::join!(send(&first, "/"), send(&second, "/"));

@@ -20,14 +20,16 @@ pub(super) fn split_long_pages(client: Client) -> Client {
     // The sizes of the next pages, last first.
     let sizes: Arc<Mutex<Vec<u32>>> = Arc::default();
     let service = tower::service_fn(move |request: hyper::Request<Body>| {
-        let (client, sizes) = (client.clone(), Arc::clone(&sizes));
+        let client = client.clone();
+        let sizes = Arc::clone(&sizes);
         async move {
             let uri = request.uri().to_string();
             let limit = uri.split('&').find_map(|it| it.strip_prefix("limit=")?.parse().ok());
             let Some(limit) = limit else {
                 return Ok::<_, BoxError>(client.send(request).await?);
             };
-            let (mut sizes, (mut head, _)) = (sizes.lock().await, request.into_parts());
+            let mut sizes = sizes.lock().await;
+            let (mut head, _) = request.into_parts();
             if !is_later_page(&head.uri) {
                 sizes.clear();
             }
@@ -73,7 +75,8 @@ mod tests {
                     .find_map(|it| it.strip_prefix(key)?.parse::<u32>().ok())
                     .unwrap()
             };
-            let (start, end) = (number("continue="), number("continue=") + number("limit="));
+            let start = number("continue=");
+            let end = number("continue=") + number("limit=");
             let text = if start <= 530 && end > 531 {
                 "x".repeat(LINE_BYTES_MAX + 1)
             } else {

@@ -103,7 +103,8 @@ impl<K: WatchedResource> Reflector<K> {
             Some(namespace) => Api::namespaced(client, namespace),
             None => Api::all(client),
         };
-        let (mut list_watch, mut others) = (ListWatch::new(api, self.config.clone()), JoinSet::new());
+        let mut list_watch = ListWatch::new(api, self.config.clone());
+        let mut others = JoinSet::new();
         let mut state = WatchState {
             first,
             list_started: self.cache.now(),
@@ -136,10 +137,8 @@ impl<K: WatchedResource> Reflector<K> {
                 Ok(Event::Delete(object)) if self.scope.is_none() => (object, true),
                 _ => continue,
             };
-            let (sender, bytes) = (
-                object.namespace().unwrap_or_default(),
-                object.bytes().max(object.cost() / COST_PER_BYTE),
-            );
+            let sender = object.namespace().unwrap_or_default();
+            let bytes = object.bytes().max(object.cost() / COST_PER_BYTE);
             if is_change {
                 state.traffic.count_change(sender, bytes, Instant::now())
             } else {
@@ -199,7 +198,8 @@ impl<K: WatchedResource> Reflector<K> {
         event: &watcher::Result<Event<Unparsed<K>>>,
         is_listing: bool,
     ) -> Option<StoreRestored> {
-        let (cache, kind) = (&self.cache, self.kind);
+        let cache = &self.cache;
+        let kind = self.kind;
         match event {
             Ok(Event::Init) => {
                 state.list_started = cache.now();

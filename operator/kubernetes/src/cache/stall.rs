@@ -23,10 +23,12 @@ pub(super) fn detect_stalls(client: Client, config: &watcher::Config) -> Client 
     let window = EARLY_END.min(timeout / 2);
     let last_watch: Arc<Mutex<Option<(hyper::Uri, Instant)>>> = Arc::default();
     let service = tower::service_fn(move |request: hyper::Request<_>| {
-        let (client, last_watch) = (client.clone(), Arc::clone(&last_watch));
+        let client = client.clone();
+        let last_watch = Arc::clone(&last_watch);
         async move {
             let last = || last_watch.lock().unwrap_or_else(PoisonError::into_inner);
-            let (uri, started) = (request.uri().clone(), Instant::now());
+            let uri = request.uri().clone();
+            let started = Instant::now();
             // Later pages keep the record, because the previous watch runs beside them.
             if !is_later_page(&uri)
                 && last()

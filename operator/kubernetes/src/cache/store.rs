@@ -422,7 +422,8 @@ mod tests {
     fn object_is_listed_again_when_its_namespace_has_room() {
         let cache = ObjectCache::with_budget(MemoryBudget(1));
         let is_refused = |namespace| cache.budget.refusal(&cache.objects(namespace)).is_some();
-        let (first, second) = (entry("first", "1", "1"), entry("second", "2", "2"));
+        let first = entry("first", "1", "1");
+        let second = entry("second", "2", "2");
         let kind = first.kind();
         for (namespace, entry) in [("a", &first), ("a", &second), ("b", &first)] {
             cache.put(namespace, entry.clone());
@@ -465,7 +466,8 @@ mod tests {
 
     #[test]
     fn long_name_is_not_kept_and_refuses_its_namespace() {
-        let (cache, name) = (ObjectCache::default(), "x".repeat(254));
+        let cache = ObjectCache::default();
+        let name = "x".repeat(254);
         cache.put("a", entry(&name, "1", "1"));
         assert!(cache.entry("a", Kind::Secret, &name).is_none() && cache.is_dropped("a", Kind::Secret, &name));
         assert!(cache.budget.refusal(&cache.objects("a")).unwrap().contains("253 bytes"));

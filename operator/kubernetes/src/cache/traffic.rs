@@ -43,7 +43,8 @@ mod tests {
 
     #[test]
     fn changes_are_excessive_only_when_they_share_a_window() {
-        let (mut traffic, start) = (Traffic::default(), Instant::now());
+        let mut traffic = Traffic::default();
+        let start = Instant::now();
         let verdicts = [0, 2, 4, 5].map(|second| {
             traffic.count_change("tenant".into(), 3 << 20, start + Duration::from_secs(second));
             traffic.is_excessive("tenant")

@@ -48,7 +48,8 @@ pub struct Watches {
 impl Watches {
     /// Returns when the first lists have ended, except for slow ones of Events and those that only their own namespace waits for.
     pub fn listed(&self) -> impl Future<Output = ()> + use<> {
-        let (outstanding, first_list) = (Arc::clone(&self.outstanding), Arc::clone(&self.first_list));
+        let outstanding = Arc::clone(&self.outstanding);
+        let first_list = Arc::clone(&self.first_list);
         async move {
             while outstanding.load(Ordering::Acquire) > 0 {
                 first_list.notified().await;
@@ -202,7 +203,8 @@ impl WatchBuilder {
         let mut list_watch = ListWatch::new(Api::<Machine>::all(split_long_pages(self.client.clone())), self.all());
         // An unknown machine counts as open, so an earlier plan could delete a pod whose successor cannot start.
         let mut first = Some(FirstList::begin(&self.watches.outstanding, &self.watches.first_list));
-        let (cache, queue) = (Arc::clone(&self.cache), Arc::clone(&self.queue));
+        let cache = Arc::clone(&self.cache);
+        let queue = Arc::clone(&self.queue);
         self.watches.tasks.spawn(async move {
             let set = |name: &str, facts: ObservedMachine| {
                 if cache.set_machine(name, facts) {
@@ -255,10 +257,12 @@ mod tests {
 
     #[tokio::test]
     async fn start_waits_for_machines_but_not_for_slow_events() {
-        let (machines_gate, event_lists) = (Arc::new(Notify::new()), Arc::new(AtomicUsize::new(0)));
+        let machines_gate = Arc::new(Notify::new());
+        let event_lists = Arc::new(AtomicUsize::new(0));
         let shared = (Arc::clone(&machines_gate), Arc::clone(&event_lists));
         let server = tower::service_fn(move |request: hyper::Request<_>| {
-            let ((machines_gate, event_lists), uri) = (shared.clone(), request.uri().clone());
+            let (machines_gate, event_lists) = shared.clone();
+            let uri = request.uri().clone();
             async move {
                 let is_events = uri.path().ends_with("/events");
                 event_lists.fetch_add(is_events.into(), Ordering::AcqRel);

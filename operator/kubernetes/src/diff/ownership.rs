@@ -21,7 +21,8 @@ pub fn ownership(child: &Child, live: &LiveChild) -> Ownership {
     if live.is_terminating() {
         return Ownership::Terminating;
     }
-    let (kind, name) = (child.owner.object.kind(), child.owner.object.name());
+    let kind = child.owner.object.kind();
+    let name = child.owner.object.name();
     match live.controller() {
         Some(controller) if controller.uid == child.owner.uid => Ownership::Owned,
         // Its owner was deleted and made again: the garbage collector is about to take it.

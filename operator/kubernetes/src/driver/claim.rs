@@ -38,8 +38,10 @@ async fn write_mark(
     objects: &NamespaceObjects,
     manifests: &NamespaceManifests,
 ) -> Result<Option<String>, WriteError> {
-    let (namespace, own) = (manifests.namespace.as_str(), &context.settings.operator_namespace);
-    let (writer, target) = (&context.writer, Target::of(KIND));
+    let namespace = manifests.namespace.as_str();
+    let own = &context.settings.operator_namespace;
+    let writer = &context.writer;
+    let target = Target::of(KIND);
     let other = |found: &Value| Some(mark::holder(found)).filter(|holder| holder != own);
     let found = match mark::watched(objects) {
         Some(found) => Some(found),
@@ -88,7 +90,8 @@ async fn write_mark(
 
 /// Logs that the namespace is left to `holder`, and publishes that as an event of its Consortium.
 async fn report(context: &Context, manifests: &NamespaceManifests, holder: &str) {
-    let (namespace, own) = (manifests.namespace.as_str(), &context.settings.operator_namespace);
+    let namespace = manifests.namespace.as_str();
+    let own = &context.settings.operator_namespace;
     let text = format!(
         "the operator in {own} leaves this namespace to the one in {holder:?}; to hand it over: {}",
         mark::handover_command(namespace, own)

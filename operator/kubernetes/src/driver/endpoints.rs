@@ -39,7 +39,8 @@ pub(super) fn report_excess(reconciliation: &mut Reconciliation<'_>, snapshot: &
 
 /// Patches the pods of nodes that have answered; the others keep their labels.
 pub(super) async fn label(reconciliation: &Reconciliation<'_>, snapshot: &NamespaceSnapshot) {
-    let (context, namespace) = (reconciliation.context, reconciliation.namespace.as_str());
+    let context = reconciliation.context;
+    let namespace = reconciliation.namespace.as_str();
     let observed = &snapshot.state.observed;
     for node in observed
         .reports
@@ -47,7 +48,8 @@ pub(super) async fn label(reconciliation: &Reconciliation<'_>, snapshot: &Namesp
         .filter(|node| !observed.unconfirmed.contains(*node))
     {
         let Some(patch) = patch(snapshot, node) else { continue };
-        let (target, pod) = (Target::of(Kind::Pod), names::pod(node));
+        let target = Target::of(Kind::Pod);
+        let pod = names::pod(node);
         match context.writer.merge(namespace, &target, &pod, &patch).await {
             Ok(()) => context.metrics.count_write(),
             Err(error) => {
@@ -66,7 +68,8 @@ fn patch(snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<Value> {
     let wanted = snapshot.cached.manifests.groups.iter().filter_map(|(name, group)| {
         group.spec.service()?;
         let id = group_id(group)?;
-        let (report, label) = (report.groups.get(&id)?, names::serves(name));
+        let report = report.groups.get(&id)?;
+        let label = names::serves(name);
         // Another consortium of the namespace may use the same number.
         let is_same = Some(report.genesis_hash?.to_string()) == group.status.as_ref()?.genesis_hash;
         (is_same && serves(report, pod.serves.contains(&label))).then_some(label)

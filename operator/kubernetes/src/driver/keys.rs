@@ -36,10 +36,12 @@ pub(super) async fn patch_metadata(
     snapshot: &NamespaceSnapshot,
     lowering: &LoweringContext<'_>,
 ) -> usize {
-    let (context, namespace) = (reconciliation.context, reconciliation.namespace.as_str());
+    let context = reconciliation.context;
+    let namespace = reconciliation.namespace.as_str();
     let mut changed = 0;
     for (identity, location) in &snapshot.state.locations {
-        let (object, name) = (names::owner_of(identity), &location.secret);
+        let object = names::owner_of(identity);
+        let name = &location.secret;
         let entry = snapshot.objects.get(&(Kind::Secret, name.clone()));
         let entry = entry.filter(|_| !location.is_provided && !snapshot.cached.terminating.contains(&object));
         let data = outdated_sdk_files(lowering, identity, snapshot.state.contents.sdk_files.get(identity));

@@ -75,7 +75,8 @@ async fn delete(reconciliation: &mut Reconciliation<'_>, snapshot: &NamespaceSna
 /// Removes the pods that a store fences and that their machines have not ended. This takes no turn: Kubernetes or a person has already
 /// decided that they go.
 pub(super) async fn abandon(reconciliation: &Reconciliation<'_>, snapshot: &NamespaceSnapshot) {
-    let (context, namespace) = (reconciliation.context, reconciliation.namespace.as_str());
+    let context = reconciliation.context;
+    let namespace = reconciliation.namespace.as_str();
     for (node, entry) in stores::overdue(snapshot) {
         if let Err(error) = context.leadership.confirm().await {
             warn!(%namespace, %node, "its pod is not removed: {error:#}");
@@ -95,7 +96,8 @@ pub(super) async fn abandon(reconciliation: &Reconciliation<'_>, snapshot: &Name
 }
 
 async fn announce(reconciliation: &Reconciliation<'_>, snapshot: &NamespaceSnapshot, node: &NodeName, why: String) {
-    let (context, namespace) = (reconciliation.context, reconciliation.namespace.as_str());
+    let context = reconciliation.context;
+    let namespace = reconciliation.namespace.as_str();
     info!(%namespace, %node, "restarted: {why}");
     context.metrics.count_write();
     let object = ObjectRef::Node(node.clone());
@@ -131,7 +133,8 @@ mod tests {
     fn api_server(holder: &'static str, status: Value) -> (Client, mpsc::Receiver<Value>) {
         let (sender, deletions) = mpsc::channel();
         let server = tower::service_fn(move |request: Request<Body>| {
-            let (sender, status) = (sender.clone(), status.clone());
+            let sender = sender.clone();
+            let status = status.clone();
             async move {
                 let response = Response::builder();
                 if request.uri().path().contains("/leases/") {
@@ -252,7 +255,8 @@ mod tests {
             verdict: Verdict::Allowed,
         }];
         let (client, _deletions) = api_server(THIS_REPLICA, status(404, "NotFound", "it is gone"));
-        let (writer, mut runs) = (Writer::new(client, Arc::default()), DryRuns::default());
+        let writer = Writer::new(client, Arc::default());
+        let mut runs = DryRuns::default();
         assert!(runs.refresh(&writer, &snapshot, snapshot.now).await);
         let refusals = runs.refusals();
         assert!(refusals[&node("node-0")].contains("Secret database"), "{refusals:?}");

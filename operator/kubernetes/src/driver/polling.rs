@@ -67,7 +67,8 @@ pub async fn poll_nodes(context: Arc<Context>, stop: CancellationToken) {
 async fn schedule<F: Future<Output = ()>>(due: impl Fn(u32) -> Vec<String>, poll: impl Fn(String) -> F) {
     let mut ticks = tokio::time::interval(TICK);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    let (mut open, mut answers) = (BTreeSet::<String>::new(), FuturesUnordered::new());
+    let mut open = BTreeSet::<String>::new();
+    let mut answers = FuturesUnordered::new();
     let mut round = 0;
     loop {
         tokio::select! {
@@ -91,7 +92,8 @@ async fn schedule<F: Future<Output = ()>>(due: impl Fn(u32) -> Vec<String>, poll
 }
 
 pub(super) fn poll_rate(snapshot: &NamespaceSnapshot) -> PollRate {
-    let (observed, plan) = (&snapshot.state.observed, &snapshot.plan);
+    let observed = &snapshot.state.observed;
+    let plan = &snapshot.plan;
     let pod = |node: &NodeName| match &snapshot.objects.get(&(Kind::Pod, names::pod(node)))?.item {
         Item::Pod(pod) if pod.is_running => Some(pod),
         _ => None,
@@ -166,7 +168,8 @@ async fn answers(
     if node_endpoints.is_empty() {
         return Some(PollResult::default());
     }
-    let (namespace, locations) = (manifests.namespace.as_str(), key_locations(manifests));
+    let namespace = manifests.namespace.as_str();
+    let locations = key_locations(manifests);
     let contents = context
         .secrets
         .read(&context.writer, namespace, objects, &locations)
@@ -364,7 +367,8 @@ impl<'a> NodeClient<'a> {
         let trust = files(listener);
         let trust = trust.and_then(|files| files.get(names::TRUST_FILE).cloned());
         let trust = trust.ok_or_else(|| none("the certificate of its node's listener"))?;
-        let (context, namespace) = (self.context, self.namespace);
+        let context = self.context;
+        let namespace = self.namespace;
         let tls = context
             .clients
             .of(&context.writer, namespace, agency, &admin, &trust)

@@ -12,16 +12,15 @@ pub(super) fn named_in(refusal: &str) -> Option<&str> {
 /// the API server has `named` is known to apply.
 pub(super) fn exceeded(quotas: &[ResourceQuota], named: &str, running: &Pod, next: &Pod) -> Option<String> {
     quotas.iter().find_map(|quota| {
-        let (name, spec, status) = (
-            quota.metadata.name.as_ref()?,
-            quota.spec.as_ref()?,
-            quota.status.as_ref()?,
-        );
+        let name = quota.metadata.name.as_ref()?;
+        let spec = quota.spec.as_ref()?;
+        let status = quota.status.as_ref()?;
         if name != named && (spec.scopes.is_some() || spec.scope_selector.is_some()) {
             return None;
         }
         status.hard.iter().flatten().find_map(|(resource, hard)| {
-            let (used, hard) = (&status.used.as_ref()?.get(resource)?.0, &hard.0);
+            let used = &status.used.as_ref()?.get(resource)?.0;
+            let hard = &hard.0;
             let after = nanos(used)?.saturating_add(growth(resource, running, next)?);
             (after > nanos(hard)?)
                 .then(|| format!("exceeded quota: {name} allows {resource}={hard}, and {used} are in use"))

@@ -171,7 +171,9 @@ impl Reconciliation<'_> {
             .apply_to(plan.statuses, &snapshot.state.observed.statuses, snapshot.now);
         self.context.metrics.export(&plan, &snapshot.state.observed);
         for unreadable in &snapshot.cached.unreadable {
-            let (kind, name, why) = (unreadable.kind, &unreadable.name, &unreadable.why);
+            let kind = unreadable.kind;
+            let name = &unreadable.name;
+            let why = &unreadable.why;
             warn!(namespace = %self.namespace, "{kind} {name} cannot be read and is skipped: {why}");
             self.context.metrics.count_failure(Failure::UnreadableManifest(kind));
         }

@@ -60,7 +60,8 @@ impl Context {
 
     /// Without a plan, nothing would close a node's PodDisruptionBudget when another sealer fails.
     async fn block_evictions(&self, namespace: &str) {
-        let (objects, kind) = (self.cache.objects(namespace), ChildKind::PodDisruptionBudget);
+        let objects = self.cache.objects(namespace);
+        let kind = ChildKind::PodDisruptionBudget;
         let target = Target::of(kind.into());
         let budgets = objects.values().filter(|entry| entry.kind() == target.kind);
         for entry in budgets

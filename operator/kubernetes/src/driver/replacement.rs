@@ -274,7 +274,8 @@ mod tests {
     #[test]
     fn restart_is_allowed_only_when_the_fresh_plan_has_it_too() {
         let mut fresh = NamespaceSnapshot::restarting(&["node-0"]);
-        let (process, dry_runs) = (fresh.process("node-0"), DryRuns::passed(&fresh, &node("node-0")));
+        let process = fresh.process("node-0");
+        let dry_runs = DryRuns::passed(&fresh, &node("node-0"));
         assert!(is_still_allowed(&process, &fresh, &dry_runs));
         for steps in [
             vec![],
@@ -290,7 +291,8 @@ mod tests {
     #[test]
     fn restart_waits_when_its_next_pod_has_not_passed_a_dry_run() {
         let mut fresh = NamespaceSnapshot::restarting(&["node-0"]);
-        let (process, dry_runs) = (fresh.process("node-0"), DryRuns::passed(&fresh, &node("node-0")));
+        let process = fresh.process("node-0");
+        let dry_runs = DryRuns::passed(&fresh, &node("node-0"));
         assert!(!is_still_allowed(&process, &fresh, &DryRuns::default()));
         fresh.edit_set("node-0", |body, _| {
             body["spec"]["template"]["spec"]["priority"] = 1.into()

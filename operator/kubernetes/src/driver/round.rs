@@ -128,7 +128,8 @@ impl<'a> Round<'a> {
     }
 
     fn back_off(&mut self, child: &Child, status: Option<(ObjectRef, Progress)>) {
-        let (key, content) = (BackoffKey::of_child(child), child.body.to_string());
+        let key = BackoffKey::of_child(child);
+        let content = child.body.to_string();
         self.backoff.record_failure(key, &content, self.now, status);
     }
 }
@@ -190,8 +191,10 @@ mod tests {
 
     #[test]
     fn budget_is_closed_first_when_other_writes_are_due() {
-        let (config, set) = ((ConfigMap, "node-0-config"), (StatefulSet, "node-0"));
-        let (opened, closed) = ((PodDisruptionBudget, "node-0"), (PodDisruptionBudget, "node-1"));
+        let config = (ConfigMap, "node-0-config");
+        let set = (StatefulSet, "node-0");
+        let opened = (PodDisruptionBudget, "node-0");
+        let closed = (PodDisruptionBudget, "node-1");
         let mut writes = writes([config, opened, closed, set]);
         let order: Vec<Vec<_>> = batches(&mut writes)
             .into_iter()

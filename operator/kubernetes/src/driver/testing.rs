@@ -22,7 +22,8 @@ impl NamespaceSnapshot {
     /// The sample of four agencies. Every node has the wanted StatefulSet, and a pod that has just been made from it and runs.
     pub(super) fn at_rest() -> Self {
         let fixture = Fixture::four_agencies();
-        let (children, now) = (fixture.children(), Timestamp::UNIX_EPOCH);
+        let children = fixture.children();
+        let now = Timestamp::UNIX_EPOCH;
         let plan = fixture.plan.unwrap();
         let revision = Some("1".to_owned());
         let sets = children.iter().filter(|child| child.kind == ChildKind::StatefulSet);

@@ -139,13 +139,15 @@ impl Reconciliation<'_> {
                     Turn::ChangedBack(text) => warn!(%namespace, object = %apply.child.owner.object, "{text}"),
                 }
             }
-            let (context, live) = (self.context, &snapshot.state.live);
+            let context = self.context;
+            let live = &snapshot.state.live;
             let writes = due
                 .into_iter()
                 .map(|apply| async move { (apply, apply_one(context, namespace, apply, live).await) });
             let mut results = stream::iter(writes.collect::<Vec<_>>()).buffer_unordered(CONCURRENCY);
             while let Some((apply, result)) = results.next().await {
-                let (kind, object) = (apply.child.kind, &apply.child.owner.object);
+                let kind = apply.child.kind;
+                let object = &apply.child.owner.object;
                 match result {
                     Ok(effect) => {
                         context.metrics.count_write();

@@ -22,7 +22,8 @@ const MONGODB_PORT: u16 = 27017;
 
 /// The ports of a node's store, of its backups' target, and of its peers in other namespaces.
 pub(super) fn ports_of(node: &NodeContext<'_>) -> BTreeSet<u16> {
-    let (lowering, name) = (node.lowering, &node.process.node);
+    let lowering = node.lowering;
+    let name = &node.process.node;
     let is_external = |peer| {
         lowering
             .manifests

@@ -324,7 +324,8 @@ fn secrets(mounted: &MountedIdentity, mode: i32) -> Vec<VolumeProjection> {
 
 /// One folder of everything the node reads, and its volume. The ConfigMap is taken whole, so that a file more is no other pod.
 fn volumes(node: &NodeContext<'_>) -> Vec<Volume> {
-    let (name, mode) = (&node.process.node, security::file_mode(node.lowering.settings));
+    let name = &node.process.node;
+    let mode = security::file_mode(node.lowering.settings);
     let public = VolumeProjection {
         config_map: Some(ConfigMapProjection {
             name: names::config(name),

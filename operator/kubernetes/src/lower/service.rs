@@ -61,7 +61,8 @@ impl LoweringContext<'_> {
     /// A note and no refusal, because a firewall may forward the advertised port.
     pub fn node_port_difference(&self, node: &NodeName) -> Option<String> {
         let p2p = self.manifests.nodes.get(node)?.spec.p2p.as_ref()?;
-        let (advertised, port) = (p2p.advertise.as_ref()?, self.live.node_ports.get(node)?);
+        let advertised = p2p.advertise.as_ref()?;
+        let port = self.live.node_ports.get(node)?;
         (p2p.service == Some(ServiceType::NodePort) && !advertised.ends_with(&format!(":{port}"))).then(|| {
             format!(
                 "spec.p2p.advertise is {advertised}, and Service {} has the node port {port}: advertise that port, or forward to it",

@@ -405,7 +405,8 @@ mod tests {
             }
         });
         let writer = Writer::new(kube::Client::new(server, "tenant"), Arc::default());
-        let (cache, agency) = (TlsConfigCache::default(), AgencyName::new("a").unwrap());
+        let cache = TlsConfigCache::default();
+        let agency = AgencyName::new("a").unwrap();
         let file = names::certificate_file(&Identity::Admin(agency.clone()));
         let admin = Arc::new([(file.to_owned(), String::new())].into());
         let reads = ["tenant", "tenant", "trade"].map(|namespace| cache.of(&writer, namespace, &agency, &admin, ""));

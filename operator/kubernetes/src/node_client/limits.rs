@@ -28,7 +28,8 @@ pub(super) async fn read_body(
     body: impl Body<Data = Bytes, Error = hyper::Error>,
     limit: usize,
 ) -> Result<Vec<u8>, RequestError> {
-    let (mut body, mut bytes) = (pin!(body), Vec::new());
+    let mut body = pin!(body);
+    let mut bytes = Vec::new();
     while let Some(frame) = body.frame().await {
         let data = frame?.into_data().unwrap_or_default();
         check(bytes.len() + data.len(), limit)?;

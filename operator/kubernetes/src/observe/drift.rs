@@ -83,7 +83,8 @@ mod tests {
     #[test]
     fn karpenter_finds_each_machine_that_the_quorum_can_spare() {
         let names = |all: &[&str]| all.iter().map(|it| (*it).to_owned()).collect::<BTreeSet<_>>();
-        let (mut fixture, apart) = (Fixture::four_agencies(), ["a", "b", "c", "d", "e", "f"]);
+        let mut fixture = Fixture::four_agencies();
+        let apart = ["a", "b", "c", "d", "e", "f"];
         // Node-3 and node-4 are the only sealers of group-2.
         assert_eq!(replaced(&mut fixture, apart), names(&["a", "b", "c", "f"]));
         assert_eq!(

@@ -327,7 +327,8 @@ fn eviction_is_obstructed_when_the_stateful_set_is_missing() {
 #[test]
 fn eviction_is_obstructed_when_template_or_mount_is_stale() {
     let kind = |revision: &str, observed_generation: i64, incomplete: IncompleteNode| {
-        let (mut node_0, fixture) = (NodeFixture::new(), Fixture::four_agencies());
+        let mut node_0 = NodeFixture::new();
+        let fixture = Fixture::four_agencies();
         for mut child in fixture.children() {
             let metadata = node_0.metadata(&child.name, "child-1");
             child.body["metadata"] = metadata.clone();
@@ -535,7 +536,8 @@ fn certificate_issued_to_external_agency_is_observed() {
 fn written_objects_are_observed_as_planned_in_both_editions() {
     for edition in [Cryptography::Standard, Cryptography::Sm] {
         let fixture = Fixture::in_edition(edition);
-        let (cache, mut contents) = (ObjectCache::default(), SecretContents::default());
+        let cache = ObjectCache::default();
+        let mut contents = SecretContents::default();
         for child in fixture.children() {
             let mut body = child.body.clone();
             body["metadata"]["uid"] = json!(child.name);

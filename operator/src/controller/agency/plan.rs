@@ -235,7 +235,8 @@ fn own_certificate(
     answer: Option<&Certificate>,
     orders: &mut Orders,
 ) -> Outcome<Certificate> {
-    let (subject, public_key) = (Identity::AgencyCa(agency.name.clone()), keys.agency.clone()?);
+    let subject = Identity::AgencyCa(agency.name.clone());
+    let public_key = keys.agency.clone()?;
     let Some(issuer) = &chain.issuer else {
         return match chain.consortium.registrar {
             Some(_) => kept_certificate(ctx, agency, chain),
@@ -295,7 +296,8 @@ fn certificate_from_elsewhere(
     answer: Option<&Certificate>,
     orders: &mut Orders,
 ) -> Outcome<Certificate> {
-    let (identity, key) = (Identity::AgencyCa(agency.name.clone()), keys.agency.clone()?);
+    let identity = Identity::AgencyCa(agency.name.clone());
+    let key = keys.agency.clone()?;
     let made = ctx.identity(&identity).and_then(|observed| observed.request.as_deref());
     let fits = |request: &Request| request.public_key == key && request.governance_account == keys.governance_account;
     if !made

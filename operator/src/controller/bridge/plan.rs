@@ -85,7 +85,8 @@ pub fn plan(
             &accepted,
         ));
     }
-    let (mut accounts, mut keys) = (BTreeMap::new(), BTreeMap::new());
+    let mut accounts = BTreeMap::new();
+    let mut keys = BTreeMap::new();
     let recorded = recorded(ctx, &bridge.name);
     for (agency, given) in signers(ctx, &bridge, &recorded)? {
         let mut account = given;
@@ -263,7 +264,8 @@ struct Planner<'a> {
 
 impl Planner<'_> {
     fn agent(&self, agency: &AgencyName) -> Outcome<Agent> {
-        let (bridge, mut nodes) = (self.bridge, BTreeSet::new());
+        let bridge = self.bridge;
+        let mut nodes = BTreeSet::new();
         let home = self.endpoints(agency, self.home, &mut nodes)?;
         let foreign = self.foreign.0.map(|group| self.endpoints(agency, group, &mut nodes));
         let foreign = foreign
@@ -318,7 +320,8 @@ impl Planner<'_> {
 
     /// Only the agency's own nodes: an agent that believed another's would lend it a second signature.
     fn endpoints(&self, agency: &AgencyName, group: &GroupFacts, asked: &mut BTreeSet<NodeName>) -> Outcome<Endpoints> {
-        let (name, id) = (&group.group.name, group.group.id);
+        let name = &group.group.name;
+        let id = group.group.id;
         let is_its =
             |node: &NodeName| (self.ctx.manifests.nodes.get(node)).is_some_and(|it| it.spec.agency == agency.as_str());
         let placed = self.ctx.placement.iter();

@@ -39,7 +39,8 @@ pub enum Foreign {
 /// Checks a Bridge. It repeats the rules of CEL, because an accepted spec is read back without them.
 pub fn validate(name: &BridgeName, object: &Bridge) -> Outcome<ValidatedBridge> {
     let spec = &object.spec;
-    let (foreign, signers) = (foreign(spec)?, signers(spec)?);
+    let foreign = foreign(spec)?;
+    let signers = signers(spec)?;
     let threshold = u8::try_from(spec.threshold).ok();
     let threshold = threshold.filter(|it| (2..=signers.len()).contains(&usize::from(*it)));
     let threshold = threshold.ok_or_else(|| {

@@ -261,7 +261,8 @@ fn provided(
     edition::check_certificate(&what("tls.crt"), &certificate.facts, consortium.cryptography)?;
     let is_valid = |it: &Certificate| it.facts.is_valid_at(ctx.now);
     if !is_valid(&certificate) && handed_out(ctx, consortium).iter().any(is_valid) {
-        let (from, to) = (certificate.facts.not_before, certificate.facts.not_after);
+        let from = certificate.facts.not_before;
+        let to = certificate.facts.not_after;
         let text = format!("{}: is valid from {from} to {to}, and not now", what("tls.crt"));
         return Err(Hold::stalled(Reason::CertificateExpired, text));
     }

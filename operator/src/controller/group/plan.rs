@@ -228,7 +228,8 @@ fn with_pin_advice(mut hold: Hold) -> Hold {
 /// Refuses a number that is not the recorded one, or under which a node of the consortium has another group: nodes report by number, so
 /// that its ledger would be taken for this Group's.
 fn check_number(ctx: &Context<'_>, group: &ValidatedGroup, document: &GenesisDocument, is_new: bool) -> Outcome<()> {
-    let (id, recorded) = (group.id, document.genesis.group_id);
+    let id = group.id;
+    let recorded = document.genesis.group_id;
     if id != recorded {
         let accepted = format!("{recorded}, which its genesis has; another number needs a Group with another name");
         return Err(Hold::field("spec.groupId", id, &accepted));

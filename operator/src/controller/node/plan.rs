@@ -174,7 +174,8 @@ pub fn plan(
         return Err(Hold::field("spec.backup.target", found, "s3://BUCKET/PREFIX"));
     }
     super::secrets::check(ctx, &node.name, &spec.secrets)?;
-    let (certificate, listener) = (certificate?, listener.transpose()?);
+    let certificate = certificate?;
+    let listener = listener.transpose()?;
     Ok(facts(Some(OwnNode {
         certificate,
         agency_certificate: agency.certificate.clone(),

@@ -44,7 +44,8 @@ pub(super) fn plan(ctx: &Context<'_>, node: &NodeName, storage: &NodeStorage) ->
     let recorded = ctx.facts(&ObjectRef::Node(node.clone())).and_then(|facts| facts.store);
     let recorded = recorded.map(|status| advanced(ctx, node, status));
     let is_superseded = ctx.observed.superseded.contains(node);
-    let (engine, phase) = (recorded.and_then(|it| it.engine), recorded.map(|it| it.phase));
+    let engine = recorded.and_then(|it| it.engine);
+    let phase = recorded.map(|it| it.phase);
     let refuse = |text: String| Err(Hold::stalled(Reason::InvalidSpec, text));
     let Some(connection) = &storage.connection else {
         // Also during a move in: a group that has moved halts without its store, and a silent node may have moved any.

@@ -24,7 +24,8 @@ const GROUPS_MAX: usize = 1024;
 
 /// Renders the status for the object's kind. Values that the schema would refuse are omitted, so that the rest is accepted.
 pub(super) fn status(status: &ObjectStatus, generation: Option<i64>) -> Value {
-    let (facts, conditions) = (&status.facts, status.conditions.iter().map(condition).collect());
+    let facts = &status.facts;
+    let conditions = status.conditions.iter().map(condition).collect();
     macro_rules! render {
         ($($kind:ident, $status:ident, $name:ident, $field:ident, $role:literal;)*) => {
             match status.object {

@@ -177,7 +177,9 @@ impl Arrival<'_> {
 
     /// Nothing in it is another agency's, every attestation holds, and none is older than that of the bundle before.
     fn check_facts(&self, contents: &Contents, before: Option<&Contents>) -> Result<(), String> {
-        let (name, facts, key) = (self.name.as_str(), &contents.facts, Some(self.key));
+        let name = self.name.as_str();
+        let facts = &contents.facts;
+        let key = Some(self.key);
         if !is_agency(facts) || !contents.nodes.values().all(is_node) {
             return Err("a field is not as the schema of manifests wants it".to_owned());
         }
@@ -225,7 +227,8 @@ impl Arrival<'_> {
 
 /// An agency certificate holds now, under the chain.
 fn check_certificate(ctx: &Context<'_>, chain: &ChainFacts, certificate: &Certificate) -> Result<(), String> {
-    let (facts, mut roots) = (&certificate.facts, chain.trusted.iter());
+    let facts = &certificate.facts;
+    let mut roots = chain.trusted.iter();
     if !facts.is_ca || !roots.any(|root| inspect::verify_issued_by(&certificate.pem, &root.pem).is_ok()) {
         return Err("is not an agency's under a trusted chain certificate".to_owned());
     }
@@ -279,7 +282,8 @@ fn keep_renewals(ctx: &Context<'_>, outcomes: &Outcomes, records: &mut BTreeMap<
             continue;
         };
         let is_renewal = |it: &Certificate| {
-            let (facts, is_newer) = (&it.facts, it.facts.not_before > present.not_before);
+            let facts = &it.facts;
+            let is_newer = it.facts.not_before > present.not_before;
             let is_same = (facts.key(), &facts.common_name, facts.governance_account)
                 == (present.key(), &present.common_name, present.governance_account);
             is_newer && is_same && check_certificate(ctx, chain, it).is_ok()

@@ -55,10 +55,8 @@ struct Overlay<'a, 'o> {
 impl Overlay<'_, '_> {
     /// The first certificate is never taken from peers.
     fn own_certificate(&mut self, name: &AgencyName, written: Option<&str>, record: Record) -> Option<()> {
-        let (written, stored) = (
-            inspect::first(written?).ok()?,
-            inspect::first(record.certificate.as_deref()?).ok()?,
-        );
+        let written = inspect::first(written?).ok()?;
+        let stored = inspect::first(record.certificate.as_deref()?).ok()?;
         if stored.key() == written.key() && stored.not_before > written.not_before {
             self.manifests.to_mut().agencies.get_mut(name)?.spec.certificate = record.certificate;
             self.result.objects.insert(ObjectRef::Agency(name.clone()));
@@ -97,7 +95,8 @@ impl Overlay<'_, '_> {
         if sequence(stored.attestation.as_ref()) <= sequence(written.attestation.as_ref()) || !is_node(&stored) {
             return None;
         }
-        let (id, object) = (external_id(&stored)?, ObjectRef::Node(name.clone()));
+        let id = external_id(&stored)?;
+        let object = ObjectRef::Node(name.clone());
         let status = self.observed.statuses.iter().find(|status| status.object == object);
         // A manifest with an empty `external` learns its nodeID once.
         let refusal = match external_id(written).or_else(|| status?.facts.node_id) {

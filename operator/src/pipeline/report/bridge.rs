@@ -71,10 +71,8 @@ impl StatusContext<'_> {
         let is_suspended = |agency: &&AgencyName| inherited::suspends_agency(self.ctx.manifests, agency);
         let signers = &facts.bridge.signers;
         let suspended: Vec<_> = signers.keys().filter(is_suspended).map(AgencyName::as_str).collect();
-        let (left, needed) = (
-            signers.len() - suspended.len(),
-            usize::from(facts.bridge.settings.threshold),
-        );
+        let left = signers.len() - suspended.len();
+        let needed = usize::from(facts.bridge.settings.threshold);
         (left < needed && !facts.own.keys().all(|it| is_suspended(&it))).then(|| {
             let text = format!(
                 "no transfer is delivered: it needs {needed} signers, and the suspension of {} leaves {left}; remove spec.suspend there",
@@ -159,8 +157,10 @@ struct Client<'a> {
 
 impl Client<'_> {
     fn lack(&self, permissions: &Permissions) -> Option<String> {
-        let (agency, account) = (self.agency, self.account);
-        let (read, send) = (permissions.get(Permission::Read), permissions.get(Permission::Send));
+        let agency = self.agency;
+        let account = self.account;
+        let read = permissions.get(Permission::Read);
+        let send = permissions.get(Permission::Send);
         if self.has_certificate && !read.is_open() && !read.name_client(agency, &format!("{agency}-sdk")) {
             return Some(format!(
                 "it may not read; have the committee add certificate/{agency}/{agency}-sdk to permission read"
@@ -319,10 +319,8 @@ mod tests {
             };
             client.lack(&permissions).unwrap_or_default()
         };
-        let (own, administrator) = (
-            format!("account/{account:#x}"),
-            format!("administrator/{:#x}", Address::repeat_byte(2)),
-        );
+        let own = format!("account/{account:#x}");
+        let administrator = format!("administrator/{:#x}", Address::repeat_byte(2));
         assert_eq!(lack(Permission::Read, "agency/bank", true, false), "");
         assert_eq!(lack(Permission::Read, "agency/shop", false, false), "");
         assert!(lack(Permission::Read, "agency/shop", true, false).contains("certificate/bank/bank-sdk"));

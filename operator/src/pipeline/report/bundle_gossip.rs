@@ -14,7 +14,8 @@ pub(crate) fn describe(
     signed: &Signatures,
     status: &mut ObjectStatus,
 ) {
-    let (object, manifests) = (status.object.clone(), ctx.manifests);
+    let object = status.object.clone();
+    let manifests = ctx.manifests;
     let is_from_peers = overlaid.objects.contains(&object);
     let is_external = manifests.get(&object).is_some_and(|it| it.is_external());
     status.facts.source = is_from_peers

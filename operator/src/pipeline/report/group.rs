@@ -133,10 +133,8 @@ impl StatusContext<'_> {
     }
 
     fn quorum_at_risk(&self, object: &ObjectRef, snapshot: &GroupSnapshot) -> ConditionUpdate {
-        let (count, tolerated) = (
-            snapshot.sealers.len(),
-            snapshot.fault_model.faults_tolerated(snapshot.sealers.len()),
-        );
+        let count = snapshot.sealers.len();
+        let tolerated = snapshot.fault_model.faults_tolerated(snapshot.sealers.len());
         if is_not_run(snapshot) {
             return not_run(ConditionType::QuorumAtRisk);
         }
@@ -356,7 +354,8 @@ fn not_run(kind: ConditionType) -> ConditionUpdate {
 }
 
 fn well_known_key(group: &GroupFacts) -> Option<ConditionUpdate> {
-    let (kind, reason) = (ConditionType::WellKnownKey, Reason::WellKnownKey);
+    let kind = ConditionType::WellKnownKey;
+    let reason = Reason::WellKnownKey;
     let text = key_warning(&group.genesis.genesis.accounts)?;
     Some(ConditionUpdate::new(kind, ConditionStatus::True, reason, text))
 }

@@ -14,7 +14,8 @@ impl StatusContext<'_> {
         let update = |kind, truth, text: &str| ConditionUpdate::new(kind, truth, Reason::Suspended, text);
         if !running.is_empty() {
             let text = format!("not stopped yet: {}", abridge_list(running.into_iter()).join(", "));
-            let (kind, reason) = (ConditionType::Suspended, Reason::Progressing);
+            let kind = ConditionType::Suspended;
+            let reason = Reason::Progressing;
             found.push(ConditionUpdate::new(kind, ConditionStatus::False, reason, text));
             return;
         }

@@ -153,11 +153,13 @@ fn contents(
 
 /// Whether a group names an external object. Of other groups not even the name leaves the namespace.
 fn is_shared(ctx: &Context<'_>, group: &Group) -> bool {
-    let (genesis, agreed) = (&group.spec.genesis, group.spec.agreed.iter());
+    let genesis = &group.spec.genesis;
+    let agreed = group.spec.agreed.iter();
     let members = agreed.clone().flat_map(|it| &it.members).map(|it| &it.node);
     let seats = genesis.committee.iter().flat_map(|it| &it.seats).map(|it| &it.agency);
     let mut seats = seats.chain(agreed.flat_map(|it| &it.committee).map(|it| &it.agency));
-    let (nodes, agencies) = (&ctx.manifests.nodes, &ctx.manifests.agencies);
+    let nodes = &ctx.manifests.nodes;
+    let agencies = &ctx.manifests.agencies;
     let mut members = genesis.sealers.iter().chain(members);
     members.any(|it| nodes.get(it.as_str()).is_some_and(|it| it.spec.external.is_some()))
         || seats.any(|it| agencies.get(it.as_str()).is_some_and(|it| it.spec.external.is_some()))

@@ -156,7 +156,8 @@ impl Outcomes {
         let Some(object) = ctx.manifests.groups.get(&group.group.name) else {
             return false;
         };
-        let (genesis, agreed) = (&object.spec.genesis, object.spec.agreed.as_ref());
+        let genesis = &object.spec.genesis;
+        let agreed = object.spec.agreed.as_ref();
         let seats = genesis.committee.iter().flat_map(|committee| &committee.seats);
         let wished = agreed.into_iter().flat_map(|agreed| &agreed.committee);
         let wished = wished.filter(|seat| seat.weight > 0).map(|seat| &seat.agency);
@@ -253,7 +254,8 @@ fn sign_genesis(
     signing: &mut AttestationPlanner,
     signed: &mut Signatures,
 ) {
-    let (name, hash) = (&group.group.name, group.genesis.hash.to_string());
+    let name = &group.group.name;
+    let hash = group.genesis.hash.to_string();
     let known = ctx.facts(&ObjectRef::Group(name.clone()));
     let known = known.and_then(|facts| facts.attestations.get(&agency.name));
     let statement = Statement::genesis(name.as_str(), &hash).with_checkpoint(checkpoint.as_deref());

@@ -127,7 +127,8 @@ fn first_certificate_is_read_when_intermediates_follow() {
 
 #[test]
 fn null_parameters_and_alternative_key_form_are_accepted() {
-    let (above, chain_key) = (key(Cryptography::Sm, 510), key(Cryptography::Sm, 511));
+    let above = key(Cryptography::Sm, 510);
+    let chain_key = key(Cryptography::Sm, 511);
     let intermediate = sold(&above, &above);
     let chain = sold(&chain_key, &above);
     let (_, block) = x509_parser::pem::parse_x509_pem(chain.as_bytes()).unwrap();

@@ -153,7 +153,8 @@ fn a_damaged_signature_is_refused_and_named_after_its_issuer() {
 #[test]
 fn signatures_need_no_randomness_but_what_is_passed_in() {
     for edition in EDITIONS {
-        let (one, other) = (chain_of(edition, 350), chain_of(edition, 350));
+        let one = chain_of(edition, 350);
+        let other = chain_of(edition, 350);
         assert_eq!((one.chain, one.agency), (other.chain, other.agency));
     }
 }

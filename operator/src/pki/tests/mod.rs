@@ -56,7 +56,8 @@ struct Chain {
 }
 
 fn chain_of(edition: Cryptography, seed: u64) -> Chain {
-    let (chain_key, agency_key) = (key(edition, seed), key(edition, seed + 1));
+    let chain_key = key(edition, seed);
+    let agency_key = key(edition, seed + 1);
     let chain_id = Identity::first_chain_ca(ConsortiumName::new("trade").unwrap());
     let agency_id = Identity::AgencyCa(AgencyName::new("agency-a").unwrap());
     let own = IssuerMaterial {
@@ -155,10 +156,8 @@ fn ca_flag_and_key_usages_follow_role() {
         };
         assert_eq!(usages(&chain.chain), (true, Some(1), true, false, None));
         assert_eq!(usages(&chain.agency), (true, Some(0), true, true, None));
-        let (key, id) = (
-            key(edition, 37),
-            Identity::ClientAuthority(AgencyName::new("agency-a").unwrap()),
-        );
+        let key = key(edition, 37);
+        let id = Identity::ClientAuthority(AgencyName::new("agency-a").unwrap());
         let own = IssuerMaterial {
             key: &key,
             certificate: None,
@@ -195,7 +194,8 @@ fn serials_come_from_entropy_and_never_repeat() {
 #[test]
 fn foreign_certificate_is_detected_by_name_or_signature() {
     for edition in EDITIONS {
-        let (ours, theirs) = (chain_of(edition, 50), chain_of(edition, 60));
+        let ours = chain_of(edition, 50);
+        let theirs = chain_of(edition, 60);
         let error = inspect::verify_issued_by(&theirs.agency, &ours.chain).unwrap_err();
         assert!(matches!(error, super::InspectError::Signature { issuer, .. } if issuer == "trade"));
         let error = inspect::verify_issued_by(&ours.agency, &ours.agency).unwrap_err();
@@ -208,7 +208,8 @@ fn foreign_certificate_is_detected_by_name_or_signature() {
 #[test]
 fn an_issuer_whose_certificate_is_of_another_key_is_refused() {
     for edition in EDITIONS {
-        let (ours, theirs) = (chain_of(edition, 70), chain_of(edition, 80));
+        let ours = chain_of(edition, 70);
+        let theirs = chain_of(edition, 80);
         let issuer = IssuerMaterial {
             key: &theirs.agency_key,
             certificate: Some(&ours.agency),
@@ -242,7 +243,8 @@ fn rule_1_renewal_keeps_the_key_so_the_node_id_stays() {
         order.not_after = order.not_before + Role::Node.validity();
         order.reason = IssueReason::Renewal;
         let second = issue(&order, &key.public(), &issuer, &mut entropy(99)).unwrap();
-        let (first, second) = (inspect::first(&first).unwrap(), inspect::first(&second).unwrap());
+        let first = inspect::first(&first).unwrap();
+        let second = inspect::first(&second).unwrap();
         assert_eq!(first.public_key, second.public_key);
         assert_ne!(first.serial, second.serial);
     }
@@ -369,7 +371,8 @@ fn rustls_accepts_node_in_both_roles_and_sdk_only_as_client() {
     let chain = chain_of(Cryptography::Standard, 130);
     let mut roots = rustls::RootCertStore::empty();
     roots.add(der(&chain.chain)).unwrap();
-    let (roots, provider) = (Arc::new(roots), Arc::new(rustls::crypto::ring::default_provider()));
+    let roots = Arc::new(roots);
+    let provider = Arc::new(rustls::crypto::ring::default_provider());
     let clients = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider.clone())
         .build()
         .unwrap();
@@ -379,10 +382,8 @@ fn rustls_accepts_node_in_both_roles_and_sdk_only_as_client() {
     let at = UnixTime::since_unix_epoch(std::time::Duration::from_secs(now().as_second().cast_unsigned() + 60));
     let between = [der(&chain.agency)];
     let name = ServerName::try_from("node-0").unwrap();
-    let (node, sdk) = (
-        der(&leaf(&chain, Role::Node, 131).1),
-        der(&leaf(&chain, Role::Sdk, 133).1),
-    );
+    let node = der(&leaf(&chain, Role::Node, 131).1);
+    let sdk = der(&leaf(&chain, Role::Sdk, 133).1);
     clients.verify_client_cert(&node, &between, at).unwrap();
     clients.verify_client_cert(&sdk, &between, at).unwrap();
     servers.verify_server_cert(&node, &between, &name, &[], at).unwrap();
@@ -400,10 +401,8 @@ fn rustls_accepts_node_in_both_roles_and_sdk_only_as_client() {
 
 #[test]
 fn names_are_limited_when_a_certificate_has_thousands() {
-    let (key, id) = (
-        key(Cryptography::Standard, 1),
-        Identity::first_chain_ca(ConsortiumName::new("trade").unwrap()),
-    );
+    let key = key(Cryptography::Standard, 1);
+    let id = Identity::first_chain_ca(ConsortiumName::new("trade").unwrap());
     let mut order = order(id.clone(), id, Role::Chain);
     order.dns_names = vec!["a".to_owned(); 15_000];
     let issuer = IssuerMaterial {

@@ -21,7 +21,8 @@ pub(super) type Passed = BTreeMap<(Subject, u64), (Value, bool)>;
 /// The change that an entry requests in the state `state`. If it passed under every number since its own but is not in effect, it lapsed
 /// each time and is requested as the next change.
 pub(super) fn intent(entry: &Entry, passed: &Passed, state: &Governance) -> Intent {
-    let (subject, wanted) = (entry.request.subject(), (entry.request.to(), entry.force));
+    let subject = entry.request.subject();
+    let wanted = (entry.request.to(), entry.force);
     let next = state.next_number(&subject);
     let has_passed = |number| passed.get(&(subject.clone(), number)) == Some(&wanted);
     let has_lapsed =
@@ -81,7 +82,8 @@ impl Agency {
     /// The agency's acts. Checks that the manifest justifies each and that the observed chain refuses none.
     pub(super) fn acts(&self, passed: &Passed) -> Checked<Vec<Act>> {
         let acts = self.vote_plan().acts;
-        let (state, now) = (&self.seen.governance, self.seen.now);
+        let state = &self.seen.governance;
+        let now = self.seen.now;
         let mut simulated = state.clone();
         for act in &acts {
             let subject = match &act.call {

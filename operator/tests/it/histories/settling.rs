@@ -61,7 +61,8 @@ impl World {
         }
         self.chain = self.newest().governance;
         let mut expected = self.expected();
-        let (mut rounds, mut quiet) = (0, 0);
+        let mut rounds = 0;
+        let mut quiet = 0;
         while quiet < QUIET_ROUNDS {
             rounds += 1;
             prop_assert!(
@@ -106,7 +107,8 @@ impl World {
             if !agency.seat.approves {
                 continue;
             }
-            let (view, account) = (self.newest(), agency.account);
+            let view = self.newest();
+            let account = agency.account;
             let mine = agency.manifest.iter().filter(|entry| {
                 let subject = entry.request.subject();
                 let vote = view.governance.vote_of(&subject, &account);
@@ -189,7 +191,8 @@ impl World {
     fn facts(&self) -> String {
         let pending = self.chain.pending(self.now);
         let pending: Vec<_> = pending.iter().map(|found| (found.id, found.is_deferred)).collect();
-        let (votes, members) = (self.chain.votes(), self.chain.members());
+        let votes = self.chain.votes();
+        let members = self.chain.members();
         let values: Vec<_> = subjects()
             .iter()
             .map(|subject| self.chain.target_value(subject))

@@ -238,7 +238,8 @@ impl World {
     pub(super) fn check(&mut self, before: &Governance, vote: Option<(Address, &Ballot)>) -> Checked {
         let after = self.newest().governance;
         for subject in subjects() {
-            let (number, next) = (before.next_number(&subject), after.next_number(&subject));
+            let number = before.next_number(&subject);
+            let next = after.next_number(&subject);
             if number == next {
                 prop_assert_eq!(before.target_value(&subject), after.target_value(&subject));
                 continue;

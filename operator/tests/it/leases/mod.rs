@@ -312,7 +312,8 @@ fn expiring_lease_is_renewed_before_disruption() {
 fn lease_is_neither_used_nor_released_when_taken_by_hand() {
     let mut world = two_agencies();
     let block = world.groups[0].blocks.last_mut().unwrap();
-    let (now, id) = (block.view.now, world_id());
+    let now = block.view.now;
+    let id = world_id();
     let until = now.unix_ms + LEASE_MS_MAX;
     let chain = &mut block.view.governance;
     let request = LeaseRequest {

@@ -226,7 +226,8 @@ impl Fixture {
         };
         let report = group_report.report();
         self.reported += 1;
-        let (edge, sequence) = (&self.edge, self.reported);
+        let edge = &self.edge;
+        let sequence = self.reported;
         self.all = changed(&self.all, "trade", |namespace| {
             let agency = namespace.agencies.get_mut("agency-e").unwrap();
             let external = agency.spec.external.as_mut().unwrap();

@@ -18,7 +18,8 @@ fn a_chain_key_rolls_over_in_two_changes() {
     let mut fixture = Fixture::new();
     fixture.keys(&[1, 2]);
     let plan = fixture.converge();
-    let (old, new) = (fixture.chain(1), fixture.chain(2));
+    let old = fixture.chain(1);
+    let new = fixture.chain(2);
     assert_eq!(signs(&plan), fingerprint(&old), "the new one signs when all trust it");
     assert!(
         waits_for(&plan).unwrap().contains("node-0 has not loaded it yet"),
@@ -72,7 +73,8 @@ fn missing_report_blocks_each_step() {
     fixture.agency_e(1);
     fixture.keys(&[1, 2]);
     let plan = fixture.settle();
-    let (old, new) = (fixture.chain(1), fixture.chain(2));
+    let old = fixture.chain(1);
+    let new = fixture.chain(2);
     assert!(
         waits_for(&plan)
             .unwrap()
@@ -121,7 +123,8 @@ fn registrar_uses_bundle_reports_when_it_has_no_nodes() {
     fixture.keys(&[1, 2]);
     let plan = fixture.converge();
     assert!(waits_for(&plan).unwrap().contains("import a newer bundle of agency-e"));
-    let (old, new) = (fixture.chain(1), fixture.chain(2));
+    let old = fixture.chain(1);
+    let new = fixture.chain(2);
     let under_old = fixture.certify_e(1);
     fixture.set_bundle_trust_of_e(1, &[&old], &under_old);
     assert_eq!(
@@ -159,7 +162,8 @@ fn trust_report_is_ignored_when_agency_did_not_sign_it() {
     fixture.keys(&[1, 2]);
     fixture.agency_e(1);
     fixture.converge();
-    let (old, new) = (fixture.chain(1), fixture.chain(2));
+    let old = fixture.chain(1);
+    let new = fixture.chain(2);
     let shown = fixture.certify_e(1);
     fixture.set_bundle_trust_of_e(1, &[&old], &shown);
     fixture.converge();
@@ -272,7 +276,8 @@ fn bought_chain_key_is_replaced_when_all_trust_new_certificate() {
     fixture.keys(&[1, 2]);
     fixture.converge();
     fixture.keys(&[1]);
-    let (old, new) = (fixture.chain(1), fixture.chain(2));
+    let old = fixture.chain(1);
+    let new = fixture.chain(2);
     let next = fixture.edge.observed.identities.remove(&chain_key(2)).unwrap();
     let next_key = fixture.edge.keys.remove(&chain_key(2)).unwrap();
     bought(&mut fixture, "bought-2026", None);

@@ -158,7 +158,8 @@ fn a_wrong_pair_holds_only_the_consortium() {
 #[test]
 fn a_certificate_removed_too_early_stays_in_force() {
     let mut fixture = Fixture::new();
-    let (old, other) = (fixture.chain(1), Fixture::new().renew_chain(1, 90));
+    let old = fixture.chain(1);
+    let other = Fixture::new().renew_chain(1, 90);
     fixture.all = changed(&fixture.all, "trade", |namespace| {
         for (name, agency) in &mut namespace.agencies {
             let identity = Identity::AgencyCa(name.clone());

@@ -27,7 +27,9 @@ const SIGNED: Duration = Duration::from_secs(20);
 const EACH: usize = 100;
 
 pub(crate) async fn a_wrong_manifest_is_reported_and_can_be_taken_back(case: Case) -> anyhow::Result<()> {
-    let (count, seed, worlds) = (number(COUNT, USUAL)?, number(SEED, 1)?, number(WORLDS, 1)?);
+    let count = number(COUNT, USUAL)?;
+    let seed = number(SEED, 1)?;
+    let worlds = number(WORLDS, 1)?;
     let testers = (0..worlds).map(|world| Tester::run(&case, seed + world, count.div_ceil(worlds)));
     let faults: Vec<String> = futures::future::try_join_all(testers)
         .await?

@@ -136,7 +136,8 @@ impl World {
         while let Some((before, rest)) = resolved.split_once("\"$") {
             let (place, after) = rest.split_once('"').context("the end of a text")?;
             let mut parts = place.splitn(3, '/');
-            let (kind, name) = (parts.next().context("a kind")?, parts.next().context("a name")?);
+            let kind = parts.next().context("a kind")?;
+            let name = parts.next().context("a name")?;
             let pointer = format!("/{}", parts.next().context("a field")?);
             let object = self.case.get(&format!("{kind}/{name}")).await?;
             let value = object.and_then(|object| object.pointer(&pointer).cloned());
@@ -148,7 +149,8 @@ impl World {
     /// Waits until the operator has taken notice of every manifest and nothing changes any more.
     pub(crate) async fn settles(&self) -> anyhow::Result<NamespaceSnapshot> {
         let deadline = Instant::now() + RESTLESS;
-        let (mut last, mut since) = (BTreeMap::new(), Instant::now());
+        let mut last = BTreeMap::new();
+        let mut since = Instant::now();
         loop {
             let look = self.look().await?;
             let versions = versions(&look);

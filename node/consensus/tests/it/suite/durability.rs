@@ -309,10 +309,8 @@ fn prepare(harness: &Harness, height: u64, block: B256) -> Record {
 #[test]
 fn recovery_voids_earlier_votes_from_its_height_on() {
     let harness = Harness::unstarted(4, 0);
-    let (before, since) = (
-        prepare(&harness, 1, B256::repeat_byte(1)),
-        prepare(&harness, 1, B256::repeat_byte(2)),
-    );
+    let before = prepare(&harness, 1, B256::repeat_byte(1));
+    let since = prepare(&harness, 1, B256::repeat_byte(2));
     let above = prepare(&harness, 2, B256::repeat_byte(3));
     let taken = Record::Recovered(Box::new(recovery(&harness)));
     assert_eq!(PbftProtocol.decode_record(&taken.encode()), Ok(taken.clone()));

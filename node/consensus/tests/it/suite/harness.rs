@@ -99,7 +99,8 @@ impl Harness {
     }
 
     pub(crate) fn start(&mut self, log: Vec<Record>, abstain_through: Option<u64>) -> Vec<Output> {
-        let (head, sealers) = (self.head, self.sealers());
+        let head = self.head;
+        let sealers = self.sealers();
         let mut out = self.step(Input::Start(Start {
             head_view: 0,
             head,

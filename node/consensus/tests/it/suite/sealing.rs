@@ -86,7 +86,8 @@ fn next_block_does_not_wait_when_the_round_took_the_pause() {
 #[test]
 fn next_leader_counts_the_pause_from_the_proposal_it_accepted() {
     let mut harness = Harness::new(4, Harness::new(4, 0).leader(Slot { height: 2, view: 0 }));
-    let (slot, candidate) = (Slot { height: 1, view: 0 }, harness.child(1));
+    let slot = Slot { height: 1, view: 0 };
+    let candidate = harness.child(1);
     harness.step(POOL);
     harness.up_to_commit(&candidate);
     harness.now_ms += 30;

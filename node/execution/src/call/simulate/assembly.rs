@@ -33,14 +33,14 @@ pub(super) fn transaction(
 }
 
 fn envelope(call: &PlannedCall, nonce: u64, asked: &TxEnv) -> TxEnvelope {
-    let (chain_id, gas_limit, to, value) = (
-        asked.chain_id.unwrap_or_default(),
-        asked.gas_limit,
-        asked.kind,
-        asked.value,
-    );
-    let (input, access_list) = (asked.data.clone(), asked.access_list.clone());
-    let (gas_price, max_priority_fee_per_gas) = (call.max_fee, call.tip);
+    let chain_id = asked.chain_id.unwrap_or_default();
+    let gas_limit = asked.gas_limit;
+    let to = asked.kind;
+    let value = asked.value;
+    let input = asked.data.clone();
+    let access_list = asked.access_list.clone();
+    let gas_price = call.max_fee;
+    let max_priority_fee_per_gas = call.tip;
     match call.kind {
         TxType::Eip7702 => {
             let transaction = TxEip7702 {
@@ -102,8 +102,10 @@ fn envelope(call: &PlannedCall, nonce: u64, asked: &TxEnv) -> TxEnvelope {
 
 /// The block of these calls. Its state root stays zero: computing it could take longer than all of them.
 pub(super) fn block(rules: &Rules, parent_hash: B256, block: &BlockEnv, calls: Vec<SimulatedCall>) -> SimulatedBlock {
-    let (mut gas_used, mut logs_bloom) = (0, Bloom::ZERO);
-    let (mut transactions, mut receipts) = (Vec::new(), Vec::new());
+    let mut gas_used = 0;
+    let mut logs_bloom = Bloom::ZERO;
+    let mut transactions = Vec::new();
+    let mut receipts = Vec::new();
     for call in &calls {
         let receipt = receipt(call, gas_used);
         gas_used = receipt.cumulative_gas_used;

@@ -184,7 +184,8 @@ pub fn simulate(context: &CallContext<'_>, simulation: &Simulation) -> Result<Ve
 
 /// A plan for each number: `empty` for those that were left out.
 fn with_gaps<'a>(simulation: &'a Simulation, empty: &'a BlockPlan) -> Result<Vec<&'a BlockPlan>, SimulationError> {
-    let (mut plans, mut previous) = (Vec::new(), simulation.parent);
+    let mut plans = Vec::new();
+    let mut previous = simulation.parent;
     for plan in &simulation.blocks {
         let found = plan.block.number.unwrap_or(previous + 1);
         if found <= previous {
@@ -312,7 +313,8 @@ impl<'a> BlockRun<'a> {
     }
 
     fn call(&mut self, index: usize, call: &PlannedCall) -> Result<SimulatedCall, SimulationError> {
-        let (block, limits) = (self.context.block.number, self.context.block.limits);
+        let block = self.context.block.number;
+        let limits = self.context.block.limits;
         let refused = |reason| SimulationError::Refused { block, index, reason };
         let sender = self.machine.ctx.journaled_state.load_account(call.request.from);
         let next_nonce = sender.map_err(|error| CallError::State(error.0))?.info.nonce;
@@ -347,7 +349,8 @@ impl<'a> BlockRun<'a> {
             None => {}
         }
 
-        let (gas_used, gas) = (result.result.tx_gas_used(), result.result.gas());
+        let gas_used = result.result.tx_gas_used();
+        let gas = result.result.gas();
         let gas_spent = gas.total_gas_spent().max(gas_used);
         self.gas_used += gas_used;
         self.budget.work -= result.work;
@@ -366,7 +369,8 @@ impl<'a> BlockRun<'a> {
 
     /// The checks that the EVM leaves out for a call.
     fn admit(&self, call: &PlannedCall, account: u64) -> Result<TxEnv, CallRefusal> {
-        let (request, base_fee) = (&call.request, self.plan.base_fee);
+        let request = &call.request;
+        let base_fee = self.plan.base_fee;
         let transaction = call.nonce.unwrap_or(account);
         if self.validation {
             check_nonce(transaction, account).map_err(CallRefusal::Invalid)?;

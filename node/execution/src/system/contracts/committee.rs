@@ -157,7 +157,9 @@ fn open_votes(governance: &Governance, subject: &Subject) -> Vec<(Address, u32)>
 /// FISCO's JSON: votes for a seat of the first weight, for none, and for another weight.
 fn votes_of_member(governance: &Governance, user: Address) -> String {
     let is_member = governance.seats().contains_key(&user);
-    let (mut grant, mut revoke, mut update) = (vec![], vec![], vec![]);
+    let mut grant = vec![];
+    let mut revoke = vec![];
+    let mut update = vec![];
     for (voter, weight) in open_votes(governance, &Subject::Seat(user)) {
         match weight {
             0 => revoke.push(vote_json(voter, None)),

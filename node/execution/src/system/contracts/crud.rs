@@ -51,12 +51,14 @@ fn answer(storage: &mut Storage<'_, '_>, input: &[u8]) -> Result<Vec<u8>, Failur
         Some(insertCall::SELECTOR) => {
             let (Text(table), Text(key), Text(entry), _) = arguments::<insertCall>(input)?;
             check_key(key)?;
-            let (table, entry) = (open(storage, table)?, parse(storage, entry, json::entry)?);
+            let table = open(storage, table)?;
+            let entry = parse(storage, entry, json::entry)?;
             encode_code(user_table::insert(storage, &table, key, &entry)?)
         }
         Some(updateCall::SELECTOR) => {
             let (Text(table), Text(key), Text(entry), Text(condition), _) = arguments::<updateCall>(input)?;
-            let (table, entry) = (open(storage, table)?, parse(storage, entry, json::entry)?);
+            let table = open(storage, table)?;
+            let entry = parse(storage, entry, json::entry)?;
             if entry.contains_key(&table.key_field) {
                 return Err(Failure::Code(UPDATE_OF_KEY));
             }
@@ -65,7 +67,8 @@ fn answer(storage: &mut Storage<'_, '_>, input: &[u8]) -> Result<Vec<u8>, Failur
         }
         Some(removeCall::SELECTOR) => {
             let (Text(table), Text(key), Text(condition), _) = arguments::<removeCall>(input)?;
-            let (table, condition) = (open(storage, table)?, parse(storage, condition, json::condition)?);
+            let table = open(storage, table)?;
+            let condition = parse(storage, condition, json::condition)?;
             encode_code(user_table::remove(storage, &table, key, &condition)?)
         }
         Some(selectCall::SELECTOR) => {
@@ -76,7 +79,8 @@ fn answer(storage: &mut Storage<'_, '_>, input: &[u8]) -> Result<Vec<u8>, Failur
                 let selection = Rows::new(DEPLOY_TABLE, key).select(storage, &condition, b"table_name")?;
                 selection.rows.into_values().collect()
             } else {
-                let (table, condition) = (open(storage, table)?, parse(storage, condition, json::condition)?);
+                let table = open(storage, table)?;
+                let condition = parse(storage, condition, json::condition)?;
                 user_table::select(storage, &table, key, &condition)?
             };
             user_table::print(storage, rows)?.abi_encode()

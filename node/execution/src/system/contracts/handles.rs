@@ -55,7 +55,9 @@ pub(super) fn new_handle(call: &mut Call<'_, '_>, handle: Handle, bytes: usize) 
 
 /// A signer who may not write to a contract may not write to tables through it either.
 pub(super) fn check_caller(call: &mut Call<'_, '_>) -> Result<(), ContractError> {
-    let (caller, signer, height) = (call.caller, call.signer(), call.now().height);
+    let caller = call.caller;
+    let signer = call.signer();
+    let height = call.now().height;
     if call.context.chain.has_write_rules && !Table::contract(caller).admits(&mut call.storage(), signer, height)? {
         return Err(Exception::CallerNotWritable.into());
     }
@@ -96,7 +98,8 @@ fn table(table: &Schema, call: &mut Call<'_, '_>, input: &[u8]) -> Output {
         Some(updateCall::SELECTOR) => {
             check_caller(call)?;
             let (Text(key), Word(entry), Word(condition)) = arguments::<updateCall>(input)?;
-            let (entry, condition) = (entry_at(call, entry)?, condition_at(call, condition)?);
+            let entry = entry_at(call, entry)?;
+            let condition = condition_at(call, condition)?;
             encode_code(user_table::update(&mut call.storage(), table, key, &entry, &condition)?)
         }
         Some(removeCall::SELECTOR) => {

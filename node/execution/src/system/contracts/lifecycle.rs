@@ -162,7 +162,8 @@ fn set_frozen(
 
 /// One more contract is frozen, or one less.
 fn update_frozen_count(storage: &mut Storage<'_, '_>, is_frozen: bool) -> Result<(), ContractError> {
-    let (frozen, one) = (storage.read(LIFE_CYCLE, FROZEN_COUNT)?, U256::from(1));
+    let frozen = storage.read(LIFE_CYCLE, FROZEN_COUNT)?;
+    let one = U256::from(1);
     let now = if is_frozen {
         frozen.saturating_add(one)
     } else {

@@ -45,7 +45,8 @@ fn set(
     accounts: &[Address],
     is_listed: bool,
 ) -> Result<Vec<u8>, ContractError> {
-    let (permission, caller) = (of_accounts(permission)?, call.caller);
+    let permission = of_accounts(permission)?;
+    let caller = call.caller;
     let grantees = governance.permissions().get(permission);
     if !grantees.entries().contains(&Grantee::Administrator(caller)) {
         return Err(ContractError::Exception(format!(
@@ -63,8 +64,10 @@ fn list(call: &mut Call<'_, '_>, asked: &listAccountsCall) -> Result<Vec<u8>, Co
 }
 
 fn is_permitted(call: &mut Call<'_, '_>, asked: &isPermittedCall) -> Result<Vec<u8>, ContractError> {
-    let (permission, storage) = (of_accounts(&asked.permission)?, &mut call.storage());
-    let (mask, height) = (permits::mask(storage, permission)?, storage.height());
+    let permission = of_accounts(&asked.permission)?;
+    let storage = &mut call.storage();
+    let mask = permits::mask(storage, permission)?;
+    let height = storage.height();
     let may = match permission {
         Permission::Deploy => permits::may_deploy(storage, mask, asked.account, height)?,
         Permission::Send | Permission::Read => permits::may_send(storage, mask, asked.account, None)?,

@@ -50,7 +50,8 @@ const CONTRACTS: &[(u32, Option<GenesisOption>, Contract)] = &[
 
 /// The newest protocol version that adds a contract.
 pub(crate) const NEWEST_WITH_CONTRACT: u32 = {
-    let (mut newest, mut rows) = (1, CONTRACTS);
+    let mut newest = 1;
+    let mut rows = CONTRACTS;
     while let [(since, ..), rest @ ..] = rows {
         if *since > newest {
             newest = *since;

@@ -292,7 +292,8 @@ fn only_a_contract_of_the_same_transaction_is_destroyed() {
     let born = init_code(READ);
     let call = |nonce, init: &[u8]| Tx::call(sender(1), nonce, place(2), [&word(9)[..], init].concat()).make();
     let executed = execute(&state, &[call(0, &dying), call(1, &born), call(2, &dying)]).unwrap();
-    let (first, second) = (created2(place(2), word(9), &dying), created2(place(2), word(9), &born));
+    let first = created2(place(2), word(9), &dying);
+    let second = created2(place(2), word(9), &born);
     assert!(
         !executed.changes.accounts.contains_key(&first),
         "made and destroyed twice is no change"

@@ -32,7 +32,8 @@ impl CallFixture {
     }
 
     fn with_call_context<T>(&self, question: impl Fn(&CallContext<'_>) -> T) -> T {
-        let (rules, block) = (rules(), context(7));
+        let rules = rules();
+        let block = context(7);
         question(&CallContext {
             rules: &rules,
             state: &self.state,

@@ -49,7 +49,8 @@ fn pushed_and_read(creation: &str, hash: HashFn) -> U256 {
 /// wrote, the other does not find. That is why Keccak-256 is the default, also of the SM edition.
 #[test]
 fn array_reads_zero_unless_evm_and_compiler_hashes_match() {
-    let (seven, nothing) = (U256::from(7), U256::ZERO);
+    let seven = U256::from(7);
+    let nothing = U256::ZERO;
     let (stock, of_sm) = match Edition::current().evm_hash() {
         EvmHash::Keccak256 => (seven, nothing),
         EvmHash::Sm3 => (nothing, seven),

@@ -17,7 +17,8 @@ sol! {
 }
 
 fn set(key: &str, value: &str) -> Vec<u8> {
-    let (key, value) = (key.to_owned(), value.to_owned());
+    let key = key.to_owned();
+    let value = value.to_owned();
     setValueByKeyCall { key, value }.abi_encode()
 }
 
@@ -78,7 +79,8 @@ fn bad_value_or_no_seat_returns_fisco_code_without_change() {
 fn own_contract_accepts_and_withdraws_numbered_votes() {
     let mut chain = Chain::new();
     let vote = |value: &str, number, seen| {
-        let (key, value) = ("consensus_timeout".to_owned(), value.to_owned());
+        let key = "consensus_timeout".to_owned();
+        let value = value.to_owned();
         voteSettingCall {
             key,
             value,

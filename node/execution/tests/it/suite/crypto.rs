@@ -192,7 +192,8 @@ proptest! {
         prop_assume!(own.is_ok());
         let message = B256::new(message);
         let good = own.unwrap().sign(&message);
-        let (r, s) = (U256::from_be_bytes(r), U256::from_be_bytes(s));
+        let r = U256::from_be_bytes(r);
+        let s = U256::from_be_bytes(s);
         prop_assert_eq!(verify(message, &AccountSignature { r, s, ..good }), (false, Address::ZERO));
         // One bit of r, s or the key is another one.
         let mut bytes = good.to_bytes();

@@ -100,7 +100,8 @@ fn a_call_over_a_failing_state_is_an_error() {
         state: &state,
         reads_left: AtomicUsize::new(2),
     };
-    let (rules, block) = (rules(), context(1));
+    let rules = rules();
+    let block = context(1);
     let context = CallContext {
         rules: &rules,
         state: &failing,

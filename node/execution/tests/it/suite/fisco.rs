@@ -220,7 +220,8 @@ fn randomid_counts_as_used_for_1000_blocks_only() {
 fn builder_skips_used_randomids_and_uses_none_when_full() {
     let state = state_with(&[(place(1), LOOP), (place(2), READ)]);
     let endless = with_sender(request(7, Some(place(1))), sender(1));
-    let (rules, context) = (rules(), context(1));
+    let rules = rules();
+    let context = context(1);
     let mut builder = BlockBuilder::new(&rules, &state, &NONE_USED, &context, &NEVER);
     let small = with_sender(request(5, Some(place(2))), sender(1));
     assert!(matches!(builder.try_push(&small), Ok(PushOutcome::Included { .. })));
@@ -365,7 +366,8 @@ fn a_frozen_account_does_nothing_in_this_format_either() {
             block_limit: chain.height,
             ..request(1, to)
         };
-        let (block, context) = ([with_sender(request, account)], context(chain.height));
+        let block = [with_sender(request, account)];
+        let context = context(chain.height);
         let executed = execute_block(&rules(), &chain.state, &NONE_USED, &context, &block, &NEVER).unwrap();
         assert_eq!(executed.receipts[0].status, status::ACCOUNT_FROZEN);
         let changed = executed.changes.accounts.get(&account);
@@ -384,7 +386,8 @@ proptest! {
         let hash = suite().hash_fn();
         let mut before = RandomIds::after(3);
         before.follow(used.iter().map(|(from, id)| RandomId::new(&sender(*from), &U256::from(*id), hash)));
-        let (rules, context) = (rules(), context(5));
+        let rules = rules();
+        let context = context(5);
         let mut builder = BlockBuilder::new(&rules, &state, &before, &context, &NEVER);
         for (from, id, limit, is_ethereum) in offers {
             let offered = if is_ethereum {

@@ -55,8 +55,10 @@ fn account(address: Address, balance: u64, code: &[u8]) -> AccountText {
 
 #[test]
 fn accounts_of_the_genesis_pay_and_run() {
-    let (payee, contract) = (Address::repeat_byte(0xb0), Address::repeat_byte(0xc0));
-    let (mut payer, mut reader) = (account(sender(1), 100, &[]), account(contract, 0, READ));
+    let payee = Address::repeat_byte(0xb0);
+    let contract = Address::repeat_byte(0xc0);
+    let mut payer = account(sender(1), 100, &[]);
+    let mut reader = account(contract, 0, READ);
     payer.nonce = Some(7);
     reader.storage.insert("0x5".to_owned(), "0x2a".to_owned());
     let mut genesis = genesis(&[]);

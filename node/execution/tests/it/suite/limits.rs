@@ -77,9 +77,11 @@ fn fifth(nonce: u64) -> RecoveredTransaction {
 #[test]
 fn block_is_over_its_limit_when_its_work_is() {
     let block: Vec<_> = (0..6).map(fifth).collect();
-    let (one, accepted) = (LIMITS.transaction_work_max(), LIMITS.block_work_max());
+    let one = LIMITS.transaction_work_max();
+    let accepted = LIMITS.block_work_max();
     assert_eq!(execute(&state_with(&[]), &block[..5]).unwrap().work, [one; 5]);
-    let (limit, found) = (Limit::Work, 6 * one);
+    let limit = Limit::Work;
+    let found = 6 * one;
     assert_eq!(
         execute(&state_with(&[]), &block),
         Err(ExecutionError::OverLimit { limit, found, accepted })
@@ -91,7 +93,8 @@ fn a_transaction_longer_than_a_block_is_skipped_not_waited_for() {
     let state = state_with(&[(place(1), STORE)]);
     let long = Tx::call(sender(1), 0, place(1), vec![1; 2000]).make();
     let size = long.transaction.raw().len() as u64;
-    let (rules, context) = (rules(), limited(BlockLimits { bytes: 1000, ..LIMITS }));
+    let rules = rules();
+    let context = limited(BlockLimits { bytes: 1000, ..LIMITS });
     let mut builder = BlockBuilder::new(&rules, &state, &NONE_USED, &context, &NEVER);
     let reason = InvalidReason::Bytes {
         found: size,
@@ -108,7 +111,8 @@ fn code_is_counted_again_when_its_first_user_was_left_out() {
     let code = hex!("5b365f57");
     let state = state_with(&[(place(1), &code)]);
     let call = |from, input: &[u8]| Tx::call(sender(from), 0, place(1), input.to_vec()).gas(GAS).make();
-    let (rules, context) = (rules(), context(1));
+    let rules = rules();
+    let context = context(1);
     let mut builder = BlockBuilder::new(&rules, &state, &NONE_USED, &context, &NEVER);
     for transaction in (0..4)
         .map(fifth)

@@ -153,7 +153,8 @@ fn a_ring_signature_is_verified_and_paid_for_by_its_keys() {
     let keys = [1, 2, 3].map(|seed| ring::public_key(&ring::generate([seed; 32])).unwrap());
     let keys = keys.join(",");
     let signature = ring::sign(&ring::generate([2; 32]), b"\xff", &keys).unwrap();
-    let (signature, keys) = (signature.as_bytes(), keys.as_bytes());
+    let signature = signature.as_bytes();
+    let keys = keys.as_bytes();
     assert_eq!(answer(RING, &[signature, b"\xff", keys]), verdict(true, 0));
     assert_eq!(answer(RING, &[signature, b"\xfe", keys]), verdict(false, 0));
     assert_eq!(answer(RING, &[b"", b"\xff", keys]), verdict(false, -51_800));
@@ -166,7 +167,8 @@ fn a_group_signature_is_verified_and_paid_for() {
     let secret = group::generate([1; 32]).unwrap();
     let signature = group::sign(&group::issue(&secret, b"2026", [2; 32]).unwrap(), b"yes").unwrap();
     let issuer = group::public_key(&secret).unwrap();
-    let (signature, issuer) = (signature.as_bytes(), issuer.as_bytes());
+    let signature = signature.as_bytes();
+    let issuer = issuer.as_bytes();
     assert_eq!(answer(GROUP, &[signature, b"yes", issuer, b"2026"]), verdict(true, 0));
     assert_eq!(answer(GROUP, &[signature, b"no", issuer, b"2026"]), verdict(false, 0));
     assert_eq!(answer(GROUP, &[b"", b"yes", issuer, b"2026"]), verdict(false, -51_700));

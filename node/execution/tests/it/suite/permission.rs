@@ -18,12 +18,14 @@ sol! {
 }
 
 pub(crate) fn insert(table: &str, account: &str) -> Vec<u8> {
-    let (table, account) = (table.to_owned(), account.to_owned());
+    let table = table.to_owned();
+    let account = account.to_owned();
     insertCall { table, account }.abi_encode()
 }
 
 fn remove(table: &str, account: &str) -> Vec<u8> {
-    let (table, account) = (table.to_owned(), account.to_owned());
+    let table = table.to_owned();
+    let account = account.to_owned();
     removeCall { table, account }.abi_encode()
 }
 

@@ -71,7 +71,8 @@ fn wrapper(target: Address, delegates: bool, own: &[u8]) -> Vec<u8> {
         &[0x5a, opcode],
     ]
     .concat();
-    let (end, length) = (code.len() as u8 + 13, own.len() as u8);
+    let end = code.len() as u8 + 13;
+    let length = own.len() as u8;
     code.extend([
         0x60,
         end,
@@ -126,7 +127,8 @@ fn seats_and_nodes_govern_a_group_that_admits_nobody() {
 #[test]
 fn a_list_counts_while_its_administrator_is_named() {
     let mut chain = Chain::new();
-    let (first, second) = (entry("administrator", 5), entry("administrator", 6));
+    let first = entry("administrator", 5);
+    let second = entry("administrator", 6);
     chain.permit(Send, &format!("{first},{second}"));
     let (_, why) = chain.refusal(1, Some(PERMISSION), add(Send, [sender(7)]));
     assert!(why.contains("is no administrator of permission send"), "{why}");
@@ -147,10 +149,8 @@ fn a_list_counts_while_its_administrator_is_named() {
 fn a_list_of_thousands_leaves_the_governance_value_alone() {
     let mut chain = Chain::new();
     chain.permit(Send, &entry("administrator", 5));
-    let (before, accounts) = (
-        chain.group(),
-        (0..2_100).map(|n| sender(0).create(n)).collect::<Vec<_>>(),
-    );
+    let before = chain.group();
+    let accounts = (0..2_100).map(|n| sender(0).create(n)).collect::<Vec<_>>();
     for some in accounts.chunks(100) {
         assert_eq!(chain.code(5, PERMISSION, add(Send, some.to_vec())), 100);
     }
@@ -173,7 +173,8 @@ fn a_list_that_changes_within_a_block_runs_alike_in_parallel() {
     let changes = [(1, add(Send, (40..60).map(sender))), (2, remove(sender(10)))];
     let changes = changes.map(|(nonce, input)| Tx::call(sender(5), nonce, PERMISSION, input).gas(5_000_000).make());
     let all: Vec<_> = transfers(0).chain(changes).chain(transfers(1)).collect();
-    let (block, workers) = (context(chain.height + 1), Workers::new(2, Duration::default).unwrap());
+    let block = context(chain.height + 1);
+    let workers = Workers::new(2, Duration::default).unwrap();
     let serial = execute_block(&rules(), &chain.state, &NONE_USED, &block, &all, &NEVER).unwrap();
     let parallel = execute_block_on(Some(&workers), &rules(), &chain.state, &NONE_USED, &block, &all, &NEVER);
     assert_eq!(parallel.unwrap().0, serial);

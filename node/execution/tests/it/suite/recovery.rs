@@ -94,7 +94,8 @@ fn sealers(mut state: MemoryState, executed: &ExecutedBlock) -> SealerSet {
 
 #[test]
 fn recovery_replaces_sealers_when_first_in_the_next_block() {
-    let (state, recovery) = (state(), recovery(&[1, 3]));
+    let state = state();
+    let recovery = recovery(&[1, 3]);
     let transaction = call(0, GOVERNANCE, recover_call(&recovery));
     assert!(calls_recover(&transaction.transaction));
     let carried = carried_recovery(Some(&transaction.transaction)).unwrap();

@@ -164,7 +164,8 @@ fn deployment_is_open_until_the_block_after_the_first_grant() {
         (sender(8), None, init_code(STORE)),
     ]);
     assert_eq!(executed.receipts[1].status, status::OK);
-    let (nonce, before) = (chain.nonce(sender(8)), chain.slots(LIFE_CYCLE));
+    let nonce = chain.nonce(sender(8));
+    let before = chain.slots(LIFE_CYCLE);
     let (status, output, executed) = chain.transact(sender(8), None, init_code(STORE));
     assert_eq!(status, status::PERMISSION_DENIED);
     let text = reason(&output);
@@ -245,7 +246,8 @@ fn write_permission_follows_signer_when_call_is_nested() {
 fn a_question_gets_the_answer_that_a_transaction_would() {
     let mut chain = Chain::new();
     let account = chain.existing_account(6);
-    let (contract, ruled) = (chain.deploy(sender(7), STORE), chain.deploy(sender(7), STORE));
+    let contract = chain.deploy(sender(7), STORE);
+    let ruled = chain.deploy(sender(7), STORE);
     chain.freeze_account(account);
     chain.code(7, LIFE_CYCLE, freeze(contract));
     chain.code(7, PERMISSION, grant_write(ruled, sender(7)));

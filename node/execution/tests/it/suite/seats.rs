@@ -35,7 +35,8 @@ fn seat_acts_directly_and_never_through_a_contract() {
     let mut chain = Chain::new();
     let [relay, contract] = [RELAY, STORE].map(|code| chain.deploy(sender(7), code));
     (1..=4).for_each(|number| assert!(chain.prove(number).0 >= 0));
-    let (stranger, seen) = (sender(9), chain.height);
+    let stranger = sender(9);
+    let seen = chain.height;
     let lease = LeaseRequest {
         node: node(1),
         reason: "restart".into(),

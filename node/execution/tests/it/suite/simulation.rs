@@ -20,7 +20,8 @@ const CELLS: &[u8] = &hex!("36602014600e576020355f3555005b5f35545f5260205ff3");
 const WORKER: &[u8] = &hex!("5f355b5f5f5f5f60015afa50600190038060025700");
 
 fn run(mut state: MemoryState, simulation: Simulation) -> Result<Vec<SimulatedBlock>, SimulationError> {
-    let (rules, block) = (rules(), context(7));
+    let rules = rules();
+    let block = context(7);
     state.set_block(7, PARENT, block.unix_ms);
     let context = CallContext {
         rules: &rules,
@@ -97,7 +98,8 @@ fn limit(state: MemoryState, simulation: Simulation) -> String {
 
 #[test]
 fn later_calls_see_earlier_writes_creations_and_overrides() {
-    let (real, created) = (place(1), created_by(sender(1), 0));
+    let real = place(1);
+    let created = created_by(sender(1), 0);
     let mut state = state_with(&[(real, CELLS)]);
     let stored = Tx::call(sender(2), 0, real, words(&[1, 11])).make();
     state.apply(&execute(&state, &[stored]).unwrap().changes);
@@ -231,7 +233,9 @@ fn calls_share_the_gas_of_a_block_only_if_it_names_a_limit() {
 #[test]
 fn transfers_are_traced_in_order_unless_they_are_undone() {
     // An event, then 2 wei each to a contract that reverts and to one that destroys itself for its caller.
-    let (payer, reverter, destroyer) = (place(1), place(2), place(3));
+    let payer = place(1);
+    let reverter = place(2);
+    let destroyer = place(3);
     let pay = |to: Address| [&hex!("5f5f5f5f600273")[..], to.as_slice(), &hex!("5af150")].concat();
     let code = [hex!("5f5fa0").to_vec(), pay(reverter), pay(destroyer)].concat();
     let mut state = state_with(&[(payer, &code), (reverter, REVERTER), (destroyer, DESTROYER)]);
@@ -253,7 +257,8 @@ fn transfers_are_traced_in_order_unless_they_are_undone() {
         ];
         Log::new_unchecked(Address::repeat_byte(0xee), topics, word(value).into())
     };
-    let (traced, plain) = (simulated(true), simulated(false));
+    let traced = simulated(true);
+    let plain = simulated(false);
     let [
         CallOutcome::Success { logs: all, .. },
         CallOutcome::Success { logs: own, .. },
@@ -273,7 +278,9 @@ fn transfers_are_traced_in_order_unless_they_are_undone() {
 
 #[test]
 fn a_precompile_moves_and_gives_way_to_code_for_one_block() {
-    let (identity, other, new) = (Address::with_last_byte(4), Address::with_last_byte(2), place(1));
+    let identity = Address::with_last_byte(4);
+    let other = Address::with_last_byte(2);
+    let new = place(1);
     let calls = || block(vec![call(identity, &[9]), call(new, &[9])]);
     let code = Some(hex!("60075f5260205ff3").into());
     let moving = |moves: &[(Address, Address)]| BlockPlan {
@@ -295,7 +302,9 @@ fn a_precompile_moves_and_gives_way_to_code_for_one_block() {
         .collect();
     assert_eq!(seen, [[7, 9], [9, 0]]);
     let error = |moves| run(MemoryState::default(), of(vec![moving(moves)])).unwrap_err();
-    let (twice, itself, none) = ([(identity, new), (other, new)], [(other, other)], [(new, other)]);
+    let twice = [(identity, new), (other, new)];
+    let itself = [(other, other)];
+    let none = [(new, other)];
     assert_eq!(error(&twice), SimulationError::MovesCollide(new));
     assert_eq!(error(&itself), SimulationError::MoveToItself(other));
     assert_eq!(error(&none), SimulationError::NoPrecompile(new));

@@ -105,7 +105,8 @@ pub(crate) fn signed(request: &FiscoRequest, secret: &[u8; 32]) -> Arc<Transacti
         .account_key_of(secret)
         .unwrap()
         .sign(&request.signing_hash(suite().hash_fn()));
-    let (r, s) = (signature.r, signature.s);
+    let r = signature.r;
+    let s = signature.s;
     let signature = match signature.signer {
         Signer::OddY(odd) => FiscoSignature::recoverable(r, s, odd),
         Signer::PublicKey(key) => FiscoSignature::with_key(r, s, &key),

@@ -334,7 +334,8 @@ fn invalid_weight_is_refused_rather_than_converted() {
 #[test]
 fn open_votes_are_shown_as_fisco_shows_them() {
     let mut chain = Chain::new();
-    let (voter, limit) = (|n: u8| format!("{:#x}", sender(n)), i64::MAX);
+    let voter = |n: u8| format!("{:#x}", sender(n));
+    let limit = i64::MAX;
     let text = |chain: &mut Chain, input: Vec<u8>| {
         let (_, output, _) = chain.call(sender(9), CHAIN_GOVERNANCE, input);
         String::abi_decode(&output).unwrap()

@@ -188,7 +188,8 @@ fn transactions_of_a_block_share_one_room() {
 #[test]
 fn replay_is_cancelled_by_its_flag() {
     let block = [Tx::call(sender(1), 0, place(1), vec![]).make()];
-    let (state, flag) = (state_with(&[]), AtomicBool::new(true));
+    let state = state_with(&[]);
+    let flag = AtomicBool::new(true);
     let traced = trace_block(
         &rules(),
         &state,

@@ -106,7 +106,8 @@ fn hashes_and_events_are_work_by_length() {
     // PUSH2 3, PUSH0 2, then the words of memory at 3 gas each and a little more.
     assert_eq!(of(32, 0x20), (5 + 30 + 6 + 3, 5 + 200 + 64 + 3));
     assert_eq!(of(32, 0xa0), (5 + 375 + 8 * 32 + 3, 5 + 375 + 8 * 32 + 3));
-    let (words, memory) = (512, 512 * 3 + 512 * 512 / 512);
+    let words = 512;
+    let memory = 512 * 3 + 512 * 512 / 512;
     assert_eq!(of(16_384, 0x20).1, 5 + 200 + 64 * words + memory);
     let gas = 5 + 375 + 8 * 16_384 + memory;
     assert_eq!(of(16_384, 0xa0), (gas, gas + 24 * (16_384 - 128)));
@@ -303,7 +304,8 @@ fn load(counts: &[usize], by_creation: bool) -> Result<ExecutedBlock, ExecutionE
 fn transaction_fails_when_it_loads_too_much_code() {
     for by_creation in [false, true] {
         let executed = load(&[25, 23], by_creation).unwrap();
-        let (failed, next) = (&executed.receipts[0], &executed.receipts[1]);
+        let failed = &executed.receipts[0];
+        let next = &executed.receipts[1];
         assert_exceeded(failed, "code");
         assert_eq!((next.status, executed.changes.storage.len()), (status::OK, 1));
         assert_eq!(executed.code_bytes[1] >> 18, 23);

@@ -29,7 +29,9 @@ impl SnapshotIndex {
 impl Ledger {
     /// Walks the whole state of a marked snapshot, and compares it with the mark. None if it was cancelled.
     pub fn index_snapshot(&self, height: u64, cancelled: &AtomicBool) -> Result<Option<SnapshotIndex>, LedgerError> {
-        let (inner, mut hashes, mut first_keys) = (&self.inner, Vec::new(), Vec::new());
+        let inner = &self.inner;
+        let mut hashes = Vec::new();
+        let mut first_keys = Vec::new();
         inner.require(Part::State, height)?;
         each_chunk(&*inner.storage, &*inner.storage, height, cancelled, &mut |chunk| {
             hashes.push((inner.hash)(chunk));

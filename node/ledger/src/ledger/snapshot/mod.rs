@@ -64,7 +64,8 @@ impl Ledger {
 
     /// The heights above `after` at which a set of sealers begins, ascending.
     pub fn sealer_changes(&self, after: u64) -> Result<Vec<u64>, LedgerError> {
-        let (next, mut heights) = (self.head().height + 1, Vec::new());
+        let next = self.head().height + 1;
+        let mut heights = Vec::new();
         for entry in self.inner.storage.iterate(Column::Meta, &keys::sealers(next)) {
             let (key, _) = entry.during("read the sealers")?;
             let inverted = key.strip_prefix(keys::SEALERS).and_then(keys::leading_height);

@@ -110,7 +110,9 @@ impl Staging {
     /// Makes the snapshot's block the head. `state` is the hash in the mark, which the block that marks it will need. `changes` ascend.
     /// `first` is the oldest stored block.
     pub fn finish(self, state: B256, changes: &[ProvenSealers], first: u64) -> Result<(), LedgerError> {
-        let (header, origin, mut batch) = (self.header()?, &self.origin.inner, Batch::default());
+        let header = self.header()?;
+        let origin = &self.origin.inner;
+        let mut batch = Batch::default();
         let next = changes.last().map_or(&origin.genesis.sealers, |last| &last.sealers);
         if next.hash(origin.hash) != header.section.next_sealers {
             return Err(self.wrong("its block names other sealers than its changes of sealers"));

@@ -26,7 +26,8 @@ pub(super) fn build(
     cancelled: &AtomicBool,
 ) -> Result<Option<B256>, LedgerError> {
     let rows = |entries| until(entries, cancelled);
-    let (mut sorted, mut nodes) = (Writer::to(scratch), Writer::to(storage));
+    let mut sorted = Writer::to(scratch);
+    let mut nodes = Writer::to(storage);
     for entry in rows(storage.iterate(Column::Slots, &[])) {
         let (key, value) = entry?;
         let (address, slot) = keys::parse_slot(&key).ok_or_else(malformed)?;
@@ -66,7 +67,8 @@ fn insert_all(
     writer: &mut Writer<'_>,
     hash: HashFn,
 ) -> Result<B256, LedgerError> {
-    let (mut leaves, mut root) = (leaves.peekable(), EMPTY_ROOT_HASH);
+    let mut leaves = leaves.peekable();
+    let mut root = EMPTY_ROOT_HASH;
     let source = LayeredNodes {
         storage: writer.storage,
         above: &[],
@@ -76,7 +78,8 @@ fn insert_all(
             // The next part reads the right edge of the one before it.
             writer.flush()?;
         }
-        let (mut trie, mut nodes) = (Trie::at(root, &source, hash), Nodes::new());
+        let mut trie = Trie::at(root, &source, hash);
+        let mut nodes = Nodes::new();
         for leaf in leaves.by_ref().take(ROWS) {
             let (key, value) = leaf?;
             trie.insert(

@@ -45,7 +45,8 @@ fn crash_at_each_write(prepare: impl Fn() -> Machine, end: StoreState) {
 
 /// Requires that the machine ends with the ledger of `reference`, wherever it crashes.
 fn crash_and_compare(prepare: impl Fn() -> Machine, end: StoreState, reference: &Machine) {
-    let (rows, answers) = (of_chain(reference.disk_rows()), reference.start().unwrap().answers());
+    let rows = of_chain(reference.disk_rows());
+    let answers = reference.start().unwrap().answers();
     for point in 0.. {
         let machine = prepare();
         let has_begun = !machine.store_rows().is_empty() || !machine.disk_rows().is_empty();

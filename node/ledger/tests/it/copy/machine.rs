@@ -215,7 +215,8 @@ impl Machine {
             topic_salt: Some([7; 16]),
             ..OpenOptions::default()
         };
-        let (folder, changes) = (self.folder.path(), genesis_changes());
+        let folder = self.folder.path();
+        let changes = genesis_changes();
         Ledger::open_storage(storage, folder, &self.genesis, &changes, self.node, suite(), options).map(|it| it.ledger)
     }
 
@@ -358,7 +359,8 @@ impl Process {
 
     /// All that clients can read, as text.
     pub(super) fn answers(&self) -> Vec<String> {
-        let (ledger, mut answers) = (&self.ledger, Vec::new());
+        let ledger = &self.ledger;
+        let mut answers = Vec::new();
         for height in 0..=self.height() {
             let block = ledger.block(height).unwrap().unwrap();
             let state = ledger.state_at(height.max(ledger.oldest().state)).unwrap();

@@ -98,7 +98,8 @@ fn replaced_process_neither_votes_nor_commits_nor_claims() {
 #[test]
 fn clone_of_a_disk_fences_the_original() {
     let original = Machine::stored(4);
-    let (process, clone) = (original.start().unwrap(), original.successor());
+    let process = original.start().unwrap();
+    let clone = original.successor();
     let mut batch = Batch::default();
     for ((column, key), value) in original.disk_rows() {
         batch.put(column, key, value);
@@ -238,7 +239,8 @@ fn blocks_and_votes_never_read_the_store() {
         let reads = machine.store.reads.load(Ordering::Relaxed);
         process.vote().unwrap();
         process.commit().unwrap();
-        let (ledger, height) = (&process.ledger, process.height());
+        let ledger = &process.ledger;
+        let height = process.height();
         assert!(ledger.state_latest().block_hash(height - 256).unwrap().is_some());
         assert!(ledger.sealers_begin_at(8).unwrap() && ledger.transaction(8, 0).unwrap().is_some());
         assert!(!ledger.has_recent_transaction(&transaction(2).hash()).unwrap());

@@ -62,7 +62,9 @@ fn page(ledger: &Ledger, account: Option<Address>, before: Position, limit: usiz
 
 /// The positions on all pages, and the number of pages.
 fn walk(ledger: &Ledger, account: Option<Address>, limit: usize, work: u64) -> (Vec<Position>, usize) {
-    let (mut found, mut pages, mut next) = (Vec::new(), 0, Some(NEWEST));
+    let mut found = Vec::new();
+    let mut pages = 0;
+    let mut next = Some(NEWEST);
     while let Some(before) = next {
         let page = page(ledger, account, before, limit, work);
         assert!(page.entries.len() <= limit && page.next < Some(before), "{page:?}");

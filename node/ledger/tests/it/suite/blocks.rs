@@ -213,7 +213,8 @@ fn reads_of_block_1(ledger: &Ledger) -> [bool; 7] {
 #[test]
 fn block_is_not_readable_before_it_is_the_head() {
     let disk = Arc::new(TestDisk::default());
-    let (genesis, changes) = (genesis(StateKind::Storage), genesis_changes());
+    let genesis = genesis(StateKind::Storage);
+    let changes = genesis_changes();
     let opened = Ledger::open_storage(
         disk.clone(),
         "watched".as_ref(),
@@ -233,7 +234,8 @@ fn block_is_not_readable_before_it_is_the_head() {
 #[test]
 fn ledger_refuses_blocks_after_failed_write_until_reopened() {
     let disk = Arc::new(TestDisk::default());
-    let (genesis, changes) = (genesis(StateKind::Storage), genesis_changes());
+    let genesis = genesis(StateKind::Storage);
+    let changes = genesis_changes();
     let open = || {
         let suite = suite();
         let folder = "full-disk".as_ref();

@@ -59,7 +59,8 @@ fn the_state_of_every_height_is_what_replaying_gave() {
             for (height, (accounts, slots)) in past.iter().enumerate() {
                 let at = ledger.state_at(height as u64).unwrap();
                 for number in 0..8 {
-                    let (address, slot) = (address(1000 + number), U256::from(number + 10));
+                    let address = address(1000 + number);
+                    let slot = U256::from(number + 10);
                     assert_eq!(
                         at.account(&address).unwrap(),
                         accounts.get(&address).copied(),

@@ -54,7 +54,8 @@ fn block_0_is_ethereum_shaped_and_names_the_genesis() {
 
 #[test]
 fn two_nodes_make_the_same_block_0() {
-    let (one, two) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let one = tempfile::tempdir().unwrap();
+    let two = tempfile::tempdir().unwrap();
     let first = open(one.path(), StateKind::Storage);
     let second = open_with(two.path(), &genesis(StateKind::Storage), node(2))
         .unwrap()
@@ -126,7 +127,8 @@ fn a_folder_of_another_node_chain_or_group_is_refused_by_name() {
     let path = folder.path().display().to_string();
     drop(open(folder.path(), StateKind::Storage));
     let ours = genesis(StateKind::Storage);
-    let (mine, other) = (node(1).to_string(), node(2).to_string());
+    let mine = node(1).to_string();
+    let other = node(2).to_string();
     refused(
         open_with(folder.path(), &ours, node(2)),
         &[&path, "nodeID", &mine, &other, "data folder"],

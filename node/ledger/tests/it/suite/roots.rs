@@ -14,7 +14,9 @@ use super::support::{Content, account, address, commit, contract, genesis, genes
 pub(crate) fn in_memory(state: StateKind, interval: u64) -> (Arc<InMemory>, Ledger) {
     let storage = Arc::new(InMemory::new());
     let options = OpenOptions::default();
-    let (mut genesis, changes, suite) = (genesis(state), genesis_changes(), suite());
+    let mut genesis = genesis(state);
+    let changes = genesis_changes();
+    let suite = suite();
     genesis.snapshot_interval = interval;
     let opened = Ledger::open_storage(
         storage.clone(),

@@ -39,7 +39,8 @@ fn advance(ledger: &Ledger, last: u64) {
 
 pub(crate) fn old_blocks(ledger: &Ledger, first: u64, last: u64) -> Vec<OldBlock> {
     let old = |height| {
-        let (stored, receipts) = (ledger.block(height).unwrap().unwrap(), ledger.receipts(height));
+        let stored = ledger.block(height).unwrap().unwrap();
+        let receipts = ledger.receipts(height);
         OldBlock {
             hash: stored.hash,
             block: stored.block.clone(),
@@ -58,7 +59,8 @@ pub(crate) fn chunks(ledger: &Ledger, base: u64) -> Vec<Bytes> {
 }
 
 fn join(source: &Ledger, base: u64, chunks: &[Bytes]) -> Result<Ledger, LedgerError> {
-    let (genesis, storage) = (source.genesis(), Arc::new(InMemory::new()));
+    let genesis = source.genesis();
+    let storage = Arc::new(InMemory::new());
     let (_, origin) = in_memory(genesis.state, genesis.snapshot_interval);
     let staging = Staging::new(origin, storage.clone(), base);
     staging.put_chunks(chunks)?;
@@ -80,7 +82,8 @@ fn join(source: &Ledger, base: u64, chunks: &[Bytes]) -> Result<Ledger, LedgerEr
         &[change],
         Snapshots::first_block(base),
     )?;
-    let (changes, options) = (genesis_changes(), OpenOptions::default());
+    let changes = genesis_changes();
+    let options = OpenOptions::default();
     let opened = Ledger::open_storage(storage, "m".as_ref(), genesis, &changes, node(1), suite(), options);
     Ok(opened.unwrap().ledger)
 }

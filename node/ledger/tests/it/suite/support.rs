@@ -136,7 +136,8 @@ pub(crate) fn fisco_transaction(random_id: u64) -> Arc<Transaction> {
         group_id: 1,
         ..FiscoRequest::default()
     };
-    let (r, s) = (U256::from(1), U256::from(1));
+    let r = U256::from(1);
+    let s = U256::from(1);
     let signature = match Edition::current().cryptography() {
         Cryptography::Standard => FiscoSignature::recoverable(r, s, false),
         Cryptography::Sm => FiscoSignature::with_key(r, s, &[7; 64]),

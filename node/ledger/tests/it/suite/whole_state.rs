@@ -47,7 +47,8 @@ impl Storage for GatedStorage {
 
 fn open(storage: &Arc<GatedStorage>) -> Ledger {
     let options = OpenOptions::default();
-    let (mut genesis, changes) = (genesis(StateKind::Storage), genesis_changes());
+    let mut genesis = genesis(StateKind::Storage);
+    let changes = genesis_changes();
     genesis.snapshot_interval = INTERVAL;
     let opened = Ledger::open_storage(
         storage.clone(),
@@ -130,7 +131,8 @@ fn hash_is_the_same_when_the_ledger_is_opened_again_in_between() {
 #[test]
 fn roots_differ_from_the_due_block_on_when_cold_data_differ() {
     let spoiled = Arc::default();
-    let (one, other) = (open(&spoiled), open(&Arc::default()));
+    let one = open(&spoiled);
+    let other = open(&Arc::default());
     corrupt(&spoiled);
     assert_eq!(advance(&one, 239), advance(&other, 239));
     assert_ne!(advance(&one, 240), advance(&other, 240));

@@ -11,10 +11,8 @@ use super::running::{Running, at, config, event, group, served, settings, start,
 
 fn parties() -> (Authority, NodeFiles, NodeFiles) {
     let root = chain("trade");
-    let (a, b) = (
-        root.agency("agency-a").node("node-0"),
-        root.agency("agency-b").node("node-1"),
-    );
+    let a = root.agency("agency-a").node("node-0");
+    let b = root.agency("agency-b").node("node-1");
     (root, a, b)
 }
 

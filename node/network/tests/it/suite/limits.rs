@@ -13,10 +13,8 @@ use super::running::{PATIENCE, Running, config, group, settings, start, start_wi
 
 fn parties() -> (Authority, NodeFiles, NodeFiles) {
     let root = chain("trade");
-    let (a, b) = (
-        root.agency("agency-a").node("node-0"),
-        root.agency("agency-b").node("node-1"),
-    );
+    let a = root.agency("agency-a").node("node-0");
+    let b = root.agency("agency-b").node("node-1");
     (root, a, b)
 }
 
@@ -201,7 +199,8 @@ async fn no_more_peers_than_configured_are_let_in() {
 #[tokio::test]
 async fn an_agency_with_many_nodes_takes_no_place_from_another() {
     let root = chain("trade");
-    let (crowd, other) = (root.agency("agency-a"), root.agency("agency-b"));
+    let crowd = root.agency("agency-a");
+    let other = root.agency("agency-b");
     let mut small = config();
     small.limits.peers = 4;
     let hub = start_with(small, settings(&other.node("node-0"), &root, &[])).await;
@@ -223,11 +222,13 @@ async fn an_agency_with_many_nodes_takes_no_place_from_another() {
 #[tokio::test]
 async fn a_member_of_a_group_finds_a_place_whoever_else_is_connected() {
     let root = chain("trade");
-    let (crowd, other) = (root.agency("agency-a"), root.agency("agency-b"));
+    let crowd = root.agency("agency-a");
+    let other = root.agency("agency-b");
     let mut small = config();
     small.limits.peers = 2;
     let hub = start_with(small, settings(&crowd.node("node-0"), &root, &[])).await;
-    let (sealer, free) = (crowd.node("node-1"), [crowd.node("node-2"), other.node("node-3")]);
+    let sealer = crowd.node("node-1");
+    let free = [crowd.node("node-2"), other.node("node-3")];
     hub.set_members(group(1), &BTreeSet::from([sealer.node_id]), &SealerSet::new(vec![]));
     let mut running = vec![];
     for files in &free {
@@ -291,7 +292,9 @@ async fn no_more_handshakes_at_once_than_configured_are_let_in() {
     let node = start_with(small, settings(&a, &root, &[])).await;
     let open = || tokio::net::TcpStream::connect(node.local_address());
     // Two that never say a word take both places; the third is turned away at once.
-    let (first, second, third) = (open().await.unwrap(), open().await.unwrap(), open().await.unwrap());
+    let first = open().await.unwrap();
+    let second = open().await.unwrap();
+    let third = open().await.unwrap();
     node.refuses(RefusalReason::Limit).await;
     drop((first, second, third));
     let peer = start(&b, &root, &[&node]).await;

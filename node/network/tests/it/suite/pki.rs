@@ -221,16 +221,14 @@ fn integer(magnitude: &[u8]) -> Vec<u8> {
 }
 
 fn moment(at: OffsetDateTime) -> Vec<u8> {
-    let (year, rest) = (
-        at.year(),
-        format!(
-            "{:02}{:02}{:02}{:02}{:02}Z",
-            u8::from(at.month()),
-            at.day(),
-            at.hour(),
-            at.minute(),
-            at.second()
-        ),
+    let year = at.year();
+    let rest = format!(
+        "{:02}{:02}{:02}{:02}{:02}Z",
+        u8::from(at.month()),
+        at.day(),
+        at.hour(),
+        at.minute(),
+        at.second()
     );
     match year {
         ..2050 => tlv(0x17, &[format!("{:02}{rest}", year % 100).as_bytes()]),

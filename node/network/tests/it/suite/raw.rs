@@ -250,7 +250,8 @@ impl Raw {
     pub(crate) async fn read_frame(&mut self) -> std::io::Result<(u32, u16, Vec<u8>)> {
         let length = self.0.read_u32().await?;
         assert_eq!(self.0.read_u8().await?, 1);
-        let (group, module) = (self.0.read_u32().await?, self.0.read_u16().await?);
+        let group = self.0.read_u32().await?;
+        let module = self.0.read_u16().await?;
         self.0.read_u32().await?;
         let mut payload = vec![0; length as usize - 11];
         self.0.read_exact(&mut payload).await?;

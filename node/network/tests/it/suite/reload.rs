@@ -14,7 +14,8 @@ use super::running::{PATIENCE, config, event, group, settings, start, start_with
 async fn a_node_id_added_to_the_blacklist_loses_its_live_connections() {
     let root = chain("trade");
     let agency = root.agency("agency-a");
-    let (own, other) = (agency.node("node-0"), agency.node("node-1"));
+    let own = agency.node("node-0");
+    let other = agency.node("node-1");
     let node = start(&own, &root, &[]).await;
     let peer = start(&other, &root, &[&node]).await;
     node.is_connected_to(&other.node_id).await;
@@ -53,7 +54,8 @@ async fn certificate_reload_keeps_connections_when_key_is_same() {
     let node = start(&old, &root, &[]).await;
     let peer = start(&other, &root, &[&node]).await;
     peer.is_connected_to(&old.node_id).await;
-    let (mut here, mut there) = (node.events(), peer.events());
+    let mut here = node.events();
+    let mut there = peer.events();
     let reloaded = node.reload(settings(&new, &root, &[])).unwrap();
     assert_eq!(
         (reloaded.identity.serial.to_string().as_str(), reloaded.closed.len()),
@@ -85,7 +87,8 @@ async fn certificate_reload_keeps_connections_when_key_is_same() {
 async fn settings_that_cannot_be_used_change_nothing() {
     let root = chain("trade");
     let agency = root.agency("agency-a");
-    let (own, other) = (agency.node("node-0"), agency.node("node-1"));
+    let own = agency.node("node-0");
+    let other = agency.node("node-1");
     let node = start(&own, &root, &[]).await;
     let peer = start(&other, &root, &[&node]).await;
     node.is_connected_to(&other.node_id).await;
@@ -106,7 +109,8 @@ async fn settings_that_cannot_be_used_change_nothing() {
 
 #[tokio::test]
 async fn chain_rollover_has_no_gap_and_retires_old_certificate() {
-    let (old, new) = (chain("trade"), chain("trade 2"));
+    let old = chain("trade");
+    let new = chain("trade 2");
     let key = pki::key();
     let own = old.agency("agency-a").issue("node-0", &key, |_| {});
     let renewed = new.agency("agency-a").issue("node-0", &key, |_| {});
@@ -134,13 +138,15 @@ async fn chain_rollover_has_no_gap_and_retires_old_certificate() {
 
 #[tokio::test]
 async fn renewed_certificate_keeps_peers_when_old_chain_is_removed() {
-    let (old, new) = (chain("trade"), chain("trade 2"));
+    let old = chain("trade");
+    let new = chain("trade 2");
     let keys = [pki::key(), pki::key()];
     let under = |root: &pki::Authority| {
         let agency = root.agency("agency-a");
         [0, 1].map(|at| agency.issue(&format!("node-{at}"), &keys[at], |_| {}))
     };
-    let (first, renewed) = (under(&old), under(&new));
+    let first = under(&old);
+    let renewed = under(&new);
     let roots = |files: &pki::NodeFiles, roots: &[&pki::Authority]| {
         let mut wanted = settings(files, &old, &[]);
         wanted.roots = roots.iter().map(|root| root.root()).collect();
@@ -187,7 +193,8 @@ async fn renewed_certificate_keeps_peers_when_old_chain_is_removed() {
 
 #[tokio::test]
 async fn new_certificates_are_ignored_until_their_chain_is_trusted() {
-    let (old, new) = (chain("trade"), chain("trade 2"));
+    let old = chain("trade");
+    let new = chain("trade 2");
     let key = pki::key();
     let first = old.agency("agency-a").issue("node-0", &key, |_| {});
     let hasty = new.agency("agency-a").issue("node-0", &key, |_| {});

@@ -66,7 +66,8 @@ fn blacklisted_agency_is_refused_despite_intermediates() {
 
 #[test]
 fn several_chain_certificates_are_trusted_in_any_order() {
-    let (old, new) = (chain("trade"), chain("trade"));
+    let old = chain("trade");
+    let new = chain("trade");
     for root in [&old, &new] {
         assert!(verify(&ders(&root.agency("agency-a").node("node-0")), &trust(&[&old, &new])).is_ok());
     }
@@ -187,11 +188,9 @@ fn client_is_identified_by_unit_and_issuing_agency_key() {
     let (a, b) = (root.agency("agency-a"), root.agency("agency-a"));
     let trust = trust(&[&root]);
     let known = |files: &NodeFiles| verify_client(&ders(files), &trust, &Blacklist::default(), now()).unwrap();
-    let (admin, sdk, node) = (
-        known(&client(&a, "admin")),
-        known(&client(&a, "sdk")),
-        known(&a.node("node-0")),
-    );
+    let admin = known(&client(&a, "admin"));
+    let sdk = known(&client(&a, "sdk"));
+    let node = known(&a.node("node-0"));
     assert_eq!(admin.role.as_deref(), Some("admin"));
     assert_eq!((admin.agency.as_str(), admin.name.as_str()), ("agency-a", "ops"));
     assert_eq!((sdk.role.as_deref(), node.role), (Some("sdk"), None));
@@ -202,7 +201,8 @@ fn client_is_identified_by_unit_and_issuing_agency_key() {
 
 #[test]
 fn a_client_of_another_chain_or_on_the_blacklist_is_refused() {
-    let (root, other) = (chain("trade"), chain("other"));
+    let root = chain("trade");
+    let other = chain("other");
     let agency = root.agency("agency-a");
     let trust = trust(&[&root]);
     let reason = |files: &NodeFiles, blacklist: &Blacklist| {

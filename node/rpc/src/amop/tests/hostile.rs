@@ -108,7 +108,8 @@ fn commitments_of_a_peer_are_bounded_and_given_back() {
 
 #[test]
 fn nodes_of_an_agency_share_a_quota_of_topics() {
-    let (mut router, mut lines) = (Router::new(node(0), [0; 32]), Lines::default());
+    let mut router = Router::new(node(0), [0; 32]);
+    let mut lines = Lines::default();
     let taken = [(1, 1), (2, 1), (3, 1), (4, 2)].map(|(peer, agency)| {
         router.directory.peer_up(node(peer), Some([agency; 32]));
         router.on_peer(node(peer), list(TOPICS_MAX), Duration::ZERO, &mut lines);

@@ -27,7 +27,8 @@ impl Nodes {
     }
 
     fn report(&mut self, application: u64, subscriber: &str, good: bool) {
-        let (topic, subscriber) = (N.to_owned(), subscriber.to_owned());
+        let topic = N.to_owned();
+        let subscriber = subscriber.to_owned();
         self.send(
             application,
             FromApplication::Verdict {
@@ -214,7 +215,10 @@ fn hostile_node_cannot_get_a_signature_in_time() {
     let delivered = [0, 1_999, 1].map(|milliseconds| {
         // No tick comes to end the attempt.
         nodes.now += Duration::from_millis(milliseconds);
-        let (id, subscriber, seq, body) = (1, 0, SEQ, wanted.clone());
+        let id = 1;
+        let subscriber = 0;
+        let seq = SEQ;
+        let body = wanted.clone();
         from_hostile(
             &mut nodes,
             PeerMessage::Request {
@@ -232,7 +236,8 @@ fn hostile_node_cannot_get_a_signature_in_time() {
         panic!("no challenge")
     };
     nodes.at(2, |router, _, out| {
-        let (result, body) = (0, "signature".into());
+        let result = 0;
+        let body = "signature".into();
         router.on_application(
             connection(200),
             FromApplication::Answer { seq, result, body },

@@ -49,7 +49,8 @@ impl Header {
     /// None while it is incomplete.
     fn read(bytes: &[u8]) -> Option<Self> {
         let mut rest = bytes;
-        let (first, second) = (rest.try_get_u8().ok()?, rest.try_get_u8().ok()?);
+        let first = rest.try_get_u8().ok()?;
+        let second = rest.try_get_u8().ok()?;
         let payload = match second & 0x7f {
             126 => usize::from(rest.try_get_u16().ok()?),
             127 => usize::try_from(rest.try_get_u64().ok()?).unwrap_or(usize::MAX),
@@ -143,7 +144,8 @@ mod tests {
 
     /// The lengths of the pieces that are handed on when the bytes arrive one by one.
     fn pieces(bytes: &[u8], limit: usize) -> io::Result<Vec<usize>> {
-        let (mut frames, mut pieces) = (Frames::default(), vec![]);
+        let mut frames = Frames::default();
+        let mut pieces = vec![];
         for byte in bytes.chunks(1) {
             frames.push(byte);
             pieces.extend(frames.pop(limit)?.map(|piece| piece.bytes.len()));

@@ -47,7 +47,8 @@ impl OverLong {
 
     /// The id before or after the parameters; null for a batch, or when there is none.
     fn id(&self) -> Value {
-        let (head, tail) = (String::from_utf8_lossy(&self.head), String::from_utf8_lossy(&self.tail));
+        let head = String::from_utf8_lossy(&self.head);
+        let tail = String::from_utf8_lossy(&self.tail);
         let ends = [
             head.split('[').next().and_then(|it| it.split("\"params\"").next()),
             tail.rsplit(']').next(),

@@ -134,7 +134,8 @@ fn append(chain: &mut Chain, transactions: Vec<RecoveredTransaction>) -> Head {
     let parent_hash = chain.blocks.last().map(|b| b.hash).unwrap_or_default();
     let mut gas_used = 0;
     let receipts: Vec<Receipt> = transactions.iter().map(|t| execute(t, &mut gas_used)).collect();
-    let (each, state_root) = (|| transactions.iter().map(|t| &*t.transaction), B256::repeat_byte(0x55));
+    let each = || transactions.iter().map(|t| &*t.transaction);
+    let state_root = B256::repeat_byte(0x55);
     let roots = ProofRoots {
         transactions: ProofTree::of_transactions(each(), suite().hash_fn()).root(),
         receipts: ProofTree::of_receipts(each(), &receipts, state_root, suite().hash_fn()).root(),
@@ -581,7 +582,8 @@ impl MemoryGroup {
         let Some(fisco) = transaction.fisco() else {
             return Ok(());
         };
-        let (request, accepted) = (&fisco.request, u64::from(self.info.group.get()));
+        let request = &fisco.request;
+        let accepted = u64::from(self.info.group.get());
         match (request.chain_id, request.group_id, request.block_limit) {
             (found, _, _) if found != self.info.chain_id => {
                 let accepted = self.info.chain_id;

@@ -13,7 +13,8 @@ async fn a_block_filter_has_every_block_once() {
     let server = start(Limits::default()).await;
     let id = server.result("eth_newBlockFilter", json!([])).await;
     assert_eq!(server.result("eth_getFilterChanges", json!([id])).await, json!([]));
-    let (first, second) = (server.group.commit(vec![]), server.group.commit(vec![]));
+    let first = server.group.commit(vec![]);
+    let second = server.group.commit(vec![]);
     assert_eq!(
         server.result("eth_getFilterChanges", json!([id])).await,
         json!([first.hash, second.hash])

@@ -208,7 +208,8 @@ async fn fiscos_methods_name_their_group_at_every_path() {
 #[tokio::test]
 async fn fisco_transaction_is_sent_and_read_through_both_apis() {
     let server = start(Limits::default()).await;
-    let (one, other) = (fisco(fisco_request(2)), fisco(fisco_request(3)));
+    let one = fisco(fisco_request(2));
+    let other = fisco(fisco_request(3));
     let hash = server
         .result("sendRawTransaction", json!([1, one.transaction.raw()]))
         .await;

@@ -354,7 +354,8 @@ async fn subscription_is_refused_when_large_ones_fill_the_listener() {
     })
     .await;
     let addresses: Vec<_> = (0..200).map(|number| format!("0x{number:040x}")).collect();
-    let (mut first, mut second) = (Socket::open(&server).await, Socket::open(&server).await);
+    let mut first = Socket::open(&server).await;
+    let mut second = Socket::open(&server).await;
     assert!(
         first
             .ask("eth_subscribe", json!(["logs", {"address": addresses}]))

@@ -28,7 +28,8 @@ async fn block_of(server: &TestServer, count: u64) -> Value {
 
 #[tokio::test]
 async fn proofs_lead_to_the_roots_for_every_shape_of_tree() {
-    let (server, hash) = (start(Limits::default()).await, suite().hash_fn());
+    let server = start(Limits::default()).await;
+    let hash = suite().hash_fn();
     assert_eq!(block_of(&server, 0).await["receiptsRoot"], json!(hash(&[])));
     for (count, steps) in [(1, 1), (3, 2), (16, 2), (17, 3), (256, 3), (257, 4)] {
         let block = block_of(&server, count).await;
@@ -39,13 +40,15 @@ async fn proofs_lead_to_the_roots_for_every_shape_of_tree() {
             .filter_map(|index| all.get(index))
         {
             let found = server.result("getTransactionByHashWithProof", json!([1, sent])).await;
-            let (index, proof) = (&found["transaction"]["transactionIndex"], &found["txProof"]);
+            let index = &found["transaction"]["transactionIndex"];
+            let proof = &found["txProof"];
             assert_eq!(proof.as_array().unwrap().len(), steps);
             assert_eq!(block["transactionsRoot"], transactions_root(index, sent, proof, hash));
             let mut found = server
                 .result("getTransactionReceiptByHashWithProof", json!([1, sent]))
                 .await;
-            let (mut receipt, proof) = (found["transactionReceipt"].take(), &found["receiptProof"]);
+            let mut receipt = found["transactionReceipt"].take();
+            let proof = &found["receiptProof"];
             assert_eq!(receipt, server.result("getTransactionReceipt", json!([1, sent])).await);
             assert_eq!(block["receiptsRoot"], receipts_root(&receipt, proof, hash));
             receipt["output"] = json!("0x01");
@@ -59,12 +62,14 @@ async fn proofs_lead_to_the_roots_for_every_shape_of_tree() {
 
 #[tokio::test]
 async fn trees_are_built_once_for_all_proofs_of_a_block() {
-    let (server, hash) = (start(Limits::default()).await, suite().hash_fn());
+    let server = start(Limits::default()).await;
+    let hash = suite().hash_fn();
     let block = block_of(&server, 100).await;
     let all = block["transactions"].as_array().unwrap().iter();
     let asked = all.map(|sent| server.result("getTransactionReceipt", json!([1, sent, true])));
     for receipt in futures::future::join_all(asked).await {
-        let (index, sent) = (&receipt["transactionIndex"], &receipt["transactionHash"]);
+        let index = &receipt["transactionIndex"];
+        let sent = &receipt["transactionHash"];
         let root = transactions_root(index, sent, &receipt["txProof"], hash);
         assert_eq!(block["transactionsRoot"], root);
         assert_eq!(
@@ -141,7 +146,8 @@ async fn batch_is_refused_when_it_is_too_long_before_compression() {
         response_bytes: 20_000,
         ..Limits::default()
     };
-    let (server, method) = (start(limits).await, "getBatchReceiptsByBlockHashAndRange");
+    let server = start(limits).await;
+    let method = "getBatchReceiptsByBlockHashAndRange";
     let hash = block_of(&server, 100).await["hash"].take();
     assert_eq!(server.error(method, json!([1, hash, "0", "-1", true])).await.0, -32008);
     assert!(

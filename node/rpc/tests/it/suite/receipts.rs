@@ -122,8 +122,10 @@ async fn pending_receipt_is_null_at_once_when_over_wait_limit() {
         ..long()
     })
     .await;
-    let (first, second) = (legacy(7), legacy(8));
-    let (first_hash, second_hash) = (server.group.pend(&first), server.group.pend(&second));
+    let first = legacy(7);
+    let second = legacy(8);
+    let first_hash = server.group.pend(&first);
+    let second_hash = server.group.pend(&second);
     let others = async {
         server.until(WAITING, 1).await;
         assert_eq!(receipt(&server, second_hash).await, Value::Null);
@@ -240,7 +242,8 @@ async fn the_receipts_of_a_batch_share_one_wait() {
     // A hundred of these, one after the other, would outlast the patience.
     let receipt_wait = PATIENCE / 90;
     let server = start(Limits { receipt_wait, ..long() }).await;
-    let (body, began) = (batch(&server), Instant::now());
+    let body = batch(&server);
+    let began = Instant::now();
     let (_, answers) = soon(server.post("/", body)).await;
     assert!(answers.as_array().unwrap().iter().all(|a| a["result"].is_null()));
     assert!(began.elapsed() >= receipt_wait, "{:?}", began.elapsed());

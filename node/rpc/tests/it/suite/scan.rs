@@ -75,7 +75,8 @@ pub(crate) fn transactions(group: &dyn GroupBackend, search: &TransactionSearch)
         let view = group.block(height).unwrap().unwrap();
         for (index, transaction) in (0..).zip(&view.block.transactions) {
             let found = group.receipt(&transaction.hash()).unwrap().unwrap();
-            let (recovered, created) = (found.mined.recovered, found.receipt.contract_address());
+            let recovered = found.mined.recovered;
+            let created = found.receipt.contract_address();
             let accounts = [Some(recovered.sender), transaction.to(), created];
             if (height, index) < search.before && (search.account.is_none() || accounts.contains(&search.account)) {
                 entries.push(ListedTransaction {

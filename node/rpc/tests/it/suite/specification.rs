@@ -35,7 +35,8 @@ async fn raw_block_header_and_receipts_are_those_of_the_block() {
         let shown = &object["transactions"][index];
         assert_eq!(shown["blockTimestamp"], object["timestamp"]);
         let raw = server.result("debug_getRawTransaction", json!([shown["hash"]])).await;
-        let (raw, is_typed) = (bytes(&raw), shown["type"] != "0x0");
+        let raw = bytes(&raw);
+        let is_typed = shown["type"] != "0x0";
         assert_eq!(
             *transaction,
             if is_typed { alloy_rlp::encode(raw) } else { raw.to_vec() }
@@ -53,7 +54,8 @@ async fn storage_values_equal_single_reads_and_are_bounded() {
         ..Limits::default()
     })
     .await;
-    let (method, token) = ("eth_getStorageValues", format!("{TOKEN:#x}"));
+    let method = "eth_getStorageValues";
+    let token = format!("{TOKEN:#x}");
     let mut single = Vec::new();
     for slot in ["0x1", "0x0"] {
         single.push(server.result("eth_getStorageAt", json!([TOKEN, slot])).await);
@@ -121,7 +123,8 @@ async fn capabilities_offer_proofs_where_the_group_has_them() {
 
 #[tokio::test]
 async fn transactions_are_listed_newest_first_in_bounded_pages() {
-    let (server, method) = (start(Limits::default()).await, "althing_getTransactions");
+    let server = start(Limits::default()).await;
+    let method = "althing_getTransactions";
     let before = json!({"blockNumber": "0x2", "transactionIndex": "0x0"});
     let first = server.result(method, json!([{"before": before, "limit": 2}])).await;
     let second = server.result(method, json!([{"before": first["next"]}])).await;

@@ -119,7 +119,8 @@ pub(crate) fn fisco_request(random_id: u64) -> FiscoRequest {
 
 /// Signed in the edition's form.
 pub(crate) fn fisco(request: FiscoRequest) -> RecoveredTransaction {
-    let (r, s) = (U256::from(1_000_003), U256::from(7));
+    let r = U256::from(1_000_003);
+    let s = U256::from(7);
     let signature = match Edition::current().cryptography() {
         Cryptography::Standard => FiscoSignature::recoverable(r, s, true),
         Cryptography::Sm => FiscoSignature::with_key(r, s, &[9; 64]),

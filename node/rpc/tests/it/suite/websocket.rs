@@ -101,7 +101,8 @@ async fn events_are_filtered_and_pending_transactions_pushed() {
             json!({"jsonrpc": "2.0", "id": 9, "method": "eth_sendRawTransaction", "params": [sent.transaction.raw()]}),
         )
         .await;
-    let (first, second) = (socket.next().await, socket.next().await);
+    let first = socket.next().await;
+    let second = socket.next().await;
     let (answer, pushed) = if first["id"] == 9 {
         (first, second)
     } else {

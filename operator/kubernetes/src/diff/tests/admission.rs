@@ -71,7 +71,8 @@ fn changes_of_admission_stay_and_edits_of_people_go() {
         },
     ];
     for policy in policies {
-        let (mut case, mut admitted) = (Case::new(), Admitted::default());
+        let mut case = Case::new();
+        let mut admitted = Admitted::default();
         case.edit(StatefulSet, "node-0", policy);
         assert_eq!(settle(&mut case, &mut admitted, policy), Some(1));
         assert_eq!(settle(&mut case, &mut admitted, policy), Some(0));

@@ -19,7 +19,8 @@ fn encrypted_by(secret: &str) -> (Fixture, Value) {
 
 #[test]
 fn pod_gets_only_the_listed_keys_of_the_named_secret() {
-    let ((fixture, set), (_, other)) = (encrypted_by("disk"), encrypted_by("other"));
+    let (fixture, set) = encrypted_by("disk");
+    let (_, other) = encrypted_by("other");
     let secret = given_secrets(&fixture.manifests.nodes["node-0"].spec).remove(0);
     assert!(is_given(&set, &secret) && !is_given(&other, &secret));
     let sources = &set["spec"]["template"]["spec"]["volumes"][0]["projected"]["sources"];

@@ -184,7 +184,8 @@ fn a_renewed_certificate_touches_its_secret_and_nothing_else() {
     let secret = |name| (ChildKind::Secret, name);
     // An agency attests a node's certificate, but not that of its listener.
     let signed = (ChildKind::ConfigMap, "agency-a-attestations");
-    let (own, listener) = (Identity::Node(node("node-0")), Identity::Listener(node("node-0")));
+    let own = Identity::Node(node("node-0"));
+    let listener = Identity::Listener(node("node-0"));
     for (edition, identity, expected) in [
         (Cryptography::Standard, &own, vec![secret("node-0-certificate"), signed]),
         (Cryptography::Sm, &own, vec![secret("node-0-certificate"), signed]),
@@ -468,7 +469,8 @@ fn a_node_for_other_clusters_has_a_service_more() {
 
 #[test]
 fn node_port_is_reported_when_another_one_is_advertised() {
-    let (mut fixture, name) = (Fixture::four_agencies(), node("node-0"));
+    let mut fixture = Fixture::four_agencies();
+    let name = node("node-0");
     fixture.manifests.nodes.get_mut(&name).unwrap().spec.p2p = Some(NodeP2p {
         service: Some(ServiceType::NodePort),
         advertise: Some("a.example:30300".to_owned()),

@@ -80,7 +80,8 @@ fn image_is_kept_when_the_stateful_set_is_deleted() {
 
 #[test]
 fn image_is_kept_when_the_config_map_is_deleted() {
-    let (first, second) = ("localhost/althing/node:0.1.0", "localhost/althing/node:0.2.0");
+    let first = "localhost/althing/node:0.1.0";
+    let second = "localhost/althing/node:0.2.0";
     for (default, named) in [(second, None), (first, Some("broken:1"))] {
         let mut fixture = Fixture::four_agencies();
         fixture.settings.node_image = default.to_owned();

@@ -59,7 +59,8 @@ pub(super) fn held(context: &LeaseContext<'_>, group: &GroupName, node: &NodeNam
 
 /// Another agency has the lease, or is the first in line for it.
 pub(super) fn in_line(context: &LeaseContext<'_>, shared: SharedGroup<'_>, node: &NodeName) -> String {
-    let (group, governance) = (shared.name, &shared.chain.view.governance);
+    let group = shared.name;
+    let governance = &shared.chain.view.governance;
     if let Some(lease) = governance.lease() {
         return held(context, group, node, lease);
     }

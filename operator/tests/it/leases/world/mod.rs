@@ -211,7 +211,8 @@ impl World {
             block.view.now.height += 1;
             block.view.now.unix_ms += ms;
             block.live = live.clone();
-            let (now, chain) = (block.view.now, &mut block.view.governance);
+            let now = block.view.now;
+            let chain = &mut block.view.governance;
             let pool = std::mem::take(&mut group.pool);
             let waits = |sent: &Transaction| now.height <= sent.height + VALID_BLOCKS;
             for (at, sent) in pool.into_iter().filter(waits).enumerate() {
@@ -304,7 +305,8 @@ impl World {
 
     /// The node goes on purpose; what is away on purpose never is what a quorum lacks.
     fn disturb(&mut self, i: usize, away_for: u32) {
-        let (was_live, operator) = (self.members[i].is == MemberState::InSync, self.members[i].operator);
+        let was_live = self.members[i].is == MemberState::InSync;
+        let operator = self.members[i].operator;
         self.members[i].outdated = false;
         self.members[i].is = match self.members[i].is {
             MemberState::InSync | MemberState::Disturbed(_) => MemberState::Disturbed(away_for),

@@ -30,7 +30,8 @@ fn versions_are_found_by_name_in_their_order() {
 #[test]
 fn refusals_have_fisco_s_code_or_exception() {
     let mut tables = Tables::new();
-    let (longest, long) = ("n".repeat(128), "n".repeat(129));
+    let longest = "n".repeat(128);
+    let long = "n".repeat(129);
     assert_eq!(tables.code(&[register(&longest, &longest, &ADDRESS[2..], "")]), 1);
     assert_eq!(tables.code(&[register(&longest, &longest, ADDRESS, "")]), -51_200);
     assert_eq!(tables.code(&[register("Shop", &long, ADDRESS, "")]), -51_201);

@@ -55,7 +55,8 @@ fn each_function_of_a_condition_selects_its_rows() {
 #[test]
 fn order_is_that_of_64_bit_integers_and_equality_of_text() {
     let mut tables = Tables::new();
-    let (largest, beyond) = ("9223372036854775807", "9223372036854775808");
+    let largest = "9223372036854775807";
+    let beyond = "9223372036854775808";
     tables.fill("k", &["10", "", "9", "x", "-3", largest, beyond, "09"]);
     assert_eq!(tables.column("k", r#"{"a":{"ge":"9"}}"#), ["10", "9", largest, "09"]);
     assert_eq!(tables.column("k", r#"{"a":{"lt":"1"}}"#), ["", "-3"]);

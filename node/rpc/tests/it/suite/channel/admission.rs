@@ -56,7 +56,8 @@ struct Probe {
 
 impl Probe {
     async fn of(channel: &Channel) -> Self {
-        let (application, seen) = (channel.connect(3).await, BTreeSet::new());
+        let application = channel.connect(3).await;
+        let seen = BTreeSet::new();
         Self { application, seen }
     }
 
@@ -121,8 +122,10 @@ async fn each_rule_holds_for_each_kind_of_frame() {
         (Rule::GroupRate, -40011, 0, -40011, 100, true),
         (Rule::NodeRate, -40011, -40011, -40011, 100, true),
     ] {
-        let (channel, topic) = (Channel::start(rule.limits()).await, format!("{rule:?}"));
-        let (mut probe, mut sender) = (Probe::of(&channel).await, Probe::of(&elsewhere).await);
+        let channel = Channel::start(rule.limits()).await;
+        let topic = format!("{rule:?}");
+        let mut probe = Probe::of(&channel).await;
+        let mut sender = Probe::of(&elsewhere).await;
         probe.subscribe(json!(["_block_notify_1", topic])).await;
         channel.groups.iter().for_each(|group| rule.impose(group));
         channel.server.group.commit(vec![]);
@@ -186,7 +189,8 @@ async fn refusing_group_is_hidden_and_charges_the_node_nothing() {
 
 #[tokio::test]
 async fn amop_has_the_topics_of_a_client_while_a_group_admits_it() {
-    let (channel, node) = (Channel::start(Limits::default()).await, node().1);
+    let channel = Channel::start(Limits::default()).await;
+    let node = node().1;
     // It sorts before the topics of other tests, of which only the first are listed.
     let topic = "!topic".to_owned();
     let is_registered = || {

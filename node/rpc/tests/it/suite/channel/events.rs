@@ -62,7 +62,8 @@ async fn filter_from_latest_has_the_current_block_and_new_ones() {
 async fn open_position_matches_where_the_event_has_no_topic() {
     let channel = Channel::start(Limits::default()).await;
     let mut application = channel.connect(3).await;
-    let (one, other) = (B256::repeat_byte(1), B256::repeat_byte(9));
+    let one = B256::repeat_byte(1);
+    let other = B256::repeat_byte(9);
     for (topics, events) in [
         (json!([TRANSFER, null, null, null]), 2),
         (json!(["", [other, one], [], ""]), 2),

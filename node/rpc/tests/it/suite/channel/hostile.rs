@@ -134,7 +134,8 @@ async fn deaf_connections_make_room_for_others_of_their_certificate() {
 async fn answer_overtakes_the_messages_that_wait() {
     const MULTICAST: u16 = 0x35;
     let channel = Channel::start(Limits::default()).await;
-    let (mut subscriber, mut sender) = (channel.connect(3).await, channel.connect(3).await);
+    let mut subscriber = channel.connect(3).await;
+    let mut sender = channel.connect(3).await;
     subscriber.send(TOPICS, 1, r#"["flood"]"#).await;
     subscriber.is_served().await;
     let message = [&b"\x06flood"[..], &vec![0; 100_000]].concat();

@@ -45,10 +45,8 @@ async fn heartbeats_and_blocks_have_the_form_of_the_version() {
 async fn methods_and_batches_are_answered_as_over_http() {
     let channel = Channel::start(Limits::default()).await;
     let mut application = channel.connect(3).await;
-    let (block, missing) = (
-        request("getBlockByNumber", json!([1, "1", true])),
-        request("getBlockNumber", json!([7])),
-    );
+    let block = request("getBlockByNumber", json!([1, "1", true]));
+    let missing = request("getBlockNumber", json!([7]));
     let batch = format!("[{block}, 5, {missing}]");
     for body in [
         block,
@@ -69,7 +67,8 @@ async fn methods_and_batches_are_answered_as_over_http() {
 #[tokio::test]
 async fn receipt_is_pushed_with_the_seq_of_its_request() {
     let channel = Channel::start(Limits::default()).await;
-    let (mut application, sent) = (channel.connect(1).await, fisco(fisco_request(2)));
+    let mut application = channel.connect(1).await;
+    let sent = fisco(fisco_request(2));
     submit(&mut application, &sent).await;
     channel.server.group.commit(vec![sent.clone()]);
     let pushed = application.next().await;
@@ -83,8 +82,10 @@ async fn receipt_is_pushed_with_the_seq_of_its_request() {
 
 #[tokio::test]
 async fn pushed_receipt_has_the_proofs_that_were_asked_for() {
-    let (channel, hash) = (Channel::start(Limits::default()).await, suite().hash_fn());
-    let (mut application, sent) = (channel.connect(3).await, fisco(fisco_request(2)));
+    let channel = Channel::start(Limits::default()).await;
+    let hash = suite().hash_fn();
+    let mut application = channel.connect(3).await;
+    let sent = fisco(fisco_request(2));
     let asked = request("sendRawTransactionAndGetProof", json!([1, sent.transaction.raw()]));
     let answer = application.ask(RPC, asked).await.json();
     let head = channel.server.group.commit(vec![fisco(fisco_request(3)), sent]);
