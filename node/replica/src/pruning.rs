@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use althing_ledger::LedgerError;
-use althing_replication::retention::{Member, maintenances};
+use althing_replication::retention::{Member, keepers};
 use althing_types::available_range::HistoryStatus;
 use althing_types::available_range::PastStatus;
 use althing_types::config::{GroupConfig, Retention, StorageEngine};
@@ -228,7 +228,7 @@ impl PruneTask {
             is_of_own_agency: context.group_sender.network().is_of_own_agency(&id),
         };
         let members: Vec<Member> = context.member_statuses().into_iter().map(member).collect();
-        let others = maintenances(retention.copies, &oldest, &members);
+        let others = keepers(retention.copies, &oldest, &members);
         let needed = ledger.first_needed();
         let is_troubled = context.halt.reason().is_some() || context.forks.height().is_some();
         let waits = if wanted <= oldest.body.max(1) {
@@ -260,7 +260,7 @@ mod tests {
 
     #[test]
     fn member_keeps_the_past_only_if_it_leaves_no_gap() {
-        for (oldest, height, is_maintenance) in [(0, 150, true), (1, 900, true), (0, 149, false), (2, 900, false)] {
+        for (oldest, height, is_keeper) in [(0, 150, true), (1, 900, true), (0, 149, false), (2, 900, false)] {
             let mut status = Status {
                 height,
                 hash: Default::default(),
@@ -271,7 +271,7 @@ mod tests {
                 distance: None,
             };
             status.holdings.oldest.receipt = oldest;
-            assert_eq!(has_all_before(&status, 151), is_maintenance, "{oldest} to {height}");
+            assert_eq!(has_all_before(&status, 151), is_keeper, "{oldest} to {height}");
         }
     }
 }
