@@ -1,4 +1,4 @@
-//! The agent's file. Secrets are in other files, which it names.
+//! The format of the bridge agent's configuration file. It contains no secrets, only the paths of files that do.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -8,9 +8,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::Sides;
 
-/// The configuration of one agent, as JSON. Relative paths begin at the folder of this file.
+/// The configuration of one bridge agent, stored as JSON. Relative paths are resolved from the configuration file's
+/// folder.
 ///
-/// A running agent follows changes of this file and of all that it names.
+/// A running agent reloads it when this file, or any file that it refers to, changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Config {
@@ -23,28 +24,31 @@ pub struct Config {
     pub chains: Sides<Chain>,
     /// The ERC-20 token on the foreign chain.
     pub token: Address,
-    /// The first owners whom this agency trusts. Without it, they are those of `settings`.
+    /// The owners and threshold with which this agency accepts the bridge to have been deployed. Defaults to the
+    /// signers and threshold in `settings`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub founding: Option<Founding>,
     /// The settings that this agency declares. Those in the contracts stay in force until enough agents have signed the change.
     pub settings: Settings,
-    /// The era that this agency declares (spec/bridge.md 5): 0 at first, and one more after each reconciliation.
+    /// The bridge epoch that this agency declares (spec/bridge.md 5). It starts at 0, and is incremented each time the
+    /// agencies reconcile the chains after a loss of final blocks.
     #[serde(default)]
     pub reconciled: u64,
     #[serde(default)]
     pub timing: Timing,
 }
 
-/// One of the two chains.
+/// The agent's configuration for one of the bridge's two chains.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Chain {
-    /// Every endpoint must report it.
+    /// The chain id, which every endpoint must report.
     pub chain_id: u64,
     pub endpoints: Endpoints,
-    /// `Depth(0)` for a group.
+    /// The rule for when a block of this chain is final. It is `Depth(0)` for a group.
     pub finality: Finality,
-    /// This side's address in `spec.contracts`. Those of all other contracts follow from it.
+    /// The address of the `Founder` contract on this chain, from `spec.contracts`. The addresses of the bridge's other
+    /// contracts are derived from it.
     pub contracts: Address,
 }
 
@@ -54,11 +58,12 @@ pub struct Chain {
 pub enum Endpoints {
     /// The chain is a group, and these are the agency's own nodes. The agent believes any one of them.
     Nodes {
-        /// Such as `https://node-0.trade:8545/group/1`.
+        /// The nodes' JSON-RPC URLs, such as `https://node-0.trade:8545/group/1`.
         urls: Vec<String>,
-        /// Needed for `https`.
+        /// The TLS credentials for connecting to the nodes, needed for `https` URLs.
         tls: Option<ClientTls>,
-        /// For plain ports, a file for each URL with that node's admin token, which passes the permission read. One may be missing.
+        /// For nodes without TLS, the file with each node's admin token, in the order of `urls`. The token satisfies
+        /// the group's `read` permission. A missing file is tolerated.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         tokens: Vec<PathBuf>,
     },
@@ -67,7 +72,7 @@ pub enum Endpoints {
     File(PathBuf),
 }
 
-/// Files in PEM, for nodes whose RPC has TLS.
+/// The PEM files with which the agent connects to nodes whose RPC uses TLS.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ClientTls {
@@ -78,24 +83,24 @@ pub struct ClientTls {
     pub key_file: PathBuf,
 }
 
-/// When a block counts as final.
+/// The rule that decides when a block counts as final.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Finality {
-    /// Up to the block with the tag `finalized`.
+    /// Blocks are final up to the one with the JSON-RPC tag `finalized`.
     #[default]
     Finalized,
-    /// Up to the block with the tag `safe`.
+    /// Blocks are final up to the one with the JSON-RPC tag `safe`.
     Safe,
-    /// Once this many blocks have followed it.
+    /// A block is final once this many blocks have followed it.
     Depth(u64),
 }
 
-/// The settings that the signers change together.
+/// The bridge settings that are stored in the contracts. Changing them takes a threshold of signers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Settings {
-    /// All of them, in any order: one that is left out is voted out.
+    /// The complete list of signers, in any order. Omitting a current signer is a vote to remove it.
     pub signers: Vec<Signer>,
     pub threshold: u8,
     #[serde(default)]
@@ -107,7 +112,8 @@ pub struct Settings {
     pub paused: bool,
 }
 
-/// The first owners of a bridge. A threshold of them could have kept a hidden way to the tokens, which no later change ends.
+/// The owners and threshold with which a bridge was deployed. They must be trusted permanently, because a threshold of
+/// them could have installed a back door that no later change removes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Founding {
@@ -116,7 +122,7 @@ pub struct Founding {
 }
 
 impl Founding {
-    /// That of a bridge which is deployed with these settings.
+    /// Returns the initial owners and threshold of a bridge deployed with `settings`.
     pub fn of(settings: &Settings) -> Self {
         Self {
             threshold: settings.threshold,
@@ -124,7 +130,8 @@ impl Founding {
         }
     }
 
-    /// Whether all who reach the threshold of `found` also reach this one.
+    /// Returns whether trusting `self` implies trusting the initial owners `found`: their threshold is no lower, and
+    /// they include no other accounts.
     pub fn admits(&self, found: &Self) -> bool {
         found.threshold >= self.threshold && found.accounts.is_subset(&self.accounts)
     }
@@ -138,27 +145,29 @@ pub struct Signer {
     pub account: Address,
 }
 
-/// Limits in the token's smallest unit. One that is absent does not apply.
+/// Limits on transfer amounts, in the token's smallest unit. `None` means no limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase", deny_unknown_fields)]
 pub struct Limits {
-    /// The smallest transfer.
+    /// The minimum amount of one transfer.
     pub minimum: Option<U256>,
-    /// The largest transfer.
+    /// The maximum amount of one transfer.
     pub per_transfer: Option<U256>,
-    /// The most that is delivered in a day, in each direction.
+    /// The maximum amount delivered per day in each direction.
     pub per_day: Option<U256>,
 }
 
-/// The agent's times, in milliseconds. Safety depends on none of them.
+/// The agent's intervals and timeouts, in milliseconds. They do not affect safety.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase", deny_unknown_fields)]
 pub struct Timing {
-    /// The pause between two looks at the chains.
+    /// The pause between two polls of the chains.
     pub poll_ms: u64,
-    /// The time that an agent has for a delivery before the next one tries. It also replaces a transaction that waits this long.
+    /// How long one agent has to deliver a transfer before the next agent tries. A transaction that is pending for this
+    /// long is also replaced.
     pub turn_ms: u64,
-    /// A difference between the chains is reported after this time, since a lagging endpoint causes one too.
+    /// How long an inconsistency between the chains must last before it is reported. A lagging endpoint causes brief
+    /// inconsistencies.
     pub patience_ms: u64,
 }
 
@@ -172,21 +181,22 @@ impl Default for Timing {
     }
 }
 
-/// The text is not a [`Config`].
+/// The error for text that cannot be parsed as a [`Config`].
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct ConfigError(#[from] serde_json::Error);
 
 impl Config {
-    /// Reads the file's text.
+    /// Parses a configuration from JSON.
     ///
     /// # Errors
-    /// A field is missing, unknown or malformed. The message has its line.
+    ///
+    /// Fails if a field is missing, unknown or malformed. The message includes the line number.
     pub fn parse(text: &str) -> Result<Self, ConfigError> {
         Ok(serde_json::from_str(text)?)
     }
 
-    /// The file's text.
+    /// Serialises the configuration as indented JSON.
     pub fn render(&self) -> String {
         // Only a path that is not UTF-8 fails, and the agent then refuses the empty file.
         serde_json::to_string_pretty(self).unwrap_or_default() + "\n"

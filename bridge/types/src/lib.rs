@@ -1,4 +1,9 @@
-//! The files and reports that the operator, the agent of a token bridge and the command line share (spec/bridge.md).
+//! Types that the token bridge's agent shares with the operator and the command line (spec/bridge.md).
+//!
+//! - `config` defines the configuration file that the operator writes and the agent reads.
+//! - `status` defines the agent's response to `GET /status`.
+//! - `problem` defines the faults that a status can report.
+//! - `metrics` names the agent's Prometheus metrics.
 
 mod config;
 pub mod metrics;
@@ -15,25 +20,27 @@ pub use config::{
 pub use problem::{Cause, Problem};
 pub use status::{ChainStatus, Change, Side, Sides, Stage, Status, Sums, Token, Transfer};
 
-/// The agent's program.
+/// The name of the bridge agent's executable.
 pub const PROGRAM: &str = "althing-bridge";
 /// The name of the file with a [`Config`].
 pub const CONFIG_FILE: &str = "agent.json";
 /// The agent's port in a pod. It serves `/livez`, `/metrics` and [`STATUS_PATH`] over plain HTTP.
 pub const PORT: u16 = 9100;
-/// Answers `GET` with a [`Status`].
+/// The HTTP path at which the agent serves its [`Status`].
 pub const STATUS_PATH: &str = "/status";
-/// No [`Status`] is longer, as JSON.
+/// The maximum size of a [`Status`] encoded as JSON, in bytes.
 pub const STATUS_BYTES_MAX: usize = 1 << 20;
 
-/// The arguments of [`PROGRAM`]. It logs to standard error, writes no file, and ends on SIGTERM.
+/// Returns the command-line arguments for starting [`PROGRAM`]. The agent logs to standard error, writes no files and
+/// exits on SIGTERM.
 pub fn arguments(config_file: &str, listen: SocketAddr) -> Vec<String> {
     ["--config", config_file, "--listen", &listen.to_string()]
         .map(str::to_owned)
         .into()
 }
 
-/// Whether `text`, which was read as `address`, is in mixed case and lacks the checksum of EIP-55. Tokens for such an address are lost.
+/// Returns whether `text`, which was parsed as `address`, is in mixed case but fails the EIP-55 checksum. That
+/// indicates a typing error, and tokens sent to such an address would be lost.
 pub fn is_mistyped(address: Address, text: &str) -> bool {
     let is_mixed = text.contains(|it| ('a'..='f').contains(&it)) && text.contains(|it| ('A'..='F').contains(&it));
     is_mixed && address.to_checksum(None) != text

@@ -1,26 +1,26 @@
 //! The names of the agent's metrics. All are gauges with the labels `bridge` and `agency`. `side` is `foreign` or `home`.
 
-/// 1 while the agent has a problem of the label `cause`, a [`crate::Cause`]; otherwise 0.
+/// Gauge that is 1 while the agent has a problem with the [`crate::Cause`] in the label `cause`, and 0 otherwise.
 pub const PROBLEM: &str = "althing_bridge_problem";
-/// 1 while the agent has no problem but warnings.
+/// Gauge that is 1 while the agent has no problems other than warnings.
 pub const READY: &str = "althing_bridge_ready";
-/// The newest block that was read, by `side`.
+/// Gauge of the newest block number that the agent has read, by `side`.
 pub const HEIGHT: &str = "althing_bridge_height";
-/// The newest final block, by `side`.
+/// Gauge of the newest final block number, by `side`.
 pub const FINAL_HEIGHT: &str = "althing_bridge_final_height";
-/// The transfers that ever began on a `side`.
+/// Gauge of the total number of transfers sent, by the `side` of origin.
 pub const SENT: &str = "althing_bridge_transfers_sent";
-/// The transfers from a `side` that are not yet delivered.
+/// Gauge of the number of undelivered transfers, by the `side` of origin.
 pub const UNDER_WAY: &str = "althing_bridge_transfers_under_way";
-/// The longest time for which this agent has seen a final transfer wait.
+/// Gauge of how long this agent has seen the oldest final transfer wait for delivery, in seconds.
 pub const WAITING_SECONDS: &str = "althing_bridge_longest_wait_seconds";
-/// The balance of the agent's account in ether or its like, by `side`.
+/// Gauge of the agent's balance in whole units of the native currency, such as ether, by `side`.
 pub const GAS_BALANCE: &str = "althing_bridge_gas_balance";
-/// The locked tokens. This and the next two count whole tokens.
+/// Gauge of the amount locked on the foreign chain, in whole tokens.
 pub const LOCKED: &str = "althing_bridge_locked_tokens";
-/// The supply of the twin.
+/// Gauge of the supply of the wrapped token, in whole tokens.
 pub const SUPPLY: &str = "althing_bridge_supply_tokens";
-/// The amount of all transfers under way.
+/// Gauge of the total amount of undelivered transfers, in whole tokens.
 pub const UNDER_WAY_TOKENS: &str = "althing_bridge_under_way_tokens";
-/// The number of sides whose contracts differ from the manifest.
+/// Gauge of the number of chains (0 to 2) whose contract settings differ from the manifest.
 pub const CHANGES: &str = "althing_bridge_changes_pending";

@@ -2,26 +2,26 @@
 
 use serde::{Deserialize, Serialize};
 
-/// A fault, in words that hold no URL.
+/// A fault that the agent reports, with a description and a remedy. The texts never contain an endpoint's URL.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Problem {
     pub cause: Cause,
-    /// A sentence without a full stop.
+    /// A description of the fault, as a sentence without a full stop.
     pub message: String,
-    /// The next step for an administrator, likewise.
+    /// What an administrator should do about the fault, as a sentence without a full stop.
     pub remedy: String,
 }
 
-/// The kinds of faults, the gravest first.
+/// The kinds of fault that an agent reports, ordered from most to least severe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Cause {
-    /// The locked tokens do not cover their twins and the transfers under way.
+    /// The locked tokens do not cover the wrapped tokens and the undelivered transfers.
     Deficit,
-    /// A chain has taken back final blocks, and the agencies have not yet reconciled both sides.
+    /// A chain has lost final blocks, and the agencies have not yet reconciled the two chains.
     Unreconciled,
     /// The contracts are missing, or their code or wiring is not that of a bridge.
     WrongContracts,
-    /// The agent's file, or one that it names, cannot be used.
+    /// The agent's configuration file, or a file that it refers to, is unreadable or invalid.
     BadConfig,
     /// The endpoints serve a chain with another id.
     WrongChain,
@@ -31,7 +31,7 @@ pub enum Cause {
     Unreachable,
     /// The agent has not yet read both chains, or one of them lags.
     CatchingUp,
-    /// The contracts do not list the agent's account.
+    /// The contracts do not list the agent's account as a validator.
     NotASigner,
     /// The agent's account cannot pay for a transaction.
     NoGas,
@@ -46,6 +46,7 @@ pub enum Cause {
 }
 
 impl Cause {
+    /// All causes, from most to least severe.
     pub const ALL: [Self; 14] = [
         Self::Deficit,
         Self::Unreconciled,
@@ -63,7 +64,7 @@ impl Cause {
         Self::Undeliverable,
     ];
 
-    /// The name in JSON, metrics and the reasons of conditions.
+    /// Returns the cause's name as used in JSON, metric labels and the reasons of Kubernetes conditions.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Deficit => "Deficit",
@@ -83,17 +84,17 @@ impl Cause {
         }
     }
 
-    /// Whether the agent signs no transfer meanwhile.
+    /// Returns whether a problem with this cause stops the agent from signing transfers.
     pub fn stops(self) -> bool {
         self <= Self::NotASigner
     }
 
-    /// Whether the agent still does all its work. Otherwise it is not ready.
+    /// Returns whether this cause is only a warning, so that the agent keeps working and stays ready.
     pub fn is_warning(self) -> bool {
         self >= Self::FalseSignature
     }
 
-    /// Whether it can pass without an administrator.
+    /// Returns whether a problem with this cause can resolve itself without an administrator.
     pub fn is_transient(self) -> bool {
         matches!(self, Self::Unreachable | Self::CatchingUp | Self::Undeliverable)
     }

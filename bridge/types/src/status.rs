@@ -14,13 +14,15 @@ pub enum Side {
     /// The chain on which the token is locked. Deposits begin here.
     #[default]
     Foreign,
-    /// The group that has the twin. Withdrawals begin here.
+    /// The group on which the wrapped token is minted. Withdrawals begin here.
     Home,
 }
 
 impl Side {
+    /// Both sides of the bridge, the foreign chain first.
     pub const BOTH: [Self; 2] = [Self::Foreign, Self::Home];
 
+    /// Returns the opposite side of the bridge.
     #[must_use]
     pub const fn other(self) -> Self {
         match self {
@@ -29,7 +31,7 @@ impl Side {
         }
     }
 
-    /// The name in JSON and metrics.
+    /// Returns the side's name as used in JSON and metric labels.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Foreign => "foreign",
@@ -37,7 +39,7 @@ impl Side {
         }
     }
 
-    /// The word for a transfer that begins on this side.
+    /// Returns what a transfer from this side is called: "deposit" or "withdrawal".
     pub const fn transfer(self) -> &'static str {
         match self {
             Self::Foreign => "deposit",
@@ -55,7 +57,7 @@ impl std::fmt::Display for Side {
     }
 }
 
-/// A value for each chain.
+/// A pair of values, one for each of the bridge's two chains. It can be indexed by `Side`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sides<T> {
     pub foreign: T,
@@ -63,6 +65,7 @@ pub struct Sides<T> {
 }
 
 impl<T> Sides<T> {
+    /// Creates a pair by calling `value` for each side.
     pub fn from_fn(mut value: impl FnMut(Side) -> T) -> Self {
         Self {
             foreign: value(Side::Foreign),
@@ -97,48 +100,52 @@ impl<T> IndexMut<Side> for Sides<T> {
 pub struct Status {
     /// The agent's account, on both chains.
     pub account: Address,
-    /// The gravest first. A starting agent has [`Cause::CatchingUp`].
+    /// The agent's current problems, most severe first. An agent that is starting reports [`Cause::CatchingUp`].
     pub problems: Vec<Problem>,
-    /// This, `chains` and `sums` are absent until both chains are read.
+    /// The bridged token. Like `chains` and `sums`, it is `None` until both chains have been read.
     pub token: Option<Token>,
     pub chains: Option<Sides<ChainStatus>>,
     pub sums: Option<Sums>,
-    /// One for each side whose contracts differ from this agency's manifest.
+    /// The pending changes of settings: one for each chain whose contracts differ from this agency's manifest.
     pub changes: Vec<Change>,
-    /// At most [`Status::TRANSFERS_MAX`]: those under way, oldest first, then the last that were delivered, newest first.
+    /// Up to [`Status::TRANSFERS_MAX`] transfers: the undelivered ones, oldest first, followed by recently delivered
+    /// ones, newest first.
     pub transfers: Vec<Transfer>,
 }
 
 impl Status {
+    /// The maximum number of transfers that a status lists.
     pub const TRANSFERS_MAX: usize = 50;
 
-    /// The gravest problem that is more than a warning. The agent is ready if there is none.
+    /// Returns the most severe problem that is not merely a warning. The agent is ready if there is none.
     pub fn obstacle(&self) -> Option<&Problem> {
         self.problems.iter().find(|problem| !problem.cause.is_warning())
     }
 
+    /// Returns the first problem with the given cause, if any.
     pub fn problem(&self, cause: Cause) -> Option<&Problem> {
         self.problems.iter().find(|problem| problem.cause == cause)
     }
 }
 
-/// The token, as its twin describes it. Its texts come from a contract: escape them.
+/// The metadata of the bridged token, which the wrapped token shares. The name and symbol come from a contract, so
+/// escape them before display.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Token {
-    /// On the foreign chain. The twin is the router of the group.
+    /// The token's address on the foreign chain. The wrapped token has the address of the group's router contract.
     pub address: Address,
     pub name: String,
     pub symbol: String,
     pub decimals: u8,
 }
 
-/// One chain, and the settings in force on it.
+/// The status of the bridge on one chain: contract addresses, block heights and the settings in force.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ChainStatus {
     pub chain_id: u64,
-    /// Hyperlane's number for the chain.
+    /// The 32-bit identifier of the chain in Hyperlane messages.
     pub domain: u32,
     pub router: Address,
     pub mailbox: Address,
@@ -153,51 +160,55 @@ pub struct ChainStatus {
     pub validators: Vec<Address>,
     pub threshold: u8,
     pub limits: Limits,
-    /// The amount that the daily limit still lets be delivered here.
+    /// The amount that can still be delivered to this chain under the daily limit. `None` if there is no such limit.
     pub left_today: Option<U256>,
     /// Whether only listed accounts may receive transfers that begin here.
     pub has_allow_list: bool,
     pub paused: bool,
-    /// The number of the last reconciliation.
+    /// The bridge's current epoch on this chain. It increases when the agencies reconcile the chains after a loss of
+    /// final blocks.
     pub era: u64,
-    /// The number of transfers that ever began here.
+    /// The total number of transfers sent from this chain.
     pub sent: u64,
-    /// The number of those that are not yet delivered.
+    /// The number of transfers from this chain that are not yet delivered.
     pub under_way: u64,
 }
 
-/// The sums of the continuous check. `locked` must be at least `supply` plus `under_way`.
+/// The totals with which the agent checks that the wrapped token is fully backed: `locked` must be at least `supply`
+/// plus `under_way`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Sums {
     pub locked: U256,
-    /// Of the twin.
+    /// The total supply of the wrapped token.
     pub supply: U256,
-    /// In both directions.
+    /// The total amount of undelivered transfers in both directions.
     pub under_way: U256,
 }
 
 impl Sums {
-    /// The amount that the lock lacks, or 0.
+    /// Returns the amount by which the locked tokens fall short of the wrapped supply plus undelivered transfers, or 0
+    /// if they suffice.
     pub fn deficit(&self) -> U256 {
         self.supply.saturating_add(self.under_way).saturating_sub(self.locked)
     }
 }
 
-/// The next transaction of a side's Safe, as this agency's manifest asks for it.
+/// A pending change of the bridge's settings on one chain: the next Safe transaction that this agency's manifest calls
+/// for.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Change {
     pub side: Side,
-    /// Its effect, in words.
+    /// A human-readable description of the change.
     pub summary: String,
-    /// The owners of the Safe who have signed it.
+    /// The owners of the Safe who have signed the change.
     pub signers: Vec<Address>,
     pub needed: u8,
 }
 
 impl Change {
-    /// Whether it lacks only its execution.
+    /// Returns whether the change has enough signatures to be executed.
     pub fn is_signed(&self) -> bool {
         self.signers.len() >= usize::from(self.needed)
     }
@@ -211,25 +222,26 @@ pub struct Transfer {
     pub id: B256,
     pub origin: Side,
     pub nonce: u32,
-    /// The transaction and the block in which it began.
+    /// The hash of the transaction that sent the transfer on its origin chain.
     pub transaction: B256,
     pub block: u64,
     pub recipient: Address,
     pub amount: U256,
     pub stage: Stage,
-    /// The validators of the destination who have signed it. Empty once it is delivered.
+    /// The destination's validators that have signed the transfer. Empty once it is delivered.
     pub signers: Vec<Address>,
-    /// While it is deliverable: the input of a call to the destination's mailbox, which anybody may send.
+    /// The call data that delivers the transfer, which anybody may send to the destination's mailbox contract. Present
+    /// only in the stage `Deliverable`.
     pub delivery: Option<Bytes>,
 }
 
 /// The progress of a transfer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Stage {
-    /// Its block is not yet final.
+    /// The block that contains the transfer is not yet final.
     #[default]
     Confirming,
-    /// It has too few signatures.
+    /// The transfer is final, but too few validators have signed it.
     Signing,
     Deliverable,
     Delivered,
