@@ -1,4 +1,7 @@
-//! The parts of the contracts' interfaces that we use. `Hook`, `Founder` and `Trial` are in `bridge/contracts`.
+//! Solidity interfaces of the bridge's contracts, limited to the functions and events that this crate uses.
+//!
+//! The sources of `Hook`, `Founder` and `Trial` are in `bridge/contracts`. The other interfaces belong to ERC-20,
+//! Hyperlane and Safe.
 
 #![allow(clippy::too_many_arguments, reason = "Safe's functions have ten")]
 
@@ -34,7 +37,8 @@ sol! {
         function defaultHook() returns (address);
     }
 
-    /// The lock on the foreign chain, and the twin on the group.
+    /// Hyperlane's token router, which sends and receives transfers. On the foreign chain it holds the locked tokens,
+    /// and on the group it is the wrapped token.
     interface Router {
         function transferRemote(uint32 destination, bytes32 recipient, uint256 amount) returns (bytes32);
         function enrollRemoteRouter(uint32 domain, bytes32 router);
@@ -48,7 +52,8 @@ sol! {
 
     interface Lock {
         function initialize(address hook, address ism, address owner);
-        /// The tokens that others have put into the lock as a vault. They back nothing.
+        /// Returns the amount that third parties have deposited by using the lock contract as a vault. These tokens do
+        /// not back the wrapped token.
         function totalAssets() returns (uint256);
         function allowedRebalancers() returns (address[]);
     }
@@ -81,7 +86,8 @@ sol! {
         function addOwnerWithThreshold(address owner, uint256 threshold);
         function removeOwner(address previous, address owner, uint256 threshold);
         function changeThreshold(uint256 threshold);
-        /// Of MultiSendCallOnly, whose code a Safe borrows.
+        /// Executes a packed list of calls. The function belongs to `MultiSendCallOnly`, which a Safe runs by a
+        /// delegate call.
         function multiSend(bytes transactions);
     }
 
@@ -106,7 +112,8 @@ sol! {
             uint256 daily;
         }
 
-        /// `kind` is 0 for a deposit, 1 for a withdrawal and 2 for a Safe's transaction; `subject` is its id or hash.
+        /// A signature that an agent publishes for the other agents. `kind` is 0 for a deposit, 1 for a withdrawal and
+        /// 2 for a Safe transaction. `subject` is the transfer's id or the transaction's hash.
         struct Entry {
             bytes32 subject;
             uint8 kind;
@@ -124,7 +131,7 @@ sol! {
         function publish(Entry[] entries);
         function configure(Limits limits, bool paused, bool restricted, address[] add, address[] remove);
         function setEra(uint64 era);
-        /// Reverts with the reason for which this transfer would be refused now.
+        /// Checks a transfer without making it, and reverts with the reason if the hook would refuse it now.
         function check(bytes32 recipient, uint256 amount);
         function limits() returns (Limits);
         function left() returns (uint256 toLeave, uint256 toArrive);
@@ -149,7 +156,7 @@ sol! {
         function codeHash(address made) returns (bytes32);
     }
 
-    /// The terms on which a bridge was founded. Both founders keep them.
+    /// The parameters with which a bridge was deployed. The `Founder` contract on each chain stores them.
     struct Charter {
         uint64 foreignChainId;
         uint64 homeChainId;
@@ -169,7 +176,7 @@ sol! {
     }
 }
 
-/// A call of a contract, without coins.
+/// A contract call that transfers no native currency: the target address and the call data.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Call {
     pub to: Address,
@@ -177,6 +184,7 @@ pub struct Call {
 }
 
 impl Call {
+    /// Creates a call of the contract at `to` by ABI-encoding `function`.
     pub fn new(to: Address, function: &impl SolCall) -> Self {
         let data = function.abi_encode().into();
         Self { to, data }

@@ -1,4 +1,5 @@
-//! Compiled contracts. Ours are in the program. Those of Hyperlane and Safe are files, of which it has only the hashes.
+//! The bytecode of the bridge's contracts. This project's own contracts are embedded in the program. Those of Hyperlane
+//! and Safe are loaded from files and checked against embedded hashes.
 
 use std::collections::BTreeMap;
 use std::env;
@@ -8,20 +9,23 @@ use std::sync::LazyLock;
 use alloy_primitives::{Address, B256, Bytes, b256, hex, keccak256};
 use anyhow::{Context, ensure};
 
-/// Beside the program, or in the cache, where `scripts/setup.sh bridge` puts it.
+/// The folder with the Hyperlane and Safe bytecode, relative to the program's directory or to the cache, where
+/// `scripts/setup.sh bridge` installs it.
 const FOLDER: &str = "bridge-contracts/hyperlane-12.1.0-safe-1.4.1";
 
 pub(crate) static HOOK: LazyLock<Bytes> = LazyLock::new(|| own(include_str!("../contracts/Hook.hex")));
 pub(crate) static FOUNDER: LazyLock<Bytes> = LazyLock::new(|| own(include_str!("../contracts/Founder.hex")));
 pub(crate) static SPAWNER: LazyLock<Bytes> = LazyLock::new(|| own(include_str!("../contracts/Spawner.hex")));
-/// Code to run, whereas all others create a contract.
+/// The bytecode of the contract that simulates a token transfer before deployment. Unlike the other artifacts, it is
+/// runtime code rather than creation code.
 pub(crate) static TRIAL: LazyLock<Bytes> = LazyLock::new(|| own(include_str!("../contracts/Trial.hex")));
 
 pub(crate) fn own(digits: &str) -> Bytes {
     digits.parse().unwrap_or_default()
 }
 
-/// The name of a file, and the Keccak-256 of the creation code in it.
+/// Identifies a third-party contract by its file name (without `.hex`) and the expected Keccak-256 hash of its creation
+/// code.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Pinned(&'static str, pub B256);
 
@@ -54,19 +58,24 @@ pub(crate) const TWIN: Pinned = Pinned(
     b256!("adc8ea2f8932b7e3fd6c159c044d48de1d7fea23dcdd4201656734acca107e1b"),
 );
 
-/// The creation code of a proxy that nobody can point elsewhere (ERC-1167).
+/// Returns the creation code of a minimal, non-upgradeable proxy (ERC-1167) for the contract at `code`.
 pub(crate) fn clone_of(code: Address) -> Vec<u8> {
     let before = hex!("3d602d80600a3d3981f3363d3d373d3d3d363d73");
     let after = hex!("5af43d82803e903d91602b57fd5bf3");
     [&before[..], &code[..], &after[..]].concat()
 }
 
-/// The contracts of Hyperlane and Safe. Only a deployment needs them.
+/// The creation code of the Hyperlane and Safe contracts, by hash. It is needed only to deploy a bridge.
 #[derive(Clone, Debug)]
 pub struct Artifacts(BTreeMap<B256, Bytes>);
 
 impl Artifacts {
-    /// Reads them from beside this program, or else from the cache: `ALTHING_CACHE` or `~/.cache/althing`.
+    /// Loads the contracts' bytecode from the program's directory, or else from the cache (`ALTHING_CACHE` or
+    /// `~/.cache/althing`).
+    ///
+    /// # Errors
+    ///
+    /// Fails if a file is missing, unreadable or does not have the expected hash.
     pub fn find() -> anyhow::Result<Self> {
         let beside = env::current_exe().ok().and_then(|it| Some(it.parent()?.to_owned()));
         let in_home = || env::var_os("HOME").map(|home| Path::new(&home).join(".cache/althing"));

@@ -1,4 +1,8 @@
-//! The transactions of a side's Safe. Agencies that declare the same settings derive the same transaction.
+//! Builds the transactions that change a bridge's settings.
+//!
+//! On each chain, a Safe (a multi-signature wallet) owns the bridge's contracts. Its next transaction is derived from
+//! the difference between the declared settings and those in force, so agencies that declare the same settings sign the
+//! same transaction.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,22 +15,23 @@ use crate::deployment::{Contracts, Deployment};
 use crate::key::Signature;
 use crate::settings::{InvalidSettings, LIST_STEP, OnChain, accounts, check_settings};
 
-/// The head of a Safe's list of owners.
+/// The sentinel address that marks the start and end of a Safe's linked lists of owners and modules.
 pub(crate) const SENTINEL: Address = Address::with_last_byte(1);
 const DELEGATE_CALL: u8 = 1;
 
-/// Calls that a Safe makes, all or none.
+/// A batch of calls that a Safe multi-signature wallet executes atomically.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SafeTransaction {
     /// The digest that the owners sign. It covers the chain, the Safe and its nonce.
     pub hash: B256,
-    /// Its effect, in words.
+    /// A human-readable description of what the transaction changes.
     pub summary: String,
     safe: Address,
     message: SafeTx,
 }
 
 impl SafeTransaction {
+    /// Creates the transaction that makes `calls` from the Safe in `contracts`, under the Safe's `nonce`.
     pub fn new(contracts: &Contracts, nonce: u64, calls: &[Call], summary: String) -> Self {
         let packed = calls.iter().flat_map(|call| {
             let length = U256::from(call.data.len()).to_be_bytes::<32>();
@@ -54,10 +59,11 @@ impl SafeTransaction {
         }
     }
 
-    /// The call that executes it, if enough of the present owners are among the checked `signatures`. Anybody may send it.
+    /// Returns the call that executes this transaction, which any account may send, or `None` if too few current owners
+    /// have signed. The caller must have verified `signatures`.
     pub fn execution(&self, on_chain: &OnChain, signatures: &BTreeMap<Address, Signature>) -> Option<Call> {
         let needed = usize::from(on_chain.owners_threshold);
-        // A Safe wants them by ascending address.
+        // A Safe requires signatures in ascending order of the signers' addresses.
         let of_owners = signatures.iter().filter(|(it, _)| on_chain.owners.contains(it));
         let signed: Vec<_> = of_owners.take(needed).map(|(_, it)| it.bytes()).collect();
         let function = Safe::execTransactionCall {
@@ -71,9 +77,14 @@ impl SafeTransaction {
     }
 }
 
-/// The next transaction that brings a side to the `desired` settings; none if it has them. A long allow-list takes several.
+/// Returns the next Safe transaction that moves the contracts on `side` towards the `desired` settings, or `None` if
+/// they already match. A large change of the allow-list takes several transactions.
 ///
-/// Validators and owners change in one transaction. A transfer under way then needs signatures of the new validators.
+/// Validators and owners change in one transaction. Pending transfers then need the signatures of the new validators.
+///
+/// # Errors
+///
+/// Fails if `check_settings` rejects `desired`.
 pub fn next_change(
     deployment: &Deployment,
     side: Side,
@@ -121,7 +132,8 @@ pub fn next_change(
     Ok((!calls.is_empty()).then(|| SafeTransaction::new(contracts, on_chain.safe_nonce, &calls, effects.join(", "))))
 }
 
-/// Adds before it removes, so that the Safe never has fewer owners than its threshold.
+/// Returns the calls that set the Safe's owners to `wanted` and its threshold to `threshold`. Additions come before
+/// removals, so that the Safe never has fewer owners than its threshold.
 fn owner_calls(safe: Address, on_chain: &OnChain, wanted: &[Address], threshold: u8) -> Vec<Call> {
     let mut calls = Vec::new();
     let mut owners = on_chain.owners.clone();

@@ -1,4 +1,8 @@
-//! Deploys both sides. The chains are the only record, so the same call continues after an interruption.
+//! Deploys a bridge's contracts on both chains.
+//!
+//! After checking the token, it creates a `Founder` contract on each chain. That contract creates and configures all
+//! the others in four transactions, and the result is verified. Progress is recorded only on the chains, so repeating
+//! the call resumes an interrupted deployment.
 
 use alloy_primitives::{Address, B256, Bytes, TxKind, U256};
 use alloy_sol_types::{SolCall, SolValue};
@@ -15,21 +19,28 @@ use crate::script;
 use crate::settings::{LIST_STEP, accounts, check_settings};
 use crate::verify::verify;
 
-/// An unfinished deployment is found if it began within so many transactions of the account.
+/// How many of the deploying account's latest transactions are searched for a deployment to resume.
 const NONCES_SEARCHED: u64 = 32;
 const NAME_CHARACTERS_MAX: usize = 64;
 
-/// A chain, and the account that deploys there. It pays for gas, and keeps no power.
+/// A client for one chain and the key of the account that deploys there. The account pays for gas, and retains no
+/// control over the bridge.
 #[derive(Clone, Copy, Debug)]
 pub struct Party<'a> {
     pub client: &'a Client,
     pub key: &'a Key,
 }
 
-/// Deploys a bridge, or finishes or finds one that these accounts began with these settings. `progress` gets a line before each step.
+/// Deploys a bridge for `token`. If the same accounts recently began a deployment with the same settings, that one is
+/// completed and returned. `progress` receives a message before each step.
 ///
-/// The account on the foreign chain must hold some of the token, for a simulated transfer. `paused`, and the allow-list beyond its
-/// first 64 accounts, are left to the agents.
+/// The account on the foreign chain must hold some of the token, for a simulated transfer. The agents later apply
+/// `paused` and any allow-list entries beyond the first 64.
+///
+/// # Errors
+///
+/// Fails if the settings are invalid, both chains have the same Hyperlane domain, the token cannot be bridged, or a
+/// request, a transaction or the final verification fails.
 pub async fn deploy(
     parties: Sides<Party<'_>>,
     token: Address,
@@ -97,10 +108,13 @@ fn failure(side: Side, party: Party<'_>) -> String {
     format!("deploy on {side} as {account} (the same command continues from here)")
 }
 
-/// A founder, and its transcript.
+/// The address of an existing `Founder` contract and the hash of the deployment steps that it has run (zero for none).
+/// `None` if no such contract was found.
 type Found = Option<(Address, B256)>;
 
-/// A founder that has begun knows its second side, and is of no use with another.
+/// Returns those of the `found` `Founder` contracts with which a deployment can be resumed: both if they belong
+/// together, and otherwise only those that have run no step. The steps include addresses on the other chain, so a
+/// half-finished deployment cannot be paired with a different counterpart.
 fn usable(found: Sides<Found>, charter: &Charter, chain_ids: Sides<u64>) -> Sides<Found> {
     let founders = Sides::from_fn(|side| found[side].unwrap_or_default().0);
     let deployment = Deployment::new(charter.token, chain_ids, founders);
@@ -119,7 +133,8 @@ impl Party<'_> {
         deployer.create(nonce).create2_from_code(B256::ZERO, code)
     }
 
-    /// The account's newest founder with these terms.
+    /// Searches the account's recent transactions for the newest `Founder` contract with the encoded deployment
+    /// parameters `terms`.
     async fn find(&self, terms: &Bytes) -> anyhow::Result<Found> {
         let next = self.client.nonce(self.key.address(), Block::Latest).await?;
         for nonce in (next.saturating_sub(NONCES_SEARCHED)..next).rev() {
@@ -150,7 +165,7 @@ async fn charter(
 ) -> anyhow::Result<Charter> {
     let decimals = client.call(token, &Erc20::decimalsCall, Block::Latest).await;
     let decimals = decimals.with_context(|| format!("spec.token {token} is no ERC-20 token of the foreign chain"))?;
-    // Both are optional, and some old tokens give them in another form.
+    // ERC-20 makes `name` and `symbol` optional, and some old tokens do not return them as strings.
     let text = |answer| match answer {
         Ok(text) => Ok(shortened(text)),
         Err(crate::rpc::Error::Reverted(_) | crate::rpc::Error::OtherContract { .. }) => Ok("TOKEN".to_owned()),
@@ -175,7 +190,8 @@ fn shortened(text: String) -> String {
     text.chars().take(NAME_CHARACTERS_MAX).collect()
 }
 
-/// Simulates a transfer. A lock that gets less than it is told would mint more than it holds.
+/// Simulates a transfer of the token, and fails unless exactly the stated amount leaves and arrives. With a token that
+/// takes a fee, the bridge would mint more than it has locked.
 async fn try_token(Party { client, key }: Party<'_>, charter: &Charter) -> anyhow::Result<()> {
     let account = key.address();
     let token = charter.token;

@@ -1,4 +1,5 @@
-//! The addresses of a bridge, and the calls and digests that follow from them.
+//! The addresses of a bridge's contracts, and the messages, digests and calls of transfers between them. All addresses
+//! on a chain are derived from that of its `Founder` contract, without I/O.
 
 use std::collections::BTreeMap;
 
@@ -10,24 +11,26 @@ use crate::key::Signature;
 use crate::message::Message;
 use crate::settings::OnChain;
 
-/// Hyperlane's number for a chain: its id if that fits 32 bits, and otherwise a hash of it.
+/// Returns the Hyperlane domain (a 32-bit chain identifier) for `chain_id`: the id itself if it fits, and otherwise a
+/// hash of it.
 pub fn domain(chain_id: u64) -> u32 {
     u32::try_from(chain_id).unwrap_or_else(|_| {
         let [first, second, third, fourth, ..] = keccak256(chain_id.to_be_bytes()).0;
-        // The ids of public chains are nearly all in the lower half.
+        // Set the top bit to avoid collisions: nearly all public chains have ids below 2^31.
         u32::from_be_bytes([first | 0x80, second, third, fourth])
     })
 }
 
-/// The contracts on one chain.
+/// The addresses of a bridge's contracts on one chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Contracts {
     pub chain_id: u64,
     pub domain: u32,
-    /// The address in `spec.contracts`. It has created the others, in this order.
+    /// The `Founder` contract, whose address is given in `spec.contracts`. It creates the other contracts, in the order
+    /// of the following fields.
     pub founder: Address,
     pub safe_code: Address,
-    /// The owner of everything.
+    /// The Safe multi-signature wallet that owns the bridge's contracts on this chain.
     pub safe: Address,
     pub multi_send: Address,
     pub multisig_code: Address,
@@ -35,7 +38,8 @@ pub struct Contracts {
     pub multisig: Address,
     pub mailbox: Address,
     pub hook: Address,
-    /// The lock on the foreign chain, the twin on the group.
+    /// Hyperlane's token router. It holds the locked tokens on the foreign chain, and is the wrapped token on the
+    /// group.
     pub router: Address,
 }
 
@@ -56,7 +60,7 @@ impl Contracts {
         }
     }
 
-    /// All that the founder creates, with their names in messages.
+    /// Returns the display name and address of each contract that the `Founder` contract creates, in order of creation.
     pub const fn created(&self) -> [(&'static str, Address); 8] {
         [
             ("Safe's code", self.safe_code),
@@ -71,27 +75,30 @@ impl Contracts {
     }
 }
 
-/// A bridge as its manifest names it. Only [`crate::verify`] tells whether it exists.
+/// The addresses of a bridge on both chains, as derived from its manifest. Use [`crate::verify`] to check that the
+/// contracts exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Deployment {
-    /// On the foreign chain.
+    /// The address of the bridged ERC-20 token on the foreign chain.
     pub token: Address,
     pub sides: Sides<Contracts>,
 }
 
 impl Deployment {
+    /// Derives all contract addresses from those of the two `Founder` contracts.
     pub fn new(token: Address, chain_ids: Sides<u64>, founders: Sides<Address>) -> Self {
         let sides = Sides::from_fn(|side| Contracts::new(chain_ids[side], founders[side]));
         Self { token, sides }
     }
 
+    /// Returns the deployment that an agent's configuration describes.
     pub fn of(config: &Config) -> Self {
         let chain_ids = Sides::from_fn(|side| config.chains[side].chain_id);
         let founders = Sides::from_fn(|side| config.chains[side].contracts);
         Self::new(config.token, chain_ids, founders)
     }
 
-    /// The token or its twin.
+    /// Returns the token's address on `side`: the original on the foreign chain, or the wrapped token on the group.
     pub const fn token_on(&self, side: Side) -> Address {
         match side {
             Side::Foreign => self.token,
@@ -99,7 +106,8 @@ impl Deployment {
         }
     }
 
-    /// The call that begins a transfer. A deposit first needs an approval of the router.
+    /// Returns the call that sends `amount` from the chain `origin` to `recipient` on the other chain. Before a
+    /// deposit, the sender must give the router an ERC-20 allowance.
     pub fn transfer(&self, origin: Side, recipient: Address, amount: U256) -> Call {
         let function = Router::transferRemoteCall {
             destination: self.sides[origin.other()].domain,
@@ -109,7 +117,7 @@ impl Deployment {
         Call::new(self.sides[origin].router, &function)
     }
 
-    /// The message of a transfer.
+    /// Builds the Hyperlane message for a transfer from the chain `origin`.
     pub fn message(&self, origin: Side, nonce: u32, recipient: Address, amount: U256) -> Message {
         let from = &self.sides[origin];
         let to = &self.sides[origin.other()];
@@ -124,18 +132,20 @@ impl Deployment {
         }
     }
 
-    /// Reads the message of a `Dispatch`. None unless it is a transfer of this bridge from `origin`.
+    /// Decodes the message in a mailbox's `Dispatch` event. Returns `None` unless it is a transfer of this bridge from
+    /// `origin`.
     pub fn decode(&self, origin: Side, bytes: &[u8]) -> Option<Message> {
         Message::decode(bytes).filter(|it| *it == self.message(origin, it.nonce, it.recipient, it.amount))
     }
 
-    /// Hyperlane's checkpoint, with the mailbox in place of a Merkle tree and the destination's era in place of its root.
+    /// Returns the Merkle tree address, root and index of the Hyperlane checkpoint for `message`. This bridge has no
+    /// Merkle tree, and fills them with the origin's mailbox, the destination's epoch and the message's nonce.
     fn checkpoint(&self, origin: Side, message: &Message, era: u64) -> (B256, B256, [u8; 4]) {
         let tree = self.sides[origin].mailbox.into_word();
         (tree, U256::from(era).into(), message.nonce.to_be_bytes())
     }
 
-    /// The digest that validators sign.
+    /// Returns the digest that validators sign to approve `message` in the epoch `era`.
     pub fn digest(&self, origin: Side, message: &Message, era: u64) -> B256 {
         let (tree, root, index) = self.checkpoint(origin, message, era);
         let domain = keccak256([&message.origin.to_be_bytes()[..], &tree[..], b"HYPERLANE"].concat());
@@ -144,7 +154,8 @@ impl Deployment {
         ))
     }
 
-    /// The call that delivers with exactly these signatures, which must be in the order of the validators.
+    /// Returns the call that delivers `message` to the destination's mailbox with exactly these `signatures`. They must
+    /// be in the order of the validator list.
     pub fn process(&self, origin: Side, message: &Message, era: u64, signatures: &[Signature]) -> Call {
         let (tree, root, index) = self.checkpoint(origin, message, era);
         let mut metadata = [&tree[..], &root[..], &index[..]].concat();
@@ -156,7 +167,8 @@ impl Deployment {
         Call::new(self.sides[origin.other()].mailbox, &function)
     }
 
-    /// The call that delivers, if enough of the destination's present validators are among the checked `signatures` of its era.
+    /// Returns the call that delivers `message`, or `None` if too few of the destination's current validators have
+    /// signed. The caller must have verified `signatures` for the destination's epoch.
     pub fn delivery(
         &self,
         origin: Side,

@@ -1,4 +1,4 @@
-//! An account's key: signatures of digests and of Ethereum's transactions.
+//! The private key of an Ethereum account, and the signing of digests and transactions with it.
 
 use std::fmt;
 
@@ -17,12 +17,12 @@ pub struct Key {
     address: Address,
 }
 
-/// The error repeats nothing of the text.
+/// The error for input that is not a valid secp256k1 private key. It never quotes the input.
 #[derive(Debug, thiserror::Error)]
 #[error("it is no secp256k1 key; accepted are unencrypted PEM and 64 hex digits")]
 pub struct KeyError;
 
-/// A signature as contracts take it: `v` is 27 or 28.
+/// A recoverable ECDSA signature in the form that contracts expect, with `v` equal to 27 or 28.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Signature {
     pub r: B256,
@@ -34,11 +34,11 @@ pub struct Signature {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Fees {
     pub max: u128,
-    /// Absent on a chain without EIP-1559, where all of `max` is paid.
+    /// The priority fee per unit of gas. `None` on a chain without EIP-1559, where the full price `max` is paid.
     pub tip: Option<u128>,
 }
 
-/// A transaction that moves no coins.
+/// An unsigned Ethereum transaction that transfers no native currency.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unsigned {
     pub chain_id: u64,
@@ -50,24 +50,27 @@ pub struct Unsigned {
 }
 
 impl Key {
+    /// Creates a key from its 32 secret bytes. Fails if they are not a valid secp256k1 private key.
     pub fn from_secret(secret: &[u8; 32]) -> Result<Self, KeyError> {
         let secret = SecretKey::from_secret_bytes(*secret).map_err(|_| KeyError)?;
         let address = address(&PublicKey::from_secret_key(&secret));
         Ok(Self { secret, address })
     }
 
-    /// Reads PEM, or the hex digits that Ethereum's tools print.
+    /// Parses a private key from unencrypted PEM, or from the 64 hex digits that Ethereum tools print. Fails on any
+    /// other input.
     pub fn parse(text: &str) -> Result<Self, KeyError> {
         let digits = hex::decode_to_array(text.trim()).map(Zeroizing::new);
         let secret = digits.or_else(|_| StandardSuite.account_secret(text));
         Self::from_secret(&*secret.map_err(|_| KeyError)?)
     }
 
+    /// Returns the address of the key's account.
     pub const fn address(&self) -> Address {
         self.address
     }
 
-    /// The same digest always gives the same signature (RFC 6979).
+    /// Signs `digest`. The signature is deterministic (RFC 6979).
     pub fn sign(&self, digest: B256) -> Signature {
         let signed = RecoverableSignature::sign_ecdsa_recoverable(Message::from_digest(digest.0), &self.secret);
         let (recovery, compact) = signed.serialize_compact();
@@ -78,7 +81,7 @@ impl Key {
         }
     }
 
-    /// The hash, and the argument of `eth_sendRawTransaction`.
+    /// Signs a transaction, and returns its hash and its encoding for `eth_sendRawTransaction`.
     pub fn sign_transaction(&self, unsigned: &Unsigned) -> (B256, Bytes) {
         let sign = |digest| {
             let Signature { r, s, v } = self.sign(digest);
@@ -121,7 +124,8 @@ impl fmt::Debug for Key {
 }
 
 impl Signature {
-    /// None for a signature that a contract would refuse or misread: one such would spoil a delivery with enough good ones.
+    /// Recovers the address that signed `digest`. Returns `None` for a signature that the contracts would reject or
+    /// misinterpret, because including it would make an otherwise valid delivery fail.
     pub fn signer(&self, digest: B256) -> Option<Address> {
         // A Safe takes another `v` for another kind of approval, and Hyperlane refuses a high `s`.
         let low = alloy_primitives::Signature::from_scalars_and_parity(self.r, self.s, false).normalize_s();
@@ -133,6 +137,7 @@ impl Signature {
         Some(address(&signature.recover(Message::from_digest(digest.0)).ok()?))
     }
 
+    /// Returns the signature encoded as `r`, `s` and `v`.
     pub fn bytes(&self) -> [u8; 65] {
         let mut bytes = [self.v; 65];
         bytes[..32].copy_from_slice(self.r.as_slice());

@@ -1,9 +1,27 @@
-//! The token bridge: its contracts on two chains, and the agent that each agency runs.
+//! A token bridge between a foreign EVM chain and a group, built on Hyperlane's contracts (spec/bridge.md).
+//!
+//! The bridge locks an ERC-20 token on the foreign chain and mints a wrapped token on the group. Each signing agency
+//! runs an agent, and a transfer needs the signatures of a threshold of agents. On each chain, a Safe (a
+//! multi-signature wallet) of the same agents owns the contracts. The contracts are deployed, checked and changed as
+//! follows:
 //!
 //! ```text
 //! Settings ─▶ script ─▶ deploy ─▶ two chains ─▶ verify ─▶ OnChain ─▶ change ─▶ a transaction of a Safe
 //!              pure       io         rpc          io                  pure
 //! ```
+//!
+//! # Modules
+//!
+//! - `abi` and `artifacts` hold the contracts' interfaces and bytecode. This project's own contracts are in
+//!   `bridge/contracts`.
+//! - `deployment` and `message` derive the contract addresses, and the messages and digests of transfers.
+//! - `script` lists the deployment steps, and `deploy` runs them on both chains.
+//! - `verify` checks deployed contracts and reads their settings.
+//! - `settings` validates declared settings, and `change` derives the Safe transaction that applies them.
+//! - `state` reads balances and the progress of transfers without an agent.
+//! - `agent` signs and delivers transfers. It runs as the program `althing-bridge`.
+//! - `rpc` is a client for Ethereum's JSON-RPC, and `key` signs digests and transactions.
+//! - `testing` provides fixtures for tests.
 
 pub mod abi;
 pub mod agent;

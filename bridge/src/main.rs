@@ -33,7 +33,7 @@ async fn main() -> anyhow::Result<()> {
         .with_ansi(std::io::stderr().is_terminal())
         .init();
     let listener = match TcpListener::bind(listen).await {
-        // A kernel without IPv6.
+        // Fall back to IPv4 if the kernel has no IPv6.
         Err(_) if listen.ip() == Ipv6Addr::UNSPECIFIED => {
             TcpListener::bind((Ipv4Addr::UNSPECIFIED, listen.port())).await
         }

@@ -1,20 +1,20 @@
-//! A transfer as Hyperlane's mailboxes carry it.
+//! The encoding of a token transfer as a Hyperlane message.
 
 use alloy_primitives::{Address, B256, Bytes, U256, keccak256};
 
 const VERSION: u8 = 3;
 
-/// A message between two routers.
+/// A Hyperlane message that carries one token transfer from the router contract on one chain to that on the other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Message {
-    /// Counts the transfers of the origin, from 0 and without gaps.
+    /// The transfer's sequence number on its origin chain, counted from 0 without gaps.
     pub nonce: u32,
-    /// This and `destination` are domains.
+    /// The Hyperlane domain (chain identifier) of the chain that sends the message.
     pub origin: u32,
-    /// The router of the origin.
+    /// The address of the router contract on the origin chain.
     pub sender: Address,
     pub destination: u32,
-    /// The router of the destination.
+    /// The address of the router contract on the destination chain.
     pub receiver: Address,
     /// The account that gets the tokens.
     pub recipient: Address,
@@ -22,6 +22,7 @@ pub struct Message {
 }
 
 impl Message {
+    /// Encodes the message in Hyperlane's format, version 3.
     pub fn encode(&self) -> Bytes {
         let parts: [&[u8]; 8] = [
             &[VERSION],
@@ -36,7 +37,7 @@ impl Message {
         parts.concat().into()
     }
 
-    /// None unless these are exactly the bytes that [`Self::encode`] gives.
+    /// Decodes a message. Returns `None` unless `bytes` is exactly what [`Self::encode`] produces for it.
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         let number = |at: usize| Some(u32::from_be_bytes(*bytes.get(at..)?.first_chunk()?));
         let word = |at: usize| Some(B256::from(*bytes.get(at..)?.first_chunk::<32>()?));
@@ -52,6 +53,7 @@ impl Message {
         (message.encode().as_ref() == bytes).then_some(message)
     }
 
+    /// Returns the message id, which is the Keccak-256 hash of the encoded message.
     pub fn id(&self) -> B256 {
         keccak256(self.encode())
     }

@@ -1,6 +1,8 @@
-//! The steps that found one side. `deploy` has a founder take them, and `verify` compares the founder's hash of them (ADR 0085).
+//! The steps that create and configure a bridge's contracts on one chain (ADR 0085).
 //!
-//! A change here, or in the code of hook or founder, makes every existing bridge fail that check.
+//! `deploy` has the `Founder` contract run these steps. That contract keeps a running hash of them, its *transcript*,
+//! which `verify` compares with the expected value. Changing the steps, or the code of `Hook` or `Founder`, therefore
+//! makes every existing bridge fail verification.
 
 use alloy_primitives::{Address, B256, Bytes, U256, keccak256};
 use alloy_sol_types::{SolCall, SolValue};
@@ -12,13 +14,14 @@ use crate::deployment::Deployment;
 
 #[derive(Debug)]
 enum Step {
-    /// A creation, with the arguments of the constructor.
+    /// Creates a Hyperlane or Safe contract with the given encoded constructor arguments.
     Pinned(Pinned, Vec<u8>),
     Own(Vec<u8>, Vec<u8>),
     Call(Address, Vec<u8>),
 }
 
-/// The steps of one transaction. No contract is left open to initialize after it.
+/// The deployment steps that run in one transaction. A contract is initialised in the batch that creates it, so that
+/// nobody else can initialise it first.
 #[derive(Debug)]
 pub(crate) struct Batch {
     pub name: &'static str,
@@ -26,7 +29,7 @@ pub(crate) struct Batch {
 }
 
 impl Batch {
-    /// The founder's transcript after these steps.
+    /// Returns the `Founder` contract's running hash of deployment steps after this batch, given the hash `before` it.
     pub(crate) fn transcript(&self, before: B256) -> B256 {
         self.steps.iter().fold(before, |transcript, step| {
             let (to, code, data) = match step {
@@ -52,13 +55,13 @@ impl Batch {
     }
 }
 
-/// The creation code of a founder.
+/// Returns the creation code of a `Founder` contract, including its constructor arguments.
 pub(crate) fn founder_code(deployer: Address, charter: &Bytes) -> Bytes {
     let arguments = (deployer, charter.clone()).abi_encode_params();
     [&artifacts::FOUNDER[..], &arguments].concat().into()
 }
 
-/// The founder's transcript before each batch, and after the last.
+/// Returns the `Founder` contract's running hash of deployment steps before each batch and after the last.
 pub(crate) fn transcripts(batches: &[Batch]) -> Vec<B256> {
     let after = batches.iter().scan(B256::ZERO, |transcript, batch| {
         *transcript = batch.transcript(*transcript);
@@ -67,7 +70,8 @@ pub(crate) fn transcripts(batches: &[Batch]) -> Vec<B256> {
     [B256::ZERO].into_iter().chain(after).collect()
 }
 
-/// The creations are in the order of [`crate::Contracts::created`]. Each batch needs less than the 2^24 gas of EIP-7825.
+/// Returns the four transactions' worth of steps that deploy the bridge on `side`. Contracts are created in the order
+/// of [`crate::Contracts::created`]. Each batch needs less than the 2^24 gas that EIP-7825 allows.
 pub(crate) fn batches(deployment: &Deployment, side: Side, charter: &Charter) -> [Batch; 4] {
     let own = &deployment.sides[side];
     let peer = &deployment.sides[side.other()];
@@ -123,7 +127,8 @@ pub(crate) fn batches(deployment: &Deployment, side: Side, charter: &Charter) ->
 
 fn hook_arguments(deployment: &Deployment, side: Side, charter: &Charter) -> Vec<u8> {
     let own = &deployment.sides[side];
-    // Those of the origin too: a user who pastes one has no key for it on the destination.
+    // Addresses that may not receive transfers. They include the origin's contracts, because a user who pastes such an
+    // address has no key for it on the destination.
     let mut closed = vec![deployment.token];
     for contracts in Side::BOTH.map(|it| deployment.sides[it]) {
         closed.push(contracts.founder);

@@ -1,4 +1,4 @@
-//! The settings of a bridge: the rules for declared ones, and those in force.
+//! Validates the bridge settings that an agency declares, and represents the settings in force on a chain.
 
 use std::collections::BTreeSet;
 
@@ -8,38 +8,47 @@ use althing_bridge_types::{Founding, Limits, Settings, Token};
 use crate::abi::Hook;
 
 const SIGNERS_MAX: usize = 32;
-/// One transaction adds so many accounts to the allow-list, and removes as many. Each costs about 45,000 gas.
+/// The maximum number of accounts that one transaction adds to the allow-list, and also that it removes. Each costs
+/// about 45,000 gas.
 pub(crate) const LIST_STEP: usize = 64;
 
-/// The settings in force on one chain.
+/// The bridge settings in force on one chain, as read from its contracts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OnChain {
-    /// In the order that their signatures must have.
+    /// The accounts that sign transfers, in the order in which a delivery must list their signatures.
     pub validators: Vec<Address>,
     pub threshold: u8,
-    /// The Safe's, in the order of its list. Changes keep them equal to the validators.
+    /// The owners of the Safe, in the order of its linked list. Changes made by agents keep them equal to the
+    /// validators.
     pub owners: Vec<Address>,
     pub owners_threshold: u8,
-    /// The number of changes so far.
+    /// The Safe's nonce, which is the number of transactions that it has executed.
     pub safe_nonce: u64,
     pub limits: Limits,
-    /// Whether only `listed` accounts may receive. Never on the group.
+    /// Whether transfers from this chain may go only to the accounts in `listed`. The agents never enable this on the
+    /// group.
     pub restricted: bool,
     pub listed: BTreeSet<Address>,
     pub paused: bool,
     pub era: u64,
-    /// The first owners. Until they were replaced, they could do anything.
+    /// The Safe's owners and threshold at deployment. They had full control of the bridge until they were replaced.
     pub founding: Founding,
     pub token: Token,
-    /// No event of the bridge is older.
+    /// The block in which the mailbox contract was deployed. Searches for the bridge's events start here.
     pub first_block: u64,
 }
 
-/// Settings that are neither deployed nor signed.
+/// The reason why declared bridge settings are invalid. Such settings are never deployed or signed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct InvalidSettings(String);
 
+/// Validates the bridge settings that an agency declares.
+///
+/// # Errors
+///
+/// Fails if there are more than 32 signers, the threshold is out of range or one agency reaches it alone, an account is
+/// reserved or listed twice, or the limits contradict each other.
 pub fn check_settings(settings: &Settings) -> Result<(), InvalidSettings> {
     let refuse = |why: String| Err(InvalidSettings(why));
     let signers = &settings.signers;
@@ -74,7 +83,7 @@ pub fn check_settings(settings: &Settings) -> Result<(), InvalidSettings> {
     Ok(())
 }
 
-/// The signers' accounts, ascending, so that the order in a manifest does not matter.
+/// Returns the signers' accounts in ascending order, so that their order in a manifest does not matter.
 pub(crate) fn accounts(settings: &Settings) -> Vec<Address> {
     let accounts: BTreeSet<_> = settings.signers.iter().map(|signer| signer.account).collect();
     accounts.into_iter().collect()

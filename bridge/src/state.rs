@@ -14,27 +14,29 @@ use crate::rpc::{Block, Client, Error, Filter, Receipt};
 use crate::settings::OnChain;
 use crate::verify::{VerifyError, verify};
 
-/// A bridge whose contracts were verified.
+/// A handle for querying a bridge whose contracts have been verified on both chains.
 #[derive(Debug)]
 pub struct Bridge<'a> {
     pub clients: &'a Sides<Client>,
     pub deployment: Deployment,
-    /// As they were at [`Self::open`].
+    /// The settings in force on each chain when [`Self::open`] was called.
     pub settings: Sides<OnChain>,
 }
 
-/// The amounts on one chain, in the token's smallest unit.
+/// The bridge's totals on one chain. Token amounts are in the token's smallest unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Amounts {
-    /// The locked tokens, or the supply of the twin.
+    /// The amount locked (on the foreign chain) or the supply of the wrapped token (on the group).
     pub held: U256,
-    /// The amount that the daily limit still lets leave.
+    /// The amount that can still be sent from this chain under the daily limit.
     pub left: U256,
-    /// The number of transfers that ever began here.
+    /// The total number of transfers sent from this chain.
     pub sent: u32,
 }
 
 impl<'a> Bridge<'a> {
+    /// Verifies the contracts on both chains and reads their settings. Fails if a chain cannot be read or its contracts
+    /// are wrong.
     pub async fn open(clients: &'a Sides<Client>, deployment: Deployment) -> Result<Self, VerifyError> {
         let read = |side| verify(&clients[side], &deployment, side, Block::Latest);
         let (foreign, home) = futures::try_join!(read(Side::Foreign), read(Side::Home))?;
@@ -45,12 +47,15 @@ impl<'a> Bridge<'a> {
         })
     }
 
+    /// Returns the balance of `account` in the original token (on the foreign chain) or the wrapped token (on the
+    /// group).
     pub async fn balance(&self, side: Side, account: Address) -> Result<U256, Error> {
         let token = self.deployment.token_on(side);
         let function = Erc20::balanceOfCall { account };
         self.clients[side].call(token, &function, Block::Latest).await
     }
 
+    /// Reads the bridge's current totals on the chain `side`.
     pub async fn amounts(&self, side: Side) -> Result<Amounts, Error> {
         let client = &self.clients[side];
         let own = &self.deployment.sides[side];
@@ -62,7 +67,8 @@ impl<'a> Bridge<'a> {
         })
     }
 
-    /// Fails with [`Error::Reverted`] and the hook's reason if it would refuse this transfer now.
+    /// Checks whether a transfer from `origin` would be accepted now. If not, fails with [`Error::Reverted`] and the
+    /// hook contract's reason.
     pub async fn check(&self, origin: Side, recipient: Address, amount: U256) -> Result<(), Error> {
         let recipient = recipient.into_word();
         let hook = self.deployment.sides[origin].hook;
@@ -73,7 +79,7 @@ impl<'a> Bridge<'a> {
             .map(drop)
     }
 
-    /// The transfers that a transaction on `origin` began.
+    /// Returns the bridge transfers that the transaction with this `receipt` sent from the chain `origin`.
     pub fn messages(&self, origin: Side, receipt: &Receipt) -> Vec<Message> {
         let mailbox = self.deployment.sides[origin].mailbox;
         let events = receipt
@@ -85,7 +91,8 @@ impl<'a> Bridge<'a> {
             .collect()
     }
 
-    /// The progress of a transfer that began in `receipt`. `final_height` is that of its origin.
+    /// Reads the progress of the transfer `message`, which the transaction with this `receipt` sent. `final_height` is
+    /// the newest final block of the origin chain.
     pub async fn transfer(
         &self,
         origin: Side,
@@ -125,7 +132,7 @@ impl<'a> Bridge<'a> {
         Ok(transfer)
     }
 
-    /// The valid signatures that the destination's validators have published on the group.
+    /// Fetches the valid signatures of `message` that the destination's validators have published on the group.
     async fn signatures(&self, origin: Side, message: &Message) -> Result<BTreeMap<Address, Signature>, Error> {
         let client = &self.clients.home;
         let address = self.deployment.sides.home.hook;
@@ -158,7 +165,8 @@ impl<'a> Bridge<'a> {
     }
 }
 
-/// The locked tokens, or the supply of the twin. Those in the lock's vault belong to its depositors.
+/// Reads the amount locked (on the foreign chain) or the supply of the wrapped token (on the group) at block `at`.
+/// Tokens deposited by using the lock contract as a vault belong to their depositors and are not counted.
 pub(crate) async fn held(client: &Client, deployment: &Deployment, side: Side, at: Block) -> Result<U256, Error> {
     let router = deployment.sides[side].router;
     match side {

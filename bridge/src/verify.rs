@@ -1,4 +1,7 @@
-//! Checks one side of a bridge, and reads its settings. It needs no files, and believes nothing that the deployer says.
+//! Verifies a bridge's contracts on one chain and reads their settings.
+//!
+//! It checks how the contracts were deployed, their code, their references to each other and the Safe's configuration.
+//! It needs no bytecode files and does not trust the deployer.
 
 use alloy_primitives::{Address, B256, Bytes, keccak256};
 use alloy_sol_types::{SolCall, SolValue};
@@ -12,6 +15,7 @@ use crate::rpc::{self, Block, Client};
 use crate::script;
 use crate::settings::OnChain;
 
+/// The reason why a bridge's contracts could not be verified.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum VerifyError {
     /// The chain could not be read.
@@ -33,7 +37,12 @@ impl From<rpc::Error> for VerifyError {
     }
 }
 
-/// Checks the founding, code, wiring and owners of a side at a block, in about 45 requests.
+/// Verifies the deployment history, code, configuration and ownership of the contracts on `side` at `block`, and
+/// returns their settings. This takes about 45 requests.
+///
+/// # Errors
+///
+/// Returns `Wrong` if a check fails, and `Rpc` if the chain cannot be read.
 pub async fn verify(
     client: &Client,
     deployment: &Deployment,
@@ -79,7 +88,9 @@ impl Reader<'_> {
         )
     }
 
-    /// Equal code would prove little: a constructor can hide an owner or an allowance in storage. So this proves how all was made.
+    /// Verifies that a genuine `Founder` contract ran exactly the expected deployment steps, and returns the
+    /// deployment's parameters. Comparing code alone would not suffice, because a constructor can hide an owner or an
+    /// allowance in storage.
     async fn founding(&self) -> Result<Charter, VerifyError> {
         let founder = self.own.founder;
         let has_code = !self.client.code(founder, self.block).await?.is_empty();
@@ -125,7 +136,8 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// All that the Safe could have changed by hand.
+    /// Verifies the configuration that the Safe's owners could have changed by hand: the contracts' owners, hooks,
+    /// security module, fees, remote routers and rebalancers.
     async fn wiring(&self) -> Result<(), VerifyError> {
         let own = self.own;
         let peer = &self.deployment.sides[self.side.other()];
@@ -193,7 +205,8 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// A module acts without signatures, and a guard can block all changes.
+    /// Verifies that the Safe uses the expected implementation and has no module, guard or fallback handler. A module
+    /// could act without signatures, and a guard could block all changes.
     async fn safe(&self) -> Result<(), VerifyError> {
         let slots = [
             ("the Safe's code", B256::ZERO, self.own.safe_code),

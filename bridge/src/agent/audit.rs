@@ -1,4 +1,8 @@
-//! The reasons to stop: a deficit, and the signs that a chain has lost blocks (spec/bridge.md 3 and 5, ADR 0086).
+//! Safety checks that decide whether the agent must stop signing and delivering transfers.
+//!
+//! The agent stops if the locked tokens do not cover the wrapped tokens and the pending transfers (a deficit), or if
+//! there is evidence that a chain has lost final blocks. After such a loss the agencies must reconcile the chains and
+//! begin a new epoch, which invalidates all earlier signatures of transfers (spec/bridge.md 3 and 5, ADR 0086).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,26 +13,29 @@ use super::history::View;
 use super::reading::BlockId;
 use super::signature_pool::{SignaturePool, Subject};
 
-/// A message names at most so many transfers.
+/// The maximum number of transfers that a problem's message lists individually.
 const NAMED_MAX: usize = 3;
 
+/// The state that the checks for deficits and lost blocks keep between steps of the agent.
 #[derive(Debug, Default)]
 pub(super) struct Audit {
-    /// A block that was final and is gone, and the era of that time.
+    /// For each chain, a block that was read as final and has since disappeared, with the epoch in which that happened.
     pub lost: Sides<Option<(BlockId, u64)>>,
-    /// Since when each delivered message has been unknown to its origin.
+    /// Messages that were delivered but are missing on their origin chain. Maps each id to the time at which this was
+    /// first noticed, in milliseconds.
     unknown: BTreeMap<B256, u64>,
 }
 
+/// The result of the safety checks: the token totals, the problems found, and whether a new epoch is due.
 #[derive(Debug)]
 pub(super) struct Verdict {
     pub sums: Sums,
     pub problems: Vec<Problem>,
-    /// The side whose Safe is to begin the declared era now.
+    /// The chain whose Safe should now begin the epoch that this agency has declared, if any.
     pub era_due: Option<Side>,
 }
 
-/// The signs of lost blocks, each with the era in which it appeared.
+/// Evidence that a chain has lost final blocks. Each entry is the epoch in which it appeared and a description.
 type Signs = Vec<(u64, String)>;
 
 impl Audit {
@@ -135,7 +142,11 @@ impl Audit {
     }
 }
 
-/// Names the false signers, and tells whether the agent itself has signed an unknown message. That, or a threshold, is a sign.
+/// Looks for validators that have published invalid signatures, or signatures of messages that do not exist.
+///
+/// Returns one problem per offender, and whether this agent has itself signed a message that its origin chain lacks. If
+/// such a message stays missing, and this agent or a threshold of validators has signed it, that is evidence of lost
+/// blocks and is added to `signs`.
 fn false_signatures(
     view: View<'_>,
     board: &SignaturePool,

@@ -1,4 +1,8 @@
-//! The agent's decisions: readings of both chains in, signatures and transactions out.
+//! The agent's decision logic, which performs no I/O.
+//!
+//! Each step takes what has been read from both chains and runs the safety checks. It then decides which transfers and
+//! Safe transactions to sign, and which of them it is this agent's turn to submit. The result is a list of calls for
+//! each chain and a status report.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -16,12 +20,13 @@ use crate::change::{SafeTransaction, next_change};
 use crate::deployment::Deployment;
 use crate::key::{Key, Signature, Unsigned};
 
-/// The longest pause before a failed job is tried again.
+/// The maximum delay before a failed contract call is retried, in milliseconds.
 const RETRY_MS_MAX: u64 = 30_000;
 
-/// Signatures in one transaction: about a million gas.
+/// The maximum number of signatures published in one transaction. That many cost about a million gas.
 const ENTRIES_MAX: usize = 200;
 
+/// The agent's state machine: its knowledge of both chains, the published signatures and its pending transactions.
 #[derive(Debug)]
 pub(super) struct Core {
     pub deployment: Deployment,
@@ -30,24 +35,27 @@ pub(super) struct Core {
     pub board: SignaturePool,
     pub outboxes: Sides<Outbox>,
     pub audit: Audit,
-    /// The higher era of the last step.
+    /// The higher of the two chains' epochs, as of the last step.
     era: u64,
-    /// The last settled transfers, newest first.
+    /// The most recent transfers whose dispatch and delivery are both final, newest first, each with its origin chain.
     settled: VecDeque<(Side, Sent)>,
-    /// Since when each transfer has been final, and each purpose has had its signatures.
+    /// The time at which each undelivered transfer was first seen to be final, by message id.
     final_ms: BTreeMap<B256, u64>,
     ready_ms: BTreeMap<Purpose, u64>,
-    /// The time of the last failure, and the reason if a simulation gave one.
+    /// For each action that has failed, the time of its last failure in milliseconds, and the reason if a simulation
+    /// gave one.
     failures: BTreeMap<Purpose, (u64, Option<String>)>,
 }
 
+/// The output of one decision step: the new status and the transactions to send.
 #[derive(Debug)]
 pub(super) struct Step {
     pub status: Status,
     pub longest_wait_ms: u64,
-    /// Each goes back to [`Outbox::submit`] with its gas, or to [`Core::refuse`].
+    /// New contract calls to simulate on each chain. The caller passes each to [`Outbox::submit`] with its gas
+    /// estimate, or to [`Core::refuse`] if the simulation fails.
     pub jobs: Sides<Vec<Job>>,
-    /// To be sent as they are.
+    /// Transactions to broadcast on each chain without simulation: resends, replacements and fillers for nonce gaps.
     pub again: Sides<Vec<Unsigned>>,
 }
 
@@ -68,7 +76,8 @@ impl Core {
         }
     }
 
-    /// Has both chains read again. One alone would not do, since a settled transfer is dropped from both.
+    /// Discards the transfers and signatures read so far, so that both chains are read again. Rereading only one would
+    /// not work, because a completed transfer is removed from both histories.
     pub(super) fn forget(&mut self) {
         self.histories.foreign.forget();
         self.histories.home.forget();
@@ -76,7 +85,8 @@ impl Core {
         self.settled.clear();
     }
 
-    /// A chain no longer has its anchor. The agent stops until that block is back, or a new era has begun.
+    /// Records that the chain `side` has lost a block that was read as final, and discards what was read. Transfers
+    /// stop until the block returns or a new epoch begins.
     pub(super) fn rewind(&mut self, side: Side) {
         if let Some(anchor) = self.histories[side].anchor.take() {
             self.audit.lost[side].get_or_insert((anchor, self.era));
@@ -84,7 +94,8 @@ impl Core {
         self.forget();
     }
 
-    /// To be called between the readings of the chains and that of the board.
+    /// Retires the transfers whose dispatch and delivery are both final, and resets the signature pool if the epoch or
+    /// the signers have changed. Call this after reading the chains and before reading the published signatures.
     pub(super) fn settle(&mut self) {
         let Some(view) = View::of(&self.histories) else { return };
         self.board.follow(view, self.key.address());
@@ -96,13 +107,16 @@ impl Core {
         }
     }
 
-    /// A job's simulation has failed. It is tried again after a turn, or after [`RETRY_MS_MAX`] if that is shorter.
+    /// Records that the simulation of `job` has failed. The job is retried after `Timing::turn_ms` or [`RETRY_MS_MAX`],
+    /// whichever is shorter.
     pub(super) fn refuse(&mut self, job: &Job, reason: &str, now_ms: u64) {
         let failure = |purpose: &Purpose| (*purpose, (now_ms, Some(reason.to_owned())));
         self.failures.extend(job.purposes.iter().map(failure));
     }
 
-    /// None until both chains are read. The board must be read up to the group's tip.
+    /// Runs the safety checks and decides what to sign and send. Returns `None` until both chains have been read.
+    ///
+    /// The published signatures must have been read up to the newest block in the group's history.
     pub(super) fn step(&mut self, config: &Config, now_ms: u64) -> Option<Step> {
         let view = View::of(&self.histories)?;
         let own = self.key.address();
@@ -111,7 +125,8 @@ impl Core {
         let verdict = self.audit.check(view, &self.board, config, own, now_ms);
         for side in Side::BOTH {
             let snapshot = view.snapshots[side];
-            // If one of these is still wanted, it has failed in its block. Signatures cost nothing, and are published again at once.
+            // If an action is still needed after its nonce was used, its transaction has failed. Publishing signatures
+            // costs nothing, so it is retried without a delay.
             let used = self.outboxes[side].advance(snapshot.nonce, snapshot.balance);
             let paid = used.into_iter().filter(|it| !matches!(it, Purpose::Publish(_)));
             self.failures.extend(paid.map(|purpose| (purpose, (now_ms, None))));
@@ -163,15 +178,15 @@ impl Core {
     }
 }
 
-/// The work of one step.
+/// Collects the signatures and contract calls that the agent decides on during one step.
 struct Plan<'a> {
     core: &'a Core,
     view: View<'a>,
     now_ms: u64,
     turn_ms: u64,
-    /// The purposes of the transactions that wait for a block.
+    /// The actions for which this agent already has a pending transaction.
     carried: BTreeSet<Purpose>,
-    /// All that is to be done, by this agent or by another.
+    /// All actions that are still needed, whether this agent or another is to perform them.
     wanted: BTreeSet<Purpose>,
     ready_ms: BTreeMap<Purpose, u64>,
     entries: Vec<Hook::Entry>,
@@ -179,7 +194,8 @@ struct Plan<'a> {
 }
 
 impl Plan<'_> {
-    /// Notes a purpose as wanted, and tells whether a new transaction may be sent for it.
+    /// Records that an action is still needed. Returns whether a new transaction may be sent for it: none is pending,
+    /// and none has failed recently.
     fn want(&mut self, purpose: Purpose) -> bool {
         self.wanted.insert(purpose);
         let failure = self.core.failures.get(&purpose);
@@ -188,7 +204,8 @@ impl Plan<'_> {
         !self.carried.contains(&purpose) && failure.is_none_or(|it| self.now_ms.saturating_sub(it.0) >= pause_ms)
     }
 
-    /// Publishes the agent's signature, unless it is among those `signed`.
+    /// Signs `digest` and queues the signature for publication, unless `signed` already contains this agent's
+    /// signature. `entry` holds the kind, nonce and id of the transfer or Safe transaction.
     fn sign(&mut self, signed: &[(Address, Signature)], entry: (u8, u32, B256), digest: impl FnOnce() -> B256) {
         let (kind, nonce, subject) = entry;
         let key = &self.core.key;
@@ -207,10 +224,11 @@ impl Plan<'_> {
         }
     }
 
-    /// Whether this agent is to send now what has its `needed` signatures.
+    /// Returns whether an action has the `needed` signatures and it is this agent's turn to submit it.
     ///
-    /// The turns go round among the signers, which are known to have run. All agents agree on the first `needed` of them as soon as
-    /// there are enough, so those come first, and `salt` spreads the cost among them.
+    /// Turns rotate among the agents that have signed, since those are known to have been running. All agents agree on
+    /// the first `needed` signers as soon as there are enough, so these take the first turns. `salt` selects which of
+    /// them starts, to spread the gas cost.
     fn has_turn(&mut self, purpose: Purpose, signed: &[(Address, Signature)], needed: u8, salt: u64) -> bool {
         let needed = usize::from(needed).max(1);
         if signed.len() < needed {
@@ -299,7 +317,8 @@ impl Plan<'_> {
         }
     }
 
-    /// Signatures go before deliveries, since other agents wait for them.
+    /// Turns the queued signatures into calls that publish them on the group. These calls go ahead of deliveries,
+    /// because other agents are waiting for them.
     fn publish(&mut self) {
         let hook = self.core.deployment.sides.home.hook;
         let job = |entries: &[Hook::Entry]| {

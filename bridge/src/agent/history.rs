@@ -1,4 +1,7 @@
-//! The transfers of both chains, as far as they were read.
+//! The agent's in-memory record of the transfers and deliveries on both chains.
+//!
+//! A transfer is *open* until both its dispatch and its delivery are final. It is then *settled*, and only its id is
+//! kept. Data from blocks that are not yet final is replaced after a reorganisation.
 
 use std::collections::BTreeMap;
 
@@ -7,30 +10,34 @@ use althing_bridge_types::{Side, Sides};
 
 use super::reading::{BlockId, Reading, Sent, Snapshot};
 
-/// One chain. A transfer is *settled* once its beginning and its delivery are final, and then only its id is kept.
+/// The bridge's events and state on one chain, as far as they have been read. Once a transfer's dispatch and delivery
+/// are both final, only its id is kept.
 #[derive(Debug, Default)]
 pub(super) struct History {
     /// The newest block that was read.
     pub tip: Option<BlockId>,
-    /// The newest block that was ever final. Signatures may rest on it.
+    /// The newest block that was ever read as final. The agent may have signed transfers up to this block.
     pub anchor: Option<BlockId>,
     pub snapshot: Option<Snapshot>,
-    /// Of the transfers that began here, by nonce.
+    /// The message ids of all transfers sent from this chain, indexed by nonce.
     ids: Vec<B256>,
-    /// Those of them that are not settled.
+    /// The transfers sent from this chain whose dispatch or delivery is not yet final, by nonce.
     pub open: BTreeMap<u32, Sent>,
-    /// The blocks of the deliveries here that are not settled.
+    /// The block number of each delivery on this chain, by message id. An entry is removed once dispatch and delivery
+    /// are both final.
     pub delivered: BTreeMap<B256, u64>,
     eras: Vec<(u64, u64)>,
     recoveries: Vec<u64>,
 }
 
-/// The events of a reading do not add up to its state.
+/// The error that the events read from a chain are incomplete: their nonces have a gap, or they do not match the
+/// contracts' message count or epoch.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct EventsMissing;
 
 impl History {
-    /// Changes nothing if it fails.
+    /// Adds newly read blocks to the history, replacing all data from block `reading.from` onwards. If events are
+    /// missing, it fails and leaves the history unchanged.
     pub(super) fn apply(&mut self, reading: Reading) -> Result<(), EventsMissing> {
         let Reading { from, events, .. } = reading;
         let replaced = self.open.values().rev().take_while(|sent| sent.block >= from).count();
@@ -62,7 +69,7 @@ impl History {
         Ok(())
     }
 
-    /// Drops all but the anchor, so that the chain is read again.
+    /// Discards everything except the identity of the newest final block, so that the chain is read again.
     pub(super) fn forget(&mut self) {
         *self = Self {
             anchor: self.anchor,
@@ -78,23 +85,24 @@ impl History {
         self.ids.get(nonce as usize) == Some(&id)
     }
 
-    /// The block that began the present era; none in the first.
+    /// Returns the number of the block that began the current epoch, or `None` in the initial epoch.
     pub(super) fn era_began(&self) -> Option<u64> {
         self.eras.last().map(|it| it.0)
     }
 
-    /// The block that begins an era still belongs to the one before: no signature of the new one exists until then.
+    /// Returns whether `block` belongs to the current epoch. The block that begins an epoch counts towards the previous
+    /// one, because no signature for the new epoch exists yet.
     pub(super) fn is_in_era(&self, block: u64) -> bool {
         self.era_began() < Some(block)
     }
 
-    /// The block of a recovery in the present era.
+    /// Returns the block number of the group's latest recovery from a lost quorum, if it happened in the current epoch.
     pub(super) fn recovery(&self) -> Option<u64> {
         self.recoveries.last().copied().filter(|block| self.is_in_era(*block))
     }
 }
 
-/// Removes the transfers from `origin` that have become settled, and returns them.
+/// Removes and returns the transfers from `origin` whose dispatch and delivery are both final.
 pub(super) fn settle(histories: &mut Sides<History>, origin: Side) -> Vec<Sent> {
     let from = &histories[origin];
     let to = &histories[origin.other()];
@@ -110,7 +118,7 @@ pub(super) fn settle(histories: &mut Sides<History>, origin: Side) -> Vec<Sent> 
     settled
 }
 
-/// Both chains, once each is read up to a block with a snapshot.
+/// A read-only view of both chains' histories, available once the current contract state of each has been read.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct View<'a> {
     pub histories: &'a Sides<History>,
@@ -130,7 +138,7 @@ impl<'a> View<'a> {
         self.histories[origin.other()].delivered.contains_key(&sent.id)
     }
 
-    /// The transfers from `origin` that are not delivered, final or not, by nonce.
+    /// Returns the undelivered transfers from `origin` in nonce order, including those that are not yet final.
     pub(super) fn under_way(self, origin: Side) -> impl Iterator<Item = &'a Sent> {
         let open = self.histories[origin].open.values();
         open.filter(move |sent| !self.is_delivered(origin, sent))

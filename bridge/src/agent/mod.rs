@@ -1,4 +1,15 @@
-//! The agent that each agency runs (spec/bridge.md). All but `edge` is pure.
+//! The bridge agent, which each signing agency runs (spec/bridge.md).
+//!
+//! The agent watches both chains, signs final transfers, publishes its signatures on the group, and takes turns with
+//! the other agents to deliver the transfers. It stores nothing on disk, and rebuilds its state from the chains when it
+//! starts. Only `edge` performs I/O.
+//!
+//! - `edge` runs the main loop, queries the endpoints and serves the status and metrics.
+//! - `reading` defines the data read from a chain, and `history` accumulates it.
+//! - `signature_pool` holds the signatures that the agents have published.
+//! - `audit` checks the token totals and looks for evidence of lost blocks (ADR 0086).
+//! - `core` decides what to sign and whose turn it is to deliver, and `report` builds the status.
+//! - `outbox` assigns nonces and gas prices, and replaces transactions that stay pending.
 
 mod audit;
 mod core;

@@ -1,7 +1,8 @@
-//! The agent's transactions on one chain: nonces, prices and replacements (spec/bridge.md 4).
+//! Manages the agent's pending transactions on one chain: their nonces, gas prices and replacements (spec/bridge.md 4).
 //!
-//! It reads no meaning into a server's errors, which differ everywhere. A nonce is done when the account's count has passed it, by
-//! any transaction. One from before a restart is thus either included, or outbid like the agent's own.
+//! Server errors are not interpreted, because they differ between implementations. A nonce counts as used once the
+//! account's transaction count has passed it, whichever transaction used it. A transaction left over from before a
+//! restart is therefore either included or outbid, like any other pending transaction of the agent.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,20 +11,22 @@ use alloy_primitives::{Address, B256, Bytes, U256};
 use crate::abi::Call;
 use crate::key::{Fees, Unsigned};
 
-/// Ethereum's pools guarantee so many places to an account. A group has more.
+/// The maximum number of pending transactions on a chain that charges for gas. Ethereum's transaction pools guarantee
+/// an account this many slots; a group allows more.
 const WINDOW: usize = 16;
 const FREE_WINDOW: usize = 64;
-/// A replacement offers at most this multiple of the present price.
+/// The highest gas price that a replacement transaction offers, as a multiple of the current market price.
 const PRICE_FACTOR_MAX: u128 = 4;
-/// Pools forget, so a transaction is sent again this often in a turn.
+/// How many times a pending transaction is broadcast per `Timing::turn_ms`, in case a transaction pool has dropped it.
 const SENDS_PER_TURN: u64 = 6;
 const STUCK_TURNS: u64 = 3;
-/// Some chains charge more than 21,000 for an empty transaction.
+/// The gas limit of an empty transaction that only uses up a nonce. Some chains charge more than the usual 21,000.
 const EMPTY_GAS: u64 = 100_000;
-/// About that of a delivery.
+/// The approximate gas needed to deliver a transfer, used to detect that the agent's balance is too low.
 const USUAL_GAS: u64 = 300_000;
 
-/// The effect that a transaction is sent for. The hash is a transfer's id or that of a Safe's transaction.
+/// The action that a transaction performs: publishing a signature, delivering a transfer or executing a Safe
+/// transaction. The hash identifies the transfer or the Safe transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Purpose {
     Publish(B256),
@@ -31,7 +34,7 @@ pub(super) enum Purpose {
     Execute(B256),
 }
 
-/// A call that is to be simulated and sent.
+/// A contract call that the agent wants to simulate and send, with the actions that it performs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Job {
     pub purposes: Vec<Purpose>,
@@ -45,21 +48,23 @@ struct Flight {
     begun_ms: u64,
     priced_ms: u64,
     sent_ms: u64,
-    /// The last, of all endpoints.
+    /// The error from the last broadcast of this transaction, if no endpoint accepted it.
     refusal: Option<String>,
 }
 
+/// The agent's pending transactions on one chain, with the account state needed to number and price new ones.
 #[derive(Debug)]
 pub(super) struct Outbox {
     chain_id: u64,
     account: Address,
-    /// The present prices.
+    /// The chain's current gas prices.
     pub market: Fees,
-    /// The account's nonce and balance in the newest block.
+    /// The nonce of the agent's account in the newest block.
     nonce: u64,
     balance: U256,
     flights: BTreeMap<u64, Flight>,
-    /// The cost of the last job that the balance could not pay.
+    /// The cost, in wei, of the last transaction that the account could not afford. Reset when its nonce or balance
+    /// changes.
     unpaid: U256,
 }
 
@@ -80,7 +85,8 @@ impl Outbox {
         }
     }
 
-    /// Takes the account's state, and returns the purposes of the nonces that are now used.
+    /// Updates the account's nonce and balance. Removes the pending transactions whose nonces are now used, and returns
+    /// the actions that they were sent for.
     pub(super) fn advance(&mut self, nonce: u64, balance: U256) -> Vec<Purpose> {
         if (self.nonce, self.balance) != (nonce, balance) {
             self.unpaid = U256::ZERO;
@@ -88,7 +94,7 @@ impl Outbox {
         (self.nonce, self.balance) = (nonce, balance);
         let waiting = self.flights.split_off(&nonce);
         let done = std::mem::replace(&mut self.flights, waiting);
-        // After a restore the count can fall by thousands, which are not worth filling.
+        // After a restore from a backup the nonce can fall by thousands. Such a gap is not worth filling.
         self.flights.retain(|at, _| at - nonce < FREE_WINDOW as u64);
         done.into_values().flat_map(|flight| flight.purposes).collect()
     }
@@ -97,18 +103,20 @@ impl Outbox {
         self.flights.values().flat_map(|it| &it.purposes).copied().collect()
     }
 
-    /// The number of further transactions that may wait at once.
+    /// Returns how many more transactions can be submitted before the limit on pending transactions is reached.
     pub(super) fn room(&self) -> usize {
         let window = if self.market.max == 0 { FREE_WINDOW } else { WINDOW };
         window.saturating_sub(self.flights.len())
     }
 
-    /// The balance that a delivery needs, if the account has less.
+    /// Returns the balance in wei that the account needs for a typical delivery or for the last transaction that it
+    /// could not afford. Returns `None` if it has enough.
     pub(super) fn lacks(&self) -> Option<U256> {
         Some(cost(USUAL_GAS, self.market).max(self.unpaid)).filter(|needed| *needed > self.balance)
     }
 
-    /// The lowest nonce, and its last refusal, if it has waited too long.
+    /// Returns the nonce and last broadcast error of the first pending transaction, if it has been pending for at least
+    /// `STUCK_TURNS` times `turn_ms`.
     pub(super) fn stuck(&self, now_ms: u64, turn_ms: u64) -> Option<(u64, Option<&str>)> {
         let (nonce, flight) = self.flights.first_key_value()?;
         let is_stuck = now_ms.saturating_sub(flight.begun_ms) >= turn_ms.saturating_mul(STUCK_TURNS);
@@ -121,7 +129,8 @@ impl Outbox {
             .unwrap_or(u64::MAX)
     }
 
-    /// Gives a job the lowest unused nonce. None if the balance cannot pay for it beside those that wait.
+    /// Creates a transaction for `job` with the lowest unused nonce, and records it as pending. Returns `None` if the
+    /// balance cannot cover it in addition to the other pending transactions.
     pub(super) fn submit(&mut self, job: Job, gas: u64, now_ms: u64) -> Option<Unsigned> {
         let waiting = self
             .flights
@@ -158,7 +167,9 @@ impl Outbox {
         }
     }
 
-    /// The transactions to send again, by nonce. One whose purposes are no longer `wanted` becomes empty, since its nonce must be used.
+    /// Returns the transactions to broadcast again, in nonce order, and raises the price of those pending for
+    /// `turn_ms`. A transaction whose actions are no longer `wanted` is replaced by an empty one, because its nonce
+    /// must still be used.
     pub(super) fn due(&mut self, wanted: &BTreeSet<Purpose>, now_ms: u64, turn_ms: u64) -> Vec<Unsigned> {
         let mut due = BTreeMap::new();
         let mut last_overdue = None;
@@ -198,7 +209,9 @@ impl Outbox {
     }
 }
 
-/// Pools take a replacement only if both of its prices are a tenth higher.
+/// Returns the gas prices for a replacement transaction: a quarter above `old`, and at least `market`. Transaction
+/// pools require both prices to rise by a tenth. Returns `old` if the result would exceed `PRICE_FACTOR_MAX` times the
+/// market price.
 fn raised(old: Fees, market: Fees) -> Fees {
     let raise = |old: u128, present: u128| old.saturating_add(old / 4 + 1).max(present);
     let max = raise(old.max, market.max);

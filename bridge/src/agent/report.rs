@@ -1,4 +1,5 @@
-//! The status after a step.
+//! Builds the `Status` that the agent serves, from its state after a decision step: problems, chain settings and the
+//! progress of transfers.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -12,6 +13,7 @@ use super::reading::Sent;
 use super::signature_pool::SignaturePool;
 use crate::deployment::Deployment;
 
+/// The parts of the agent's state from which its status is built.
 pub(super) struct Report<'a> {
     pub config: &'a Config,
     pub deployment: &'a Deployment,
@@ -71,7 +73,7 @@ impl Report<'_> {
         })
     }
 
-    /// The first of each cause.
+    /// Returns problems for the calls that failed in simulation, at most one for each cause.
     fn refusals(&self) -> impl Iterator<Item = Problem> {
         let mut problems = BTreeMap::new();
         for (purpose, (_, reason)) in self.failures {

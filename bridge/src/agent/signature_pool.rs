@@ -1,4 +1,7 @@
-//! The signatures that validators have published on the group in its present era (spec/bridge.md 4).
+//! Collects the signatures that validators have published in the current epoch (spec/bridge.md 4).
+//!
+//! Agents exchange signatures as events of the group's hook contract. The pool verifies a signature before it is used,
+//! limits how much each signer can make it store, and stops reading from signers that misbehave.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -11,14 +14,16 @@ use crate::abi::Hook;
 use crate::deployment::Deployment;
 use crate::key::Signature;
 
-/// Of each signer. An honest one has such signatures only while this agent's endpoints lag.
+/// The maximum number of signatures kept per signer for messages that are not found on their origin chain. An honest
+/// signer has such signatures only while this agent's endpoints lag.
 pub(super) const UNKNOWN_MAX: usize = 1024;
-/// Of each signer. It needs one for each side, and replaces them when its manifest changes.
+/// The maximum number of signatures of Safe transactions kept per signer. A signer needs one per chain, and publishes
+/// new ones when its manifest changes.
 const CHANGES_MAX: usize = 8;
-/// The `kind` of an entry for a Safe's transaction.
+/// The value of `Hook::Entry::kind` that marks the signature of a Safe transaction.
 pub(super) const CHANGE: u8 = 2;
 
-/// The `kind` of an entry for a transfer.
+/// Returns the value of `Hook::Entry::kind` that marks the signature of a transfer from `origin`.
 pub(super) const fn kind(origin: Side) -> u8 {
     match origin {
         Side::Foreign => 0,
@@ -26,7 +31,7 @@ pub(super) const fn kind(origin: Side) -> u8 {
     }
 }
 
-/// A transfer as an entry names it: origin, nonce and id.
+/// Identifies the transfer that a signature is for: origin chain, nonce and message id.
 pub(super) type Subject = (Side, u32, B256);
 
 #[derive(Clone, Copy, Debug)]
@@ -34,29 +39,33 @@ struct Held {
     signer: Address,
     signature: Signature,
     is_checked: bool,
-    /// Since when its message has been unknown.
+    /// The time since which the signed message has been missing from its origin chain. `None` if it was found.
     unknown_ms: Option<u64>,
 }
 
+/// The signatures of transfers and Safe transactions that were published on the group in the current epoch.
 #[derive(Debug, Default)]
 pub(super) struct SignaturePool {
     era: u64,
-    /// The accounts whose entries are kept.
+    /// The accounts whose signatures are kept: the validators and Safe owners of both chains, and this agent.
     signers: BTreeSet<Address>,
-    /// The first block that was not yet read.
+    /// The number of the first block of the group that has not yet been searched for signatures.
     pub next: u64,
-    /// Each list is in the order of publication.
+    /// The signatures of each transfer, in order of publication.
     transfers: BTreeMap<Subject, Vec<Held>>,
-    /// The last of each signer, with their position on the board.
+    /// Each signer's latest signatures of Safe transactions, newest first: position in the order of publication,
+    /// transaction hash and signature.
     changes: BTreeMap<Address, VecDeque<(u64, B256, Signature)>>,
     position: u64,
     unknown: BTreeMap<Address, usize>,
-    /// The signers that no honest agent can be, with the reason.
+    /// The signers that have misbehaved and whose further signatures are not read, each with a description of the
+    /// offence.
     pub muted: BTreeMap<Address, &'static str>,
 }
 
 impl SignaturePool {
-    /// Begins anew if the era or the signers have changed, since a new signer's entries may be in blocks that were read.
+    /// Resets the pool if the epoch or the set of signers has changed. The epoch's blocks are then searched again,
+    /// because a new signer may have published in blocks that were already read.
     pub(super) fn follow(&mut self, view: View<'_>, own: Address) {
         let settings = Side::BOTH.map(|side| &view.snapshots[side].settings);
         let accounts = settings.iter().flat_map(|it| it.validators.iter().chain(&it.owners));
@@ -72,13 +81,15 @@ impl SignaturePool {
         }
     }
 
-    /// The accounts whose entries are worth reading. An agent that missed its own would publish them for ever.
+    /// Returns the accounts whose signatures should be read: all signers that have not misbehaved. The agent's `own`
+    /// account is never excluded, or it would republish its signatures for ever.
     pub(super) fn senders(&self, own: Address) -> Vec<Address> {
         let heeded = |signer: &Address| *signer == own || !self.muted.contains_key(signer);
         self.signers.iter().copied().filter(heeded).collect()
     }
 
-    /// Checks no signature: most are of transfers that are long delivered.
+    /// Adds a published signature to the pool, unless it is irrelevant or a duplicate. It is not verified yet, because
+    /// most signatures belong to transfers that were delivered long ago.
     pub(super) fn add(&mut self, histories: &Sides<History>, entry: &Hook::Signed) {
         let Hook::Signed { signer, r, s, v, .. } = *entry;
         if entry.era != self.era || !self.signers.contains(&signer) {
@@ -114,7 +125,8 @@ impl SignaturePool {
         });
     }
 
-    /// Drops the signatures of settled transfers, checks those that a delivery may need, and notes those of unknown messages.
+    /// Drops the signatures of completed transfers, verifies those of undelivered transfers, and records which are for
+    /// messages that their origin chain lacks.
     pub(super) fn review(&mut self, deployment: &Deployment, view: View<'_>, now_ms: u64) {
         self.unknown.clear();
         self.transfers.retain(|&(origin, nonce, id), all| {
@@ -149,14 +161,16 @@ impl SignaturePool {
         self.transfers.get(&subject).map_or(&[], Vec::as_slice)
     }
 
-    /// The valid signatures of these accounts for a transfer under way, in the order of publication.
+    /// Returns the verified signatures that `accounts` have published for an undelivered transfer, in order of
+    /// publication.
     pub(super) fn signatures(&self, origin: Side, sent: &Sent, accounts: &[Address]) -> Vec<(Address, Signature)> {
         let held = self.held((origin, sent.message.nonce, sent.id)).iter();
         let valid = held.filter(|it| it.is_checked && accounts.contains(&it.signer));
         valid.map(|it| (it.signer, it.signature)).collect()
     }
 
-    /// Likewise for a Safe's transaction.
+    /// Returns the valid signatures that `accounts` have published for the Safe transaction `hash`, in order of
+    /// publication.
     pub(super) fn approvals(&self, hash: B256, accounts: &[Address]) -> Vec<(Address, Signature)> {
         let valid = |signer: &Address| {
             let mut last = self.changes.get(signer)?.iter();
@@ -167,7 +181,8 @@ impl SignaturePool {
         ordered.into_values().collect()
     }
 
-    /// Each signature for a message that its origin lacks, with the time since which that is so.
+    /// Lists the signatures of messages that their origin chain lacks. Each item is the transfer, the signer, and the
+    /// time in milliseconds at which this was first noticed.
     pub(super) fn unknown(&self) -> impl Iterator<Item = (Subject, Address, u64)> {
         self.transfers.iter().flat_map(|(subject, all)| {
             all.iter()

@@ -1,16 +1,17 @@
-//! The failures of a request. None holds a URL, which may contain an API key.
+//! Errors of JSON-RPC requests. They never include a URL, because it may contain an API key.
 
 use alloy_primitives::{Address, B256, Bytes};
 use alloy_sol_types::{Revert, SolError};
 use serde_json::Value;
 
 const TEXT_CHARACTERS_MAX: usize = 400;
-/// A group's code for a search with too many results.
+/// The JSON-RPC error code that a group's node returns when a log query has too many results.
 const LIMIT_EXCEEDED: i64 = -32005;
 
+/// The failure of a JSON-RPC request, contract call or transaction.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// No answer in time, or one that is not JSON-RPC.
+    /// The endpoint did not answer in time, or its response was not JSON-RPC.
     #[error("{endpoint} gives no answer: {why}")]
     Unreachable { endpoint: String, why: String },
     #[error("{endpoint} serves the chain {found} instead of {expected}")]
@@ -21,17 +22,17 @@ pub enum Error {
     },
     #[error("the answer of {endpoint} is too long")]
     TooLong { endpoint: String },
-    /// An error of JSON-RPC that is no revert.
+    /// The endpoint returned a JSON-RPC error other than a contract revert.
     #[error("{endpoint} refuses: {message}")]
     Refused {
         endpoint: String,
         code: i64,
         message: String,
     },
-    /// The result has not the shape of its method.
+    /// The result does not have the type expected for the method.
     #[error("the result of {method} is malformed")]
     Malformed { method: String },
-    /// A contract's reason.
+    /// The contract call reverted, with the given reason.
     #[error("{0}")]
     Reverted(String),
     #[error("{contract} has no function {function}")]
@@ -43,7 +44,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// Whether a search has more results than one answer holds.
+    /// Returns whether the query failed because its results do not fit in one response.
     pub(crate) const fn is_too_much(&self) -> bool {
         matches!(
             self,
@@ -55,7 +56,7 @@ impl Error {
         )
     }
 
-    /// Reads the member `error` of an answer.
+    /// Converts the `error` member of a JSON-RPC response into `Reverted` or `Refused`.
     pub(super) fn of(endpoint: &str, error: &Value) -> Self {
         let code = error["code"].as_i64();
         let message = error["message"].as_str().unwrap_or_default();
@@ -72,7 +73,8 @@ impl Error {
     }
 }
 
-/// The text of a server or a contract, fit for a log or a terminal.
+/// Makes untrusted text from a server or contract safe for a log or terminal. Truncates it, and replaces everything but
+/// printable ASCII, letters and digits with `?`.
 pub fn printable(text: &str) -> String {
     let plain = |it: char| {
         if it == ' ' || it.is_ascii_graphic() || it.is_alphanumeric() {

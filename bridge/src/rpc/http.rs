@@ -1,4 +1,5 @@
-//! One endpoint, over HTTP or HTTPS.
+//! The transport that sends JSON-RPC requests to one endpoint over HTTP or HTTPS. It limits the time and size of
+//! responses, and redacts parts of the URL from errors.
 
 use std::path::Path;
 use std::sync::{Arc, LazyLock};
@@ -25,7 +26,8 @@ use super::error::Error;
 
 const TIMEOUT: Duration = Duration::from_secs(15);
 const ANSWER_BYTES_MAX: usize = 8 << 20;
-/// A shorter part of a URL is no key, and hiding it would spoil other words.
+/// The minimum length of a URL component that is redacted from error messages. Shorter components are not API keys, and
+/// redacting them would garble ordinary words.
 const SECRET_BYTES_MIN: usize = 8;
 
 static SYSTEM_ROOTS: LazyLock<Arc<RootCertStore>> = LazyLock::new(|| {
@@ -34,28 +36,33 @@ static SYSTEM_ROOTS: LazyLock<Arc<RootCertStore>> = LazyLock::new(|| {
     Arc::new(roots)
 });
 
-/// A way to one server of JSON-RPC.
+/// A transport that carries requests to one JSON-RPC server.
 pub trait Transport: Send + Sync {
-    /// Its name in messages.
+    /// Returns the name by which error messages refer to the server.
     fn name(&self) -> &str;
 
     /// Sends a request, and returns the whole answer.
     fn post<'a>(&'a self, request: &'a Value) -> BoxFuture<'a, Result<Value, Error>>;
 }
 
-/// It has no `Debug`, which would show the URL.
+/// A JSON-RPC transport over HTTP or HTTPS. It does not implement `Debug`, because the URL may contain an API key.
 pub struct Http {
     name: String,
     uri: Uri,
     authorization: Option<HeaderValue>,
-    /// The parts of the URL, which errors of TLS and of servers may repeat.
+    /// The components of the URL to redact from error messages, since TLS and server errors may quote them.
     secrets: Vec<String>,
     client: Client<HttpsConnector<HttpConnector>, Full<Bytes>>,
     timeout: Duration,
 }
 
 impl Http {
-    /// `USER:PASSWORD@` in the URL is sent as basic authentication. Without `tls`, HTTPS trusts the system's certificates.
+    /// Creates a transport for `url`, which error messages call `name`. `USER:PASSWORD@` in the URL is sent as basic
+    /// authentication. Without `tls`, HTTPS trusts the system's root certificates.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `url` is not an HTTP or HTTPS URL, or the TLS files cannot be used.
     pub fn new(name: &str, url: &str, tls: Option<&ClientTls>) -> anyhow::Result<Self> {
         let uri = url.parse::<Uri>().ok();
         let uri = uri.filter(|it| matches!(it.scheme_str(), Some("http" | "https")) && it.host().is_some());
@@ -84,13 +91,13 @@ impl Http {
         })
     }
 
-    /// Shows a node's admin token.
+    /// Sends a node's admin token as a bearer token with each request. Fails if the token is not a valid header value.
     pub fn with_token(self, token: &str) -> anyhow::Result<Self> {
         let authorization = Some(format!("Bearer {}", token.trim()).try_into()?);
         Ok(Self { authorization, ..self })
     }
 
-    /// Bounds the time of a request with its whole answer. The default is 15 s.
+    /// Sets the timeout for a request, including reading its whole response. The default is 15 s.
     #[must_use]
     pub fn with_timeout(self, timeout: Duration) -> Self {
         Self { timeout, ..self }

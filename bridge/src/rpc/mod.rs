@@ -18,19 +18,21 @@ pub use self::error::{Error, printable};
 pub use self::http::{Http, Transport};
 pub use self::values::{Block, Filter, Log, Receipt};
 
-/// It believes whichever endpoint answers, and turns to the next when one fails. To compare endpoints, make a client for each.
+/// An Ethereum JSON-RPC client for one chain. It trusts whichever endpoint answers, and fails over to the next on an
+/// error. To compare endpoints, create one client for each.
 pub struct Client {
     chain_id: u64,
     endpoints: Vec<Endpoint>,
     /// The index of the endpoint that answered last.
     current: AtomicUsize,
-    /// The number of blocks in the next search for events.
+    /// The maximum number of blocks in the next `eth_getLogs` query. It shrinks when a server refuses a range, and
+    /// grows after a success.
     span: AtomicU64,
 }
 
 struct Endpoint {
     transport: Box<dyn Transport>,
-    /// Whether it has shown the right chain id since it last failed.
+    /// Whether the endpoint has reported the expected chain id since its last transport failure.
     is_checked: AtomicBool,
 }
 
@@ -67,14 +69,14 @@ fn shaped<T: DeserializeOwned>(method: &str, result: Value) -> Result<T, Error> 
     serde_json::from_value(result).map_err(|_| Error::Malformed { method })
 }
 
-/// The URLs of a list, which has one on each line, and may have comments.
+/// Returns the URLs in `text`, one per line, skipping blank lines and comments that start with `#`.
 pub(crate) fn listed_urls(text: &str) -> impl Iterator<Item = &str> {
     let lines = text.lines().map(str::trim);
     lines.filter(|it| !it.is_empty() && !it.starts_with('#'))
 }
 
 impl Client {
-    /// An endpoint is used only while it reports `chain_id`.
+    /// Creates a client that uses the endpoints `transports`. Each must report `chain_id` before it is used.
     pub fn new(chain_id: u64, transports: Vec<Box<dyn Transport>>) -> Self {
         let endpoint = |transport| Endpoint {
             transport,
@@ -88,7 +90,8 @@ impl Client {
         }
     }
 
-    /// A client of the URLs in `text`, one on each line. Messages call them "endpoint 1" and so on.
+    /// Creates a client for the URLs in `text`, one per line. Error messages call them "endpoint 1" and so on. Fails if
+    /// a URL is invalid.
     pub fn of_urls(chain_id: u64, text: &str) -> anyhow::Result<Self> {
         let mut transports: Vec<Box<dyn Transport>> = Vec::new();
         for (position, url) in (1..).zip(listed_urls(text)) {
@@ -97,11 +100,17 @@ impl Client {
         Ok(Self::new(chain_id, transports))
     }
 
+    /// Returns the chain id that the endpoints must report.
     pub const fn chain_id(&self) -> u64 {
         self.chain_id
     }
 
-    /// If all endpoints fail, the error is the first refusal, or else the first failure.
+    /// Sends a JSON-RPC request, trying each endpoint in turn until one answers.
+    ///
+    /// # Errors
+    ///
+    /// A contract revert is returned at once. If all endpoints fail, returns the first `Refused` or `TooLong` error, or
+    /// else the first error.
     pub async fn request<T: DeserializeOwned>(&self, method: &str, params: Value) -> Result<T, Error> {
         let first = self.current.load(Relaxed);
         let count = self.endpoints.len();
@@ -124,7 +133,8 @@ impl Client {
         }))
     }
 
-    /// Calls a function that changes nothing.
+    /// Calls a read-only contract function at `block` and decodes its result. Fails if the request fails, the call
+    /// reverts or the result has another type.
     pub async fn call<C: SolCall>(&self, contract: Address, function: &C, block: Block) -> Result<C::Return, Error> {
         let params = json!([{"to": contract, "data": Bytes::from(function.abi_encode())}, block]);
         let answer: Bytes = self.request("eth_call", params).await?;
@@ -132,20 +142,23 @@ impl Client {
         C::abi_decode_returns(&answer).map_err(|_| Error::OtherContract { contract, function })
     }
 
+    /// Returns the code of `account` at `block`, which is empty if it has none.
     pub async fn code(&self, account: Address, block: Block) -> Result<Bytes, Error> {
         self.request("eth_getCode", json!([account, block])).await
     }
 
+    /// Returns the transaction count of `account` at `block`.
     pub async fn nonce(&self, account: Address, block: Block) -> Result<u64, Error> {
         let nonce: U64 = self.request("eth_getTransactionCount", json!([account, block])).await?;
         Ok(nonce.to())
     }
 
+    /// Returns the number of the chain's newest block.
     pub async fn height(&self) -> Result<u64, Error> {
         Ok(self.request::<U64>("eth_blockNumber", json!([])).await?.to())
     }
 
-    /// The number of the newest final block.
+    /// Returns the number of the newest block that is final under the rule `finality`, or 0 if there is none yet.
     pub async fn final_height(&self, finality: Finality) -> Result<u64, Error> {
         let tag = match finality {
             Finality::Depth(depth) => return Ok(self.height().await?.saturating_sub(depth)),
@@ -160,7 +173,8 @@ impl Client {
             .to())
     }
 
-    /// The events from block `from` on, and the last block that was searched: `to`, or an earlier one at a limit of the server.
+    /// Fetches the events that match `filter` in blocks `from` to `to`. Returns them with the last block searched,
+    /// which is before `to` if the server limits the range.
     pub async fn logs(&self, filter: &Filter, from: u64, to: u64) -> Result<(Vec<Log>, u64), Error> {
         let mut span = self.span.load(Relaxed).min(to.saturating_sub(from).saturating_add(1));
         loop {
@@ -170,11 +184,11 @@ impl Client {
             let params = json!([{"address": filter.address, "topics": filter.topics, "fromBlock": from_block, "toBlock": to_block}]);
             match self.request("eth_getLogs", params).await {
                 Ok(logs) => {
-                    // The limit may have been one of results, in a busy stretch.
+                    // Widen the range again: an earlier refusal may have been due to a few blocks with many events.
                     self.span.fetch_max(span.saturating_add(span.div_ceil(8)), Relaxed);
                     return Ok((logs, last));
                 }
-                // Servers have no common code or words for their limits.
+                // Servers report their limits with different codes and messages, so any refusal halves the range.
                 Err(Error::Refused { .. } | Error::TooLong { .. }) if span > 1 => {
                     span /= 2;
                     self.span.store(span, Relaxed);

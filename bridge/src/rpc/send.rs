@@ -1,4 +1,5 @@
-//! Transactions of a person who waits for them. The agent keeps its own nonces and raises its own prices.
+//! Estimates gas and fees, and sends transactions and waits for their receipts on behalf of interactive commands. The
+//! agent manages its nonces and replacements itself, in `agent::outbox`.
 
 use std::time::Duration;
 
@@ -11,11 +12,12 @@ use crate::abi::Call;
 use crate::key::{Fees, Key, Unsigned};
 
 const PATIENCE: Duration = Duration::from_secs(600);
-/// The most that a transaction on Ethereum may ask for (EIP-7825).
+/// The highest gas limit that an Ethereum transaction may have (EIP-7825).
 const GAS_MAX: u64 = 1 << 24;
 
 impl Client {
-    /// The gas for a transaction, with a margin: the cost of a daily limit depends on the time of the block.
+    /// Estimates the gas for a transaction and adds a margin, because the cost of enforcing the bridge's daily limit
+    /// depends on the block's timestamp. Fails if the transaction would revert.
     pub async fn gas(&self, from: Address, to: TxKind, data: &Bytes) -> Result<u64, Error> {
         let mut transaction = json!({"from": from, "data": data});
         if let Some(to) = to.to() {
@@ -24,14 +26,15 @@ impl Client {
         self.ample_gas(json!([transaction])).await
     }
 
-    /// Like [`Self::gas`], for the parameters of `eth_estimateGas`.
+    /// Calls `eth_estimateGas` with `params` and adds a safety margin to the result.
     pub(crate) async fn ample_gas(&self, params: serde_json::Value) -> Result<u64, Error> {
         let estimate: u64 = self.request::<U64>("eth_estimateGas", params).await?.to();
         let ample = estimate.saturating_add(estimate / 8 + 60_000);
         Ok(ample.min(GAS_MAX.max(estimate)))
     }
 
-    /// Prices that still suffice after the base fee has doubled.
+    /// Returns gas prices for a new transaction. On a chain with EIP-1559 they still suffice after the base fee has
+    /// doubled.
     pub async fn fees(&self) -> Result<Fees, Error> {
         let price: u128 = self.request::<U128>("eth_gasPrice", json!([])).await?.to();
         let (max, tip) = match self.request::<U128>("eth_maxPriorityFeePerGas", json!([])).await {
@@ -42,7 +45,8 @@ impl Client {
         Ok(Fees { max, tip })
     }
 
-    /// Sends a transaction with the account's next nonce, unless a simulation of it fails.
+    /// Signs and sends a transaction with the account's next nonce, and returns its hash. Fails if its simulation
+    /// reverts or no endpoint accepts it.
     pub async fn send(&self, key: &Key, to: TxKind, data: Bytes) -> Result<B256, Error> {
         let unsigned = Unsigned {
             chain_id: self.chain_id,
@@ -56,17 +60,19 @@ impl Client {
         let Err(error) = self.request::<B256>("eth_sendRawTransaction", json!([raw])).await else {
             return Ok(hash);
         };
-        // Only the answer may have been lost, and a user who is told of a failure would pay twice.
+        // The transaction may have been accepted and only the response lost. A user who is told of a failure would then
+        // pay twice.
         let known = self.request::<serde_json::Value>("eth_getTransactionByHash", json!([hash]));
         known.await.ok().filter(|it| !it.is_null()).map(|_| hash).ok_or(error)
     }
 
-    /// None until the transaction is in a block.
+    /// Returns the receipt of the transaction `hash`, or `None` if it is not yet in a block.
     pub async fn receipt(&self, hash: B256) -> Result<Option<Receipt>, Error> {
         self.request("eth_getTransactionReceipt", json!([hash])).await
     }
 
-    /// Waits up to ten minutes until the transaction is in a block, and has succeeded.
+    /// Waits up to ten minutes for the transaction `hash` to be included, and returns its receipt. Fails on timeout or
+    /// if the transaction has failed.
     pub async fn confirm(&self, hash: B256) -> Result<Receipt, Error> {
         let receipt = wait(|| async { self.receipt(hash).await.ok().flatten() }).await;
         let receipt = receipt.ok_or_else(|| Error::Waiting(format!("transaction {hash}")))?;
@@ -75,7 +81,7 @@ impl Client {
             .ok_or(Error::Failed(hash))
     }
 
-    /// Sends a call, and waits for its success.
+    /// Sends `call` as a transaction signed by `key`, and waits for its receipt. Fails unless the transaction succeeds.
     pub async fn transact(&self, key: &Key, call: &Call) -> Result<Receipt, Error> {
         self.confirm(self.send(key, call.to.into(), call.data.clone()).await?)
             .await
@@ -90,7 +96,8 @@ impl Client {
     }
 }
 
-/// Asks often at first, for a group, and then seldom, for a provider that counts requests.
+/// Polls `ask` until it returns a value, or returns `None` after `PATIENCE`. The interval starts short, since a group
+/// confirms quickly, and grows to spare the request quota of an RPC provider.
 async fn wait<T, F: Future<Output = Option<T>>>(ask: impl Fn() -> F) -> Option<T> {
     let begun = Instant::now();
     while begun.elapsed() < PATIENCE {

@@ -1,4 +1,7 @@
-//! The endpoints of one chain, of which a number must agree (spec/bridge.md 3).
+//! Queries several JSON-RPC endpoints of one chain and compares their answers (spec/bridge.md 3).
+//!
+//! An answer is accepted once a required number of endpoints give it: one for the agency's own nodes, and a majority
+//! for a list of URLs. An endpoint that fails, is slow or is outvoted is skipped for a while.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -10,12 +13,13 @@ use tokio::time::{Instant, timeout};
 
 use crate::rpc::{Client, Error, Http, Transport};
 
-/// A faulty endpoint is left out this long while the others suffice, because each request to it may cost a timeout.
+/// How long a faulty endpoint is skipped, provided that enough others remain. Each request to it could cost a timeout.
 const REST: Duration = Duration::from_secs(30);
-/// Once enough endpoints have answered, the others get as long again, and this much more.
+/// Extra time allowed for slow endpoints. Once enough have answered, the rest get the time elapsed so far plus this
+/// duration.
 const GRACE: Duration = Duration::from_secs(2);
 
-/// The reasons for which a chain gives no answer that can be believed.
+/// The reason why a chain's endpoints gave no trustworthy answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Failure {
     Rpc(Error),
@@ -34,11 +38,12 @@ impl From<Error> for Failure {
 struct Endpoint {
     name: String,
     client: Client,
-    /// As it last reported.
+    /// The block height that the endpoint last reported.
     height: u64,
     fault: Option<(Instant, String)>,
 }
 
+/// The JSON-RPC endpoints of one chain, and the number of them that must agree on an answer.
 #[derive(Debug)]
 pub(super) struct Endpoints {
     all: Vec<Endpoint>,
@@ -57,12 +62,13 @@ impl Endpoints {
         Self { all, needed }
     }
 
-    /// The faults of single endpoints, in words.
+    /// Returns a description of the fault of each endpoint that currently has one.
     pub(super) fn faults(&self) -> impl Iterator<Item = &str> {
         self.all.iter().filter_map(|it| Some(it.fault.as_ref()?.1.as_str()))
     }
 
-    /// The indexes of those to ask, the highest chain first.
+    /// Returns the indexes of the endpoints to query, by descending block height. Recently faulty endpoints are left
+    /// out unless too few would remain.
     fn usable(&self) -> Vec<usize> {
         let is_awake = |at: &usize| self.all[*at].fault.as_ref().is_none_or(|it| it.0.elapsed() >= REST);
         let mut usable: Vec<usize> = (0..self.all.len()).filter(is_awake).collect();
@@ -73,7 +79,8 @@ impl Endpoints {
         usable
     }
 
-    /// The answers by index, or the most telling failure if they are too few.
+    /// Runs `request` concurrently on the endpoints with the indexes `asked`, and records their faults. Returns each
+    /// answer with its endpoint's index, or the most informative failure if too few answered.
     async fn ask<T>(
         &mut self,
         asked: Vec<usize>,
@@ -115,7 +122,8 @@ impl Endpoints {
         Err(failures.into_iter().min_by_key(rank).unwrap_or(Failure::Moved))
     }
 
-    /// The highest answer that enough endpoints reach. A minority can push it neither above nor below all honest ones.
+    /// Queries the endpoints and returns the highest answer, by `key`, that the required number of them reach or
+    /// exceed. A dishonest minority cannot push the result above or below all honest answers.
     pub(super) async fn ranked<T, K: Ord>(
         &mut self,
         request: impl AsyncFn(&Client) -> Result<T, Error>,
@@ -128,14 +136,14 @@ impl Endpoints {
         Ok(answers.swap_remove(self.needed - 1).1)
     }
 
-    /// The newest block that enough endpoints have.
+    /// Returns the highest block number that the required number of endpoints have reached.
     pub(super) async fn height(&mut self) -> Result<u64, Failure> {
         let mut answers = self
             .ask(self.usable(), async |it| Ok(it.height().await?), |_, _| true)
             .await?;
         for (at, height) in &answers {
             self.all[*at].height = *height;
-            // Where all are compared, only an answer that agrees ends a fault.
+            // If several endpoints must agree, a fault is cleared only by an answer that matches the majority.
             if self.needed == 1 {
                 self.all[*at].fault = None;
             }
@@ -144,7 +152,8 @@ impl Endpoints {
         Ok(answers[self.needed - 1].1)
     }
 
-    /// The answer that enough endpoints give.
+    /// Returns the answer to `request` on which the required number of endpoints agree, and marks those that contradict
+    /// it as faulty.
     pub(super) async fn agreed<T: PartialEq>(
         &mut self,
         request: impl AsyncFn(&Client) -> Result<T, Failure>,
@@ -165,7 +174,8 @@ impl Endpoints {
         Ok(answers.swap_remove(winner).1)
     }
 
-    /// The results that come in time. A refusal counts as a reply.
+    /// Runs `requests` concurrently and returns the results that arrive in time. An error response counts towards the
+    /// required number of replies; an unreachable endpoint does not.
     async fn replies<T, F: Future<Output = Result<T, Error>>>(
         &self,
         requests: impl Iterator<Item = F>,
@@ -180,7 +190,9 @@ impl Endpoints {
         gather(requests, suffice).await.into_iter().flatten().collect()
     }
 
-    /// Like `ranked`, but any one answer suffices, and a refusal is no fault. The error is a contract's reason, if one gave it.
+    /// Returns a gas estimate: the highest that the required number of endpoints reach, or the lowest if fewer answer.
+    /// A refusal does not mark an endpoint as faulty. If all fail, a contract's revert reason is preferred as the
+    /// error.
     pub(super) async fn estimate(&self, request: impl AsyncFn(&Client) -> Result<u64, Error>) -> Result<u64, Error> {
         let asked = self.usable().into_iter().take(2 * self.needed - 1);
         let results = self.replies(asked.map(|at| request(&self.all[at].client))).await;
@@ -194,7 +206,8 @@ impl Endpoints {
         }
     }
 
-    /// Sends a transaction to all. Returns a refusal if none has taken it.
+    /// Sends a signed transaction to all usable endpoints. Returns `None` if any accepted it, and otherwise the first
+    /// error.
     pub(super) async fn broadcast(&self, raw: &Bytes) -> Option<Error> {
         let send = |at: usize| {
             self.all[at]
@@ -207,7 +220,8 @@ impl Endpoints {
     }
 }
 
-/// The results in order, with None for the late ones. A slow endpoint must not set the pace of all.
+/// Runs `requests` concurrently until `suffice` accepts the results, and then for a grace period, so that one slow
+/// endpoint cannot delay the agent. Returns the results in request order, with `None` for those that were too late.
 async fn gather<T, F: Future<Output = T>>(
     requests: impl Iterator<Item = F>,
     suffice: impl Fn(&[Option<T>]) -> bool,

@@ -1,4 +1,5 @@
-//! The agent's file, and those that it names.
+//! Loads the agent's configuration file and the files that it refers to: the key, endpoint URLs, TLS credentials and
+//! admin tokens. A hash of their contents detects changes.
 
 use std::path::Path;
 
@@ -12,12 +13,14 @@ use crate::key::Key;
 use crate::rpc::{Http, listed_urls};
 use crate::settings::check_settings;
 
-/// Each endpoint gets every request.
+/// The maximum number of URLs in a chain's endpoint list. The limit is low because every request goes to every
+/// endpoint.
 const URLS_MAX: usize = 9;
 
+/// The agent's loaded configuration, with its key and the endpoints of both chains.
 #[derive(Debug)]
 pub(super) struct Files {
-    /// Of the contents of all files.
+    /// A hash of the contents of all configuration files, used to detect changes.
     pub fingerprint: B256,
     pub config: Config,
     pub key: Key,
@@ -25,7 +28,8 @@ pub(super) struct Files {
 }
 
 impl Files {
-    /// None if they still have the `known` fingerprint. No error repeats the contents of a secret.
+    /// Loads the configuration in `file` and the files that it refers to. Returns `None` if their fingerprint still
+    /// equals `known`. Error messages never include the contents of a secret.
     pub(super) fn read(file: &Path, known: Option<B256>) -> anyhow::Result<Option<Self>> {
         let folder = file.parent().unwrap_or(file);
         let mut hasher = Keccak256::new();

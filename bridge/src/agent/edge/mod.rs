@@ -1,4 +1,8 @@
-//! The agent's sockets, files and clock.
+//! The agent's main loop and all of its I/O.
+//!
+//! The loop reloads the configuration if it has changed (`files`), runs one round of reading, deciding and sending
+//! (`round`), and sleeps. A round fetches blocks with `reader` and compares the answers of several servers with
+//! `endpoints`. Meanwhile `serve` answers HTTP requests for the status and metrics.
 
 mod endpoints;
 mod files;
@@ -17,7 +21,8 @@ use self::files::Files;
 use self::round::Agent;
 use self::serve::{Published, publish};
 
-/// Only a round renews the status, which must not look well while one drags on.
+/// How long one round of reading and sending may take before the status reports a problem. Only a round updates the
+/// status, so a stalled agent would otherwise keep appearing healthy.
 const ROUND_MAX: Duration = Duration::from_secs(60);
 
 /// Runs an agent with the configuration in `file`, and serves its status. It ends only if the listener fails.

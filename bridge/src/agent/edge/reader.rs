@@ -1,4 +1,5 @@
-//! Reads one chain through one endpoint. Every request names its block, so that the answers of several can be compared.
+//! Reads the bridge's events and contract state from one endpoint of a chain. Reads refer to explicit block numbers, so
+//! that the answers of several endpoints can be compared.
 
 use alloy_primitives::{Address, B256, U256};
 use alloy_sol_types::{SolEvent, sol};
@@ -15,24 +16,27 @@ use crate::settings::OnChain;
 use crate::state::held;
 use crate::verify::{VerifyError, verify};
 
-/// A group's governance contract. Other chains have no events at this address.
+/// The address of a group's governance contract, which emits the `Recovered` event. Other chains have no events at this
+/// address.
 const GOVERNANCE: Address = alloy_primitives::address!("0000000000000000000000000000000000001100");
 
 sol! {
     event Recovered(bytes32 indexed id, uint64 height);
 }
 
+/// The result of reading a range of blocks from one endpoint.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
-    /// The flag tells whether the contracts were checked.
+    /// The blocks were read. The flag is true if the contracts were also verified during this read.
     Read(Box<Reading>, bool),
-    /// The chain no longer has the anchor.
+    /// The chain no longer contains the newest block that was read as final.
     Rewound,
-    /// The fault that the check of the contracts has found.
+    /// The contracts failed verification, for the given reason.
     Wrong(String),
 }
 
-/// The blocks to read, and those that were read before.
+/// A request to read a chain's new blocks. It also identifies blocks read earlier, so that a reorganisation is
+/// detected.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Request<'a> {
     pub deployment: &'a Deployment,
@@ -41,10 +45,11 @@ pub(super) struct Request<'a> {
     pub first_block: u64,
     pub tip: Option<BlockId>,
     pub anchor: Option<BlockId>,
-    /// The settings at `tip`, unless a check is due.
+    /// The cached contract settings as of the previously read block `tip`. `None` forces the contracts to be verified
+    /// again.
     pub settings: Option<&'a OnChain>,
     pub head: u64,
-    /// `head`, or a final block on the way there.
+    /// The last block to read: the chain's newest block, or an earlier final block while the agent is catching up.
     pub to: u64,
     pub final_height: u64,
 }
@@ -60,12 +65,13 @@ async fn block(client: &Client, number: u64) -> Result<BlockId, Failure> {
     Ok(BlockId { number, hash })
 }
 
-/// Whether a block is among those up to `head`.
+/// Returns whether the chain contains the block `known`, with the same hash, at or below the height `head`.
 pub(super) async fn has(client: &Client, known: BlockId, head: u64) -> Result<bool, Failure> {
     Ok(known.number <= head && block(client, known.number).await? == known)
 }
 
-/// The settings of checked contracts, or their fault.
+/// Verifies the bridge's contracts on `side` at block `at`. The inner result holds their settings or the reason why
+/// they are wrong. The outer error is an RPC failure.
 pub(super) async fn check(
     client: &Client,
     deployment: &Deployment,
@@ -83,7 +89,7 @@ impl Request<'_> {
     pub(super) async fn read(&self, client: &Client) -> Result<Outcome, Failure> {
         let tip = block(client, self.to).await?;
         let outcome = Box::pin(self.read_up_to(client, tip)).await;
-        // A reorganisation in between mixes two chains, and can also cause any error.
+        // A reorganisation during the read would mix data from two branches, and could also be the cause of an error.
         if block(client, self.to).await? != tip {
             return Err(Failure::Moved);
         }
@@ -142,7 +148,8 @@ impl Request<'_> {
         Ok(Outcome::Read(Box::new(reading), is_checked))
     }
 
-    /// Only the Safe changes anything, and each change raises its nonce.
+    /// Returns the cached contract settings if they are still current: the chain was only extended and the Safe's nonce
+    /// is the same. Only the Safe can change settings, and each change increments its nonce.
     async fn unchanged(&self, client: &Client, is_extended: bool) -> Option<&OnChain> {
         let settings = self.settings.filter(|_| is_extended)?;
         let safe = self.deployment.sides[self.side].safe;
@@ -188,7 +195,8 @@ impl Request<'_> {
         Ok(events)
     }
 
-    /// A message that is no transfer of this bridge leaves a gap in the nonces, which stops the agent.
+    /// Decodes `log` and adds it to `events`. A dispatched message that is not a transfer of this bridge is skipped,
+    /// which leaves a gap in the nonces and stops the agent.
     fn note(&self, log: &Log, events: &mut Events) {
         let own = &self.deployment.sides[self.side];
         let block = log.block_number.to();
@@ -210,17 +218,18 @@ impl Request<'_> {
     }
 }
 
-/// A stretch of the group's board.
+/// The signatures that agents have published in a range of the group's blocks.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Entries {
     pub entries: Vec<Hook::Signed>,
-    /// The senders with more entries in one block than a node returns.
+    /// The senders that published more signatures in one block than a node returns in one response.
     pub floods: Vec<Address>,
     /// The last block that was searched.
     pub last: u64,
 }
 
-/// The entries of `senders` in the blocks from `from` on, as far as one answer reaches.
+/// Fetches the signatures that `senders` published through the contract `hook` in blocks `from` to `to`. The search may
+/// end early at a server limit; the result names the last block covered.
 pub(super) async fn board(
     client: &Client,
     hook: Address,
@@ -241,7 +250,8 @@ pub(super) async fn board(
     if let Some((entries, last)) = search(senders, to).await? {
         return Ok(Entries { entries, last, ..found });
     }
-    // The first block alone is too full. No sender may hide the others' entries that way.
+    // Even a single block has too many events. Query each sender separately, so that one cannot hide the others'
+    // signatures by flooding.
     found.last = from;
     for sender in senders {
         match search(&[*sender], from).await? {
@@ -252,7 +262,7 @@ pub(super) async fn board(
     Ok(found)
 }
 
-/// The gas for a call at a block, with a margin.
+/// Estimates the gas that `call` needs at block `at`, including a safety margin.
 pub(super) async fn gas(client: &Client, from: Address, call: &Call, at: Block) -> Result<u64, Error> {
     let params = json!([{"from": from, "to": call.to, "data": call.data}, at]);
     client.ample_gas(params).await

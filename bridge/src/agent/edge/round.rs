@@ -1,4 +1,7 @@
-//! One round of the agent: read both chains, decide, send.
+//! One iteration, or round, of the agent's main loop.
+//!
+//! A round reads both chains and the published signatures, lets `Core` decide what to do, updates the status, and then
+//! simulates and sends transactions. If reading fails, the round ends early and sends nothing.
 
 use std::time::Duration;
 
@@ -17,20 +20,21 @@ use crate::deployment::Deployment;
 use crate::key::Unsigned;
 use crate::rpc::{Block, Error};
 
-/// Old blocks are read in stretches of this length, so that a failure loses little.
+/// The number of old blocks read in one batch while catching up, so that a failure loses little progress.
 const STRETCH: u64 = 50_000;
-/// Without a new block, a chain is read again after one `patience`, and its contracts are checked again after so many.
+/// The interval at which the contracts are verified again, as a multiple of `Timing::patience_ms`. A chain without new
+/// blocks is reread after one such period.
 const PATIENCES_PER_CHECK: u32 = 4;
 
-/// The reasons for which a round ends before its step.
+/// The reason why the agent could not read a chain and ended its round without deciding anything.
 #[derive(Debug)]
 enum Halt {
     Failed(Failure),
     Wrong(String),
-    /// The first owners, whom the manifest does not admit.
+    /// The bridge was deployed with these initial owners and threshold, which this agency's manifest does not trust.
     Founded(Founding),
     EventsMissing,
-    /// The chain's height is below that of its anchor.
+    /// The chain's reported height (first value) is below a height that was already read as final (second value).
     Behind(u64, u64),
     Rewound,
 }
@@ -49,22 +53,25 @@ struct Progress {
     behind: Option<Instant>,
 }
 
+/// A running bridge agent: its configuration, its decision logic and its progress in reading the chains.
 #[derive(Debug)]
 pub(super) struct Agent {
     pub files: Files,
     core: Core,
     begun: Instant,
     progress: Sides<Progress>,
-    /// Since when no round has reached its step.
+    /// The time since which every attempt to read the chains has failed. `None` if the last one succeeded.
     halted: Option<Instant>,
-    /// Since when the events have not added up, and whether all were read again since.
+    /// The time since which events have been missing or a deficit has been seen, and whether both chains have been
+    /// reread because of it.
     doubted: Option<(Instant, bool)>,
-    /// Whether the last step found a deficit.
+    /// Whether the previous round found fewer locked tokens than the wrapped tokens and pending transfers require.
     was_short: bool,
 }
 
 impl Agent {
-    /// Keeps what the `previous` one has read, unless that was another bridge or account.
+    /// Creates an agent from newly loaded configuration. It takes over the state of the `previous` agent if the bridge
+    /// and the account are the same.
     pub(super) fn new(files: Files, previous: Option<Self>) -> Self {
         let deployment = Deployment::of(&files.config);
         match previous {
@@ -109,7 +116,7 @@ impl Agent {
             }
             let is_lasting = self.halted.get_or_insert_with(Instant::now).elapsed() >= self.patience();
             let problem = problem(side, &halt);
-            // Every reorganisation and every restart of a node fails a round.
+            // Brief failures are not reported, because any reorganisation or node restart can fail a round.
             if is_lasting || matches!(problem.cause, Cause::WrongChain | Cause::WrongContracts) {
                 publish(publisher, |it| it.interrupt(problem));
             }
@@ -149,7 +156,8 @@ impl Agent {
         }
     }
 
-    /// An endpoint behind a balancer can omit events. A missed delivery then looks like a deficit, so all is read again, once.
+    /// Records that events may be missing, and has both chains reread once if that lasts for `Timing::patience_ms`. An
+    /// endpoint behind a load balancer can omit events, and a missed delivery looks like a deficit.
     fn doubt(&mut self) {
         let patience = self.patience();
         let (since, is_read_again) = self.doubted.get_or_insert_with(|| (Instant::now(), false));
@@ -171,7 +179,8 @@ impl Agent {
         status.problems.sort_by_key(|problem| problem.cause);
     }
 
-    /// The foreign chain comes first, so that the group's reading has every withdrawal that was paid.
+    /// Reads both chains and then the published signatures. The foreign chain is read first, so that every withdrawal
+    /// paid there also appears in the data read from the group.
     async fn read(&mut self) -> Result<(), (Side, Halt)> {
         for side in Side::BOTH {
             Box::pin(self.read_chain(side)).await.map_err(|halt| (side, halt))?;
@@ -200,7 +209,7 @@ impl Agent {
         if is_read && is_within(progress.read, patience) {
             return Ok(());
         }
-        // After a failure, the same height must not pass for a good reading.
+        // Cleared first, so that a failed read is repeated even if the height stays the same.
         progress.read = None;
 
         let final_height = match self.files.config.chains[side].finality {
@@ -217,7 +226,7 @@ impl Agent {
                 let checked = endpoints.agreed(async |it| Ok(reader::check(it, &deployment, side, head).await?));
                 let found = checked.await?.map_err(Halt::Wrong)?;
                 let config = &self.files.config;
-                // The founding never changes, and a new configuration passes here again.
+                // The initial owners never change, so they are checked only once for each configuration.
                 let present = Founding::of(&config.settings);
                 if !config.founding.as_ref().unwrap_or(&present).admits(&found.founding) {
                     return Err(Halt::Founded(found.founding));
@@ -261,7 +270,7 @@ impl Agent {
                 }
             }
         }
-        // A lagging or lying endpoint has then taken nothing back.
+        // If the lost block is back, the chain never dropped it: an endpoint was lagging or lying.
         if let Some((lost, _)) = core.audit.lost[side]
             && core.histories[side].final_height() >= lost.number
             && let Some(anchor) = core.histories[side].anchor

@@ -1,4 +1,4 @@
-//! `/livez`, `/status` and `/metrics`.
+//! The agent's HTTP server: `/livez` for liveness probes, `/status` for the JSON status and `/metrics` for Prometheus.
 
 use alloy_primitives::U256;
 use althing_bridge_types::{Cause, Problem, STATUS_PATH, Side, Status, metrics};
@@ -15,6 +15,7 @@ use tokio::sync::watch::{Receiver, Sender};
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 const COIN_DECIMALS: u8 = 18;
 
+/// The data that the main loop shares with the HTTP server for `/status` and `/metrics`.
 #[derive(Debug)]
 pub(super) struct Published {
     pub bridge: String,
@@ -43,7 +44,8 @@ impl Default for Published {
 }
 
 impl Published {
-    /// The last figures stay, and so do the gravest problems: an outage must not end their alerts.
+    /// Reports `problem` as the reason why the agent cannot complete a round. The last figures and any `Deficit` or
+    /// `Unreconciled` problem are kept, so that an outage does not clear their alerts.
     pub(super) fn interrupt(&mut self, problem: Problem) {
         self.status.problems.retain(|it| it.cause <= Cause::Unreconciled);
         self.status.problems.push(problem);
@@ -134,7 +136,7 @@ impl Published {
     }
 }
 
-/// Logs each cause when it appears and when it ends.
+/// Applies `change` to the status that the HTTP server shows, and logs each kind of problem that appears or ends.
 pub(super) fn publish(publisher: &Sender<Published>, change: impl FnOnce(&mut Published)) {
     publisher.send_modify(|published| {
         let causes = |status: &Status| status.problems.iter().map(|it| it.cause).collect::<Vec<_>>();
