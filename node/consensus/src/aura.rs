@@ -1,4 +1,7 @@
-//! Aura: PBFT's messages, records and certificates, on the schedule that [`Settings::steps`] selects (ADR 0075).
+//! Aura: a protocol in which the sealers take turns to make blocks in fixed time slots, called *steps*.
+//!
+//! It reuses PBFT's state machine, messages, records and certificates. Only the schedule differs, which
+//! [`Settings::steps`] selects (ADR 0075).
 
 use std::sync::Arc;
 
@@ -10,6 +13,7 @@ use althing_types::{CommitCertificate, DecodeError, SealerSet};
 use crate::pbft::PbftProtocol;
 use crate::{CertificateError, Consensus, Domains, Limits, MessageRefusal, Protocol, Settings, Unverified};
 
+/// The `Protocol` implementation for Aura. It delegates everything except `kind` to PBFT.
 #[derive(Clone, Copy, Debug)]
 pub struct AuraProtocol;
 

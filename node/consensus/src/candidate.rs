@@ -3,10 +3,12 @@
 use alloy_primitives::{B256, Bytes};
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 
-/// An encoded block that its leader has already executed (its header is complete, state root included), so its hash is
-/// fixed when it is proposed and stays when a later view proposes it again.
+/// A proposed block that is not committed yet.
 ///
-/// On the wire only `bytes` travel; the other fields come from [`BlockDecoder::describe`].
+/// The leader has already executed it, so its header is complete, including the state root. Its hash therefore stays
+/// the same when a later view proposes it again.
+///
+/// Only `bytes` is sent to peers; the other fields come from [`BlockDecoder::describe`].
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Candidate {
     pub height: u64,
@@ -29,7 +31,8 @@ pub struct BlockSummary {
     pub unix_ms: u64,
 }
 
-/// Implemented by the shell: the consensus never decodes a block itself.
+/// Extracts the metadata of an encoded block. The host implements it, because this crate does not know the block
+/// format.
 pub trait BlockDecoder {
     /// Decodes untrusted bytes within the size limits and checks the body against the header. `None` if either fails.
     fn describe(&self, bytes: &Bytes) -> Option<BlockSummary>;
@@ -42,7 +45,7 @@ impl<F: Fn(&Bytes) -> Option<BlockSummary>> BlockDecoder for F {
 }
 
 impl Candidate {
-    /// `None` if the bytes are not a well-formed block.
+    /// Creates a candidate by decoding the metadata of an encoded block. Returns `None` if the block is malformed.
     pub fn describe(bytes: Bytes, blocks: &dyn BlockDecoder) -> Option<Self> {
         let BlockSummary {
             height,

@@ -1,4 +1,5 @@
-//! The candidates of one height: several may coexist, bounded.
+//! A bounded store of the blocks proposed at one height, with their execution state. Each view may propose a different
+//! block, so there can be several.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +8,8 @@ use althing_types::SealerSet;
 
 use crate::{Candidate, Outcome, Output};
 
-/// Candidates kept at once: the locked one, the current one, and some that a late quorum may still decide.
+/// The maximum number of proposed blocks kept for a height. It leaves room for the locked block, the current proposal,
+/// and some earlier ones that late votes may still decide.
 pub(crate) const CANDIDATES_MAX: usize = 8;
 
 /// The execution state of a candidate.
@@ -16,9 +18,9 @@ pub(crate) enum State {
     /// Stored; execution has not been requested.
     Held,
     Executing,
-    /// The result matches the header. Holds the sealers of the next height.
+    /// The execution result matches the block's header. Holds the sealers of the next height.
     Valid(SealerSet),
-    /// Holds a description of the mismatch.
+    /// Execution failed, or its result differs from the header. Holds a description of the mismatch.
     Invalid(String),
 }
 
@@ -38,12 +40,13 @@ struct Entry {
     last_view: u64,
 }
 
-/// The candidates by hash.
+/// The blocks proposed at one height and their execution state, by block hash.
 #[derive(Debug, Default)]
 pub(crate) struct Candidates(BTreeMap<B256, Entry>);
 
 impl Candidates {
-    /// Stores a candidate, or updates the last view that used it. Returns the hash of an evicted candidate, never one of `needed`.
+    /// Stores a proposed block, or updates the last view that used it. If the store is full, evicts the least recently
+    /// used block that is not in `needed` and returns its hash.
     pub(crate) fn keep(&mut self, candidate: &Candidate, view: u64, needed: &[B256]) -> Option<B256> {
         if let Some(entry) = self.0.get_mut(&candidate.hash) {
             entry.last_view = entry.last_view.max(view);
@@ -87,7 +90,8 @@ impl Candidates {
         found
     }
 
-    /// The request to execute a stored candidate, unless it was made before.
+    /// Marks a stored block as executing and returns the request to execute it. Returns `None` if the block is unknown,
+    /// executing or already executed.
     pub(crate) fn execute(&mut self, hash: &B256) -> Option<Output> {
         let entry = self.0.get_mut(hash).filter(|entry| entry.state == State::Held)?;
         entry.state = State::Executing;

@@ -1,4 +1,5 @@
-//! The check of a commit certificate, which has one form in all protocols.
+//! Verification of commit certificates: the signatures by which a quorum of sealers committed a block. All protocols
+//! use the same format, and differ in the signed digest and the size of the quorum.
 
 use alloy_primitives::B256;
 use althing_crypto::Suite;

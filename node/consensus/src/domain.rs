@@ -1,22 +1,28 @@
-//! The signing domain of a height: the genesis hash, combined with the digest of the last recovery up to that height (ADR 0016, ADR 0095).
+//! Signing domains, which bind a consensus signature to one chain and one branch of it.
 //!
-//! A sealer that voted on the branch that a recovery abandons can therefore vote at those heights again without signing twice in one domain,
-//! and a certificate of one domain is invalid in the other. Messages under a recovery have an envelope with the digest, because an honest
-//! peer may not have crossed it.
+//! The domain of a height is the genesis hash, combined with the digest of the last recovery up to that height (ADR
+//! 0016, ADR 0095). A *recovery* is a document that restarts a group from a given block after it has lost its quorum. A
+//! sealer that voted on the abandoned branch can therefore vote at those heights again without signing twice in one
+//! domain, and a certificate of one domain is invalid in the other.
+//!
+//! After a recovery, messages are wrapped in an *envelope* that names its digest. An honest peer may not have applied
+//! the recovery yet, and would otherwise take the signatures for forgeries.
 
 use alloy_primitives::{B256, Bytes};
 use althing_crypto::HashFn;
 use althing_types::recovery::RecoveredHeight;
 
-/// Keeps the domain of a recovery apart from any genesis hash.
+/// The prefix that is hashed into the signing domain of a recovery, so that the domain cannot equal a genesis hash.
 const DOMAIN: &[u8] = b"althing/recovery-domain/v1";
-/// The first byte of an envelope; no protocol's message may begin with it.
+/// The first byte of a message that is prefixed with a recovery digest. No protocol's own message may begin with it.
 const ENVELOPE: u8 = 0x10;
-/// Bytes of an envelope: its kind and the digest.
+/// The length of the envelope that precedes a message after a recovery: one kind byte and the recovery's digest.
 const ENVELOPE_BYTES: usize = 33;
 
-/// The signing domains of a ledger. The last recovery is enough, because no vote is cast below it. To verify an older certificate, give
-/// the last recovery up to its height.
+/// Computes the signing domain of each height from the genesis hash and the last recovery.
+///
+/// The last recovery is enough for voting, because no vote is cast below it. To verify an older certificate, supply the
+/// last recovery up to the certificate's height.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Domains {
     genesis: B256,
@@ -24,7 +30,7 @@ pub struct Domains {
 }
 
 impl From<B256> for Domains {
-    /// For a ledger with this genesis hash and no recovery.
+    /// Creates the signing domains of a ledger that has this genesis hash and was never recovered.
     fn from(genesis: B256) -> Self {
         Self {
             genesis,
@@ -34,33 +40,39 @@ impl From<B256> for Domains {
 }
 
 impl Domains {
+    /// Creates the signing domains of a ledger from its genesis hash and its last recovery, if any.
     pub const fn new(genesis: B256, recovered: Option<RecoveredHeight>) -> Self {
         Self { genesis, recovered }
     }
 
+    /// Returns a copy whose last recovery is replaced by `recovered`.
     #[must_use]
     pub const fn with(self, recovered: Option<RecoveredHeight>) -> Self {
         Self { recovered, ..self }
     }
 
-    /// Follows sync to a block that was certified under `recovery`. A later recovery stays: the node has adopted it, or has started above
-    /// this block.
+    /// Returns the signing domains to use after block sync has imported the block at `height`, which was certified
+    /// under `recovery`. A known recovery above `height` is kept, because the node has already adopted it or has
+    /// started above this block.
     #[must_use]
     pub fn imported(self, height: u64, recovery: Option<RecoveredHeight>) -> Self {
         self.with(self.recovered.filter(|known| known.height > height).or(recovery))
     }
 
+    /// Returns the height and digest of the last recovery, if there was one.
     pub const fn recovered(&self) -> Option<RecoveredHeight> {
         self.recovered
     }
 
-    /// The digest of the recovery that a height is decided under.
+    /// Returns the digest of the last recovery if it applies at `height`, that is, if it took effect at or below that
+    /// height.
     pub fn recovery_of(&self, height: u64) -> Option<B256> {
         let recovered = self.recovered.filter(|recovered| recovered.height <= height);
         recovered.map(|recovered| recovered.digest)
     }
 
-    /// The signing domain of a height: the genesis hash, or a separate domain from a recovery on.
+    /// Returns the value that signatures at `height` must cover: the genesis hash or, from a recovery on, a hash of the
+    /// genesis hash and the recovery's digest.
     pub fn at(&self, height: u64, hash: HashFn) -> B256 {
         match self.recovery_of(height) {
             None => self.genesis,
@@ -68,7 +80,8 @@ impl Domains {
         }
     }
 
-    /// Adds the envelope if `height` is decided under a recovery.
+    /// Prefixes an outgoing message with the digest of the recovery that applies at `height`. Returns the message
+    /// unchanged if none applies.
     pub fn wrap(&self, height: u64, message: Bytes) -> Bytes {
         match self.recovery_of(height) {
             None => message,
@@ -77,7 +90,8 @@ impl Domains {
     }
 }
 
-/// Returns the envelope's digest, if there is an envelope, and the message. Malformed bytes are passed on for the decoder to refuse.
+/// Splits received bytes into the recovery digest that `Domains::wrap` prefixed, if any, and the consensus message.
+/// Malformed bytes are returned unchanged, for the decoder to refuse.
 pub fn open_envelope(bytes: &Bytes) -> (Option<B256>, Bytes) {
     match bytes.split_at_checked(ENVELOPE_BYTES) {
         Some(([ENVELOPE, digest @ ..], _)) => (Some(B256::from_slice(digest)), bytes.slice(ENVELOPE_BYTES..)),

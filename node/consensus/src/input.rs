@@ -1,11 +1,11 @@
-//! Inputs from the shell to a consensus.
+//! The events that the host (the node or the simulator) passes to a consensus state machine.
 
 use alloy_primitives::B256;
 use althing_types::{CommitCertificate, NodeId, SealerSet};
 
 use crate::{Candidate, Record, RecoveredHeight, Verified};
 
-/// The time of a step, read by the shell just before it.
+/// The current time, which the host reads just before each call of `Consensus::step`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Now {
     /// Milliseconds of a clock that never goes back, from any origin. Timers and intervals are measured by it.
@@ -23,12 +23,12 @@ pub struct Head {
     pub unix_ms: u64,
 }
 
-/// A round: one leader's turn.
+/// Identifies a round: one leader's attempt to decide the block of a height.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Slot {
     /// The height being decided.
     pub height: u64,
-    /// The number of the turn: PBFT's view inside the height, from 0, or Raft's term.
+    /// The number of the round: PBFT's view, which starts from 0 at each height, or Raft's term.
     pub view: u64,
 }
 
@@ -36,39 +36,44 @@ pub struct Slot {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct PersistId(pub u64);
 
-/// Each timer has at most one deadline; setting it again replaces that deadline.
+/// The timers that the host runs for the state machine. Each has at most one deadline; setting it again replaces that
+/// deadline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
     /// The current round lasted too long; in Raft, leader or followers were silent for too long.
     Round,
-    /// The pause after the parent's proposal is over, a block may be built.
+    /// The leader may build a block: the minimum block interval has passed, or Aura's time slot has begun.
     Seal,
-    /// Time to repeat messages: those of a later view, or a leader's sign of life.
+    /// It is time to resend PBFT's messages of a view above 0, or to send the heartbeat of a Raft leader.
     Resend,
     /// Peers appear to be at a higher height: time to fetch the missing blocks.
     Behind,
 }
 
-/// A reason to build a block or to run the round timer. The shell turns reasons on and off.
+/// A reason to build a block or to run the round timer. The host turns reasons on and off.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum WorkReason {
-    /// The pool holds an executable transaction: this node builds a block when it leads. The shell must repeat it (`on: true`) for new
+    /// The pool holds an executable transaction: this node builds a block when it leads. The host must repeat it (`on: true`) for new
     /// transactions, because only that triggers another build after an [`Input::Built`] without a candidate.
     Pool,
-    /// The pool can fill a block by count, and the last block was at least half full: the pause after the parent's proposal is skipped.
+    /// The pool has enough transactions to fill a block, and the last block was at least half full. The leader then
+    /// skips the minimum block interval.
     Full,
     /// The group's heartbeat is due: the leader builds a block even without transactions, and the round timer runs.
     Heartbeat,
-    /// This transaction was forwarded to the current leader and is still pending, which runs the round timer. It stops counting after three
-    /// heights that had a local round timeout and were decided without it, until any waiting transaction is turned off. The shell reports
-    /// the few transactions that a leader would take first; those beyond [`crate::pbft::WAITING_MAX`] are ignored.
+    /// The transaction with this hash was forwarded to the current leader and is still pending, so the round timer runs
+    /// to detect a failed leader.
+    ///
+    /// The transaction stops running the timer after three heights that had a local round timeout and were decided
+    /// without it. That count restarts when any waiting transaction is turned off. The host reports only the few
+    /// transactions that a leader would take first; those beyond [`crate::pbft::WAITING_MAX`] are ignored.
     Waiting(B256),
 }
 
 /// The result of executing a candidate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The result matches the header.
+    /// The execution result matches the block's header.
     Valid {
         /// The sealers of the next height.
         next_sealers: SealerSet,
@@ -80,38 +85,41 @@ pub enum Outcome {
     },
 }
 
-/// A block this node built, and so has executed.
+/// A block that this node built as leader. Building executes the block, so it needs no separate execution.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BuiltBlock {
     pub candidate: Candidate,
-    /// The sealers of the height after it.
+    /// The sealers of the height after this block.
     pub next_sealers: SealerSet,
 }
 
-/// The initial state of a consensus.
+/// The ledger position and vote log from which a consensus state machine starts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Start {
     /// The last block of the ledger.
     pub head: Head,
-    /// The view of its certificate; 0 for block 0.
+    /// The view (or Raft term) in which the head block was committed; 0 for block 0.
     pub head_view: u64,
     /// The sealers of `head.height + 1`.
     pub sealers: SealerSet,
     /// Every record of the vote log above `head.height`, in the order written. Lower ones may be given and are ignored.
-    /// A second `Start` has only the newest record of the height [`Record::LASTING`].
+    /// Of the records with the pseudo-height [`Record::LASTING`], a repeated `Start` has only the newest.
     pub log: Vec<Record>,
-    /// Set when the vote log is absent, outdated or ahead of the ledger: no vote is sent up to this height. Block sync
-    /// determines it. It is 0 if the group has not begun, and `u64::MAX` until a second `Start` supplies the height.
+    /// The last height at which the node must not vote, because it may have lost the records of earlier votes.
     ///
-    /// The consensus writes the value to the log, so later starts pass `None`. A log without an abstention record, or whose last one is
-    /// `u64::MAX`, counts as absent.
+    /// It is set when the vote log is absent, outdated or ahead of the ledger, and block sync determines the value. It
+    /// is 0 in a new group, and `u64::MAX` until a second `Start` supplies the height.
+    ///
+    /// The state machine writes the value to the log, so later starts pass `None`. A log without an abstention record,
+    /// or whose last one is `u64::MAX`, counts as absent.
     pub abstain_through: Option<u64>,
     /// The last recovery up to the starting height, which determines the signing domain.
     pub recovered: Option<RecoveredHeight>,
 }
 
 impl Start {
-    /// The signed records to restore. An abstention stands for those of its heights, which may be of another signing domain.
+    /// Returns the signed records of the vote log that must be restored. Records at heights where the node abstains are
+    /// left out: it does not vote there, and they may belong to another signing domain.
     pub(crate) fn votes(&self) -> Vec<Record> {
         let through = self.abstain_through.or_else(|| Record::abstention(&self.log));
         let through = through.filter(|through| *through != u64::MAX).unwrap_or(0);
@@ -121,18 +129,19 @@ impl Start {
     }
 }
 
-/// An event that the shell passes to a consensus.
+/// An event that the host passes to a consensus state machine.
 #[derive(Clone, Debug)]
 pub enum Input {
-    /// The first input. Repeating it resets the state, so the shell must report the connected peers again.
+    /// Initialises the state machine, and must be the first input. Repeating it resets the state, so the host must
+    /// report the connected peers again.
     Start(Start),
-    /// A message with valid signatures.
+    /// A peer's message whose signatures have been verified.
     Message(Verified),
-    /// The record of this id, and every record before it, is on the disk.
+    /// The vote log record with this id, and every record before it, is now durable.
     Persisted(PersistId),
-    /// The answer to [`crate::Output::Build`]. Without a candidate there was nothing to do.
+    /// The answer to [`crate::Output::Build`]. `built` is `None` if there was nothing to put into a block.
     Built {
-        /// The slot of the request.
+        /// The height and view for which the block was requested.
         slot: Slot,
         built: Option<BuiltBlock>,
     },
@@ -145,16 +154,16 @@ pub enum Input {
     /// Sync wrote a certified block to the ledger. Heights may be skipped when several were written.
     Imported {
         head: Head,
-        /// The certificate it was accepted by, already verified.
+        /// The commit certificate of the imported block, already verified.
         certificate: CommitCertificate,
         /// The sealers the certificate was verified against.
         sealers: SealerSet,
-        /// The sealers of the height after it.
+        /// The sealers of the height after the imported block.
         next_sealers: SealerSet,
-        /// The last recovery up to the block, which was certified under it.
+        /// The last recovery at or below the imported block, which determines the signing domain of its certificate.
         recovery: Option<RecoveredHeight>,
     },
-    /// A work reason was turned on or off.
+    /// A reason to produce a block, such as pending transactions, has begun or ceased to apply.
     Work {
         reason: WorkReason,
         /// Whether the reason applies now.

@@ -1,4 +1,5 @@
-//! A peer's message as the host sees it. The stages let the host refuse a message before paying for its block and signatures.
+//! The stages through which a peer's message passes before it reaches the state machine. They let the host refuse a
+//! message before spending time on decoding its block and verifying its signatures.
 //!
 //! ```text
 //! bytes ──Protocol::read_message──▶ Unverified ──the host's checks, verify──▶ Verified ──▶ Consensus::step
@@ -14,17 +15,19 @@ use althing_types::{NodeId, SealerSet};
 
 use crate::{BlockDecoder, Domains};
 
-/// Messages up to this many heights ahead are buffered without penalty, because peers may commit a moment earlier.
+/// How many heights ahead of this node a message may be and still be buffered without penalty. Honest peers may commit
+/// a moment earlier than this node.
 pub const FUTURE_HEIGHTS: u64 = 2;
 
 /// Limits that are checked before anything is allocated for a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Bytes of a block (genesis), with room for its envelope.
+    /// The maximum size of an encoded block in bytes: the limit from the genesis, plus room for the block's framing.
     pub block_bytes: usize,
 }
 
-/// The purpose of a block inside a message. A new leader sends the same block for both, so each has its own budget.
+/// The reason why a message carries a block. The host limits block decoding separately for each role, because a new
+/// leader sends the same block in both.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum BlockRole {
     Proposal,
@@ -32,25 +35,35 @@ pub enum BlockRole {
     Handover,
 }
 
-/// A message that has been parsed up to its block.
+/// A peer's consensus message that has been parsed, but whose block is not decoded and whose signatures are not
+/// verified yet.
 pub trait Unverified {
-    /// The only peer that may send it; `None` for a proof that any member may relay. The host must check it: not every message is signed.
+    /// Returns the claimed author, which is the only peer that may send this message, or `None` for a certificate that
+    /// any member may relay. The host must compare it with the actual sender, because not every message is signed.
     fn signer(&self) -> Option<NodeId>;
 
-    /// Counts the signatures in its proofs that are not of `sealers`.
+    /// Counts the signatures in the message's embedded proofs whose signers are not in `sealers`.
     fn foreign_signatures(&self, sealers: &SealerSet) -> usize;
 
-    /// The greatest height for which its proofs hold a signature of this node. It proves nothing until [`Self::verify`] has passed.
+    /// Returns the greatest height for which the message's embedded proofs hold a signature of `node`. The result
+    /// cannot be trusted until [`Self::verify`] has passed.
     fn height_signed_by(&self, node: &NodeId) -> Option<u64>;
 
-    /// `Some` whenever [`Self::verify`] would decode a block.
+    /// Returns why the message carries a block, or `None` if it has none. It is `Some` whenever [`Self::verify`] would
+    /// decode a block.
     fn block_role(&self) -> Option<BlockRole>;
 
-    /// The hash that it states for that block, and the block's bytes, which the message contains unchanged.
+    /// Returns the claimed hash and the bytes of the block that the message carries, if any. The encoded message
+    /// contains those bytes verbatim.
     fn block(&self) -> Option<(B256, &Bytes)>;
 
-    /// Decodes the block and verifies every signature. `recovery` is the digest of the envelope ([`crate::open_envelope`]); if `domains`
-    /// has another for the message's height, the result is [`MessageRefusal::OtherRecovery`].
+    /// Decodes the message's block and verifies every signature. `recovery` is the recovery digest that the sender
+    /// prefixed ([`crate::open_envelope`]).
+    ///
+    /// # Errors
+    ///
+    /// Returns [`MessageRefusal::OtherRecovery`] if `domains` has a different recovery for the message's height. Also
+    /// fails if the message is malformed, or a signature or proof is invalid.
     fn verify(
         self: Box<Self>,
         recovery: Option<B256>,
@@ -69,7 +82,7 @@ impl Verified {
         Self(Arc::new(message))
     }
 
-    /// `None` for a message of another protocol.
+    /// Returns the message as the protocol's own type `M`, or `None` if it belongs to another protocol.
     pub(crate) fn open<M: Any + Clone + Send + Sync>(self) -> Option<M> {
         self.0.downcast().ok().map(Arc::unwrap_or_clone)
     }
@@ -81,7 +94,8 @@ pub enum MessageRefusal {
     /// Sender and receiver follow different recoveries, or only one of them follows any.
     #[error("it belongs to another recovery")]
     OtherRecovery,
-    /// They may be the sealers of a height that this node has not reached.
+    /// Too many signatures in the message are from nodes that are not current sealers. The sender may be honest,
+    /// because they may be the sealers of a height that this node has not reached.
     #[error("too many of its signers are not sealers")]
     ForeignSigners,
     /// The sender has used up its share of the time for decoding blocks.
@@ -101,7 +115,7 @@ pub enum MessageRefusal {
 }
 
 impl MessageRefusal {
-    /// A stable identifier for metric labels.
+    /// Returns a stable identifier of the reason, for metric labels.
     pub const fn name(&self) -> &'static str {
         match self {
             Self::OtherRecovery => "other_recovery",
@@ -113,7 +127,7 @@ impl MessageRefusal {
         }
     }
 
-    /// Whether no honest member sends such a message.
+    /// Returns whether the refusal proves misbehaviour, because no honest member sends such a message.
     pub const fn is_malice(&self) -> bool {
         match self {
             Self::OtherRecovery | Self::ForeignSigners | Self::BlockBudget => false,

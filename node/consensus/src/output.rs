@@ -1,4 +1,4 @@
-//! Requests from a consensus to the shell.
+//! The actions that a consensus state machine asks its host (the node or the simulator) to carry out.
 
 use alloy_primitives::{B256, Bytes};
 use althing_types::{CommitCertificate, NodeId};
@@ -8,18 +8,20 @@ use crate::{Candidate, Head, PersistId, Slot, Timer};
 /// The recipients of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum To {
-    /// Every connected peer of the group but this node: sealers, and observers, who follow by the same messages.
+    /// Every connected peer of the group. This includes observers, which learn of new blocks from the same messages as
+    /// sealers.
     All,
     /// One peer, if connected.
     One(NodeId),
 }
 
-/// A signature and its subject.
+/// A sealer's signature together with the hash that it voted for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SignedTag {
-    /// The block hash; for a round change, the hash of its claim.
+    /// The hash that was signed: that of the block or, for a round change, that of the sender's claim about its last
+    /// prepared block.
     pub subject: B256,
-    /// r‖s.
+    /// The signature as `r` followed by `s`, 32 bytes each.
     pub signature: [u8; 64],
 }
 
@@ -28,11 +30,11 @@ pub struct SignedTag {
 pub struct Evidence {
     pub offender: NodeId,
     pub slot: Slot,
-    /// The protocol's name for the kind of both statements.
+    /// The name of the phase in which both messages were signed, such as `prepare`.
     pub phase: &'static str,
-    /// The statement received first, which counts.
+    /// The signed message that was received first, which is the one that the protocol uses.
     pub first: SignedTag,
-    /// The conflicting statement, which does not count.
+    /// The conflicting signed message that was received later, which the protocol ignores.
     pub second: SignedTag,
 }
 
@@ -41,20 +43,23 @@ pub struct Evidence {
 pub enum Refusal {
     /// The sender is not a sealer at this height. It may be honest around a membership change.
     NotASealer,
-    /// A proposal from a sealer that does not lead that view, or of a new block in the step of another.
+    /// The proposal comes from a sealer that does not lead its view or, in Aura, its new block has a time in another
+    /// sealer's slot.
     NotTheLeader,
     /// A proposal or round change without the proof it needs.
     Unjustified,
-    /// A proposal that does not extend this node's head, or whose height is not its own.
+    /// The message does not build on this node's last block.
     WrongParent,
-    /// A proposal whose time is more than 15 s ahead of this node's clock, or that skips steps which are not over.
+    /// The proposal's time is more than 15 s ahead of this node's clock or, in Aura, it skips time slots that are not
+    /// over.
     TooFarInTheFuture,
-    /// More than two heights ahead, or of a term beyond those of this height: not kept. A hint that this node is behind, not an offence by itself.
+    /// The message is more than two heights ahead, or its Raft term exceeds the limit for this height, so it is
+    /// dropped. This suggests that this node is behind, and does not prove misbehaviour.
     TooFarAhead,
 }
 
 impl Refusal {
-    /// A stable identifier for metric labels.
+    /// Returns a stable identifier of the reason, for metric labels.
     pub const fn name(self) -> &'static str {
         match self {
             Self::NotASealer => "not_a_sealer",
@@ -66,37 +71,37 @@ impl Refusal {
         }
     }
 
-    /// Whether only a Byzantine node sends such a message. The sender's signature does not cover proofs, so blaming the sender is sound
-    /// only because messages are never relayed.
+    /// Returns whether only a Byzantine node sends such a message. The sender's signature does not cover embedded
+    /// proofs, so blaming the sender is sound only because messages are never relayed.
     pub const fn is_malice(self) -> bool {
         matches!(self, Self::NotTheLeader | Self::Unjustified)
     }
 }
 
-/// An action for the shell. Actions must be started in the order in which they are emitted.
+/// An action for the host. Actions must be started in the order in which they are emitted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Output {
     /// Append to the vote log and make durable, then answer [`crate::Input::Persisted`]. Records of one step may share one
     /// disk synchronisation. Records of heights the ledger has passed may be dropped.
     Persist {
-        /// Returned in [`crate::Input::Persisted`].
+        /// The id of this write, which the host returns in [`crate::Input::Persisted`].
         id: PersistId,
         /// The height the record belongs to.
         height: u64,
         /// The encoded [`crate::Record`].
         record: Bytes,
     },
-    /// Send a signed, encoded message, but never before `after` (and everything before it) is durable.
+    /// Send an encoded message, but not before the vote log record `after` and all earlier ones are durable.
     Send {
         to: To,
         message: Bytes,
-        /// The record it must wait for.
+        /// The vote log record that must be durable before the message is sent, if any.
         after: Option<PersistId>,
     },
     /// Set a timer, replacing its previous deadline.
     Timer {
         timer: Timer,
-        /// From now.
+        /// The time from now until the timer expires, in milliseconds.
         after_ms: u64,
     },
     /// Stop a timer.
@@ -112,18 +117,19 @@ pub enum Output {
     /// Execute a candidate over its parent, which is the ledger's head, and answer [`crate::Input::Executed`].
     Execute {
         parent: B256,
-        /// The candidate; its hash is the key of the overlay.
+        /// The block to execute. The host keeps its uncommitted state changes under the block's hash.
         candidate: Candidate,
     },
-    /// Drop a candidate's overlay. A running execution of it may be cancelled.
+    /// Drop the uncommitted state changes of the proposed block with this hash. A running execution of it may be
+    /// cancelled.
     Discard(B256),
-    /// Write this block to the ledger, irrevocably: receipts are released, `safe` and `finalized` move. All later outputs depend on it. It
-    /// has no effect if sync has already written the block.
+    /// Write this block to the ledger irrevocably, which publishes its receipts and advances the RPC block tags `safe`
+    /// and `finalized`. All later outputs depend on it. It has no effect if sync has already written the block.
     Commit {
         hash: B256,
         /// The block, executed as [`crate::Outcome::Valid`].
         candidate: Candidate,
-        /// Its certificate, stored beside it.
+        /// The block's commit certificate, which is stored with it.
         certificate: CommitCertificate,
     },
     /// Fetch the blocks up to this height from one of these peers; answered by [`crate::Input::Imported`]. Only a hint, because a Byzantine
@@ -131,19 +137,19 @@ pub enum Output {
     Fetch {
         /// The height that peers appear to have.
         height: u64,
-        /// The block's hash, where it is certified.
+        /// The hash of the block at that height, if a quorum's signatures have already established it.
         hash: Option<B256>,
-        /// The nodes expected to have it.
+        /// The nodes that are expected to have the block.
         from: Vec<NodeId>,
     },
-    /// A sealer equivocated.
+    /// Report the proof that a sealer signed two conflicting messages.
     Evidence(Box<Evidence>),
     /// A message with valid signatures was refused.
     Refused { sender: NodeId, reason: Refusal },
     /// A certified block conflicts with this node's result: the group halts on this node, with an alarm. No further outputs follow.
     Halt {
         height: u64,
-        /// The certified block.
+        /// The hash of the certified block that conflicts with this node's result.
         hash: B256,
         /// A description of the mismatch, for logs.
         reason: String,

@@ -14,7 +14,8 @@ use crate::{ConsensusStatus, Domains, Input, Limits, MessageRefusal, Now, Output
 pub trait Protocol: Debug + Sync {
     fn kind(&self) -> ConsensusKind;
 
-    /// Follows from the kind, because operator and governance need it without linking this crate.
+    /// Returns whether the protocol tolerates Byzantine faults or only crashes. The answer is derived from `kind`,
+    /// because the operator and governance need it without depending on this crate.
     fn fault_model(&self) -> FaultModel {
         self.kind().fault_model()
     }
@@ -29,7 +30,7 @@ pub trait Protocol: Debug + Sync {
     /// Validates the bytes of a [`Record::Signed`] and returns its height.
     fn record_height(&self, bytes: &[u8]) -> Result<u64, DecodeError>;
 
-    /// The vote log is this node's own, so an error means damage.
+    /// Decodes a record of the vote log. Only this node writes that log, so an error means that it is corrupt.
     fn decode_record(&self, bytes: &[u8]) -> Result<Record, DecodeError> {
         Record::decode(bytes, |bytes| self.record_height(bytes))
     }
@@ -51,7 +52,7 @@ pub trait Protocol: Debug + Sync {
 pub trait Consensus: Debug + Send {
     fn step(&mut self, now: Now, input: Input) -> Vec<Output>;
 
-    /// For RPC, metrics and readiness.
+    /// Returns a summary of the current state, for RPC, metrics and readiness checks.
     fn status(&self) -> ConsensusStatus;
 }
 
@@ -60,19 +61,19 @@ pub trait Consensus: Debug + Send {
 pub enum CertificateError {
     #[error("the certificate of height {height} has {found} signatures, the quorum is {quorum}")]
     TooFew { height: u64, found: usize, quorum: usize },
-    /// More signatures than sealers, sealers not ascending, or one twice.
+    /// The signatures are not in ascending order of sealer index, or a sealer appears twice.
     #[error("the signatures of the certificate of height {height} must ascend by sealer, at {sealer} they do not")]
     Unordered {
         height: u64,
-        /// The first sealer out of order.
+        /// The index of the first sealer that is out of order.
         sealer: u64,
     },
-    /// A position outside the set of that height.
+    /// A signature names an index outside the sealer set of the certificate's height.
     #[error("the certificate of height {height} names sealer {sealer}, there are {sealers}")]
     NoSuchSealer {
         height: u64,
         sealer: u64,
-        /// The size of the set.
+        /// The number of sealers at the certificate's height.
         sealers: usize,
     },
     #[error("sealer {} did not sign the certificate of height {height}", node.short())]

@@ -1,56 +1,68 @@
-//! The records of the vote log (spec/ledger.md 3). Abstention and recovery work alike in every protocol; votes are opaque here.
+//! The records of the vote log, in which a node durably stores what it signs so that it never contradicts itself
+//! (spec/ledger.md 3).
+//!
+//! Votes are opaque here, because each protocol has its own encoding. The other records, such as abstentions and
+//! recoveries, are common to all protocols.
 
 use alloy_primitives::Bytes;
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 use althing_types::{DecodeError, Recovery};
 
-/// First bytes that a protocol must not use for its own records.
+/// The first byte of an abstention record. A protocol must not begin its own records with any of the kind bytes 5 to 8.
 const KIND_ABSTAIN: u8 = 5;
 const KIND_RECOVERED: u8 = 6;
 const KIND_MARKED: u8 = 7;
 const KIND_FORGOTTEN: u8 = 8;
 
-/// How far a vote log in a store has come. Marks ascend, also across an abstention, after which the count may be lower.
+/// The position of a vote log that is kept in an external database, used to detect that the database was rolled back.
+/// Values are ordered by height first, so they also ascend across an abstention, after which the count may be lower.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, RlpEncodable, RlpDecodable)]
 pub struct VoteSequence {
     /// The greatest height at which a vote was recorded.
     pub height: u64,
-    /// Raised by each vote.
+    /// A counter that increases with each vote written to the log.
     pub count: u64,
 }
 
+/// An entry of the vote log, the durable record of what this node has signed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Record {
     /// A statement that this node signed and must not contradict after a restart, in the protocol's encoding.
     Signed { height: u64, bytes: Bytes },
-    /// No vote up to this height. Every log begins with one, because a new log looks like a lost one. The last such record applies, so
-    /// that a node that crashes while it abstains goes on abstaining.
+    /// The node must not vote up to the height `through`. Every log begins with such a record, because a new log looks
+    /// like a lost one. The last one applies, so a node that crashes while it abstains continues to abstain.
     Abstain {
         /// The last height without a vote; 0 for no abstention; `u64::MAX` while the height is undetermined.
         through: u64,
     },
-    /// Written before the first vote at the height that a recovery decides. Earlier records from that height on were signed under
-    /// another domain. From here on the node follows only this recovery at that height, or one that replaces it.
+    /// The node has adopted this recovery. The record is written before the first vote at the recovered height, and
+    /// voids earlier records from that height on, which were signed in another domain. The node then follows only this
+    /// recovery at that height, or one that replaces it.
     Recovered(Box<Recovery>),
-    /// Written with each vote of a node that has a store. Only a newer one replaces it.
+    /// The log's current vote sequence. A node with an external database writes it with each vote, to detect a rollback
+    /// later. It is kept until a newer one replaces it.
     Marked(VoteSequence),
-    /// Written before votes are dropped, because the ledger that stands for them may be lost or restored. Only a newer one replaces it.
+    /// Records how far the log has been pruned. It is written before votes are dropped, because the ledger that makes
+    /// them unnecessary may later be lost or restored. It is kept until a newer one replaces it.
     Forgotten {
-        /// The last height whose votes may be gone.
+        /// The last height whose votes may have been pruned from the log.
         through: u64,
     },
 }
 
 impl Record {
-    /// The height of a [`Self::Signed`] that binds at all heights, such as Raft's term. Only a newer one replaces it.
+    /// The pseudo-height of a [`Self::Signed`] record that applies at all heights, such as Raft's term. Such a record
+    /// is kept until a newer one replaces it.
     pub const LASTING: u64 = u64::MAX - 1;
-    /// The height of a [`Self::Marked`].
+    /// The pseudo-height under which the vote sequence record, [`Self::Marked`], is stored so that pruning by height
+    /// keeps it.
     pub const MARKED: u64 = u64::MAX - 2;
-    /// The height of a [`Self::Forgotten`], and the lowest that is none of a block.
+    /// The pseudo-height under which the record of pruned votes, [`Self::Forgotten`], is stored. It is the lowest value
+    /// that is not a block's height.
     pub const FORGOTTEN: u64 = u64::MAX - 3;
 
-    /// The record may be dropped once the ledger has reached this height. An abstention is never dropped (`u64::MAX`), nor is a recovery,
-    /// which voids votes above its height.
+    /// Returns the height that the ledger must reach before the record may be dropped. An abstention is never dropped
+    /// (`u64::MAX`), nor is a recovery, which voids votes above its height.
     pub const fn height(&self) -> u64 {
         match self {
             Self::Signed { height, .. } => *height,
@@ -60,11 +72,13 @@ impl Record {
         }
     }
 
+    /// Returns whether this is a protocol's own record, such as a vote.
     pub const fn is_signed(&self) -> bool {
         matches!(self, Self::Signed { .. })
     }
 
-    /// Returns the signed records that are still binding. From a recovered height on, these are the ones since the recovery was adopted.
+    /// Returns the signed records of `log` that still bind the node. A recovery record voids the earlier votes above
+    /// the block from which it restarts the chain.
     pub fn in_force(log: Vec<Self>) -> Vec<Self> {
         let mut signed: Vec<Self> = Vec::new();
         for record in log {
@@ -79,7 +93,7 @@ impl Record {
         signed
     }
 
-    /// The last recovery that the log records for this height.
+    /// Returns the last recovery in `log` whose first new block has this height.
     pub fn recovery(log: &[Self], height: u64) -> Option<&Recovery> {
         log.iter().rev().find_map(|record| match record {
             Self::Recovered(recovery) if recovery.recovered_height() == height => Some(recovery.as_ref()),
@@ -87,7 +101,8 @@ impl Record {
         })
     }
 
-    /// The height in the log's last abstention record.
+    /// Returns the height through which the node must not vote according to the log's last abstention record, if it has
+    /// one.
     pub fn abstention(log: &[Self]) -> Option<u64> {
         log.iter().rev().find_map(|record| match record {
             Self::Abstain { through } => Some(*through),
@@ -95,7 +110,7 @@ impl Record {
         })
     }
 
-    /// The last height whose votes the log may have dropped.
+    /// Returns the last height whose votes may have been pruned from the log, or 0 if none were.
     pub fn forgotten(log: &[Self]) -> u64 {
         let last = log.iter().rev().find_map(|record| match record {
             Self::Forgotten { through } => Some(*through),
@@ -104,7 +119,7 @@ impl Record {
         last.unwrap_or(0)
     }
 
-    /// The log's last mark; the lowest if it has none.
+    /// Returns the last vote sequence recorded in the log, or zero if there is none.
     pub fn mark(log: &[Self]) -> VoteSequence {
         let last = log.iter().rev().find_map(|record| match record {
             Self::Marked(mark) => Some(*mark),
@@ -113,6 +128,7 @@ impl Record {
         last.unwrap_or_default()
     }
 
+    /// Encodes the record for the vote log. The first byte identifies its kind.
     pub fn encode(&self) -> Bytes {
         match self {
             Self::Signed { bytes, .. } => bytes.clone(),
@@ -123,7 +139,8 @@ impl Record {
         }
     }
 
-    /// `height_of` validates a record of the protocol.
+    /// Decodes a record of the vote log. A protocol's own record is passed to `height_of`, which validates it and
+    /// returns its height.
     pub(crate) fn decode(
         bytes: &[u8],
         height_of: impl Fn(&[u8]) -> Result<u64, DecodeError>,

@@ -1,7 +1,9 @@
-//! The recoveries that a node adopts, and those that it crosses when it imports blocks (spec/governance.md 5).
+//! Decides which recovery a node votes under, and which it accepts in imported blocks (spec/governance.md 5). A
+//! *recovery* is a document, signed by the committee, that restarts a group from a given block with new sealers.
 //!
-//! A committee's signatures hold for ever, also under a document that it then abandoned, and whoever has that document can build a branch
-//! on it. No block shows which branch the group took. So a node crosses only a recovery that its own administrator has installed (ADR 0056).
+//! The signatures stay valid for ever, even on a document that the committee later abandoned, and whoever has that
+//! document can build a branch on it. No block shows which branch the group took. A node therefore accepts only a
+//! recovery that its own administrator has installed (ADR 0056).
 
 use std::cmp::Ordering;
 
@@ -9,48 +11,52 @@ use alloy_primitives::B256;
 use althing_crypto::HashFn;
 use althing_types::Recovery;
 
-/// A node's knowledge of recoveries at its newest block.
+/// The inputs from which a node decides whether a recovery document applies to its next block.
 #[derive(Clone, Debug)]
 pub struct RecoveryFacts<'a> {
     /// The height of the newest block.
     pub head: u64,
-    /// The document that the administrator has installed for this ledger.
+    /// The recovery document that the administrator has installed for this ledger, if any.
     pub installed: Option<&'a Recovery>,
-    /// Why the state after the newest block refuses that document. It is read only if the document names this height.
+    /// The reason why the installed recovery document is invalid in the state after the newest block, if it is. It is
+    /// read only if the document names that block's height.
     pub fault: Option<String>,
     /// The digest of the recovery that the vote log records for the next height.
     pub adopted: Option<B256>,
     pub hash: HashFn,
 }
 
-/// The standing of the installed document.
+/// The status of the recovery document that is installed on a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Adoption {
-    /// None is installed.
+    /// No recovery document is installed.
     Absent,
-    /// The node has not reached its block.
+    /// The ledger has not yet reached the block from which the recovery restarts the chain.
     Pending,
-    /// The node is to write it to the vote log, and decide the next height under it.
+    /// The recovery applies now: the node must write it to the vote log, and decide the next height under it.
     Due,
-    /// The node has done so.
+    /// The recovery is in the vote log, and the node is deciding the next height under it.
     Adopted,
-    /// The ledger has the height that it would decide.
+    /// The ledger is already beyond the block from which the recovery restarts the chain.
     Past,
-    /// It has no effect, for this reason.
+    /// The recovery document is not applied, for the given reason.
     Refused(String),
 }
 
-/// Why a peer's next block is not imported. The peer may be honest.
+/// The reason why a peer's block is not imported: the block and this node disagree about a recovery. The peer may be
+/// honest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OtherBranch {
-    /// The block does not carry this recovery, which the node follows.
+    /// The block lacks the recovery with this digest, which the node requires at that height.
     Without(B256),
-    /// The block carries this recovery, which the installed document neither is nor lists.
+    /// The block carries the recovery with this digest, which is neither the installed document nor one of the earlier
+    /// recoveries that it lists.
     NotInstalled(B256),
 }
 
 impl OtherBranch {
-    /// Compares the digest of the recovery that a block must carry with that of the one which it carries.
+    /// Checks that a block carries exactly the recovery that is required at its height. Both arguments are digests, and
+    /// `None` means no recovery.
     pub fn check(required: Option<B256>, carried: Option<B256>) -> Result<(), Self> {
         match (required, carried) {
             (Some(required), _) if carried != Some(required) => Err(Self::Without(required)),
@@ -61,6 +67,7 @@ impl OtherBranch {
 }
 
 impl RecoveryFacts<'_> {
+    /// Returns whether the installed recovery document applies at the newest block, or why it does not.
     pub fn adoption(&self) -> Adoption {
         let Some(installed) = self.installed else {
             return Adoption::Absent;
@@ -69,7 +76,8 @@ impl RecoveryFacts<'_> {
             (Ordering::Less, _) => Adoption::Pending,
             (Ordering::Greater, _) => Adoption::Past,
             (_, Some(adopted)) if adopted == installed.digest(self.hash) => Adoption::Adopted,
-            // The node may have voted under the first one, and only the committee can say that this led nowhere.
+            // The node may have voted under the adopted recovery, and only the committee can declare that one
+            // abandoned.
             (_, Some(adopted)) if installed.replaces != Some(adopted) => Adoption::Refused(format!(
                 "this node follows recovery {adopted} from the same block already, and follows another one only when that names it in [recovery] replaces"
             )),
@@ -77,13 +85,14 @@ impl RecoveryFacts<'_> {
         }
     }
 
-    /// Decides on a peer's next block, given the digest of the recovery that it carries. The caller verifies the block and that recovery.
+    /// Checks that a peer's next block carries the recovery that this node expects there, or none if it expects none.
+    /// `carried` is the digest of the block's recovery. The caller verifies the block and the recovery itself.
     pub fn check_import(&self, carried: Option<B256>) -> Result<(), OtherBranch> {
         OtherBranch::check(self.vouched_for().or(self.adopted), carried)
     }
 
-    /// The recovery of the next height according to the installed document. It goes before the vote log, whose recovery may have been
-    /// replaced while this node was away.
+    /// Returns the digest of the recovery that the installed document requires at the next height. It takes precedence
+    /// over the vote log, whose recovery may have been replaced while this node was down.
     fn vouched_for(&self) -> Option<B256> {
         let installed = self.installed?;
         if self.adoption() == Adoption::Due {

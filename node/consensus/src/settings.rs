@@ -2,6 +2,7 @@
 
 use althing_types::Steps;
 
+/// The timeouts and intervals of a consensus state machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// How long round 0 may last, in milliseconds (genesis `timeout`, or what was voted on since). Each later view of a height lasts half as long
@@ -17,12 +18,12 @@ pub struct Settings {
     pub resend_ms: u64,
     /// How far ahead of this node's clock a proposal's time may be, in milliseconds.
     pub ahead_ms_max: u64,
-    /// Aura's schedule, from the genesis; none for other protocols. It takes the place of `seal_pause_ms`.
+    /// Aura's fixed time slots, from the genesis; `None` for other protocols. When set, it replaces `seal_pause_ms`.
     pub steps: Option<Steps>,
 }
 
 impl Default for Settings {
-    /// spec/ledger.md 2 and 3.
+    /// Returns the default timings that spec/ledger.md 2 and 3 specify.
     fn default() -> Self {
         Self {
             timeout_ms: 3_000,
@@ -37,7 +38,7 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// The defaults with genesis' timeout of round 0.
+    /// Returns the default settings with the given timeout for view 0, clamped to between 1 ms and `timeout_ms_max`.
     pub fn with_timeout_ms(timeout_ms: u64) -> Self {
         let base = Self::default();
         Self {
@@ -46,7 +47,7 @@ impl Settings {
         }
     }
 
-    /// How long a round of this view may last: `timeout × 1.5^view`, at most `timeout_ms_max`.
+    /// Returns the timeout of `view` in milliseconds: `timeout_ms × 1.5^view`, at most `timeout_ms_max`.
     pub fn round_ms(&self, view: u64) -> u64 {
         let mut ms = self.timeout_ms.min(self.timeout_ms_max);
         for _ in 0..view {

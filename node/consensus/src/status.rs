@@ -1,4 +1,4 @@
-//! The state of a consensus.
+//! The summary that a consensus state machine gives of its state.
 
 use althing_types::{FaultModel, NodeId, SealerSet};
 
@@ -11,9 +11,9 @@ pub struct ConsensusStatus {
     pub head: Head,
     /// The height being decided.
     pub height: u64,
-    /// PBFT's view inside it, or Raft's term.
+    /// PBFT's view at the current height, or Raft's term.
     pub view: u64,
-    /// The attempts at this height before the current one. Hosts are more patient after each.
+    /// The number of failed attempts to decide the current height. The host allows more time after each.
     pub failed_rounds: u64,
     /// The leader of this view; `None` if there are no sealers, or none is elected.
     pub leader: Option<NodeId>,
@@ -24,18 +24,19 @@ pub struct ConsensusStatus {
     pub sealing: bool,
     /// The connected peers of the group, ascending.
     pub connected: Vec<NodeId>,
-    /// No vote is sent up to this height, because the vote log was lost.
+    /// The height through which this node casts no vote because its vote log was lost; `None` if it is not abstaining.
     pub abstaining_through: Option<u64>,
     /// Whether the group has halted on this node.
     pub halted: bool,
 }
 
 impl ConsensusStatus {
+    /// Returns the number of sealers that must agree on the block of the current height.
     pub fn quorum(&self) -> usize {
         self.fault_model.quorum(self.sealers.len())
     }
 
-    /// Whether this node and the connected sealers together reach quorum.
+    /// Returns whether this node and the connected sealers together form a quorum.
     pub fn quorum_connected(&self) -> bool {
         let others = self.connected.iter().filter(|peer| self.sealers.contains(peer)).count();
         others + usize::from(self.sealing) >= self.quorum()

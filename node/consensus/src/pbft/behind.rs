@@ -1,4 +1,8 @@
-//! Messages of other heights, which show that this node or the sender is behind.
+//! Handles messages for heights other than the current one.
+//!
+//! A message for a later height shows that this node is behind: it is buffered, and the missing blocks are fetched
+//! after a short delay. A message for an earlier height may show that its sender is behind, and is then answered with
+//! the latest commit certificate.
 
 use althing_types::NodeId;
 use althing_types::codec::SEALERS_MAX;
@@ -8,7 +12,7 @@ use crate::{FUTURE_HEIGHTS, Output, Refusal, Timer, To};
 
 /// The delay before fetching from peers that are ahead. Normally their COMMITs arrive within it.
 const BEHIND_MS: u64 = 200;
-/// The interval between further fetches.
+/// The interval between repeated requests for missing blocks while this node is still behind.
 const BEHIND_AGAIN_MS: u64 = 1_000;
 /// The minimum interval between two copies of the head's certificate for one peer.
 const CERTIFICATE_RESEND_MS: u64 = 500;
@@ -35,7 +39,8 @@ impl Pbft {
         self.future.push(sender, message, &self.sealers);
     }
 
-    /// Keeps one height per peer. Sealers always get an entry; other peers only while the table has room, which bounds it.
+    /// Records that `peer` was seen at the future height `height`. Sealers always get an entry; other peers get one
+    /// only while the table has room, which bounds its size.
     fn note_ahead(&mut self, peer: NodeId, height: u64) {
         if self.sealers.contains(&peer) || self.ahead.contains_key(&peer) || self.ahead.len() < SEALERS_MAX {
             let seen = self.ahead.entry(peer).or_default();
@@ -43,7 +48,8 @@ impl Pbft {
         }
     }
 
-    /// Processes the messages buffered for this height as if they had just arrived.
+    /// Processes the messages buffered for the current height as if they had just arrived. Returns whether there were
+    /// any.
     pub(super) fn rule_future(&mut self) -> bool {
         let due = self.future.take(self.round.slot.height);
         let any = !due.is_empty();
@@ -53,7 +59,8 @@ impl Pbft {
         any
     }
 
-    /// Whether a peer is ahead, or the decided block is missing.
+    /// Returns whether this node needs to fetch blocks: a peer is at a later height, or the decided block was never
+    /// received.
     pub(super) fn is_behind(&self) -> bool {
         !self.ahead.is_empty() || self.round.fetched
     }

@@ -1,4 +1,5 @@
-//! Quorum certificates: of PREPAREs inside the protocol, of COMMITs beside the block.
+//! Certificates, which collect a quorum's votes for one block. A certificate of PREPAREs proves a lock during view
+//! changes. A certificate of COMMITs proves the decision, and is stored with the block.
 
 use alloy_primitives::{B256, Bytes};
 use althing_crypto::Suite;
@@ -14,24 +15,25 @@ use crate::{CertificateError, Domains, Slot};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VoteCertificate {
     pub slot: Slot,
-    /// [`Phase::Prepare`] or [`Phase::Commit`].
+    /// The kind of the collected votes: [`Phase::Prepare`] or [`Phase::Commit`].
     pub phase: Phase,
     pub block: B256,
     pub votes: Vec<SignedBy>,
 }
 
 impl VoteCertificate {
-    /// Whether the sealers ascend without repeats.
+    /// Returns whether the votes are sorted by sealer, with no sealer repeated.
     pub fn is_ordered(&self) -> bool {
         self.votes.is_sorted_by(|a, b| a.sealer < b.sealer)
     }
 
-    /// How many of these sealers signed.
+    /// Counts the certificate's votes whose signers are in `sealers`.
     pub fn signers_in(&self, sealers: &SealerSet) -> usize {
         self.votes.iter().filter(|vote| sealers.contains(&vote.sealer)).count()
     }
 
-    /// The certificate as it is stored beside the block. Signers outside the set are left out.
+    /// Converts the certificate to the form that is stored with the block, which names signers by their index in
+    /// `sealers`. Signers outside the set are left out.
     pub fn to_commit_certificate(&self, sealers: &SealerSet) -> CommitCertificate {
         let signature = |vote: &SignedBy| {
             let sealer = u64::try_from(sealers.index_of(&vote.sealer)?).ok()?;
@@ -70,10 +72,16 @@ impl VoteCertificate {
     }
 }
 
-/// Verifies that a quorum of these sealers committed the block that the certificate names. The caller compares that block with its own.
+/// Verifies that a quorum of `sealers` committed the block that the certificate names. The caller compares that block
+/// with its own.
 ///
-/// It reads the certificate, the signing domain and the sealer set of that height, and nothing else: no dates, no lists, no
-/// wall time (spec/ledger.md 3). Every signature must be valid, also beyond quorum.
+/// The result depends only on the certificate, the signing domain and the sealers of that height, and never on expiry
+/// dates, revocation lists or the clock (spec/ledger.md 3).
+///
+/// # Errors
+///
+/// Fails if there are too few signatures, the signers are unordered or unknown, or any signature is invalid, even one
+/// beyond the quorum.
 pub fn verify_certificate(
     certificate: &CommitCertificate,
     suite: &dyn Suite,

@@ -1,4 +1,5 @@
-//! Deciding a height: by COMMITs, by a relayed certificate, or by an import from sync.
+//! Decides the current height and moves on to the next. The decision comes from a quorum of COMMIT votes, from a
+//! certificate that a peer relays, or from a block that sync has imported.
 
 use std::sync::Arc;
 
@@ -10,16 +11,16 @@ use super::{Pbft, Phase, VoteCertificate};
 use crate::{Head, Output, Slot};
 
 impl Pbft {
-    /// Handles a relayed certificate of the height in flight. One below quorum is dropped without a refusal, because it does not identify
-    /// the peer that relayed it.
+    /// Handles a commit certificate for the current height that a peer relayed. One without a quorum is dropped
+    /// silently, because the message does not identify the peer to blame.
     pub(super) fn on_committed(&mut self, certificate: Arc<VoteCertificate>) {
         if self.is_quorum_certificate(&certificate, Phase::Commit) {
             self.round.decided.get_or_insert(certificate);
         }
     }
 
-    /// A quorum of COMMITs in any one view decides the height. The block is committed once it has executed. A missing block is fetched, and
-    /// a different execution result halts the group on this node.
+    /// Commits the block that has a quorum of COMMITs in any one view, once it has been executed. A missing block is
+    /// fetched, and a different execution result halts the group on this node. Returns whether a block was committed.
     pub(super) fn rule_decide(&mut self) -> bool {
         // A sealer that has left the view, or never voted in it, still accepts its decision.
         if self.round.decided.is_none() {
@@ -62,7 +63,7 @@ impl Pbft {
         }
     }
 
-    /// The sealers that voted to commit a certified block, and so should have it.
+    /// Returns the other sealers that signed the certificate, and so should have its block.
     pub(super) fn holders(&self, certificate: &VoteCertificate) -> Vec<NodeId> {
         certificate
             .votes
@@ -98,7 +99,8 @@ impl Pbft {
             candidate,
             certificate: stored,
         });
-        // The pause counts from the proposal, so that it overlaps with the round instead of adding to it (ADR 0040).
+        // The minimum block interval counts from the proposal, so that it overlaps with the round instead of adding to
+        // it (ADR 0040).
         self.pause_began_ms = self.round.began_ms.or(Some(self.now.monotonic_ms));
         self.head_certificate = Some(certificate);
         self.enter_height(head, next_sealers);
@@ -115,8 +117,8 @@ impl Pbft {
         self.out.extend(obsolete.into_iter().map(Output::Discard));
     }
 
-    /// Continues above the blocks that sync wrote. Importing a committed block has no effect; a different block at the same height proves a
-    /// fork and halts the group.
+    /// Moves to the height after `head`, which block sync has written to the ledger. Importing a block that is already
+    /// committed has no effect; a different block at the same height proves a fork and halts the group.
     pub(super) fn on_imported(
         &mut self,
         head: Head,

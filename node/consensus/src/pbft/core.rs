@@ -1,4 +1,5 @@
-//! The state machine: each step handles one input and applies the rules to a fixed point.
+//! The state of PBFT and its main loop. Each step records one input, and then applies the protocol's rules (the
+//! `rule_*` methods in the sibling modules) until none changes the state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -27,7 +28,7 @@ pub(super) enum UnsavedMessage {
     RoundChange(RoundChange, Option<Arc<VoteCertificate>>),
 }
 
-/// PBFT of one group on one node.
+/// The PBFT state machine of one group on one node.
 #[derive(Debug)]
 pub struct Pbft {
     pub(super) key: Arc<dyn NodeKey>,
@@ -41,7 +42,8 @@ pub struct Pbft {
     pub(super) halted: bool,
     pub(super) abstain_through: Option<u64>,
     pub(super) head: Head,
-    /// When the head was proposed, or committed if this node saw no proposal, by the monotonic clock; none before the first commit of this run.
+    /// The monotonic time from which the minimum block interval counts: when the head was proposed, or committed if
+    /// this node saw no proposal. It is `None` before the first commit since the start.
     pub(super) pause_began_ms: Option<u64>,
     /// The certificate of the head, for peers that are behind.
     pub(super) head_certificate: Option<Arc<VoteCertificate>>,
@@ -49,11 +51,11 @@ pub struct Pbft {
     pub(super) round: Round,
 
     pub(super) connected: BTreeSet<NodeId>,
-    /// Leaders whose last round ended without a block.
+    /// The sealers whose last round as leader timed out. Their next round gets a shorter timeout.
     pub(super) missed: BTreeSet<NodeId>,
     pub(super) reasons: WorkReasons,
     pub(super) future: FutureMessages,
-    /// The highest height each sealer has been seen at, while above this node's.
+    /// The peers that are ahead of this node, each with the greatest height at which it has been seen.
     pub(super) ahead: BTreeMap<NodeId, u64>,
     /// When a peer was last sent the head's certificate.
     pub(super) certificate_sent_ms: BTreeMap<NodeId, u64>,
@@ -66,7 +68,7 @@ pub struct Pbft {
 }
 
 impl Pbft {
-    /// A PBFT that signs with this node's key, for the ledger with this genesis hash. It does nothing before
+    /// Creates a state machine that signs with `key`, for the ledger with this genesis hash. It does nothing before
     /// [`Input::Start`].
     pub fn new(key: Arc<dyn NodeKey>, hash: HashFn, genesis: B256, settings: Settings) -> Self {
         Self {
@@ -119,7 +121,8 @@ impl Pbft {
             } => {
                 let domains = self.domains.imported(head.height, recovery);
                 if std::mem::replace(&mut self.domains, domains) != domains {
-                    // They were verified in the domain of the abandoned branch.
+                    // The buffered messages were verified in the signing domain of the branch that a recovery
+                    // abandoned.
                     self.future = FutureMessages::default();
                 }
                 self.on_imported(head, &certificate, &sealers, next_sealers);
@@ -134,8 +137,8 @@ impl Pbft {
         }
     }
 
-    /// Applies the rules until none applies. Each application moves the state forward (a vote cast, a height decided), so
-    /// it ends.
+    /// Applies the protocol's rules until none changes the state, and then updates the timers. The loop ends because
+    /// each application makes progress, such as casting a vote or deciding a height.
     pub(super) fn apply_rules(&mut self) {
         // After any change the evaluation restarts at the first rule, so a decision or a view jump takes precedence over signing.
         while !self.halted
@@ -174,7 +177,8 @@ impl Pbft {
         FAULT_MODEL.quorum(self.sealers.len())
     }
 
-    /// f + 1: enough that one of them is honest.
+    /// Returns f + 1, where f is the number of faults tolerated: the smallest number of sealers that must include an
+    /// honest one.
     pub(super) fn weak_quorum(&self) -> usize {
         FAULT_MODEL.faults_tolerated(self.sealers.len()) + 1
     }
@@ -183,7 +187,8 @@ impl Pbft {
         self.leader_of(self.round.slot.view)
     }
 
-    /// Whether this node takes part in this height: it seals, and has not lost its vote log.
+    /// Returns whether this node votes at the current height: it is a sealer, and is not abstaining after the loss of
+    /// its vote log.
     pub(super) fn may_vote(&self) -> bool {
         let abstains = self
             .abstain_through
@@ -264,7 +269,7 @@ impl Pbft {
         );
     }
 
-    /// The record and every one before it is durable: this node's own votes in them count now.
+    /// Counts this node's own votes in the vote log records up to `id`, which have just become durable.
     fn on_persisted(&mut self, id: PersistId) {
         let later = self.unsaved.split_off(&PersistId(id.0.saturating_add(1)));
         for (_, unsaved) in std::mem::replace(&mut self.unsaved, later) {
@@ -316,7 +321,8 @@ impl Pbft {
         }
     }
 
-    /// A round change as it is sent: with proof and block for the leader of its view, the signed core for the others.
+    /// Builds the message for this node's round change. The prepared certificate and its block are attached only if
+    /// `for_leader` is set, because only the new view's leader needs them.
     pub(super) fn change_message(&self, own: &SentRoundChange, for_leader: bool) -> Message {
         let claimed = own.change.claim.filter(|_| for_leader);
         Message::RoundChange(Box::new(RoundChangeMessage {

@@ -6,19 +6,21 @@ use althing_types::{NodeId, SealerSet};
 
 use super::Message;
 
-/// Per sender; the oldest message is evicted.
+/// The maximum number of messages for future heights that are buffered per sender. Beyond it, the oldest is evicted.
 pub const FUTURE_MESSAGES_MAX: usize = 12;
-/// Per sender: one block for each height.
+/// The maximum number of proposals that are buffered per sender: one for each future height that is accepted.
 const FUTURE_BLOCKS_MAX: usize = 2;
-/// Senders that are not sealers now, but may be at the future height. A few suffice: one membership change is in flight at a time.
+/// The maximum number of senders in the buffer that are not sealers now, but may be at the future height. A few
+/// suffice, because the membership changes by one node at a time.
 const NON_SEALERS_MAX: usize = 4;
 
-/// The messages, by sender.
+/// The buffered messages for heights that this node has not reached, by sender.
 #[derive(Debug, Default)]
 pub(super) struct FutureMessages(BTreeMap<NodeId, VecDeque<Message>>);
 
 impl FutureMessages {
-    /// A round change is buffered without its proof and block, which its sender resends.
+    /// Buffers a message for a future height, within the sender's limits. A round change is stored without its
+    /// certificate and block, which the sender resends.
     pub(super) fn push(&mut self, sender: NodeId, mut message: Message, sealers: &SealerSet) {
         if let Message::RoundChange(change) = &mut message {
             change.certificate = None;

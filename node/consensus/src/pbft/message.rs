@@ -1,4 +1,5 @@
-//! The messages sealers exchange. Every one but [`Committed`] is signed by its sender; that one consists of signatures.
+//! The messages that PBFT sealers exchange. Each is signed by its sender, except [`Committed`], which consists of other
+//! sealers' signatures.
 
 use std::sync::Arc;
 
@@ -13,65 +14,68 @@ use crate::{Candidate, Slot};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SignedBy {
     pub sealer: NodeId,
-    /// r‖s.
+    /// The signature as `r` followed by `s`, 32 bytes each.
     pub signature: [u8; 64],
 }
 
-/// PREPARE or COMMIT.
+/// A sealer's signed PREPARE or COMMIT vote for a block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Vote {
     pub slot: Slot,
-    /// [`Phase::Prepare`] or [`Phase::Commit`].
+    /// The kind of vote: [`Phase::Prepare`] or [`Phase::Commit`].
     pub phase: Phase,
     /// The block voted for.
     pub block: B256,
-    /// The voter.
+    /// The voter and its signature.
     pub by: SignedBy,
 }
 
-/// The claim in a round change: the highest view in which the sender was prepared, and the block.
+/// A sealer's statement, in a round change, of the block that it is locked on: the last one for which it saw a quorum
+/// of PREPAREs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PreparedClaim {
     /// The view of the prepared certificate.
     pub view: u64,
-    /// The block it is for.
+    /// The hash of the prepared block.
     pub block: B256,
 }
 
-/// The signed core of ROUND-CHANGE: its sender has left every view below.
+/// The signed part of a ROUND-CHANGE message, by which a sealer announces that it has left all views below `slot.view`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RoundChange {
-    /// The round its sender enters.
+    /// The height and view that the sender enters.
     pub slot: Slot,
-    /// The sender's lock, if any.
+    /// The last block of this height for which the sender saw a quorum of PREPAREs, if any.
     pub claim: Option<PreparedClaim>,
-    /// The sender.
+    /// The sender and its signature.
     pub by: SignedBy,
 }
 
-/// ROUND-CHANGE as it is sent. The view's leader receives the claim's proof and block. Other nodes receive only the signed core, which is
-/// enough to jump to the view.
+/// A ROUND-CHANGE message with its attachments. The new view's leader also receives the sender's prepared block and its
+/// certificate. Other nodes receive only the signed part, which is enough to move to the view.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RoundChangeMessage {
-    /// The signed core.
+    /// The part of the message that the sender signs.
     pub change: RoundChange,
-    /// The prepared certificate that proves the claim.
+    /// The quorum of PREPAREs that proves `change.claim`. It is sent only to the new leader.
     pub certificate: Option<Arc<VoteCertificate>>,
-    /// The block claimed.
+    /// The prepared block that `change.claim` names. It is sent only to the new leader.
     pub candidate: Option<Candidate>,
 }
 
-/// PRE-PREPARE: the leader's block and, above view 0, its justification.
+/// A leader's proposal of a block (PRE-PREPARE in the PBFT paper). Above view 0 it includes the round changes that
+/// justify the view and the choice of block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Proposal {
     pub view: u64,
-    /// The block, which names its height.
+    /// The proposed block, which also gives the proposal's height.
     pub candidate: Candidate,
-    /// The leader.
+    /// The leader and its signature.
     pub by: SignedBy,
     /// A quorum of round changes for this view, ascending by sealer; empty in view 0.
     pub round_changes: Vec<RoundChange>,
-    /// The certificate of the highest claim among them, if any claims.
+    /// The prepared certificate for the highest view that any of `round_changes` claims, or `None` if none claims a
+    /// prepared block.
     pub certificate: Option<Arc<VoteCertificate>>,
 }
 
@@ -82,20 +86,22 @@ pub struct Committed {
     pub certificate: Arc<VoteCertificate>,
 }
 
+/// A decoded PBFT message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Message {
-    /// PRE-PREPARE.
+    /// A leader proposes a block (PRE-PREPARE).
     Proposal(Box<Proposal>),
-    /// PREPARE or COMMIT.
+    /// A sealer votes for a block (PREPARE or COMMIT).
     Vote(Vote),
-    /// ROUND-CHANGE.
+    /// A sealer asks to move to a later view (ROUND-CHANGE).
     RoundChange(Box<RoundChangeMessage>),
-    /// A commit certificate.
+    /// A peer relays the commit certificate of a decided block.
     Committed(Committed),
 }
 
 impl RoundChange {
-    /// The subject of a round change's [`super::Tag`]: the hash of the claim, or zero without one.
+    /// Returns the hash that stands for this round change in its signed [`super::Tag`]: the hash of the claimed view
+    /// and block, or zero without a claim.
     pub fn subject(&self, hash: HashFn) -> B256 {
         match self.claim {
             None => B256::ZERO,
@@ -110,6 +116,7 @@ impl RoundChange {
 }
 
 impl Proposal {
+    /// Returns the height and view of the proposal.
     pub const fn slot(&self) -> Slot {
         Slot {
             height: self.candidate.height,
@@ -119,7 +126,7 @@ impl Proposal {
 }
 
 impl Message {
-    /// The round the message belongs to.
+    /// Returns the height and view that the message belongs to.
     pub fn slot(&self) -> Slot {
         match self {
             Self::Proposal(proposal) => proposal.slot(),
@@ -129,7 +136,7 @@ impl Message {
         }
     }
 
-    /// The message's signer; `None` for a relayed certificate.
+    /// Returns the message's signer, or `None` for a relayed certificate.
     pub fn sender(&self) -> Option<NodeId> {
         match self {
             Self::Proposal(proposal) => Some(proposal.by.sealer),

@@ -1,4 +1,8 @@
-//! PBFT: three phases inside a view, justified round changes between views, one height in flight.
+//! PBFT, the Byzantine fault tolerant protocol. It decides one height at a time.
+//!
+//! Each attempt at a height is a *view*, with one leader and three phases: PROPOSE, PREPARE and COMMIT. A sealer that
+//! sees a quorum of PREPAREs is *locked* on that block. If a view fails, each sealer sends a ROUND-CHANGE that names
+//! its lock, and the next leader must propose the block of the highest lock. Of n sealers, f may be faulty.
 //!
 //! ```text
 //!  leader (view + height) mod n      Build ─▶ PROPOSE ─┐
@@ -9,10 +13,11 @@
 //!                                                  └─ f + 1 of a higher view: jump there
 //! ```
 //!
-//! `schedule` has the few places in which Aura differs: its leader follows from the parent's time, and proposes by the clock.
+//! `schedule` has the few rules in which Aura differs: its leader follows from the parent's time, and proposes by the
+//! clock.
 //!
-//! A step takes one input into the state and then applies the rules until none applies; each rule reads only the
-//! state. So a rule cannot be missed because messages came in another order than expected.
+//! A step records one input in the state and then applies the rules until none applies. Each rule reads only the state,
+//! so it cannot be missed because messages arrived in an unexpected order.
 
 mod behind;
 mod certificate;

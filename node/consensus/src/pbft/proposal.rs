@@ -37,7 +37,7 @@ impl Pbft {
         let extends = candidate.height == slot.height && candidate.parent == self.head.hash;
         let wanted = was_asked && self.round.built.is_none();
         if !extends || !wanted {
-            // The same block may be held as a candidate, whose overlay is still needed.
+            // The same block may be held as a candidate, whose execution result is still needed.
             if self.round.candidates.get(&candidate.hash).is_none() {
                 self.out.push(Output::Discard(candidate.hash));
             }
@@ -51,8 +51,10 @@ impl Pbft {
         self.round.built = Some(candidate.hash);
     }
 
-    /// In view 0 the leader proposes pending transactions, once the pause after the parent's proposal is over. In a later view it needs a
-    /// quorum of round changes, and proposes the highest prepared block or else a new, possibly empty one.
+    /// Requests or proposes a block if this node leads the current view. Returns whether it did either.
+    ///
+    /// In view 0 the leader proposes pending transactions once the minimum block interval has passed. In a later view
+    /// it needs a quorum of round changes, and proposes the highest prepared block or else a new, possibly empty one.
     pub(super) fn rule_propose(&mut self) -> bool {
         let slot = self.round.slot;
         let my_turn = self.leader() == Some(self.me) && self.may_vote();
@@ -81,7 +83,8 @@ impl Pbft {
         }
     }
 
-    /// Whether the pause since the parent's proposal has passed, or the block is full; sets the timer if not.
+    /// Returns whether the leader may build now, because the minimum block interval has passed or the block would be
+    /// full. Otherwise sets a timer for the end of the interval.
     fn pause_is_over(&mut self) -> bool {
         let due = self
             .pause_began_ms
@@ -179,7 +182,8 @@ impl Pbft {
         self.accept(view, block);
     }
 
-    /// Whether this view's proposal is known already. A second, different one is evidence.
+    /// Returns whether a proposal for this view was already received. If that one had a different block, also reports
+    /// evidence of equivocation.
     fn is_known(&mut self, proposal: &Proposal) -> bool {
         let block = proposal.candidate.hash;
         match self.round.proposed {
@@ -205,8 +209,10 @@ impl Pbft {
         }
     }
 
-    /// A proposal of a later view needs a quorum of round changes, and must be the block of the highest claim among
-    /// them, proven by its prepared certificate (QBFT, predicate `JustifyPrePrepare`).
+    /// Returns whether a proposal carries the proof that its view requires (QBFT, predicate `JustifyPrePrepare`).
+    ///
+    /// View 0 takes no proof. A later view needs a quorum of round changes. If any of them claims a prepared block, the
+    /// proposal must repeat the one of the highest view and include its prepared certificate.
     fn is_justified(&self, proposal: &Proposal) -> bool {
         let Proposal {
             view,
@@ -242,7 +248,8 @@ impl Pbft {
         }
     }
 
-    /// Whether a certificate, its signatures verified, is of a quorum of this height's sealers.
+    /// Returns whether a certificate holds `phase` votes for the current height from a quorum of its sealers. The
+    /// signatures must have been verified already.
     pub(super) fn is_quorum_certificate(&self, certificate: &super::VoteCertificate, phase: Phase) -> bool {
         certificate.phase == phase
             && certificate.slot.height == self.round.slot.height
@@ -250,7 +257,7 @@ impl Pbft {
             && certificate.signers_in(&self.sealers) >= self.quorum()
     }
 
-    /// The reason, if any, not to vote for a justified proposal.
+    /// Checks the parent and the timestamp of a proposal, and returns the reason not to vote for it, if any.
     fn refusal_of(&self, proposal: &Proposal) -> Option<Refusal> {
         if proposal.candidate.parent != self.head.hash {
             Some(Refusal::WrongParent)
@@ -265,7 +272,8 @@ impl Pbft {
         }
     }
 
-    /// The proposal of this view may be voted for, once it has executed.
+    /// Accepts `block` as the proposal of `view`, requests its execution and restarts the round timer. The vote follows
+    /// once execution succeeds.
     fn accept(&mut self, view: u64, block: B256) {
         self.round.accepted = Some((view, block));
         self.round.proposal_seen = true;

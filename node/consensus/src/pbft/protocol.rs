@@ -1,4 +1,4 @@
-//! PBFT behind the trait [`Protocol`].
+//! The implementation of [`Protocol`] for PBFT.
 
 use std::sync::Arc;
 
@@ -11,6 +11,7 @@ use super::wire::read_message;
 use super::{Pbft, SignedRecord, verify_certificate};
 use crate::{CertificateError, Consensus, Domains, Limits, MessageRefusal, Protocol, Settings, Unverified};
 
+/// The `Protocol` implementation for PBFT, which parses its messages and creates its state machine.
 #[derive(Clone, Copy, Debug)]
 pub struct PbftProtocol;
 

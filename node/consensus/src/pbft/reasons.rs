@@ -1,4 +1,5 @@
-//! The active work reasons, and the rule by which a waiting transaction stops counting as one.
+//! Tracks why a block is needed, such as pending transactions or a due heartbeat. Without a reason, an idle group
+//! builds no block and runs no round timer.
 
 use std::collections::BTreeMap;
 
@@ -6,13 +7,15 @@ use alloy_primitives::B256;
 
 use crate::WorkReason;
 
-/// Transactions that may be reasons for the round timer at once; one is enough to run it.
+/// The maximum number of pending transactions that are tracked as reasons to run the round timer. One is enough to run
+/// it.
 pub const WAITING_MAX: usize = 16;
 /// A transaction stops running the round timer after this many heights that had a local timeout and were decided without it. It is then
 /// probably executable on this node only, and would cause empty blocks indefinitely. Timeouts count per height, not per view: a view
 /// without a decision indicates a faulty leader or network, and the timer must still run if the next leader fails too.
 pub const TIMEOUTS_MAX: u8 = 3;
 
+/// The reasons to produce a block that the host has currently turned on.
 #[derive(Debug, Default)]
 pub(super) struct WorkReasons {
     is_released: bool,
@@ -43,27 +46,30 @@ impl WorkReasons {
         }
     }
 
-    /// Whether the shell has reported on its pool, be it empty. It does not before a new group may begin (spec/ledger.md 3, "Abstention").
+    /// Returns whether the host has reported on its transaction pool at least once, even as empty. The host withholds
+    /// this report until a new group may begin to produce blocks (spec/ledger.md 3, "Abstention").
     pub(super) const fn is_released(&self) -> bool {
         self.is_released
     }
 
-    /// Whether there is any reason to build a block.
+    /// Returns whether there is any reason to build a block.
     pub(super) fn can_build(&self) -> bool {
         self.pool || self.full || self.heartbeat || !self.waiting.is_empty()
     }
 
-    /// Whether a block would be full.
+    /// Returns whether the pool has enough transactions to fill a block.
     pub(super) const fn full(&self) -> bool {
         self.full
     }
 
-    /// Whether a heartbeat, or a transaction that is not retired, waits for the leader.
+    /// Returns whether this node expects a block from the leader: a heartbeat is due, or a forwarded transaction is
+    /// pending and has seen fewer than `TIMEOUTS_MAX` timeouts.
     pub(super) fn wait_for_leader(&self) -> bool {
         self.heartbeat || self.waiting.values().any(|timeouts| *timeouts < TIMEOUTS_MAX)
     }
 
-    /// Records that a height was decided after a round timed out. Included transactions are cleared next; the rest keep waiting.
+    /// Counts one timeout against every waiting transaction, when a height is decided after one of its rounds timed
+    /// out. The host then clears the transactions that the block included.
     pub(super) fn count_timeout(&mut self) {
         for timeouts in self.waiting.values_mut() {
             *timeouts = timeouts.saturating_add(1);

@@ -9,22 +9,24 @@ use super::wire::{WireCertificate, WireRoundChange, WireSigned, WireVote, at_mos
 use super::{Proposal, RoundChange, Vote, VoteCertificate, WireError};
 use crate::{Candidate, Record};
 
-/// Records hold the signatures and the encoding is canonical, so a message resent after a restart is byte for byte the original.
+/// A vote log record of a PBFT message that this node signed. It holds the signature and the encoding is canonical, so
+/// a message resent after a restart is identical to the original.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SignedRecord {
-    /// Before PROPOSE: the proposal, which a restarted leader must not contradict.
+    /// This node's proposal, written before it is sent so that a restarted leader cannot contradict it.
     Proposed(Box<Proposal>),
-    /// Before PREPARE: the vote.
+    /// This node's PREPARE vote, written before it is sent.
     Prepare(Vote),
-    /// Before COMMIT: the vote, its prepared certificate, and the full block.
+    /// This node's COMMIT vote with its prepared certificate and block, written before the vote is sent.
     Commit {
         vote: Vote,
-        /// The lock.
+        /// The quorum of PREPAREs that locks this node on the block.
         certificate: Arc<VoteCertificate>,
         /// The block; none when an earlier record of this height holds it.
         candidate: Option<Candidate>,
     },
-    /// Before ROUND-CHANGE: the new view, signed. Its claim is proven by the Commit record of that view.
+    /// This node's ROUND-CHANGE, written before it is sent. The proof of the prepared block that it claims is in an
+    /// earlier `Commit` record.
     RoundChange(RoundChange),
 }
 
@@ -34,7 +36,7 @@ pub enum RecordError {
     /// The kind byte is missing or unknown.
     #[error("records of the vote log are of kind 1 to 6, found {0:?}")]
     Kind(Option<u8>),
-    /// Not RLP of that kind.
+    /// The record's body is not valid RLP for its kind.
     #[error(transparent)]
     Decode(#[from] DecodeError),
     /// The message inside the record is malformed.
@@ -64,7 +66,8 @@ struct StoredCommit {
 }
 
 impl SignedRecord {
-    /// The height the record belongs to: it may be dropped once the ledger has reached that height.
+    /// Returns the height that the record belongs to. The record may be dropped once the ledger has reached that
+    /// height.
     pub const fn height(&self) -> u64 {
         match self {
             Self::Proposed(proposal) => proposal.candidate.height,
@@ -73,6 +76,7 @@ impl SignedRecord {
         }
     }
 
+    /// Encodes the record as a kind byte followed by RLP.
     pub fn encode(&self) -> Vec<u8> {
         let mut out = Vec::with_capacity(256);
         match self {
@@ -121,6 +125,7 @@ impl SignedRecord {
         out
     }
 
+    /// Decodes a record of the vote log. Fails if its kind is unknown or its body is malformed.
     pub fn decode(bytes: &[u8]) -> Result<Self, RecordError> {
         let (kind, body) = bytes.split_first().ok_or(RecordError::Kind(None))?;
         match *kind {

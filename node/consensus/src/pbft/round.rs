@@ -11,12 +11,13 @@ use super::votes::Votes;
 use super::{Message, Phase, RoundChange, SignedBy, VoteCertificate};
 use crate::{PersistId, Slot};
 
-/// A message this node signed, re-sent as it is.
+/// A message that this node signed, kept so that it can be resent unchanged.
 #[derive(Debug)]
 pub(super) struct SentMessage {
     pub(super) view: u64,
     pub(super) message: Message,
-    /// The record it must wait for; none when it was read from the log.
+    /// The vote log record that must be durable before the message is sent; `None` if the message was restored from the
+    /// log.
     pub(super) after: Option<PersistId>,
 }
 
@@ -28,7 +29,7 @@ pub(super) struct SentRoundChange {
     pub(super) after: Option<PersistId>,
 }
 
-/// The height in flight.
+/// The state of the height being decided, across all its views.
 #[derive(Debug, Default)]
 pub(super) struct Round {
     pub(super) slot: Slot,
@@ -38,7 +39,8 @@ pub(super) struct Round {
     pub(super) accepted: Option<(u64, B256)>,
     /// When this node began to build the block of this height, or accepted that of another leader, by the monotonic clock.
     pub(super) began_ms: Option<u64>,
-    /// The first proposal of the current view, for evidence.
+    /// The view, block hash and signature of the first proposal seen in the current view, kept to prove equivocation if
+    /// the leader sends another.
     pub(super) proposed: Option<(u64, B256, SignedBy)>,
     /// Whether a valid proposal was seen at this height.
     pub(super) proposal_seen: bool,
@@ -48,7 +50,8 @@ pub(super) struct Round {
     pub(super) prepares: Votes,
     pub(super) commits: Votes,
     pub(super) round_changes: RoundChanges,
-    /// The lock: the prepared certificate of the highest view.
+    /// The quorum of PREPAREs from the highest view in which this node sent COMMIT. The node reports this block in its
+    /// round changes.
     pub(super) lock: Option<Arc<VoteCertificate>>,
     /// Proof that the height is decided, from commits or from a relayed certificate.
     pub(super) decided: Option<Arc<VoteCertificate>>,
@@ -56,9 +59,9 @@ pub(super) struct Round {
     pub(super) own: BTreeMap<Phase, SentMessage>,
     pub(super) own_change: Option<SentRoundChange>,
     pub(super) build: Build,
-    /// The block built for the current slot.
+    /// The hash of the block that this node built as leader of the current view.
     pub(super) built: Option<B256>,
-    /// Candidates whose block is already in the vote log.
+    /// The hashes of the blocks that are already in the vote log, and need not be written again.
     pub(super) logged: Vec<B256>,
     /// Whether the decided block was requested from sync.
     pub(super) fetched: bool,
@@ -73,12 +76,12 @@ impl Round {
         }
     }
 
-    /// Whether this node has signed this phase in this view or a later one.
+    /// Returns whether this node has signed a message of `phase` in `view` or a later one.
     pub(super) fn has_signed(&self, phase: Phase, view: u64) -> bool {
         self.own.get(&phase).is_some_and(|own| own.view >= view)
     }
 
-    /// The candidates that must not be evicted.
+    /// Returns the hashes of the blocks that must not be evicted: the accepted, locked, decided and locally built ones.
     pub(super) fn needed(&self) -> Vec<B256> {
         let lock = self.lock.as_ref().map(|lock| lock.block);
         let decided = self.decided.as_ref().map(|certificate| certificate.block);
@@ -89,7 +92,8 @@ impl Round {
     }
 }
 
-/// The leader's request for a block. One runs at a time: further ones would queue before the commit of the first.
+/// The state of the leader's request to build a block. Only one build runs at a time, because further ones would queue
+/// ahead of the commit of the first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Build {
     /// A block may be requested.

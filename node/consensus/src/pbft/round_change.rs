@@ -1,4 +1,5 @@
-//! View changes: sending and receiving ROUND-CHANGE.
+//! View changes, which replace a failed leader. A sealer sends ROUND-CHANGE after a timeout or a bad proposal, or when
+//! enough other sealers have moved to a later view.
 
 use super::core::UnsavedMessage;
 use super::round::Build;
@@ -52,8 +53,8 @@ impl Pbft {
         }
     }
 
-    /// With f + 1 sealers in higher views, at least one honest sealer has left this view. The node jumps to the highest view that f + 1
-    /// have reached, so Byzantine sealers alone cannot move it, however high their views are.
+    /// Moves to the highest view that f + 1 sealers have reached, if it is above the current one, and returns whether
+    /// it did. At most f sealers are Byzantine, so they alone cannot move this node, however high their views are.
     pub(super) fn rule_jump(&mut self) -> bool {
         match self.round.round_changes.view_reached_by(self.weak_quorum()) {
             Some(view) if view > self.round.slot.view => {
@@ -71,7 +72,8 @@ impl Pbft {
         }
     }
 
-    /// A justified proposal of a higher view proves that a quorum is there: this node follows without a round change.
+    /// Moves to `view` without sending a round change. It is called for a justified proposal, which proves that a
+    /// quorum has reached that view.
     pub(super) fn follow_to(&mut self, view: u64) {
         self.leave_view(view);
     }
@@ -88,7 +90,8 @@ impl Pbft {
         self.timers.end_round(&mut self.out);
     }
 
-    /// Leaves all lower views. The new view is durable before ROUND-CHANGE is sent.
+    /// Moves to `view` and, if this node votes, announces that with a ROUND-CHANGE. The message is written to the vote
+    /// log before it is sent.
     pub(super) fn enter_view(&mut self, view: u64) {
         self.leave_view(view);
         if !self.may_vote() {
@@ -115,7 +118,8 @@ impl Pbft {
         self.send_round_change();
     }
 
-    /// Sends this node's round change: the signed core to all, proof and block to the leader of its view.
+    /// Broadcasts this node's round change. If it claims a prepared block, also sends that block and its certificate to
+    /// the new view's leader.
     pub(super) fn send_round_change(&mut self) {
         let Some(own) = self.round.own_change.clone() else {
             return;

@@ -1,4 +1,4 @@
-//! The round changes of one height: each sealer's highest.
+//! Collects the ROUND-CHANGE messages of one height, and selects those that justify a new leader's proposal.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,22 +12,24 @@ use super::{PreparedClaim, RoundChange, VoteCertificate};
 /// The result of adding a round change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Insertion {
-    /// Kept, or completed by its proof.
+    /// The round change is stored. If it was known already, a missing certificate has been added to it.
     Kept,
-    /// Its sender has been in a higher view.
+    /// The round change was ignored, because its sender has already sent one for a higher view.
     Old,
-    /// Holds the sender's earlier, different claim for the same view, which still counts.
+    /// The sender has equivocated. Holds its earlier, different round change for the same view, which remains stored.
     Conflict(RoundChange),
 }
 
 #[derive(Debug)]
 struct Entry {
     change: RoundChange,
-    /// The certificate of the claim, checked against the sealers of the height.
+    /// The prepared certificate for the block that the round change claims, already checked against the sealers of the
+    /// height.
     proof: Option<Arc<VoteCertificate>>,
 }
 
-/// Keeping only each sender's highest view bounds the memory, and a Byzantine sealer can displace only its own entry.
+/// Each sealer's round change with the highest view at the current height. Keeping only one per sender bounds the
+/// memory, and a Byzantine sealer can displace only its own entry.
 #[derive(Debug, Default)]
 pub(super) struct RoundChanges(BTreeMap<NodeId, Entry>);
 
@@ -35,7 +37,8 @@ pub(super) struct RoundChanges(BTreeMap<NodeId, Entry>);
 #[derive(Debug)]
 pub(super) struct Justification {
     pub(super) changes: Vec<RoundChange>,
-    /// The highest proven claim: the block that must be proposed again.
+    /// The prepared block of the highest view among the round changes, with its certificate. The leader must propose
+    /// this block again.
     pub(super) highest: Option<(PreparedClaim, Arc<VoteCertificate>)>,
 }
 
@@ -60,12 +63,12 @@ impl RoundChanges {
         }
     }
 
-    /// How many sealers have left every view below this one.
+    /// Counts the sealers that have sent a round change for `view` or a later one.
     pub(super) fn count_from(&self, view: u64) -> usize {
         self.0.values().filter(|entry| entry.change.slot.view >= view).count()
     }
 
-    /// The sealers with a round change for this view or a later one.
+    /// Returns the sealers that have sent a round change for `view` or a later one.
     pub(super) fn senders_from(&self, view: u64) -> impl Iterator<Item = NodeId> + '_ {
         let has_reached = move |entry: &Entry| entry.change.slot.view >= view;
         self.0
@@ -74,7 +77,8 @@ impl RoundChanges {
             .map(|(sealer, _)| *sealer)
     }
 
-    /// The highest view that this many sealers have entered or passed.
+    /// Returns the highest view that at least `sealers` sealers have entered or passed, or `None` if fewer have sent a
+    /// round change.
     pub(super) fn view_reached_by(&self, sealers: usize) -> Option<u64> {
         let mut views: Vec<u64> = self.0.values().map(|entry| entry.change.slot.view).collect();
         views.sort_unstable_by(|a, b| b.cmp(a));

@@ -1,8 +1,11 @@
-//! The seam between voting and schedule: who leads a view, from when, and which block times fit it. Without [`Settings::steps`] the
-//! leader follows from the height and a block is made on demand. With them the schedule is Aura's (ADR 0075).
+//! The block schedule: who leads a view, when it may propose, and which block times are acceptable.
 //!
-//! Under both a view counts failed rounds, never steps: it does not depend on a clock, so the rules for changing it are the same. View `v`
-//! belongs to the step `parent's + 1 + v`. If that step is long past, its leader has had a later one too, and puts its block there.
+//! Without [`Settings::steps`], the leader follows from the height and blocks are made on demand. With it, the schedule
+//! is Aura's: time is divided into fixed *steps*, which the sealers own in rotation (ADR 0075).
+//!
+//! In both cases a view counts failed rounds, not steps. It does not depend on a clock, so the rules for changing it
+//! are the same. View `v` belongs to the step `parent's step + 1 + v`. If that step is long past, its leader has since
+//! owned a later step too, and puts its block there.
 //!
 //! [`Settings::steps`]: crate::Settings::steps
 
@@ -11,12 +14,12 @@ use althing_types::{NodeId, Steps};
 use super::{Pbft, Proposal};
 use crate::{Refusal, Timer};
 
-/// How many step durations each view waits while the chain is ahead of the clocks. Every block advances the chain's time by a step, so the
-/// clocks catch up only if this is more than 1.
+/// How many Aura steps (time slots) each view waits while the last block's time is far ahead of the wall clock. Every
+/// block advances the chain's time by a step, so the clocks catch up only if this is more than 1.
 const STEPS_PER_VIEW_WHEN_AHEAD: u64 = 2;
 
 impl Pbft {
-    /// The leader of a view of the height in flight.
+    /// Returns the leader of `view` at the current height, or `None` if there are no sealers.
     pub(super) fn leader_of(&self, view: u64) -> Option<NodeId> {
         let steps = self.settings.steps;
         let first = steps.map_or(self.round.slot.height, |steps| steps.after(self.head.unix_ms));
@@ -27,11 +30,11 @@ impl Pbft {
         steps.after(self.head.unix_ms).saturating_add(view)
     }
 
-    /// How long it is until the step of the current view begins, by this node's clock. Until then its leader builds nothing, and is not
-    /// waited for.
+    /// Returns the milliseconds until the Aura step (time slot) of the current view begins, or 0 in plain PBFT. Until
+    /// then the leader builds nothing, and the others do not time it out.
     ///
-    /// If the head is far ahead of the clock, as after a fault of the time service, the step may be days away. The monotonic clock then
-    /// paces the views instead.
+    /// If the head is far ahead of this node's clock, as after a fault of the time service, the step may be days away.
+    /// The monotonic clock then paces the views instead.
     pub(super) fn until_step_ms(&self) -> u64 {
         self.settings.steps.map_or(0, |steps| {
             let step = self.step_of(steps, self.round.slot.view);
@@ -44,7 +47,7 @@ impl Pbft {
         })
     }
 
-    /// The latest time that this node accepts for a new block of this view.
+    /// Returns the latest timestamp, in milliseconds since 1970, that this node accepts for a new block in `view`.
     pub(super) fn latest_block_ms(&self, view: u64) -> u64 {
         // The earliest time that the leader can choose must be acceptable, or a head that is ahead of the clocks would stop the group
         // until they reach it.
@@ -58,12 +61,12 @@ impl Pbft {
             .max(earliest_ms)
     }
 
-    /// Whether the schedule wants a block at this height, with or without transactions.
+    /// Returns whether Aura's schedule requires a block at this height, even without transactions.
     pub(super) const fn block_is_scheduled(&self) -> bool {
         self.settings.steps.is_some() && self.reasons.is_released()
     }
 
-    /// Wakes the rules when the step begins.
+    /// Sets a timer so that the state machine runs again when the Aura step (time slot) of the current view begins.
     pub(super) fn update_step_timer(&mut self) {
         let left_ms = self.until_step_ms();
         if let Some(steps) = self.settings.steps.filter(|_| left_ms > 0 && self.may_vote()) {
@@ -75,13 +78,15 @@ impl Pbft {
         }
     }
 
-    /// The least time for a connected leader to propose: its whole step, also if its clock is a step behind.
+    /// Returns the minimum round timeout for a connected Aura leader, in milliseconds: a whole step plus a grace
+    /// period, which suffices even if its clock is a step behind. Returns 0 in plain PBFT.
     pub(super) fn turn_ms(&self) -> u64 {
         let grace_ms = self.settings.timeout_ms_absent;
         self.settings.steps.map_or(0, |steps| steps.duration_ms() + grace_ms)
     }
 
-    /// The part of the schedule that only a voter can check, for a new block; [`Steps::check`] is the rest.
+    /// Returns the reason to refuse a new Aura block whose time is in another sealer's step, or in a step too far
+    /// ahead. Only a voter can check these two rules; [`Steps::check`] has the others.
     pub(super) fn off_schedule(&self, proposal: &Proposal) -> Option<Refusal> {
         let steps = self.settings.steps?;
         let step = steps.at(proposal.candidate.unix_ms);

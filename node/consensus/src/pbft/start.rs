@@ -23,7 +23,7 @@ impl Pbft {
         let initial = Self::new(key.clone(), *hash, B256::ZERO, *settings);
         let domains = domains.with(start.recovered);
         let now = *now;
-        // The shell may still hold deadlines of the replaced state.
+        // The host may still hold deadlines of the replaced state.
         for timer in std::mem::replace(self, initial).timers.running() {
             self.out.push(Output::Cancel { timer });
         }
@@ -40,7 +40,8 @@ impl Pbft {
         self.enter_height(start.head, start.sealers);
     }
 
-    /// An abstention outlives the process: it is written to the new log before anything else, and read from it again.
+    /// Sets the height through which this node must not vote, from `start` or else from the vote log. A new value is
+    /// logged before anything else, so that the abstention survives a restart.
     fn restore_abstention(&mut self, start: &Start) {
         let logged = Record::abstention(&start.log);
         self.abstain_through = start.abstain_through.or(logged);

@@ -1,10 +1,11 @@
-//! The payload of every sealer signature.
+//! Defines the bytes that a sealer signs for each PBFT message.
 
 use alloy_primitives::B256;
 use alloy_rlp::{Encodable, RlpEncodable};
 use althing_crypto::HashFn;
 
-/// The domain of PBFT's signatures: no signature made for another purpose is a vote, nor the other way round.
+/// The domain separator of PBFT's signatures. It prevents a signature made for another purpose from passing as a vote,
+/// and the reverse.
 pub(crate) const DOMAIN: &str = "althing/pbft/v1";
 
 /// The kinds of message that a sealer signs, each at most once per height and view.
@@ -22,6 +23,7 @@ pub enum Phase {
 }
 
 impl Phase {
+    /// Returns the name under which the phase appears in evidence of equivocation.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Propose => "propose",
@@ -31,6 +33,7 @@ impl Phase {
         }
     }
 
+    /// Returns the phase with this number in the wire format, or `None` if there is none.
     pub const fn from_number(number: u8) -> Option<Self> {
         match number {
             0 => Some(Self::Propose),
@@ -42,7 +45,7 @@ impl Phase {
     }
 }
 
-/// A tag: {domain, genesis hash, height, view, phase, block hash} (spec/ledger.md 3).
+/// The fields that a sealer's signature on a PBFT message covers, besides the domain separator (spec/ledger.md 3).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Tag {
     /// The signing domain: [`crate::Domains::at`] of the height, normally the genesis hash.
@@ -65,7 +68,7 @@ struct Signed<'a> {
 }
 
 impl Tag {
-    /// The digest that is signed.
+    /// Returns the digest to sign: the hash of the RLP list of the domain separator and these fields.
     pub fn digest(&self, hash: HashFn) -> B256 {
         let Self {
             genesis,

@@ -1,4 +1,5 @@
-//! The conditions and durations of the timers.
+//! Decides when PBFT's timers run and how long they last. The round timer ends a view that makes no progress, and the
+//! resend timer repeats messages that may have been lost.
 
 use std::collections::BTreeSet;
 
@@ -31,7 +32,8 @@ impl Deadline {
         }
     }
 
-    /// Whether the deadline has passed, which clears it. An early wake-up sets the timer to the remaining time.
+    /// Returns whether the deadline has passed, and clears it if so. After an early wake-up, sets the timer again for
+    /// the remaining time.
     pub(super) fn is_due(&mut self, now: Now, timer: Timer, out: &mut Vec<Output>) -> bool {
         match self.due_ms {
             None => false,
@@ -49,25 +51,26 @@ impl Deadline {
         }
     }
 
-    /// Handles a wake-up that only triggers the rules.
+    /// Handles the wake-up of a timer that has no action of its own: clears the deadline if it has passed, and
+    /// otherwise sets the timer again.
     pub(super) fn wake(&mut self, now: Now, timer: Timer, out: &mut Vec<Output>) {
         self.is_due(now, timer, out);
     }
 }
 
-/// The deadline of a view. It pauses while the view has no work, and then goes on from where it was: otherwise a client could put it
-/// off for ever, by replacing the transactions that wait.
+/// The timeout of a view. It pauses while no block is needed, and then resumes with the remaining time. If it restarted
+/// instead, a client could postpone it for ever by replacing its pending transactions.
 #[derive(Debug, Default)]
 struct RoundTimer {
     deadline: Deadline,
-    /// When it last began to run.
+    /// The monotonic time at which the timer was last started or resumed.
     resumed_ms: u64,
-    /// How long it had run in this view before that.
+    /// How long the timer had already run in this view when it was last paused.
     spent_ms: u64,
 }
 
 impl RoundTimer {
-    /// Lets it run for the rest of `length_ms`, unless it runs.
+    /// Starts the timer for the part of `length_ms` that is not yet spent. Does nothing if it is already running.
     fn resume(&mut self, now: Now, length_ms: u64, out: &mut Vec<Output>) {
         if self.deadline.due_ms.is_none() {
             self.resumed_ms = now.monotonic_ms;
@@ -94,6 +97,7 @@ impl RoundTimer {
     }
 }
 
+/// The deadlines of PBFT's four timers.
 #[derive(Debug, Default)]
 pub(super) struct Timers {
     round: RoundTimer,
@@ -129,7 +133,7 @@ impl Timers {
 }
 
 impl Pbft {
-    /// Brings the timers in line with the state, after the rules.
+    /// Starts and stops the timers as the current state requires. It is called at the end of each step.
     pub(super) fn update_timers(&mut self) {
         if self.round_timer_runs() {
             let after_ms = self.round_ms();
@@ -149,9 +153,12 @@ impl Pbft {
         self.update_behind_timer();
     }
 
-    /// The round timer runs only if a valid proposal was seen at this height, a heartbeat or a forwarded transaction waits, or f + 1 round
-    /// changes arrived. A view entered by a round change must also have been reached by a quorum (PBFT 4.5.2), so that an isolated node
-    /// does not keep advancing its view. With steps a block is always due, and a leader's time begins with its step.
+    /// Returns whether the round timer should be running.
+    ///
+    /// It runs only if a block is expected: a valid proposal was seen at this height, a heartbeat or a forwarded
+    /// transaction is pending, or f + 1 round changes arrived. A view entered by a round change must also have been
+    /// reached by a quorum (PBFT 4.5.2), so that an isolated node does not keep advancing its view. In Aura a block is
+    /// always expected, and the timer starts with the leader's time slot.
     fn round_timer_runs(&self) -> bool {
         let view = self.round.slot.view;
         let changed = self.round.round_changes.count_from(view.max(1)) >= self.weak_quorum();
@@ -174,9 +181,12 @@ impl Pbft {
         present.len()
     }
 
-    /// The round's timeout. It is short until the proposal arrives if the leader is disconnected or missed its last turn, so that a dead
-    /// sealer does not cost a full timeout at every n-th height. Local information suffices, because timeouts do not affect safety. This
-    /// applies only to the first rotation of leaders, so that a slow network eventually gets enough time.
+    /// Returns the timeout of the current round, in milliseconds.
+    ///
+    /// If the leader is disconnected or missed its last turn, the timeout is short until a proposal arrives, so that a
+    /// dead sealer does not cost a full timeout at every n-th height. Local information suffices, because timeouts do
+    /// not affect safety. This applies only to the first rotation of leaders, so that a slow network eventually gets
+    /// enough time.
     fn round_ms(&self) -> u64 {
         let view = self.round.slot.view;
         let full = self.settings.round_ms(view);
@@ -187,7 +197,8 @@ impl Pbft {
             .filter(|leader| *leader != self.me && first_rotation && self.round.accepted.is_none())
         {
             Some(leader) if !self.connected.contains(&leader) => return full.min(short),
-            // A leader that is back still pauses between blocks. With less time than that it would miss every later turn too.
+            // A leader that has returned still waits for the minimum block interval. With a shorter timeout it would
+            // miss every later turn too.
             Some(leader) if self.missed.contains(&leader) => full.min(short.max(2 * self.settings.seal_pause_ms)),
             _ => full,
         };
@@ -222,8 +233,9 @@ impl Pbft {
         self.abandon_view();
     }
 
-    /// Above view 0 the network or a leader has already failed, so messages are resent: the round change until the leader proposes, and
-    /// votes until the view ends.
+    /// Returns whether this node has messages to resend periodically. That is only so above view 0, where the network
+    /// or a leader has already failed: the round change is resent until the leader proposes, and votes until the view
+    /// ends.
     fn resend_timer_runs(&self) -> bool {
         self.may_vote() && (self.repeats_change() || !self.votes_to_repeat().is_empty())
     }

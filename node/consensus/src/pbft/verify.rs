@@ -1,4 +1,4 @@
-//! Signature verification of messages. It is pure and runs outside `step`, so the shell can run it in parallel.
+//! Signature verification of messages. It is pure and runs outside `step`, so the host can run it in parallel.
 
 use alloy_primitives::B256;
 use althing_crypto::Suite;
@@ -21,7 +21,8 @@ pub enum VerifyError {
     /// The sealers of a proof are not strictly ascending.
     #[error("the sealers of the {what} of height {height} view {view} must ascend without repeats")]
     Unordered { what: &'static str, height: u64, view: u64 },
-    /// A part that belongs to another height, view, phase or block than the message it is in.
+    /// An embedded proof or block belongs to a different height, view, phase or block than the message that contains
+    /// it.
     #[error("the {what} does not belong to the message of height {height} view {view} around it")]
     Foreign {
         what: &'static str,
@@ -33,7 +34,7 @@ pub enum VerifyError {
 }
 
 impl VerifyError {
-    /// A stable identifier for metric labels.
+    /// Returns a stable identifier of the error, for metric labels.
     pub const fn name(&self) -> &'static str {
         match self {
             Self::Signature { .. } => "signature",
@@ -45,8 +46,12 @@ impl VerifyError {
 
 /// Verifies the sender's signature, and then those of any proofs in the message.
 ///
-/// No sealer set is needed: signers are identified by nodeID, and `step` checks their membership. Messages of future heights can therefore
-/// be verified too.
+/// No sealer set is needed: signers are identified by nodeID, and `step` checks their membership. Messages of future
+/// heights can therefore be verified too.
+///
+/// # Errors
+///
+/// Fails if a signature is invalid, or a proof is unordered or does not belong to the message.
 pub fn verify_message(
     message: Message,
     suite: &dyn Suite,

@@ -1,4 +1,4 @@
-//! The PREPAREs or COMMITs of one height.
+//! Collects and counts the PREPARE or COMMIT votes of one height, and detects a sealer that votes twice in a view.
 
 use std::collections::BTreeMap;
 
@@ -8,17 +8,17 @@ use althing_types::NodeId;
 use super::{Phase, SignedBy, VoteCertificate};
 use crate::{SignedTag, Slot};
 
-/// Only the votes of each sealer's highest views are kept. An honest sealer votes in one view at a time, and a lagging node needs its
-/// latest vote. A Byzantine sealer can evict only its own votes.
+/// The number of views for which each sealer's votes are kept; the lowest view is evicted first. An honest sealer votes
+/// in one view at a time, and a lagging node needs its latest vote. A Byzantine sealer can evict only its own votes.
 const VIEWS_MAX: usize = 8;
 
 /// The result of adding a vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Insertion {
     New,
-    /// A duplicate, or older than the retained views.
+    /// The vote was ignored, because it is a duplicate or older than the retained views.
     Old,
-    /// Holds the sender's earlier vote for another block, which still counts.
+    /// The sender has equivocated. Holds its earlier vote for another block in the same view, which still counts.
     Conflict(SignedTag),
 }
 
@@ -30,7 +30,7 @@ pub(super) struct Votes {
 }
 
 impl Votes {
-    /// The caller has checked that the voter is a sealer of this height.
+    /// Records a vote for `block` in `view`. The caller must have checked that the voter is a sealer of this height.
     pub(super) fn add(&mut self, view: u64, block: B256, by: &SignedBy) -> Insertion {
         let views = self.by_sealer.entry(by.sealer).or_default();
         if let Some(first) = views.get(&view) {
@@ -66,7 +66,7 @@ impl Votes {
         Insertion::New
     }
 
-    /// The sealers that voted in this view or a later one.
+    /// Returns the sealers that voted in `view` or a later one.
     pub(super) fn senders_from(&self, view: u64) -> impl Iterator<Item = NodeId> + '_ {
         let has_reached =
             move |views: &BTreeMap<u64, SignedTag>| views.last_key_value().is_some_and(|(last, _)| *last >= view);
@@ -76,12 +76,12 @@ impl Votes {
             .map(|(sealer, _)| *sealer)
     }
 
-    /// How many sealers voted for this block in this view.
+    /// Counts the sealers that voted for `block` in `view`.
     pub(super) fn count(&self, view: u64, block: B256) -> usize {
         self.counts.get(&(view, block)).copied().unwrap_or_default()
     }
 
-    /// The lowest view in which a quorum voted for one block, and the block.
+    /// Returns the lowest view in which one block has at least `quorum` votes, and that block's hash.
     pub(super) fn quorum(&self, quorum: usize) -> Option<(u64, B256)> {
         self.counts
             .iter()
@@ -89,7 +89,7 @@ impl Votes {
             .map(|(key, _)| *key)
     }
 
-    /// The votes for this block in this view as a certificate.
+    /// Builds a certificate from the votes for `block` in the view of `slot`.
     pub(super) fn certificate(&self, slot: Slot, phase: Phase, block: B256) -> VoteCertificate {
         let vote = |(sealer, views): (&NodeId, &BTreeMap<u64, SignedTag>)| {
             let tag = views.get(&slot.view).filter(|tag| tag.subject == block)?;

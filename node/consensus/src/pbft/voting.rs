@@ -1,4 +1,5 @@
-//! PREPARE and COMMIT.
+//! The two voting phases of a view. A sealer sends PREPARE once it has executed the proposal, and COMMIT once a quorum
+//! has sent PREPARE.
 
 use std::sync::Arc;
 
@@ -40,7 +41,8 @@ impl Pbft {
         }
     }
 
-    /// PREPARE for the accepted proposal once it has executed; COMMIT once a quorum has prepared it.
+    /// Casts the next vote that is due for the accepted proposal: PREPARE once it has executed, and COMMIT once a
+    /// quorum has prepared it. Returns whether a vote was cast.
     pub(super) fn rule_vote(&mut self) -> bool {
         let Some((view, block)) = self.round.accepted else {
             return false;
@@ -75,14 +77,15 @@ impl Pbft {
         }
     }
 
-    /// The vote is durable before PREPARE is sent.
+    /// Signs a PREPARE vote, writes it to the vote log, and broadcasts it once it is durable.
     fn cast_prepare(&mut self, view: u64, block: B256) {
         let vote = self.vote(Phase::Prepare, view, block);
         let id = self.persist(SignedRecord::Prepare(vote), Some(UnsavedMessage::Vote(vote)));
         self.send_own(Phase::Prepare, view, Message::Vote(vote), id);
     }
 
-    /// Locks this node on the block. The vote, the block and its prepared certificate are durable before COMMIT is sent.
+    /// Signs a COMMIT vote and locks this node on the block. The vote, the block and its prepared certificate are
+    /// durable before the vote is broadcast.
     fn cast_commit(&mut self, view: u64, block: B256) {
         let vote = self.vote(Phase::Commit, view, block);
         let slot = Slot {

@@ -1,4 +1,5 @@
-//! The bytes of messages: one kind byte, then RLP. Canonical, so that signed bytes are re-sent verbatim.
+//! The wire format of PBFT messages: one kind byte, followed by RLP. The encoding is canonical, so a resent message is
+//! identical to the original.
 
 use std::sync::Arc;
 
@@ -14,11 +15,12 @@ use super::{
 };
 use crate::{BlockDecoder, BlockRole, Candidate, Domains, Limits, MessageRefusal, Slot, Unverified, Verified};
 
-/// Encoded sizes, rounded up.
+/// An upper bound on the encoded size of a signer's nodeID and signature.
 const SIGNED_BY_BYTES: usize = 160;
 const ROUND_CHANGE_BYTES: usize = 256;
 
-/// Bytes of the longest acceptable message: a block, a quorum of round changes and a certificate.
+/// Returns the size in bytes of the longest acceptable message: a proposal with a block, round changes and a
+/// certificate.
 pub const fn message_bytes_max(limits: Limits) -> usize {
     limits.block_bytes + SEALERS_MAX * (ROUND_CHANGE_BYTES + SIGNED_BY_BYTES) + 1024
 }
@@ -29,10 +31,10 @@ pub enum WireError {
     /// The kind byte is missing or unknown.
     #[error("consensus messages are of kind 1 (proposal), 2 (vote), 3 (round change) or 4 (committed), found {0:?}")]
     Kind(Option<u8>),
-    /// Too long, or not RLP of that kind.
+    /// The message is too long, or its body is not valid RLP for its kind.
     #[error(transparent)]
     Decode(#[from] DecodeError),
-    /// A phase that this kind of message does not have.
+    /// A vote or certificate has a phase other than PREPARE or COMMIT.
     #[error("{what} has phase {found}, accepted is {accepted}")]
     Phase {
         what: &'static str,
@@ -45,9 +47,9 @@ pub enum WireError {
     Block,
     #[error("the block of the message hashes to {found}, the message is about {claimed}")]
     OtherBlock {
-        /// The hash of the bytes.
+        /// The hash computed from the block's bytes.
         found: B256,
-        /// The hash in the message.
+        /// The block hash that the message states.
         claimed: B256,
     },
 }
@@ -57,12 +59,14 @@ const KIND_VOTE: u8 = 2;
 const KIND_ROUND_CHANGE: u8 = 3;
 const KIND_COMMITTED: u8 = 4;
 
+/// The RLP form of a signer's nodeID and its signature.
 #[derive(RlpEncodable, RlpDecodable)]
 pub(super) struct WireSigned {
     sealer: B512,
     signature: B512,
 }
 
+/// The RLP form of a PREPARE or COMMIT vote.
 #[derive(RlpEncodable, RlpDecodable)]
 pub(super) struct WireVote {
     height: u64,
@@ -72,6 +76,7 @@ pub(super) struct WireVote {
     by: WireSigned,
 }
 
+/// The RLP form of a prepared or commit certificate.
 #[derive(RlpEncodable, RlpDecodable)]
 pub(super) struct WireCertificate {
     height: u64,
@@ -81,7 +86,8 @@ pub(super) struct WireCertificate {
     votes: Vec<WireSigned>,
 }
 
-/// Without a claim the block is zero and the view 0; a claimed block is never zero, being a hash.
+/// The RLP form of the signed part of a round change. If the sender has no prepared block, `prepared_view` and
+/// `prepared_block` are zero, which no real block hash is.
 #[derive(RlpEncodable, RlpDecodable)]
 pub(super) struct WireRoundChange {
     height: u64,
@@ -91,7 +97,8 @@ pub(super) struct WireRoundChange {
     by: WireSigned,
 }
 
-/// Options are lists of at most one.
+/// The RLP form of a round change with its attachments. `certificate` has at most one element, and `block` is empty if
+/// none is attached.
 #[derive(RlpEncodable, RlpDecodable)]
 struct WireRoundChangeMessage {
     change: WireRoundChange,
@@ -286,6 +293,7 @@ fn claimed_block(bytes: Bytes, claimed: B256, blocks: &dyn BlockDecoder) -> Resu
     }
 }
 
+/// Encodes a message for the network as a kind byte followed by RLP.
 pub fn encode_message(message: &Message) -> Bytes {
     match message {
         Message::Proposal(proposal) => tagged(KIND_PROPOSAL, &WireProposal::from(proposal.as_ref())),
@@ -378,7 +386,7 @@ impl Unverified for ParsedMessage {
         domains: Domains,
     ) -> Result<Verified, MessageRefusal> {
         let message = self.describe(blocks)?;
-        // Before the signatures: under another recovery those of an honest sender would look forged.
+        // Compare the recoveries first: under another recovery, the signatures of an honest sender would look forged.
         if domains.recovery_of(message.slot().height) != recovery {
             return Err(MessageRefusal::OtherRecovery);
         }
@@ -396,7 +404,7 @@ impl From<WireError> for MessageRefusal {
 }
 
 impl ParsedMessage {
-    /// The height and the signer of each signature that the message cites.
+    /// Returns the height and the signer of each signature in the message's embedded round changes and certificates.
     fn proofs(&self) -> impl Iterator<Item = (u64, NodeId)> {
         let (changes, certificates): (&[WireRoundChange], &[WireCertificate]) = match &self.0 {
             Wire::Proposal(proposal) => (&proposal.round_changes, &proposal.certificate),
@@ -446,7 +454,8 @@ impl ParsedMessage {
     }
 }
 
-/// Decodes a whole message without verifying it.
+/// Decodes a message and its block without verifying signatures. Fails if either is malformed, or the message exceeds
+/// `limits`.
 pub fn decode_message(bytes: &[u8], limits: Limits, blocks: &dyn BlockDecoder) -> Result<Message, WireError> {
     read_message(bytes, limits)?.describe(blocks)
 }

@@ -1,4 +1,5 @@
-//! The state machine: each step handles one input and applies the rules to a fixed point.
+//! The state of Raft and its main loop. Each step records one input, and then applies the protocol's rules (the
+//! `rule_*` methods in the sibling modules) until none changes the state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::{discriminant, take};
@@ -16,19 +17,21 @@ use crate::{
     To, WorkReason,
 };
 
-/// Enough for an election every second for half a year without a block, and for 2⁴⁰ heights.
+/// The amount by which the highest acceptable term grows with each height. It allows an election every second for half
+/// a year without a block, and 2⁴⁰ heights.
 const TERMS_PER_HEIGHT: u64 = 1 << 24;
 
+/// The part that a node currently plays in Raft's leader election.
 #[derive(Debug, Default)]
 pub(super) enum Role {
-    /// Knows no leader, and waits for one or for its own turn.
+    /// The node knows no leader. It waits to hear from one, or for its timer to start an election.
     #[default]
     Waiting,
     Follower {
         leader: NodeId,
         heard_ms: u64,
     },
-    /// Collects pre-votes for `term`, which it has not entered.
+    /// The node is a pre-candidate: it collects pre-votes for `term`, which it has not entered yet.
     Canvasser {
         term: u64,
         support: BTreeSet<NodeId>,
@@ -36,53 +39,55 @@ pub(super) enum Role {
     Candidate {
         votes: BTreeSet<NodeId>,
     },
-    /// `heard` has the sealers that answered since the last check of the quorum, and the milliseconds by which their clocks were ahead.
+    /// The node leads the current term. `heard` has the sealers that answered a heartbeat since the last quorum check,
+    /// each with the milliseconds by which its clock was ahead.
     Leader {
         heard: BTreeMap<NodeId, u64>,
     },
 }
 
-/// The leader's request for a block.
+/// The state of the leader's request to build a block.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Build {
-    /// None was made since the last new work.
+    /// A block may be requested: no build has run since new work last arrived.
     #[default]
     Open,
     Running,
-    /// Work came while it ran.
+    /// A build is running, and may miss work that has arrived since it began.
     Outdated,
-    /// It found nothing to do.
+    /// The last build produced no block. Only new work allows another.
     Ended,
 }
 
-/// A block in a term.
+/// A Raft log entry: a block's hash and the term in which it was proposed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Entry {
     pub(super) term: u64,
     pub(super) block: B256,
 }
 
-/// The state of the height in flight.
+/// The state of the height being decided, across all its terms.
 #[derive(Debug, Default)]
 pub(super) struct Height {
     pub(super) candidates: Candidates,
-    /// The proposal of the highest term, and when it came.
+    /// The proposal of the highest term, and the monotonic time in milliseconds at which it was made or received.
     pub(super) proposal: Option<(Entry, u64)>,
-    /// This node's last acknowledgement, and its signature.
+    /// The last proposal that this node acknowledged at this height, and its signature.
     pub(super) own: Option<(Entry, [u8; 64])>,
-    /// The record of `own`, until it is durable.
+    /// The pending vote log write of this node's acknowledgement; `None` once it is durable.
     pub(super) unsaved: Option<PersistId>,
-    /// The last acknowledgement of each sealer.
+    /// The last proposal that each sealer acknowledged at this height, with the signature.
     pub(super) acks: BTreeMap<NodeId, (Entry, [u8; 64])>,
     pub(super) fetched: bool,
     pub(super) build: Build,
-    /// Since when the leader has needed its executor: for a block, or to catch up with a follower that has decided this height.
+    /// The monotonic time since which the leader has been waiting for its own executor, either to build a block or to
+    /// catch up with a follower that has decided this height.
     pub(super) waiting_since_ms: Option<u64>,
-    /// When the leader last sent its proposal again to each sealer, and how often.
+    /// For each sealer, the monotonic time at which the leader last resent its proposal, and the number of resends.
     pub(super) resent: BTreeMap<NodeId, (u64, u64)>,
 }
 
-/// Raft of one group on one node.
+/// The Raft state machine of one group on one node.
 #[derive(Debug)]
 pub(super) struct Raft {
     pub(super) key: Arc<dyn NodeKey>,
@@ -95,7 +100,7 @@ pub(super) struct Raft {
     pub(super) halted: bool,
     pub(super) abstain_through: u64,
     pub(super) head: Head,
-    /// The term of the head's certificate.
+    /// The term in which the last block was committed.
     pub(super) head_term: u64,
     pub(super) sealers: SealerSet,
     pub(super) term: Term,
@@ -103,18 +108,19 @@ pub(super) struct Raft {
     pub(super) saved_term: Option<Term>,
     pub(super) role: Role,
     pub(super) height: Height,
-    /// Records of heights that the ledger has not reached.
+    /// This node's acknowledgements from the vote log for heights that the ledger has not reached.
     pub(super) log: Vec<Acknowledged>,
-    /// The last message of each kind from each sealer, for each of the next heights.
+    /// Buffered messages for the next few heights: the last of each kind from each sealer at each height.
     pub(super) early: Vec<Message>,
     pub(super) connected: BTreeSet<NodeId>,
     pub(super) work: BTreeSet<WorkReason>,
-    /// The earliest time for the next block (ADR 0040).
+    /// The monotonic time at which the minimum block interval ends, and the next block may be built (ADR 0040).
     pub(super) pause_end_ms: u64,
-    /// After it has resigned as unfit, this node lets the others stand first until then.
+    /// The monotonic time before which this node starts no election, after it has resigned because it could not lead
+    /// properly.
     pub(super) aside_until_ms: u64,
     pub(super) deadlines: BTreeMap<Timer, u64>,
-    /// Every message waits for this record.
+    /// The latest write to the vote log. Every outgoing message is held back until it is durable.
     pub(super) last_record: Option<PersistId>,
     pub(super) out: Vec<Output>,
 }
@@ -167,7 +173,8 @@ impl Raft {
             } => {
                 let domains = self.domains.imported(head.height, recovery);
                 if std::mem::replace(&mut self.domains, domains) != domains {
-                    // They were verified in the domain of the abandoned branch.
+                    // The buffered messages were verified in the signing domain of the branch that a recovery
+                    // abandoned.
                     self.early.clear();
                 }
                 self.on_imported(head, certificate.view, next_sealers);
@@ -220,7 +227,8 @@ impl Raft {
         }
     }
 
-    /// A majority does not wait for a slower member, which would otherwise have to fetch every block.
+    /// Buffers a message for one of the next few heights, and drops any other. The majority does not wait for a slower
+    /// member, which without this buffer would have to fetch every block.
     fn keep_early(&mut self, message: Message) {
         if !(1..=FUTURE_HEIGHTS).contains(&message.height.saturating_sub(self.next_height())) {
             return;
@@ -238,7 +246,8 @@ impl Raft {
         self.early.push(message);
     }
 
-    /// The leader answers for all transactions and resigns if it cannot build, so the waiting ones do not matter.
+    /// Turns a reason to build a block on or off. `WorkReason::Waiting` is ignored: followers need not watch individual
+    /// transactions, because a Raft leader that cannot build resigns by itself.
     fn on_work(&mut self, reason: WorkReason, on: bool) {
         if !on || matches!(reason, WorkReason::Waiting(_)) {
             self.work.remove(&reason);
@@ -266,8 +275,11 @@ impl Raft {
         self.head.height.saturating_add(1)
     }
 
-    /// The highest term that a message may have. A node that is behind believes the sealers of its old height, but they cannot use up the
-    /// terms of a later one, or those of a recovery. A bound by the head's term would not do: it need not have grown since.
+    /// Returns the highest term that is accepted in a message at the current height.
+    ///
+    /// A node that is behind still trusts the sealers of its old height. The limit keeps them from using up the terms
+    /// of a later height, or those of a recovery. A limit based on the head's term would not work, because the term
+    /// need not have grown since.
     fn term_max(&self) -> u64 {
         let is_recovered = self
             .domains
@@ -293,7 +305,9 @@ impl Raft {
         }
     }
 
-    /// A record of a later height shows that the ledger was lost, and the records of this height may have been pruned.
+    /// Returns whether this node may vote: it is a sealer, is not abstaining, and has no logged acknowledgement above
+    /// the current height. Such a record shows that the ledger was lost, so the records of the current height may have
+    /// been pruned.
     pub(super) fn may_vote(&self) -> bool {
         self.sealers.contains(&self.me) && self.next_height() > self.abstain_through && self.log.is_empty()
     }
@@ -302,12 +316,12 @@ impl Raft {
         self.work.contains(&WorkReason::Pool) || self.work.contains(&WorkReason::Heartbeat)
     }
 
-    /// The last term in which this node acknowledged a block of this height, or 0.
+    /// Returns the last term in which this node acknowledged a block of the current height, or 0 if it has not.
     pub(super) fn acknowledged(&self) -> u64 {
         self.height.own.map_or(0, |(entry, _)| entry.term)
     }
 
-    /// The terms since the head's.
+    /// Returns how many terms have begun since the one in which the last block was committed.
     pub(super) const fn elections(&self) -> u64 {
         self.term.current.saturating_sub(self.head_term)
     }
@@ -323,7 +337,8 @@ impl Raft {
         id
     }
 
-    /// Comes before every message that promises something. The first record also makes this node one that has begun.
+    /// Writes the term and vote to the vote log if they have changed. It must be called before sending any message that
+    /// promises something. The first such record also shows that this node has begun to take part in consensus.
     pub(super) fn save_term(&mut self) {
         if self.saved_term.replace(self.term) != Some(self.term) {
             let record = Stored::Term(self.term);

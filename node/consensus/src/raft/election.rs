@@ -1,4 +1,7 @@
-//! Pre-votes, votes, and the leader's hold on its followers.
+//! Raft's leader election and heartbeats.
+//!
+//! A sealer that hears from no leader first collects pre-votes, and raises its term to ask for votes only if a majority
+//! grants them. The winner sends heartbeats, and resigns when a majority stops answering.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +26,10 @@ impl Raft {
         self.cancel_timers();
     }
 
-    /// A new group elects its first leader when it has work, so that all sealers can find it new until then (ADR 0007).
+    /// Starts the election timer if this node may vote and knows no leader. Returns whether it did.
+    ///
+    /// A new group holds its first election only when a block is needed, so that until then every sealer can establish
+    /// that nobody has voted yet (ADR 0007).
     pub(super) fn rule_await_turn(&mut self) -> bool {
         let is_due = !self.deadlines.contains_key(&Timer::Round)
             && matches!(self.role, Role::Waiting)
@@ -36,7 +42,8 @@ impl Raft {
         is_due
     }
 
-    /// Check-quorum for a leader, and the election timeout for all others.
+    /// Handles the expiry of the round timer. A leader checks that a majority still answers and that it is fit to lead,
+    /// and resigns otherwise. Any other voting sealer starts a pre-vote.
     pub(super) fn on_round_timer(&mut self) {
         let quorum = self.quorum();
         let may_vote = self.may_vote();
@@ -56,7 +63,8 @@ impl Raft {
         }
     }
 
-    /// Pre-vote: a node that is cut off does not raise its term, so it deposes no leader when it returns.
+    /// Starts a pre-vote, which asks the sealers whether they would elect this node. A partitioned node therefore does
+    /// not raise its term, and deposes no leader when it returns.
     fn canvass(&mut self) {
         let term = self.term.current.max(self.term.spent).saturating_add(1);
         self.role = Role::Canvasser {
@@ -86,8 +94,9 @@ impl Raft {
         if is_led || !self.may_vote() {
             return;
         }
-        // Also before a refusal, or the only node that can win might never learn which term it needs. And so no election is more than
-        // one term ahead of a majority, which bounds the votes that a lost disk held.
+        // Enter the preceding term even if the pre-vote is refused, or the only node that can win might never learn
+        // which term it needs. It also keeps every election within one term of a majority, which bounds the votes that
+        // a lost disk held.
         self.enter_term(term.saturating_sub(1));
         if self.would_vote(term, acknowledged) {
             self.save_term();
@@ -95,8 +104,11 @@ impl Raft {
         }
     }
 
-    /// A block that may have been decided was acknowledged by a majority, so its holders elect no candidate with an older one. In a group
-    /// of two, a block that the candidate has not acknowledged was not decided.
+    /// Returns whether this node would vote in `term` for a candidate whose last acknowledgement at this height was in
+    /// the term `acknowledged`.
+    ///
+    /// The candidate must be as up to date as this node, because a block that a majority acknowledged may have been
+    /// decided. A group of two is exempt: a block that the candidate has not acknowledged was not decided there.
     fn would_vote(&self, term: u64, acknowledged: u64) -> bool {
         let is_up_to_date = acknowledged >= self.acknowledged() || self.quorum() == self.sealers.len();
         self.may_vote() && term > self.term.spent && term >= self.term.current && is_up_to_date
@@ -155,7 +167,8 @@ impl Raft {
         self.send(To::All, Body::Heartbeat);
     }
 
-    /// Takes the sender for the leader, unless its term is over. Returns whether this node follows it.
+    /// Becomes a follower of `leader` and restarts the election timer, unless `term` is outdated or this node leads it.
+    /// Returns whether this node now follows `leader`.
     pub(super) fn follow(&mut self, leader: NodeId, term: u64) -> bool {
         self.enter_term(term);
         if term < self.term.current || self.is_leader() {

@@ -1,4 +1,5 @@
-//! Starting, deciding a height, and entering the next.
+//! Moves Raft from height to height: restores the state from the vote log at the start, commits a block that a majority
+//! has acknowledged, and follows blocks that sync imports.
 
 use std::mem::take;
 
@@ -36,7 +37,8 @@ impl Raft {
         self.enter_height(start.head, start.head_view, start.sealers);
     }
 
-    /// The block that a majority has acknowledged in one term, whichever term this node is in.
+    /// Returns the block that a majority has acknowledged in one term, if any. That term need not be this node's
+    /// current one.
     fn decided(&self) -> Option<Entry> {
         if self.height.acks.len() < self.quorum() {
             return None;
@@ -67,7 +69,7 @@ impl Raft {
         false
     }
 
-    /// Ascending by sealer.
+    /// Returns the sealers that acknowledged the entry `of`, in ascending order, each with its signature.
     fn signatures(&self, of: Entry) -> impl Iterator<Item = (NodeId, &[u8; 64])> {
         let acks = self.height.acks.iter().filter(move |(_, (entry, _))| *entry == of);
         acks.map(|(sealer, (_, signature))| (*sealer, signature))
@@ -104,7 +106,8 @@ impl Raft {
         true
     }
 
-    /// Another block at a height that this node has decided proves a fork.
+    /// Moves to the height after `head`, which block sync has written to the ledger. If this node has decided a
+    /// different block at that height, the chain has forked and the group halts.
     pub(super) fn on_imported(&mut self, head: Head, term: u64, next_sealers: SealerSet) {
         let own = match head.height {
             height if height == self.head.height => Some(self.head.hash),
@@ -130,10 +133,12 @@ impl Raft {
         self.out.extend(obsolete.map(Output::Discard));
     }
 
-    /// `term` is that of the head's certificate.
+    /// Begins the height after `head`, which was committed in `term`. Keeps the node's role if that is safe, restores
+    /// its logged acknowledgement, and processes the buffered messages.
     fn enter_height(&mut self, head: Head, term: u64, sealers: SealerSet) {
         let keeps_role = match self.role {
-            // The majority behind the certificate refuses lower terms, and it meets every majority of a set that differs by one.
+            // The leader needs no new election: the majority that signed the certificate refuses lower terms, and it
+            // intersects every majority of a sealer set that differs by one.
             Role::Leader { .. } => {
                 term == self.term.current
                     && head.height == self.next_height()
@@ -158,8 +163,11 @@ impl Raft {
         due.into_iter().for_each(|message| self.on_message(message));
     }
 
-    /// After an abstention: a lost vote had the pre-votes of a majority, which entered the term before it. One of them has since signed a
-    /// certificate, so the vote was at most one term above the head's.
+    /// When an abstention ends, gives up this node's vote in every term in which it may have voted before it lost its
+    /// vote log.
+    ///
+    /// Such an election had the pre-votes of a majority, which entered the preceding term. One of those sealers has
+    /// since signed a certificate, so the lost vote was at most one term above the head's.
     fn cover_lost_votes(&mut self) {
         if (self.term.abstained + 1..=self.head.height).contains(&self.abstain_through) {
             self.term.spent = self.term.spent.max(self.head_term.saturating_add(1));
@@ -180,7 +188,7 @@ impl Raft {
     }
 }
 
-/// The number of sealers that are in only one of the sets.
+/// Counts the sealers that are in exactly one of the two sets.
 fn differences(a: &SealerSet, b: &SealerSet) -> usize {
     let shared = a.as_slice().iter().filter(|sealer| b.contains(sealer)).count();
     a.len() + b.len() - 2 * shared

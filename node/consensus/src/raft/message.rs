@@ -13,7 +13,7 @@ use crate::{BlockDecoder, BlockRole, Candidate, Domains, Limits, MessageRefusal,
 
 const DOMAIN: &str = "althing/raft/v1";
 const WHAT: &str = "a message of Raft";
-/// Bytes of a message beside its block, rounded up.
+/// An upper bound on the encoded size of a message without its block.
 const FIELDS_BYTES: usize = 512;
 
 const PRE_VOTE: u8 = 1;
@@ -25,28 +25,30 @@ const FOLLOW: u8 = 6;
 const PROPOSE: u8 = 7;
 const ACK: u8 = 8;
 
+/// A decoded Raft message, with the sender's position in the chain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
     pub sender: NodeId,
     /// The height that the sender is deciding.
     pub height: u64,
-    /// The sender's head, which keeps other chains and branches apart.
+    /// The hash of the sender's last block, by which messages from another chain or branch are recognised.
     pub parent: B256,
-    /// The sender's term; in a pre-vote, that of the election which it prepares.
+    /// The sender's term or, in a pre-vote, the term of the intended election.
     pub term: u64,
     pub body: Body,
 }
 
-/// `acknowledged` is the last term in which the sender acknowledged a block of this height, or 0.
+/// The kind of a Raft message and its specific fields. In requests for votes, `acknowledged` is the last term in which
+/// the sender acknowledged a block of this height, or 0.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Body {
-    /// Asks for a pre-vote.
+    /// Asks whether the receiver would vote for the sender, before the sender raises its term.
     PreVote {
         acknowledged: u64,
     },
     /// Grants a pre-vote.
     PreVoteGranted,
-    /// Asks for a vote.
+    /// Asks the receiver to elect the sender as leader of the message's term.
     RequestVote {
         acknowledged: u64,
     },
@@ -66,7 +68,7 @@ pub enum Body {
     },
 }
 
-/// All kinds have the same fields, and leave those empty that they do not need.
+/// The RLP body of a Raft message. All kinds share these fields, and leave the unused ones zero or empty.
 #[derive(RlpEncodable, RlpDecodable)]
 struct Fields {
     sender: B512,
@@ -87,7 +89,8 @@ struct Signed<'a> {
     block: B256,
 }
 
-/// The digest that an acknowledgement signs. It includes the term, so that those of two terms cannot form one certificate.
+/// Returns the digest that a sealer signs to acknowledge a block. It covers the term, so that acknowledgements from two
+/// terms cannot form one certificate.
 pub(super) fn ack_digest(domains: Domains, hash: HashFn, Slot { height, view }: Slot, block: B256) -> B256 {
     hash(&alloy_rlp::encode(Signed {
         domain: DOMAIN,
@@ -99,6 +102,7 @@ pub(super) fn ack_digest(domains: Domains, hash: HashFn, Slot { height, view }: 
 }
 
 impl Message {
+    /// Encodes the message for the network as a kind byte followed by RLP.
     pub fn encode(&self) -> Bytes {
         let none = B256::ZERO;
         let empty = Bytes::new();
@@ -242,7 +246,8 @@ impl Unverified for Wire {
     }
 }
 
-/// Decodes a whole message without verifying it.
+/// Decodes a message and its block without verifying a signature. Fails if either is malformed, or the message exceeds
+/// `limits`.
 pub fn decode_message(bytes: &[u8], limits: Limits, blocks: &dyn BlockDecoder) -> Result<Message, MessageRefusal> {
     Wire::read(bytes, limits)?.describe(blocks)
 }

@@ -1,4 +1,4 @@
-//! Raft behind the trait [`Protocol`].
+//! The implementation of [`Protocol`] for Raft.
 
 use std::sync::Arc;
 
@@ -14,6 +14,7 @@ use super::record::Stored;
 use crate::certificate::verify_quorum;
 use crate::{CertificateError, Consensus, Domains, Limits, MessageRefusal, Protocol, Settings, Slot, Unverified};
 
+/// The `Protocol` implementation for Raft, which parses its messages and creates its state machine.
 #[derive(Clone, Copy, Debug)]
 pub struct RaftProtocol;
 

@@ -9,14 +9,16 @@ use crate::{Candidate, Record};
 const KIND_TERM: u8 = 1;
 const KIND_ACKNOWLEDGED: u8 = 2;
 
-/// Term and vote. The newest such record is never pruned.
+/// Raft's persistent election state: the current term, and the terms in which this node can no longer vote. The newest
+/// such record is never pruned from the vote log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub(super) struct Term {
-    /// No block of a lower term is acknowledged.
+    /// The node's current term. It acknowledges no block of a lower term.
     pub(super) current: u64,
-    /// The node has no vote left in the terms up to this one. It never repeats a vote, so it need not know the candidate.
+    /// The highest term in which this node has used or given up its vote. It never repeats a vote, so the candidate
+    /// need not be stored.
     pub(super) spent: u64,
-    /// The end of the last abstention whose lost votes `spent` covers.
+    /// The final height of the last abstention for which `spent` was raised to cover votes that may have been lost.
     pub(super) abstained: u64,
 }
 
@@ -27,6 +29,7 @@ pub(super) struct Acknowledged {
     pub(super) candidate: Candidate,
 }
 
+/// A record that Raft writes to the vote log.
 #[derive(Debug)]
 pub(super) enum Stored {
     Term(Term),

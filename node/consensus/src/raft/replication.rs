@@ -1,4 +1,5 @@
-//! Proposing and acknowledging the block of the height in flight.
+//! Raft's block replication. The leader builds and proposes the block of the current height. Each sealer executes it,
+//! writes it to the vote log, and broadcasts a signed acknowledgement.
 
 use alloy_primitives::B256;
 use althing_types::NodeId;
@@ -18,7 +19,7 @@ impl Raft {
         }
     }
 
-    /// The proposal of the current term.
+    /// Returns the proposal for the current height, if one was made in the current term.
     pub(super) fn proposal(&self) -> Option<Entry> {
         self.height
             .proposal
@@ -30,7 +31,8 @@ impl Raft {
         if !self.is_leader() || self.proposal().is_some() {
             return false;
         }
-        // It may have been decided. Acknowledgements of its old term cannot prove that now, so it is proposed again (Raft, figure 8).
+        // A block that this node acknowledged may have been decided. Acknowledgements of its old term cannot prove that
+        // now, so it is proposed again (Raft, figure 8).
         if let Some((Entry { block, .. }, _)) = self.height.own {
             self.propose(block);
             return true;
@@ -56,7 +58,8 @@ impl Raft {
         true
     }
 
-    /// The pause counts from the beginning of a block, so that it overlaps with the round (ADR 0040).
+    /// Starts the minimum interval before the next block. It counts from when a block is begun, so that it overlaps
+    /// with the round (ADR 0040).
     const fn begin_pause(&mut self) {
         self.pause_end_ms = self.now.monotonic_ms.saturating_add(self.settings.seal_pause_ms);
     }
@@ -91,7 +94,8 @@ impl Raft {
         }
     }
 
-    /// A proposal needs no record, because a node that restarts never leads the same term again.
+    /// Broadcasts `block` as the proposal of the current term. It needs no record in the vote log, because a node that
+    /// restarts never leads the same term again.
     fn propose(&mut self, block: B256) {
         let term = self.term.current;
         self.height.proposal = Some((Entry { term, block }, self.now.monotonic_ms));
@@ -105,7 +109,8 @@ impl Raft {
         }
     }
 
-    /// The intervals grow, because the last copy may still be on a slow line.
+    /// Resends the proposal and the leader's acknowledgement to a sealer that lacks the proposal. The interval between
+    /// copies grows, because the last one may still be in transit on a slow link.
     pub(super) fn repeat_proposal(&mut self, sealer: NodeId) {
         let (Some(entry), Some((_, proposed_ms))) = (self.proposal(), self.height.proposal) else {
             return;
@@ -139,7 +144,8 @@ impl Raft {
         self.out.extend(self.height.candidates.execute(&block));
     }
 
-    /// Whether the proposal of this term has another result here, or is too far ahead of this node's clock.
+    /// Returns whether this node rejects the proposal of `term`, because its execution result differs or its timestamp
+    /// is too far ahead of this node's clock.
     pub(super) fn rejects_proposal_of(&self, term: u64) -> bool {
         let Some(Entry { block, .. }) = self.proposal().filter(|entry| entry.term == term) else {
             return false;
@@ -152,9 +158,12 @@ impl Raft {
             || (is_ahead && !self.is_time_settled(block))
     }
 
-    /// Whether the time of this block is accepted whatever this node's clock shows, because the clocks may have been set back since the
-    /// block was made. Once half of the sealers have acknowledged it, the others are no majority and cannot replace it. One other
-    /// sealer is never enough, or a single wrong clock could move the group's time.
+    /// Returns whether the block's timestamp is accepted regardless of this node's clock, which may have been set back
+    /// since the block was made.
+    ///
+    /// That is so if this node has acknowledged the block, or half of the sealers have, because the rest are then no
+    /// majority and cannot replace it. One other sealer is never enough, or a single wrong clock could move the group's
+    /// time.
     fn is_time_settled(&self, block: B256) -> bool {
         let holders = self
             .height
@@ -166,7 +175,9 @@ impl Raft {
         has_acknowledged || (holders >= 2 && 2 * holders >= self.sealers.len())
     }
 
-    /// Execution comes first, so a certificate also proves that a majority has the parent and computed the same state.
+    /// Logs and broadcasts an acknowledgement of the current proposal once it has executed successfully, and returns
+    /// whether it did. Because execution comes first, a certificate also proves that a majority has the parent and
+    /// computed the same state.
     pub(super) fn rule_acknowledge(&mut self) -> bool {
         let Some(entry @ Entry { term, block }) = self.proposal() else {
             return false;
@@ -178,7 +189,8 @@ impl Raft {
         let Some(candidate) = self.height.candidates.get(&block).cloned() else {
             return false;
         };
-        // The term has its leader, which may go on to the next height without an election.
+        // Cast no further vote in this term: it has a leader, which may continue at the next height without an
+        // election.
         self.term.spent = self.term.spent.max(term);
         self.save_term();
         let record = Stored::Acknowledged(Acknowledged { term, candidate });
@@ -202,7 +214,7 @@ impl Raft {
         }
     }
 
-    /// This node's own acknowledgement counts once it is durable.
+    /// Counts this node's own acknowledgement if its record is among those up to `id`, which have just become durable.
     pub(super) fn on_persisted(&mut self, id: PersistId) {
         if self.height.unsaved.take_if(|unsaved| *unsaved <= id).is_some()
             && let Some((entry, signature)) = self.height.own

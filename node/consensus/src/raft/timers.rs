@@ -27,7 +27,8 @@ impl Raft {
         }
     }
 
-    /// A third of the timeout, and half as much again after each failure.
+    /// Returns a waiting time in milliseconds: a third of the group's timeout, multiplied by 1.5 for each failure, up
+    /// to a limit.
     pub(super) fn backoff_ms(&self, failures: u64) -> u64 {
         self.settings.round_ms(failures).div_ceil(3)
     }
@@ -36,24 +37,27 @@ impl Raft {
         self.backoff_ms(0).div_ceil(4)
     }
 
-    /// How long a leader may be silent. It grows while terms fail to decide a block, so that a slow network gets enough time; but not in an
-    /// idle group, where restarts alone raise the term.
+    /// Returns how many milliseconds a leader may be silent before followers suspect it. The time grows while terms
+    /// fail to decide a block, so that a slow network gets enough. It does not grow in an idle group, where restarts
+    /// alone raise the term.
     pub(super) fn patience_ms(&self) -> u64 {
         let is_busy = self.has_work() || self.height.candidates.len() > 0;
         self.backoff_ms(if is_busy { self.elections().saturating_sub(1) } else { 0 })
     }
 
-    /// The election timeout: up to half as much again as the patience.
+    /// Returns this node's election timeout in milliseconds: the time for which a leader may be silent, plus up to 50%
+    /// that differs between sealers.
     pub(super) fn election_ms(&self) -> u64 {
         self.patience_ms() + self.share_of(self.patience_ms() / 2)
     }
 
-    /// The wait of a node that knows of no leader.
+    /// Returns how many milliseconds a node that knows of no leader waits before it starts an election.
     pub(super) fn turn_ms(&self) -> u64 {
         self.share_of(self.patience_ms() / 3)
     }
 
-    /// Takes the place of Raft's random timeouts: each sealer waits another share of `ms`, and the order turns with each term.
+    /// Returns a fraction of `ms` that differs for each sealer and rotates with the term. It is the deterministic
+    /// replacement for Raft's random timeouts.
     fn share_of(&self, ms: u64) -> u64 {
         let count = self.sealers.len().max(1) as u64;
         let index = self.sealers.index_of(&self.me).unwrap_or(0) as u64;
