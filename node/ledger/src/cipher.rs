@@ -1,4 +1,5 @@
-//! Seals bytes for a disk (ADR 0096).
+//! Authenticated encryption of data at rest (ADR 0096). To *seal* a value is to encrypt and authenticate it; to *open*
+//! it is the reverse.
 //!
 //! ```text
 //! sealed: ciphertext ‖ tag (16 bytes) ‖ nonce (12 bytes)
@@ -9,14 +10,17 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use althing_crypto::{Aead, Suite};
 
-/// A key of the edition's cipher, which chooses its own nonces. Clones share it.
+/// An encryption key for AES-GCM or SM4-GCM, depending on the edition, that generates its own nonces. Clones share the
+/// nonce counter.
 #[derive(Clone)]
 pub struct Cipher(Arc<Keyed>);
 
 struct Keyed {
     aead: Box<dyn Aead>,
-    /// Nonces count up from a random number. One random nonce per value would repeat too probably after 2^32 values, which a busy
-    /// node writes in months, and a stored counter would repeat on a restored or cloned disk.
+    /// The random number from which nonces count up.
+    ///
+    /// With a random nonce per value, a collision would become too likely after 2^32 values, which a busy node writes
+    /// in months. A stored counter would repeat on a restored or cloned disk.
     first_nonce: u128,
     sealed: AtomicU64,
 }
@@ -28,17 +32,18 @@ impl std::fmt::Debug for Cipher {
 }
 
 impl Cipher {
-    /// The bytes that sealing adds.
+    /// The number of bytes that encryption adds to a value: the authentication tag and the nonce.
     pub const OVERHEAD: usize = 28;
 
-    /// Fails if the system has no random numbers.
+    /// Creates a cipher with a random first nonce. Fails if the operating system cannot provide random numbers.
     pub fn new(suite: &dyn Suite, key: &[u8; 32]) -> std::io::Result<Self> {
         let mut random = [0; 16];
         getrandom::fill(&mut random).map_err(std::io::Error::other)?;
         Ok(Self::with_first_nonce(suite, key, u128::from_be_bytes(random)))
     }
 
-    /// As [`Cipher::new`], with the caller's random number. Using a number twice with one key breaks the encryption.
+    /// Creates a cipher whose nonces count up from `first_nonce`, which must be random. Reusing a nonce with the same
+    /// key breaks the encryption.
     pub fn with_first_nonce(suite: &dyn Suite, key: &[u8; 32], first_nonce: u128) -> Self {
         Self(Arc::new(Keyed {
             aead: suite.aead(key),
@@ -47,12 +52,13 @@ impl Cipher {
         }))
     }
 
-    /// Such as `AES-256-GCM`.
+    /// Returns the name of the algorithm, such as `AES-256-GCM`.
     pub fn name(&self) -> &'static str {
         self.0.aead.name()
     }
 
-    /// `context` names the place of the bytes. It is not stored, and they open only with the same.
+    /// Encrypts and authenticates `plain`. `context` is associated data that identifies where the value is stored. It
+    /// is not part of the result, and decryption needs the same context.
     pub fn seal(&self, context: &[u8], plain: &[u8]) -> Vec<u8> {
         let count = self.0.sealed.fetch_add(1, Ordering::Relaxed);
         let [_, _, _, _, nonce @ ..] = self.0.first_nonce.wrapping_add(count.into()).to_be_bytes();
@@ -64,7 +70,8 @@ impl Cipher {
         sealed
     }
 
-    /// None if the bytes were changed, or sealed with another key or context.
+    /// Decrypts the result of `seal`. Returns `None` if the bytes were modified, or were encrypted with another key or
+    /// context.
     pub fn open(&self, context: &[u8], sealed: &[u8]) -> Option<Vec<u8>> {
         let (rest, nonce) = sealed.split_last_chunk()?;
         let (text, tag) = rest.split_last_chunk()?;

@@ -1,4 +1,5 @@
-//! Ledger errors. None is ever masked by a default value.
+//! The errors of opening, reading and writing a ledger. A failed read is always reported and never replaced by a
+//! default value.
 
 use std::path::PathBuf;
 
@@ -6,10 +7,10 @@ use althing_types::{B256, StateError};
 
 use crate::storage::StorageError;
 
-/// Why a ledger could not be opened. The group stays halted until a person has looked.
+/// The reason why a ledger could not be opened. The group stays halted until the cause is fixed.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
-    /// The folder cannot be made or used.
+    /// The ledger's folder cannot be created or accessed.
     #[error("open the ledger in {folder}: {why}; {advice}")]
     Folder {
         /// The ledger's folder.
@@ -19,7 +20,7 @@ pub enum OpenError {
         /// A suggested remedy.
         advice: &'static str,
     },
-    /// The engine failed.
+    /// The storage engine failed.
     #[error("open the ledger in {folder}: {source}")]
     Storage {
         /// The ledger's folder.
@@ -31,7 +32,7 @@ pub enum OpenError {
     Format {
         /// The ledger's folder.
         folder: PathBuf,
-        /// The format found, the formats read, and what to do.
+        /// A message that gives the format found, the supported formats and the remedy.
         why: String,
     },
     /// The folder belongs to another node, chain, group or genesis.
@@ -42,14 +43,15 @@ pub enum OpenError {
     Foreign {
         /// The ledger's folder.
         folder: PathBuf,
-        /// Which part of the identity differs: nodeID, chain id, group id or genesis hash.
+        /// The part of the identity that differs, such as the nodeID, chain id, group id or genesis hash.
         what: &'static str,
         /// The value stored in the folder.
         found: String,
-        /// This node's value.
+        /// The value in this node's configuration.
         expected: String,
     },
-    /// The folder lacks the vote log, which is in a store that the group's settings no longer name.
+    /// The folder is only the local copy of an external database that is no longer configured. The vote log is in that
+    /// database, so the group cannot run without it.
     #[error(
         "the ledger in {folder} is only a copy of a store, and [storage] connection is not set; set it again, and with type=rocksdb \
          remove it only when the store's state is movedOut. If the store is lost for good, move the folder away: the node fetches \
@@ -59,14 +61,14 @@ pub enum OpenError {
         /// The ledger's folder.
         folder: PathBuf,
     },
-    /// The genesis cannot make a block 0, or the stored one cannot be read back.
+    /// The genesis cannot be used to create block 0, or the stored genesis cannot be parsed.
     #[error("the genesis of the ledger in {folder}: {why}")]
     Genesis {
         /// The ledger's folder.
         folder: PathBuf,
         why: String,
     },
-    /// The data does not fit together.
+    /// The stored data is incomplete or inconsistent.
     #[error(
         "the ledger in {folder} is damaged: {source}; \
          move the folder away and let the node synchronise anew from its peers, keep the old one for examination"
@@ -78,32 +80,33 @@ pub enum OpenError {
     },
 }
 
-/// Why an open ledger could not be read or written. The group halts on the first three kinds.
+/// The reason why an open ledger could not be read or written. `Storage`, `Corrupt` and `Halted` halt the group.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LedgerError {
-    /// The engine failed.
+    /// The storage engine failed.
     #[error("{action}: {source}")]
     Storage {
         /// The operation that failed.
         action: &'static str,
         source: StorageError,
     },
-    /// A stored value is missing or is not what it must be.
+    /// A stored value is missing or invalid.
     #[error("the stored {what} is corrupt: {why}")]
     Corrupt {
-        /// The thing, with its key.
+        /// A description of the corrupt value, including its key.
         what: String,
         why: String,
     },
     /// An earlier write failed; what is on disk is unknown until the ledger is opened again.
     #[error("the ledger takes no more blocks since a write failed: {0}; mend the cause, then restart the group")]
     Halted(String),
-    /// A block, or a part of it, that does not belong where it was to go. Nothing was written.
+    /// The block to commit does not extend the head, or disagrees with its own receipts, state or certificate. Nothing
+    /// was written.
     #[error("block {height} cannot be committed: {what} is {found}, {expected} is expected")]
     Mismatch {
         /// The block's height.
         height: u64,
-        /// The part that differs.
+        /// The name of the block's property that has an unexpected value.
         what: &'static str,
         found: String,
         expected: String,
@@ -111,12 +114,12 @@ pub enum LedgerError {
     /// The block the changes were prepared on is no longer the head.
     #[error("the changes are based on block {base}, the head is block {head}; prepare them again on the head")]
     Stale {
-        /// The height prepared on.
+        /// The height of the block on which the changes were prepared.
         base: u64,
         /// The height of the head.
         head: u64,
     },
-    /// A height above the head.
+    /// The requested block is above the head, so it does not exist yet.
     #[error("block {found} does not exist yet, the head is block {head}")]
     Future {
         /// The height asked for.
@@ -124,7 +127,8 @@ pub enum LedgerError {
         /// The height of the head.
         head: u64,
     },
-    /// A height below [`crate::Ledger::oldest`]. Nothing is damaged.
+    /// The requested data is older than [`crate::Ledger::oldest`], so this node does not have it. This does not
+    /// indicate damage.
     #[error("block {height} is pruned: this node has {part} from block {oldest} on")]
     Pruned {
         part: althing_types::Part,
@@ -132,12 +136,12 @@ pub enum LedgerError {
         height: u64,
         oldest: u64,
     },
-    /// Storage was written for an account that does not exist: the execution is wrong.
+    /// A change set writes storage slots of an account that does not exist, which indicates a bug in execution.
     #[error(
         "storage was written for account {0}, which does not exist; the execution that made these changes is wrong"
     )]
     StorageWithoutAccount(althing_types::Address),
-    /// Proofs need a trie, and this group keeps none.
+    /// A Merkle proof was requested, but this group does not maintain a state trie.
     #[error("this group keeps no state trie: eth_getProof needs a group whose genesis says state: MPT")]
     NoTrie,
 }
@@ -170,7 +174,7 @@ impl From<LedgerError> for StorageError {
     }
 }
 
-/// Names what was being done when the engine failed.
+/// Converts a storage error into a `LedgerError` that names the failed operation.
 pub(crate) trait StorageResultExt<T> {
     fn during(self, action: &'static str) -> Result<T, LedgerError>;
 }

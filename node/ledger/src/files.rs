@@ -56,7 +56,10 @@ pub trait FileSystem: Debug + Send + Sync {
     }
 }
 
-/// The extension is added and not replaced, because files of one stem, such as backup.json and backup.asked, are written at the same time.
+/// Returns the path to which a replacement for `file` is written before it is renamed.
+///
+/// `.new` is appended to the existing extension, because files with the same stem, such as `backup.json` and
+/// `backup.asked`, can be written at the same time.
 pub(crate) fn temporary_path(file: &Path) -> PathBuf {
     file.with_added_extension("new")
 }

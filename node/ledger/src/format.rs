@@ -1,4 +1,7 @@
-//! The format version on disk, checked before anything else is read, and the migrations that raise it (ADR 0097).
+//! The version of the on-disk format, and the migrations that raise it (ADR 0097).
+//!
+//! The version is checked before anything else is read. A migration runs in steps, each of which stores a cursor, so it
+//! can resume after a crash.
 
 use std::ops::RangeInclusive;
 use std::path::Path;
@@ -7,8 +10,10 @@ use std::sync::OnceLock;
 use crate::storage::{Batch, Column, Storage, StorageError};
 use crate::{OpenError, keys};
 
-/// Every ledger begins with this format, so a migration does not raise it; [`readable`] ends with the newest. A format covers the vote log,
-/// a store's rows and backups too.
+/// The oldest supported format version. Every new ledger starts with it, so adding a migration does not change this
+/// constant; [`readable`] gives the newest version.
+///
+/// The format version also covers the vote log, backups and the rows of an external database.
 pub const OLDEST_FORMAT: u32 = 6;
 
 /// The migrations of this release: the first leads to `OLDEST_FORMAT + 1`, and so on.
@@ -16,13 +21,16 @@ pub const MIGRATIONS: &[Migration] = &[];
 
 static OF_PROGRAM: OnceLock<&[Migration]> = OnceLock::new();
 
-/// Adds a bounded number of writes to the batch. It gets the cursor that it returned last, which is empty at first, and returns none at the end.
+/// One step of a migration, which adds a bounded number of writes to the batch. It receives the cursor that the
+/// previous step returned (empty at first), and returns the next cursor, or `None` when the migration is complete.
 pub type Step = fn(&dyn Storage, &[u8], &mut Batch) -> Result<Option<Vec<u8>>, StorageError>;
 
-/// The way from one format to the next. A ledger is opened, and may be copied, in the middle of it, so readers must accept both forms.
+/// A conversion of a ledger from one format version to the next. A partly migrated ledger can be opened and copied, so
+/// readers must accept both formats.
 #[derive(Clone, Copy, Debug)]
 pub struct Migration {
-    /// It waits for this protocol version, so that the former program can come back until the vote.
+    /// The protocol version that must be in force before the migration runs. Until the group votes for that version,
+    /// the node can still be downgraded.
     pub since: u32,
     pub step: Step,
 }
@@ -32,29 +40,29 @@ pub fn install(migrations: &'static [Migration]) {
     OF_PROGRAM.get_or_init(|| migrations);
 }
 
-/// The migrations of this process.
+/// Returns the migrations that this process uses: those passed to `install`, or else `MIGRATIONS`.
 pub fn migrations() -> &'static [Migration] {
     OF_PROGRAM.get_or_init(|| MIGRATIONS)
 }
 
-/// The formats that this process reads.
+/// Returns the range of format versions that this process can read.
 pub fn readable() -> RangeInclusive<u32> {
     OLDEST_FORMAT..=OLDEST_FORMAT + migrations().len() as u32
 }
 
-/// The format in a marker; none for other bytes.
+/// Decodes the stored format version. Returns `None` unless `marker` has four bytes.
 pub(crate) fn of_marker(marker: &[u8]) -> Option<u32> {
     marker.try_into().ok().map(u32::from_be_bytes)
 }
 
-/// The format of an existing ledger.
+/// Reads the format version of an existing ledger.
 pub(crate) fn of(storage: &dyn Storage) -> Result<u32, StorageError> {
     let marker = storage.get(Column::Meta, keys::FORMAT)?;
     let unreadable = || StorageError::Corrupt("its format marker is unreadable".into());
     marker.as_deref().and_then(of_marker).ok_or_else(unreadable)
 }
 
-/// Why a ledger of this format is not read, and what to do; none if it is.
+/// Returns an error message with a remedy if format version `found` is unsupported, or `None` if it is supported.
 pub(crate) fn refusal(found: u32) -> Option<String> {
     let (oldest, newest) = readable().into_inner();
     let advice = match found {
@@ -67,7 +75,7 @@ pub(crate) fn refusal(found: u32) -> Option<String> {
     ))
 }
 
-/// Refuses a format that is not read. It needs nothing else of a ledger, so it comes before any other row is decoded.
+/// Fails if the storage has an unsupported format version. Call this before decoding any other row.
 pub(crate) fn refuse_other(storage: &dyn Storage, folder: &Path) -> Result<(), OpenError> {
     let marker = storage
         .get(Column::Meta, keys::FORMAT)
@@ -84,17 +92,18 @@ pub(crate) fn refuse_other(storage: &dyn Storage, folder: &Path) -> Result<(), O
     })
 }
 
-/// The next step of a migration.
+/// The next step of a pending format migration.
 #[derive(Debug)]
 pub struct Due {
-    /// The format that it leads to.
+    /// The format version that the migration produces.
     pub format: u32,
     step: Step,
     cursor: Vec<u8>,
 }
 
 impl Due {
-    /// That of an unfinished migration, else the first of the next one if its protocol version is in force.
+    /// Returns the next step of an unfinished migration, or else the first step of the next migration if protocol
+    /// version `version` allows it. Returns `None` if there is nothing to migrate.
     pub fn find(storage: &dyn Storage, migrations: &[Migration], version: u32) -> Result<Option<Self>, StorageError> {
         let found = of(storage)?;
         let unfinished = storage.get(Column::Meta, keys::MIGRATION)?;
@@ -110,8 +119,9 @@ impl Due {
         }))
     }
 
-    /// One batch, which records how far it has come, so that a stop or a crash loses nothing. The first one raises the format: no older
-    /// program may read a part of the new form.
+    /// Runs this step, and stores its writes together with its cursor, so that the migration can resume after a crash.
+    ///
+    /// The first step already raises the format version, because an older release must not read partly migrated data.
     pub fn run(self, storage: &dyn Storage) -> Result<(), StorageError> {
         let mut batch = Batch::default();
         let cursor = (self.step)(storage, &self.cursor, &mut batch)?;
@@ -127,13 +137,18 @@ impl Due {
 /// The result of inspecting a ledger folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FormatStatus {
-    /// Nothing yet.
+    /// The storage holds no ledger yet.
     Empty,
-    /// A ledger of this format.
+    /// The storage holds a ledger in a supported format.
     Ledger,
 }
 
-/// Reads the format version. Data without one is damaged, not new.
+/// Determines whether the storage is empty or holds a ledger.
+///
+/// # Errors
+///
+/// Fails if the format version is unsupported or unreadable. A storage with blocks but no format version is reported as
+/// corrupt.
 pub fn check(storage: &dyn Storage, folder: &Path) -> Result<FormatStatus, OpenError> {
     let failed = |source| OpenError::Storage {
         folder: folder.into(),

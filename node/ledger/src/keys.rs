@@ -1,44 +1,47 @@
-//! Keys on disk. Heights are big-endian, so that the order of bytes is the order of the chain.
+//! The encoding of database keys. Heights are big-endian, so that keys sort in chain order.
 
 use althing_types::{Address, U256};
 
-/// Bytes of a height in a key.
+/// The length of an encoded block height, in bytes.
 const HEIGHT: usize = 8;
 
-/// Bytes of an account's key.
+/// The length of an account's key (its address), in bytes.
 pub(crate) const ACCOUNT_BYTES: usize = 20;
-/// Bytes of a slot's key.
+/// The length of a storage slot's key (address and slot number), in bytes.
 pub(crate) const SLOT_BYTES: usize = 52;
 
-/// Format and identity of the ledger.
+/// The key of the record that names the node, chain, group and genesis to which the ledger belongs.
 pub(crate) const IDENTITY: &[u8] = b"identity";
-/// The format version; the one key whose meaning never changes.
+/// The key of the format version. Its meaning is the same in every format.
 pub(crate) const FORMAT: &[u8] = b"format";
-/// The cursor of the migration to that format, until it has ended.
+/// The key of the cursor of an unfinished format migration.
 pub(crate) const MIGRATION: &[u8] = b"migration";
-/// The canonical genesis document.
+/// The key of the canonical genesis document.
 pub(crate) const GENESIS: &[u8] = b"genesis";
-/// The secret in the fingerprints of topics.
+/// The key of the secret salt with which topics are hashed for the log index.
 pub(crate) const TOPIC_SALT: &[u8] = b"topic-salt";
 pub(crate) const HEAD: &[u8] = b"head";
-/// The height and the hash of the state that was hashed last.
+/// The key of the most recently computed hash of the whole state, which is stored with its block height.
 pub(crate) const STATE_HASH: &[u8] = b"state-hash";
-/// The heights below which rows are missing; absent in a whole ledger.
+/// The key of the heights below which data is missing. A ledger with its complete history has no such record.
 pub(crate) const OLDEST: &[u8] = b"oldest";
 /// The key prefix of sealer sets.
 pub(crate) const SEALERS: &[u8] = b"sealers/";
-/// The key prefix of the proofs of those sealer sets that came with a snapshot.
+/// The key prefix of the proofs of sealer changes that the node received when it joined from a snapshot.
 pub(crate) const SEALER_PROOFS: &[u8] = b"sealer-proofs/";
 /// The key prefix of the index of logs.
 pub(crate) const LOGS: &[u8] = b"logs/";
-/// The part of that index which lists the transactions of accounts. Its heights are inverted.
+/// The key prefix of the index that lists each account's transactions. Its heights are bitwise inverted, so the newest
+/// block sorts first.
 pub(crate) const ACCOUNT_INDEX: &[u8] = b"logs/\x04";
-/// The one key of that index which belongs to no block.
+/// The key of the range of blocks that the account index covers. It is the only key under `LOGS` that belongs to no
+/// block.
 pub(crate) const INDEXED_BLOCKS: &[u8] = b"logs/\x05";
-/// The key prefix of the records that describe one disk or one store, and are never copied.
+/// The key prefix of records that describe one particular disk or external database, and are therefore never copied
+/// between them.
 pub(crate) const OWN: &[u8] = b"own/";
 
-/// The block of an entry of the index of logs; none for any other key.
+/// Returns the block height in a key of the log index or the account index, or `None` for any other key.
 pub(crate) fn indexed_height(key: &[u8]) -> Option<u64> {
     let height = u64::from_be_bytes(*key.strip_prefix(LOGS)?.last_chunk()?);
     Some(if key.starts_with(ACCOUNT_INDEX) {
@@ -48,17 +51,17 @@ pub(crate) fn indexed_height(key: &[u8]) -> Option<u64> {
     })
 }
 
-/// The height with which a key or a value begins.
+/// Decodes the block height in the first eight bytes of a key or value. Returns `None` if there are fewer.
 pub(crate) fn leading_height(bytes: &[u8]) -> Option<u64> {
     bytes.first_chunk().copied().map(u64::from_be_bytes)
 }
 
-/// A block.
+/// Returns the key of the block at `height`.
 pub(crate) const fn height(height: u64) -> [u8; HEIGHT] {
     height.to_be_bytes()
 }
 
-/// A transaction's place.
+/// Returns the key of transaction number `index` in the block at `height`.
 pub(crate) fn position(height: u64, index: u32) -> [u8; HEIGHT + 4] {
     let mut key = [0; HEIGHT + 4];
     let (block, transaction) = key.split_at_mut(HEIGHT);
@@ -67,12 +70,13 @@ pub(crate) fn position(height: u64, index: u32) -> [u8; HEIGHT + 4] {
     key
 }
 
-/// The sealer set valid from a height: newest first, so that a seek finds the one valid at any height.
+/// Returns the key of the sealer set that takes effect at height `from`. These keys sort newest first, so one forward
+/// seek finds the set in force at any height.
 pub(crate) fn sealers(from: u64) -> Vec<u8> {
     [SEALERS, &(!from).to_be_bytes()].concat()
 }
 
-/// A storage slot.
+/// Returns the key of an account's storage slot.
 pub(crate) fn slot(address: &Address, slot: &U256) -> [u8; SLOT_BYTES] {
     let mut key = [0; SLOT_BYTES];
     let (account, index) = key.split_at_mut(ACCOUNT_BYTES);
@@ -81,7 +85,7 @@ pub(crate) fn slot(address: &Address, slot: &U256) -> [u8; SLOT_BYTES] {
     key
 }
 
-/// Reads back [`slot`].
+/// Splits a key made by [`slot`] into address and slot number. Returns `None` if it has the wrong length.
 pub(crate) fn parse_slot(key: &[u8]) -> Option<(Address, U256)> {
     let (address, index) = key.split_first_chunk::<20>()?;
     let index: &[u8; 32] = index.try_into().ok()?;
@@ -97,14 +101,15 @@ pub(crate) fn history_prefix(state_key: &[u8]) -> Vec<u8> {
     key
 }
 
-/// The value an account or slot had before a height.
+/// Returns the key of the history row that holds the value of an account or slot before the block at `height` changed
+/// it.
 pub(crate) fn history(state_key: &[u8], height: u64) -> Vec<u8> {
     let mut key = history_prefix(state_key);
     key.extend_from_slice(&height.to_be_bytes());
     key
 }
 
-/// Reads back [`history`].
+/// Splits a key made by [`history`] into the account's or slot's key and the height. Returns `None` if it is malformed.
 pub(crate) fn parse_history(key: &[u8]) -> Option<(&[u8], u64)> {
     let (length, rest) = key.split_first()?;
     let (state_key, height) = rest.split_last_chunk::<HEIGHT>()?;

@@ -1,4 +1,5 @@
-//! The durable ledger of one group: blocks, receipts, state and indexes in one database, the log of votes beside it.
+//! The durable ledger of one group: its blocks, receipts, state and indexes, and the log of the node's own consensus
+//! votes.
 //!
 //! ```text
 //!              ┌── prepare(changes) ──▶ state root ─┐ (leader and voters, any number of candidates)
@@ -8,8 +9,21 @@
 //! consensus ◀─▶ vote log (append, sync before a vote leaves)
 //! ```
 //!
-//! Invariants: a block is on disk as a whole or not at all; what `commit` returned for is durable; what cannot be read
-//! is an error and never a default; only `commit` changes the head or the state.
+//! # Modules
+//!
+//! - `ledger`: the `Ledger` type, with commits, reads, searches, pruning and snapshots. Start here.
+//! - `state`, `trie`: state changes, the state cache and the two forms of the state root.
+//! - `storage`: the key-value interface, RocksDB, and the trait for external databases.
+//! - `store`: keeps a ledger in an external database (a *store*), with a copy on the local disk.
+//! - `vote_log`: the file in which votes are recorded before they are sent.
+//! - `keys`, `records`, `format`: the encoding of rows, its version and its migrations.
+//! - `cipher`, `files`, `error`: encryption at rest, file access and error types.
+//!
+//! # Invariants
+//!
+//! - A block is stored completely or not at all, and is durable once `commit` returns.
+//! - Data that cannot be read causes an error and is never replaced by a default.
+//! - Only `commit` changes the head or the state.
 
 mod cipher;
 mod error;

@@ -1,4 +1,4 @@
-//! Values on disk and their decoders. A decoder never defaults: what it cannot read is [`LedgerError::Corrupt`].
+//! The encoding of database values. A value that cannot be decoded yields [`LedgerError::Corrupt`], never a default.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use althing_types::{
 
 use crate::LedgerError;
 
-/// A decoded RLP value, or a sentence about what is corrupt.
+/// Decodes a stored RLP value. On failure, returns a `Corrupt` error that describes the value as `what`.
 pub(crate) fn decode<T: Decodable>(what: impl Fn() -> String, bytes: &[u8]) -> Result<T, LedgerError> {
     alloy_rlp::decode_exact(bytes).map_err(|e| LedgerError::corrupt(what(), e))
 }
@@ -25,7 +25,7 @@ pub(crate) struct Identity {
     pub(crate) genesis_hash: B256,
 }
 
-/// Rewritten with every block.
+/// The stored height and hash of the newest block, with the chain's transaction totals. Every commit rewrites it.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub(crate) struct HeadRecord {
     pub(crate) height: u64,
@@ -34,20 +34,20 @@ pub(crate) struct HeadRecord {
     pub(crate) failed_total: u64,
 }
 
-/// A header with what belongs to it.
+/// A block header as stored, with its hash, its section and the number of transactions.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct StoredHeader {
     /// The block hash.
     pub hash: B256,
     /// How many transactions the block has.
     pub transactions: u32,
-    /// The section that the header's `extraData` is the hash of.
+    /// The block's fields beyond the Ethereum header. The header's `extraData` is their hash.
     pub section: Section,
     pub header: Header,
 }
 
 impl StoredHeader {
-    /// Reads the header of a height; the height inside must be the one it was stored under.
+    /// Decodes a stored header, and verifies that its block number is `height`.
     pub(crate) fn read(height: u64, bytes: &[u8]) -> Result<Self, LedgerError> {
         let what = || format!("header of block {height}");
         let record: Self = decode(what, bytes)?;
@@ -57,7 +57,7 @@ impl StoredHeader {
         }
     }
 
-    /// Checks that header and section hash to what they were stored under.
+    /// Verifies that the header matches the stored block hash, and the section matches the header's `extraData`.
     pub(crate) fn verify(self, hash: HashFn) -> Result<Self, LedgerError> {
         let found = althing_types::block::header_hash(&self.header, hash);
         let what = || format!("header of block {}", self.header.number);
@@ -106,7 +106,7 @@ impl BodyRecord {
         Err(LedgerError::corrupt(what(), why))
     }
 
-    /// The decoded transaction at an index.
+    /// Decodes the transaction at `index`, or returns `None` if there is none. `height` is used in error messages.
     pub(crate) fn transaction(
         &self,
         height: u64,
@@ -122,12 +122,12 @@ impl BodyRecord {
     }
 }
 
-/// A receipt with its place among the block's logs.
+/// A receipt as stored, with its transaction's hash and the block-wide index of its first log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoredReceipt {
-    /// The transaction it is of.
+    /// The hash of the transaction that produced the receipt.
     pub transaction_hash: B256,
-    /// The index in the block of its first log.
+    /// The index of the receipt's first log among all logs of the block.
     pub first_log_index: u64,
     pub receipt: Receipt,
 }
@@ -137,12 +137,13 @@ struct ReceiptRecord {
     transaction_hash: B256,
     first_log_index: u64,
     bloom: Bytes,
-    /// The receipt with an empty bloom.
+    /// The receipt with its Bloom filter zeroed, because `bloom` holds the filter in packed form.
     receipt: Receipt,
 }
 
 impl StoredReceipt {
-    /// Most blooms have a dozen of 2048 bits set: they are stored as a list of positions.
+    /// Encodes the receipt for storage. Most Bloom filters have about a dozen of 2,048 bits set, so the filter is
+    /// packed into a list of positions.
     pub(crate) fn encode(&self) -> Vec<u8> {
         let record = ReceiptRecord {
             transaction_hash: self.transaction_hash,
@@ -175,7 +176,8 @@ impl StoredReceipt {
     }
 }
 
-/// Positions of set bits, two bytes each, when that is shorter than the 256 bytes of the bloom.
+/// Encodes a Bloom filter as the positions of its set bits, two bytes each, or as its raw 256 bytes if the list would
+/// not be shorter.
 fn pack_bloom(bloom: &Bloom) -> Vec<u8> {
     let mut packed = Vec::new();
     for (position, byte) in bloom.iter().enumerate().filter(|(_, byte)| **byte != 0) {
@@ -207,11 +209,11 @@ fn unpack_bloom(packed: &[u8]) -> Option<Bloom> {
 struct AccountRecord {
     nonce: u64,
     balance: U256,
-    /// Absent for accounts without code.
+    /// The hash of the account's code, or `None` if it has no code.
     code_hash: Option<B256>,
 }
 
-/// An account as the flat state and its history hold it.
+/// Encodes an account for the latest state or the history.
 pub(crate) fn encode_account(account: &Account) -> Vec<u8> {
     let code_hash = (account.code_hash != EMPTY_CODE_HASH).then_some(account.code_hash);
     let record = AccountRecord {
@@ -224,7 +226,7 @@ pub(crate) fn encode_account(account: &Account) -> Vec<u8> {
     out
 }
 
-/// Reads [`encode_account`]; no bytes are no account.
+/// Decodes the result of [`encode_account`]. Empty bytes mean that the account does not exist.
 pub(crate) fn decode_account(address: &Address, bytes: &[u8]) -> Result<Option<Account>, LedgerError> {
     if bytes.is_empty() {
         return Ok(None);
@@ -241,23 +243,23 @@ pub(crate) fn decode_account(address: &Address, bytes: &[u8]) -> Result<Option<A
     }))
 }
 
-/// A storage value: big-endian without leading zeros, so that zero is no bytes.
+/// Encodes a slot's value as big-endian bytes without leading zeros, so zero is empty.
 pub(crate) fn encode_slot(value: &U256) -> Vec<u8> {
     value.to_be_bytes_trimmed_vec()
 }
 
-/// Reads [`encode_slot`].
+/// Decodes a slot's value from the result of [`encode_slot`]. `address` and `slot` are used in error messages.
 pub(crate) fn decode_slot(address: &Address, slot: &U256, bytes: &[u8]) -> Result<U256, LedgerError> {
     U256::try_from_be_slice(bytes)
         .ok_or_else(|| LedgerError::corrupt(format!("slot {slot:#x} of {address}"), format!("{} bytes", bytes.len())))
 }
 
-/// The sealers in order, 64 bytes each.
+/// Encodes a sealer set as its 64-byte nodeIDs, concatenated in order.
 pub(crate) fn encode_sealers(sealers: &SealerSet) -> Vec<u8> {
     sealers.as_slice().iter().flat_map(|node| *node.as_bytes()).collect()
 }
 
-/// Reads [`encode_sealers`].
+/// Decodes a sealer set from the result of [`encode_sealers`].
 pub(crate) fn decode_sealers(bytes: &[u8]) -> Result<SealerSet, LedgerError> {
     let (nodes, rest) = bytes.as_chunks::<64>();
     if !rest.is_empty() {
@@ -269,7 +271,7 @@ pub(crate) fn decode_sealers(bytes: &[u8]) -> Result<SealerSet, LedgerError> {
     Ok(SealerSet::new(nodes.iter().map(|node| NodeId::new(*node)).collect()))
 }
 
-/// Where a transaction is: height and index.
+/// Decodes the block height and index that are stored under a transaction's hash.
 pub(crate) fn decode_position(hash: &B256, bytes: &[u8]) -> Result<(u64, u32), LedgerError> {
     let corrupt = || LedgerError::corrupt(format!("place of transaction {hash}"), format!("{} bytes", bytes.len()));
     let (height, index) = bytes.split_first_chunk::<8>().ok_or_else(corrupt)?;
@@ -277,7 +279,7 @@ pub(crate) fn decode_position(hash: &B256, bytes: &[u8]) -> Result<(u64, u32), L
     Ok((u64::from_be_bytes(*height), u32::from_be_bytes(index)))
 }
 
-/// The height of a block hash.
+/// Decodes the height that is stored under a block's hash.
 pub(crate) fn decode_height(hash: &B256, bytes: &[u8]) -> Result<u64, LedgerError> {
     let height = bytes
         .try_into()

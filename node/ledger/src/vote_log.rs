@@ -26,21 +26,22 @@ use crate::storage::StorageError;
 
 /// The file header; the last byte is the format version.
 const MAGIC: &[u8; 8] = b"althvot\x01";
-/// The same for an encrypted log.
+/// The file header of an encrypted vote log.
 const SEALED_MAGIC: &[u8; 8] = b"althenc\x01";
-/// Bytes before a record's payload.
+/// The size of a record's header in bytes.
 const HEADER_BYTES: usize = 20;
 /// The last byte of every record.
 const TERMINATOR: u8 = 0xFF;
-/// Bytes a record may have: a block of the largest size with its certificate.
+/// The maximum size of a record's payload in bytes, which is enough for the largest block with its certificate.
 pub const RECORD_BYTES_MAX: usize = 64 << 20;
-/// Bytes of obsolete records that are worth writing the file anew.
+/// The default total size of obsolete records, in bytes, at which the file is compacted.
 pub(crate) const COMPACT_BYTES: u64 = 16 << 20;
 
-/// Why a vote log cannot be used. The node must not vote in this group before it is mended or declared lost.
+/// The reason why a vote log cannot be used. The node must not vote in this group until the log is repaired or declared
+/// lost.
 #[derive(Debug, thiserror::Error)]
 pub enum VoteLogError {
-    /// The system refused.
+    /// A file operation failed.
     #[error("{action} the vote log {file}: {source}; free space, or mend the disk and restart the node")]
     Io {
         /// The operation that failed.
@@ -55,7 +56,7 @@ pub enum VoteLogError {
     )]
     Corrupt {
         file: PathBuf,
-        /// Where the damaged record starts.
+        /// The byte offset of the damaged record in the file.
         offset: u64,
         why: String,
     },
@@ -65,40 +66,42 @@ pub enum VoteLogError {
          enable) and put back the disk.key that belongs to it, or move the file away: the node then abstains until voting is safe again"
     )]
     Key { file: PathBuf },
-    /// A payload above the bound.
+    /// A record's payload exceeds `RECORD_BYTES_MAX`.
     #[error("a vote record has {found} bytes, at most {RECORD_BYTES_MAX} are accepted")]
     TooLong {
-        /// Its bytes.
+        /// The size of the rejected payload in bytes.
         found: usize,
     },
     /// An earlier append or sync failed; what is on disk is unknown until the log is opened again.
     #[error("the vote log {file} takes no more records since a write failed; mend the cause, then restart the group")]
     Halted { file: PathBuf },
-    /// The log is in a store, which failed.
+    /// The external database that holds the log failed.
     #[error("store a vote: {0}")]
     Store(#[from] StorageError),
 }
 
-/// A record that was read back.
+/// A record of the vote log. Only the consensus interprets its payload.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
-    /// The height it belongs to.
+    /// The block height to which the record belongs.
     pub height: u64,
     pub payload: Vec<u8>,
 }
 
-/// An open vote log.
+/// The result of opening a vote log: the log and its existing records.
 #[derive(Debug)]
 pub struct OpenedVoteLog {
-    /// The log, to append to.
+    /// The log, ready for appending.
     pub log: VoteLog,
-    /// Its records in the order they were appended. Some may be of heights below a `reset_below`.
+    /// The existing records, in the order in which they were appended. They may include obsolete records that have not
+    /// been compacted away.
     pub records: Vec<Record>,
-    /// Bytes of a torn last record that were cut off; not zero after a power failure.
+    /// The number of bytes of an incomplete last record that were discarded. It can be non-zero after a power failure.
     pub torn_bytes: u64,
 }
 
-/// The vote log of one group.
+/// An append-only file of the node's consensus votes in one group, which keeps the node from contradicting them after a
+/// restart.
 #[derive(Debug)]
 pub struct VoteLog {
     path: PathBuf,
@@ -106,7 +109,7 @@ pub struct VoteLog {
     file: Box<dyn OpenFile>,
     cipher: Option<Cipher>,
     end: u64,
-    /// The height and place of each record that is still needed, in order.
+    /// The height and the byte range in the file of each record that is still needed, in order.
     live: Vec<(u64, Range<u64>)>,
     obsolete_bytes: u64,
     compact_bytes: u64,
@@ -114,12 +117,13 @@ pub struct VoteLog {
 }
 
 impl VoteLog {
-    /// Opens the log, or makes an empty one, durably.
+    /// Opens an unencrypted vote log, or durably creates an empty one. Fails if the file is inaccessible, corrupt or
+    /// encrypted.
     pub fn open(path: &Path) -> Result<OpenedVoteLog, VoteLogError> {
         Self::open_with(path, None)
     }
 
-    /// False also for a file that cannot be read.
+    /// Returns whether `path` is an encrypted vote log. Returns false if the file cannot be read.
     pub fn is_encrypted(path: &Path) -> bool {
         let mut magic = [0; SEALED_MAGIC.len()];
         File::open(path)
@@ -128,12 +132,17 @@ impl VoteLog {
             && magic == *SEALED_MAGIC
     }
 
-    /// As [`VoteLog::open`]. With a cipher the log is encrypted, also one that was not so far: a sealer keeps its votes.
+    /// Opens or creates a vote log, encrypted if `cipher` is given. An existing unencrypted log is then converted, so
+    /// that a sealer keeps its votes.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the file is inaccessible, corrupt or encrypted with another key.
     pub fn open_with(path: &Path, cipher: Option<&Cipher>) -> Result<OpenedVoteLog, VoteLogError> {
         Self::open_in(Arc::new(OsFileSystem), path, cipher)
     }
 
-    /// As [`VoteLog::open_with`], in any file system.
+    /// Opens or creates a vote log in the file system `files`, with the behaviour and errors of [`VoteLog::open_with`].
     pub fn open_in(
         files: Arc<dyn FileSystem>,
         path: &Path,
@@ -168,7 +177,8 @@ impl VoteLog {
             encode(cipher, *height, payload, &mut bytes);
             live.push((*height, start..bytes.len() as u64));
         }
-        // After a failed sync the page cache may show records that are not on the disk, and another sync would not write them.
+        // Always rewrite the file. After a failed sync the page cache may show records that are not on the disk, and
+        // another sync would not write them.
         let file = files.replace(path, &bytes).map_err(failed("write"))?;
         let log = Self {
             path: path.into(),
@@ -216,8 +226,8 @@ impl VoteLog {
         self.record_failure("sync", synced)
     }
 
-    /// Says that records below a height are no longer needed. They leave the file when enough of them are gone, by an
-    /// atomic replacement; until then they cost nothing, and a reopened log may still show them.
+    /// Marks the records below `height` as obsolete. The file is compacted atomically once enough obsolete records have
+    /// accumulated; until then, reopening the log still returns them.
     pub fn reset_below(&mut self, height: u64) -> Result<(), VoteLogError> {
         self.check_usable()?;
         self.forget(|of| of < height);
@@ -239,7 +249,7 @@ impl VoteLog {
         self.obsolete_bytes += obsolete.map(|(_, place)| place.end - place.start).sum::<u64>();
     }
 
-    /// Bytes of the file.
+    /// Returns the size of the file in bytes.
     pub const fn size(&self) -> u64 {
         self.end
     }
@@ -318,7 +328,8 @@ struct ParsedLog {
     end: u64,
 }
 
-/// Reads records up to the end or a torn tail; damage anywhere else is its offset and a sentence.
+/// Parses records up to the end of the file or an incomplete last record. For any other damage, returns its byte offset
+/// and a description.
 fn parse(bytes: &[u8]) -> Result<ParsedLog, (u64, String)> {
     let Some(mut rest) = bytes.strip_prefix(MAGIC).or_else(|| bytes.strip_prefix(SEALED_MAGIC)) else {
         return Err((0, "it does not start as a vote log of this format does".into()));

@@ -14,49 +14,52 @@ use crate::error::StorageResultExt;
 use crate::storage::{Batch, Column};
 use crate::{LedgerError, keys};
 
-/// Blocks that one page reads without the index.
+/// The maximum number of blocks that are scanned without the index for one page of results.
 const SCANNED_BLOCKS_MAX: u32 = 1_000;
-/// Decoding a transaction hashes it, which takes as long as this many reads.
+/// The cost of decoding and hashing one transaction, as an equivalent number of database reads.
 const DECODING_WORK: u64 = 4;
 
-/// A block's height and an index in it.
+/// The position of a transaction in the chain: its block's height and its index in that block.
 pub type Position = (u64, u32);
 
-/// The newest transactions before a position.
+/// A request for one page of transactions, newest first, that precede the position `before`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TransactionQuery {
-    /// Only those that this account sent or received, or that created it.
+    /// If set, selects only transactions that this account sent or received, or that created it.
     pub account: Option<Address>,
     pub before: Position,
-    /// At least 1.
+    /// The maximum number of transactions in the page. Must be at least 1.
     pub limit: usize,
-    /// As [`super::LogQuery::work`], but a page may end within a block.
+    /// The read budget for the page, in the units of [`super::LogQuery::work`]. When it is used up, the page ends,
+    /// possibly within a block.
     pub work: u64,
 }
 
-/// A transaction of a page.
+/// A transaction in a `TransactionPage`, with its position and outcome.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ListedTransaction {
     pub position: Position,
     /// The block's time, milliseconds since 1970.
     pub unix_ms: u64,
     pub recovered: RecoveredTransaction,
-    /// FISCO's number; 0 is success.
+    /// The receipt's FISCO status code, where 0 means success.
     pub status: u32,
     pub created: Option<Address>,
 }
 
-/// All wanted transactions from `next` up to the query's position.
+/// The result of a `TransactionQuery`: every matching transaction between `next` and the query's `before`, newest
+/// first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TransactionPage {
     pub entries: Vec<ListedTransaction>,
-    /// The position for the following page; none if no older transaction is wanted.
+    /// The value of `before` that requests the next page, or `None` if there are no older matches.
     pub next: Option<Position>,
-    /// The height from which the index has every block; none while it is off.
+    /// The height from which the account index covers every block, or `None` if the index is disabled.
     pub indexed_from: Option<u64>,
 }
 
-/// FISCO's table factories and name service. No function lists their tables and names, so their transactions are the only record.
+/// Returns whether `account` is one of FISCO's table factories or its name service, which are indexed even if the
+/// account index is disabled. No function lists their tables and names, so their transactions are the only record.
 fn is_always_indexed(account: &Address) -> bool {
     let [zeros @ .., 0x10, 0x01 | 0x04 | 0x10] = account.0.0 else {
         return false;
@@ -64,7 +67,8 @@ fn is_always_indexed(account: &Address) -> bool {
     zeros == [0; 18]
 }
 
-/// The height is inverted, because storages only seek forwards.
+/// Returns the index key for an account's transactions in one block. The height is inverted, because results are listed
+/// newest first and a storage only seeks forwards.
 fn key(account: Address, height: u64) -> Vec<u8> {
     [Term::Account(account).prefix(), keys::height(!height).to_vec()].concat()
 }
@@ -73,7 +77,8 @@ fn malformed() -> LedgerError {
     LedgerError::corrupt("index of accounts", "an entry is malformed")
 }
 
-/// A block's entries: one for each account, with the indexes of its transactions.
+/// Returns a block's rows of the account index as `(key, value)`: one for each account, listing the indexes of its
+/// transactions. If `is_on` is false, only the always indexed system contracts get rows.
 pub(super) fn entries(
     block: &Block,
     senders: &[Address],
@@ -102,7 +107,7 @@ pub(super) fn entries(
 }
 
 impl Inner {
-    /// Adds a block's entries to `batch`.
+    /// Adds a block's rows of the account index to `batch`, and updates the range of indexed blocks.
     pub(super) fn index_accounts(
         &self,
         batch: &mut Batch,
@@ -116,7 +121,7 @@ impl Inner {
             batch.put(Column::Meta, key, indexes);
         }
         if is_on {
-            // A block that was committed with the index off ends a run.
+            // If the parent was committed with the index disabled, a new range starts here.
             let run = self.indexed_blocks()?.filter(|run| *run.end() + 1 == height);
             let first = run.map_or(height, |run| *run.start());
             let value = [keys::height(first), keys::height(height)].concat();
@@ -125,7 +130,7 @@ impl Inner {
         Ok(())
     }
 
-    /// The newest run of blocks that were all committed with the index on.
+    /// Returns the most recent range of consecutive blocks that were committed with the account index enabled.
     pub(super) fn indexed_blocks(&self) -> Result<Option<RangeInclusive<u64>>, LedgerError> {
         let stored = self.storage.get(Column::Meta, &Term::IndexedBlocks.prefix());
         let read = |value: Vec<u8>| match value.as_chunks() {
@@ -135,7 +140,8 @@ impl Inner {
         stored.during("read the index of accounts")?.map(read).transpose()
     }
 
-    /// The newest entry of an account at or below `height`.
+    /// Finds the newest indexed block at or below `height` that involves `account`. Returns its height and the indexes
+    /// of the account's transactions in it.
     fn account_entry(&self, account: Address, height: u64) -> Result<Option<(u64, Vec<u32>)>, LedgerError> {
         let prefix = Term::Account(account).prefix();
         let found = self.storage.seek(Column::Meta, &key(account, height), &prefix);
@@ -151,18 +157,21 @@ impl Inner {
 }
 
 impl Ledger {
-    /// Whether the blocks that are committed from now on get entries for all accounts.
+    /// Enables or disables the index of transactions by account, for blocks that are committed from now on.
     pub fn set_account_index(&self, is_on: bool) {
         self.inner.indexes_accounts.store(is_on, Ordering::Relaxed);
     }
 
-    /// One page. It may be empty and still have a `next`, which is always below the query's position.
+    /// Returns one page of the transactions that match `query`, newest first.
+    ///
+    /// The page may be empty and still have a `next` position. That position is always below the query's, so paging
+    /// makes progress.
     pub fn transactions(
         &self,
         query: &TransactionQuery,
         is_cancelled: impl Fn() -> bool,
     ) -> Result<TransactionPage, LedgerError> {
-        // The head first: the run is then at least as new.
+        // Read the head first, so that the range of indexed blocks is at least as recent.
         let head = self.head().height;
         let is_always = query.account.as_ref().is_some_and(is_always_indexed);
         let run = if is_always {
@@ -211,7 +220,8 @@ impl Ledger {
         Ok(page)
     }
 
-    /// Adds the wanted transactions among a block's candidates, by default all. Returns the position at which the page ended, if it did.
+    /// Appends a block's matching transactions to `entries`, examining the indexes in `candidates`, or all if it is
+    /// `None`. Returns the position to resume from if the page ends within this block.
     fn list_block(
         &self,
         query: &TransactionQuery,
@@ -229,7 +239,8 @@ impl Ledger {
             .rev()
             .filter(|index| (height, *index) < query.before);
         for (done, index) in earlier.enumerate() {
-            // Never at the first, or a block that uses up the work by its size would stop every page.
+            // Always examine one transaction. Otherwise paging could never pass a block whose size alone uses up the
+            // budget.
             if done > 0 && *work > query.work {
                 return Ok(Some((height, index + 1)));
             }

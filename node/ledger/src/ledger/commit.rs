@@ -1,4 +1,7 @@
-//! Committing a block: one atomic synced batch, after which readers see it.
+//! Commits a block to the ledger.
+//!
+//! The block is checked against the head and then written, with its receipts, state changes and indexes, in one atomic,
+//! synced batch. Readers see it only afterwards.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -13,29 +16,34 @@ use crate::records::{BodyRecord, HeadRecord, StoredHeader, StoredReceipt, encode
 use crate::storage::{Batch, Column};
 use crate::{LedgerError, keys};
 
-/// A decided block with all that belongs to it.
+/// A block that the consensus has decided, with its execution results and its certificate.
 #[derive(Clone, Debug)]
 pub struct BlockCommit {
-    /// The block; its parent is the head.
+    /// The block to commit, whose parent must be the current head.
     pub block: Arc<Block>,
     pub hash: B256,
     /// The receipts, in the order of the transactions.
     pub receipts: Vec<Receipt>,
     /// The senders, in the order of the transactions.
     pub senders: Vec<Address>,
-    /// The state after it.
+    /// The block's state changes and state root, as returned by `Ledger::prepare`.
     pub prepared: PreparedState,
-    /// The proof that a quorum decided for it. It is stored as it is; checking it is consensus' work.
+    /// The proof that a quorum decided on the block. The consensus verifies its signatures; the ledger does not.
     pub certificate: CommitCertificate,
     /// The sealers of the next height, whose hash the block's section carries.
     pub next_sealers: SealerSet,
-    /// The sealers of this height, where a recovery in this block set them; none where they are those its parent left.
+    /// The sealers of this block if it carries a recovery that replaces them. `None` if the sealers named by its parent
+    /// apply.
     pub recovered_sealers: Option<SealerSet>,
 }
 
 impl Ledger {
-    /// Writes a block. When this returns, the block is durable and is the head. After a failed write the ledger takes
-    /// no more blocks until it is opened again: what is on disk is unknown until then.
+    /// Writes a block durably, and returns it as the new head.
+    ///
+    /// # Errors
+    ///
+    /// Returns `Mismatch` if the block does not extend the head or is inconsistent. After a failed write, the contents
+    /// of the disk are unknown, so every later call returns `Halted` until the ledger is reopened.
     pub fn commit(&self, committed: BlockCommit) -> Result<Arc<Head>, LedgerError> {
         let mut failed = self.inner.write_failure.lock();
         if let Some(why) = failed.as_ref() {
@@ -86,14 +94,15 @@ impl Ledger {
         self.inner.cache.advance(&layer);
         let head = Arc::new(head);
         *self.inner.head.write() = head.clone();
-        // After the head, because readers take a recent block without looking at the head.
+        // Cache the block only after updating the head, because readers of the cache do not check the head.
         self.inner.recent.write().push(recent);
         self.inner.hasher.start(head.height);
         Ok(head)
     }
 }
 
-/// The block with its receipts and indexes.
+/// Adds a block's header, body, receipts and index rows to `batch`. Returns the block's entry for the cache of recent
+/// blocks.
 pub(super) fn write_block(
     batch: &mut Batch,
     salt: &TopicSalt,
@@ -161,7 +170,8 @@ pub(super) fn write_head(batch: &mut Batch, head: &Head, sealers_changed: bool) 
     }
 }
 
-/// Everything that must fit before a byte is written.
+/// Verifies, before anything is written, that a block extends `parent` and agrees with its receipts, prepared state,
+/// sealers and certificate.
 fn check(inner: &Inner, parent: &Head, committed: &BlockCommit) -> Result<(), LedgerError> {
     let block = &committed.block;
     let layer = committed.prepared.layer();

@@ -1,9 +1,9 @@
-//! Block 0, which has no proposer.
+//! Builds block 0 from a group's genesis. This block has no proposer and no transactions.
 
 use alloy_consensus::constants::{EMPTY_OMMER_ROOT_HASH, EMPTY_ROOT_HASH};
 use althing_types::{B256, Block, Genesis, HashFn, Header, Section};
 
-/// Block 0 of a group: Ethereum's London header, its section holds the genesis hash.
+/// Builds a group's block 0, with an Ethereum London header and the genesis hash in its section.
 pub(super) fn genesis_block(genesis: &Genesis, genesis_hash: B256, state_root: B256, hash: HashFn) -> Block {
     let section = Section {
         protocol_version: genesis.protocol_version,

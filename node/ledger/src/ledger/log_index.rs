@@ -1,6 +1,8 @@
-//! The index of logs: for each emitter and topic, the blocks and transactions that have it (ADR 0057).
+//! The log index, which maps each emitting contract and each topic to the transactions whose logs contain it (ADR
+//! 0057).
 //!
-//! It may name a transaction without a wanted log, and never omits one that has any.
+//! A search may return false positives, which the caller filters out, but never misses a transaction with a matching
+//! log.
 
 use althing_types::{Address, B256, Receipt};
 
@@ -9,26 +11,29 @@ use crate::error::StorageResultExt;
 use crate::storage::{Batch, Column, Storage};
 use crate::{LedgerError, keys};
 
-/// Topics of one block that get entries. Work pays for several times as many, and writing those would take longer than executing them.
+/// The maximum number of log topics that are indexed per block. A block can emit several times as many, and indexing
+/// them all would take longer than executing it.
 const TOPICS_MAX: usize = 32_768;
 
-/// A property by which transactions are found.
+/// A search term under which the index lists transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Term {
     AnyLog,
     Emitter(Address),
-    /// A position and a fingerprint.
+    /// A log topic, given as its position among the log's topics and its salted 8-byte hash.
     Topic(u8, [u8; 8]),
-    /// The transaction's topics did not fit into [`TOPICS_MAX`], so it may have any.
+    /// Lists transactions whose topics were not indexed because their block exceeded [`TOPICS_MAX`]. They are
+    /// candidates in every search by topic.
     UnlistedTopics,
-    /// Its sender, its recipient, or the contract that it created. `account_index` writes these.
+    /// A transaction's sender, recipient or created contract. The module `account_index` writes these entries.
     Account(Address),
-    /// No property, but the key of the blocks whose accounts have entries.
+    /// The key of the record of which blocks the account index covers. It is not a search term.
     IndexedBlocks,
 }
 
 impl Term {
-    /// The first byte after the prefix fixes the length, so that no term's keys begin with those of another.
+    /// Returns the key prefix of this term's index rows. A tag byte determines the length, so no term's prefix is a
+    /// prefix of another's.
     pub(super) fn prefix(self) -> Vec<u8> {
         match self {
             Self::AnyLog => [keys::LOGS, &[0]].concat(),
@@ -41,7 +46,8 @@ impl Term {
     }
 }
 
-/// Adds a block's entries to `batch`: one for each term, with the indexes of its transactions. A block without logs has none.
+/// Adds a block's rows of the log index to `batch`: one for each search term, listing the transactions that have it. A
+/// block without logs adds nothing.
 pub(super) fn write(batch: &mut Batch, salt: &TopicSalt, height: u64, receipts: &[Receipt]) {
     let mut terms = Vec::new();
     let mut topics_left = TOPICS_MAX;
@@ -74,17 +80,18 @@ pub(super) fn write(batch: &mut Batch, salt: &TopicSalt, height: u64, receipts: 
 
 /// The result of [`IndexSearch::step`].
 pub(super) enum Step {
-    /// These transactions of the block, ascending, may have wanted logs.
+    /// The indexes, in ascending order, of the block's transactions that may have matching logs.
     Candidates(Vec<u32>),
-    /// No block below this greater height has any.
+    /// The search can skip to this height, because no block before it has a matching log.
     SkipTo(u64),
     End,
 }
 
-/// Intersects the conditions of a filter. Each skips the blocks that it lacks, so the rarest one determines the work.
+/// A search of the log index for transactions that meet all conditions of a filter. It skips blocks that fail any
+/// condition, so the most selective condition determines the cost.
 pub(super) struct IndexSearch<'a> {
     storage: &'a dyn Storage,
-    /// A transaction needs one term of each.
+    /// One list of index cursors per filter condition. A transaction must match at least one cursor in every list.
     conditions: Vec<Vec<Cursor>>,
 }
 
@@ -108,7 +115,8 @@ impl<'a> IndexSearch<'a> {
         Self { storage, conditions }
     }
 
-    /// Looks at one height, which is above that of the last call, and adds its reads to `work`.
+    /// Searches the index at `height`, which must be greater than in the previous call, and adds the cost of its reads
+    /// to `work`.
     pub(super) fn step(&mut self, height: u64, work: &mut u64) -> Result<Step, LedgerError> {
         for cursors in &mut self.conditions {
             for cursor in cursors.iter_mut() {
@@ -135,7 +143,7 @@ impl<'a> IndexSearch<'a> {
     }
 }
 
-/// The next entry of one term.
+/// A forward cursor over the index rows of one search term.
 struct Cursor {
     prefix: Vec<u8>,
     entry: NextEntry,
@@ -143,7 +151,7 @@ struct Cursor {
 
 enum NextEntry {
     Unread,
-    /// A height and its transactions.
+    /// A block's height and the indexes of its transactions that have the search term.
     Block(u64, Vec<u32>),
     End,
 }

@@ -9,49 +9,52 @@ use crate::records::StoredReceipt;
 use crate::storage::Column;
 use crate::{LedgerError, keys};
 
-/// Which logs are wanted. The default wants all.
+/// Selects logs by emitting contract and topics. The default matches every log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogFilter {
-    /// Any of these emitters; none given is any emitter.
+    /// The contracts whose logs match. An empty list matches any contract.
     pub addresses: Vec<Address>,
-    /// For each position any of these topics; none given is any topic. A log with fewer topics than positions never
-    /// matches.
+    /// The accepted values for each topic position, where an empty list accepts any value. A log with fewer topics than
+    /// there are positions never matches.
     pub topics: Vec<Vec<B256>>,
 }
 
-/// A search over blocks `from` to `to`, both included; blocks above the head are none.
+/// A search for logs in the blocks `from..=to`. Heights above the head are ignored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogQuery {
-    /// The first height.
+    /// The height of the first block to search.
     pub from: u64,
-    /// The last height.
+    /// The height of the last block to search.
     pub to: u64,
-    /// Which logs.
+    /// The addresses and topics that a log must match.
     pub filter: LogFilter,
-    /// How many entries are answered at most, each counted by its [`LogEntry::weight`].
+    /// The maximum total [`LogEntry::weight`] of the returned logs.
     pub limit: usize,
-    /// The work after which no further block is begun. A read counts as one, and as one more for each KiB.
+    /// The read budget, after which the search starts no further block. Each database read costs one unit, plus one per
+    /// KiB.
     pub work: u64,
 }
 
-/// The wanted logs of whole blocks, in the order of the chain.
+/// The result of a `LogQuery`: matching logs in chain order. A block's logs are never split across pages.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogPage {
     pub entries: Vec<LogEntry>,
     pub end: PageEnd,
 }
 
-/// Why a page ends. A height is that of the first block which the page lacks; the same query for the blocks below it is complete.
+/// The reason why a page of logs ends. A variant's height is the first block that the page does not cover; the results
+/// for all earlier blocks are complete.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PageEnd {
     Complete,
-    /// This block's logs exceed [`LogQuery::limit`]. It may be the query's first.
+    /// Adding the logs of the block at this height would exceed [`LogQuery::limit`]. This can be the query's first
+    /// block.
     Full(u64),
-    /// [`LogQuery::work`] is used up, or the search was cancelled.
+    /// The search stopped before this height, because the budget [`LogQuery::work`] was used up or it was cancelled.
     Work(u64),
 }
 
-/// A log with its place.
+/// A log, with the block and transaction that emitted it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogEntry {
     pub log: Log,
@@ -69,14 +72,15 @@ pub struct LogEntry {
 }
 
 impl LogEntry {
-    /// As how many entries it counts: one, and one more for each full KiB of data, so that a limit bounds bytes as well.
+    /// Returns how much this log counts towards a query's limit: one, plus one per full KiB of data. The limit thus
+    /// bounds the response size too.
     pub fn weight(&self) -> usize {
         1 + self.log.data.data.len() / 1024
     }
 }
 
 impl LogFilter {
-    /// Whether a log is wanted.
+    /// Returns whether `log` matches this filter's addresses and topics.
     pub fn matches(&self, log: &Log) -> bool {
         let topics = log.topics();
         (self.addresses.is_empty() || self.addresses.contains(&log.address))
@@ -90,7 +94,12 @@ impl LogFilter {
 }
 
 impl Ledger {
-    /// Reads only the receipts that the index names, so the length of the range costs nothing.
+    /// Returns one page of the logs that match `query`. Only receipts that the index points to are read, so the cost
+    /// does not depend on the length of the range.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the range starts in pruned blocks, or if a read fails.
     pub fn logs(&self, query: &LogQuery, is_cancelled: impl Fn() -> bool) -> Result<LogPage, LedgerError> {
         let LogFilter { addresses, topics } = &query.filter;
         let mut index = IndexSearch::new(self.inner.storage.as_ref(), &self.inner.salt, addresses, topics);
@@ -103,7 +112,8 @@ impl Ledger {
             if height > last {
                 break PageEnd::Complete;
             }
-            // Only between steps, each of which gains height: a client that goes on from a page's end always gets further.
+            // Check the budget only between steps. Each step advances the height, so a client that resumes always makes
+            // progress.
             if work > query.work || is_cancelled() {
                 break PageEnd::Work(height);
             }
@@ -130,7 +140,8 @@ impl Ledger {
 }
 
 impl Inner {
-    /// The wanted logs of some transactions of a block; none if they weigh more than `room`.
+    /// Returns the logs that match `filter` from the given transactions of a block, or `None` if their total weight
+    /// exceeds `room`.
     fn block_logs(
         &self,
         height: u64,

@@ -1,4 +1,11 @@
-//! The ledger: opening, reading, preparing and committing blocks.
+//! The `Ledger` type, whose methods are divided among the submodules.
+//!
+//! - `open`, `genesis_block`: open or create a ledger.
+//! - `prepare`, `net_changes`, `commit`: compute a block's state root, then store the block.
+//! - `read`, `recent`, `state_at`, `proof`: read blocks, states and Merkle proofs.
+//! - `logs`, `log_index`, `topic_salt`, `account_index`: search logs and transactions.
+//! - `oldest`, `prune`: track and delete old data.
+//! - `snapshot`: export a state, or build a ledger from one.
 
 mod account_index;
 mod commit;
@@ -47,38 +54,40 @@ pub struct Ledger {
     inner: Arc<Inner>,
 }
 
-/// The newest committed block and what is true after it.
+/// The newest committed block, with the chain's transaction totals and the sealers of the next block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Head {
     pub height: u64,
     pub hash: B256,
     pub header: Header,
     pub section: Section,
-    /// Transactions in all blocks so far.
+    /// The number of transactions in all blocks up to and including the head.
     pub transactions_total: u64,
-    /// Those of them that failed.
+    /// The number of failed transactions in all blocks up to and including the head.
     pub failed_total: u64,
     /// The sealers of the next height.
     pub next_sealers: SealerSet,
 }
 
 impl Head {
-    /// The state root after the head.
+    /// Returns the root of the state after the head block.
     pub const fn state_root(&self) -> B256 {
         self.header.state_root
     }
 
-    /// The head's time, milliseconds since 1970.
+    /// Returns the head block's time in milliseconds since 1970.
     pub const fn unix_ms(&self) -> u64 {
         self.section.unix_ms
     }
 }
 
+/// The state that all clones of a `Ledger` share.
 #[derive(Debug)]
 pub(crate) struct Inner {
     pub(crate) storage: Arc<dyn Storage>,
     pub(crate) cache: StateCache,
-    /// The newest height whose write has begun: what a reader of a lower height sees may already be newer.
+    /// The height of the newest block whose write has started. A reader of an earlier state must consult the history,
+    /// because the latest values may already be overwritten.
     pub(crate) writing_height: AtomicU64,
     suite: Arc<dyn Suite>,
     hash: HashFn,
@@ -89,30 +98,31 @@ pub(crate) struct Inner {
     head: RwLock<Arc<Head>>,
     recent: RwLock<RecentBlocks>,
     oldest: RwLock<althing_types::Oldest>,
-    /// The heights of the holds on pruning. Also locked while `oldest` is changed.
+    /// The heights that `Hold` guards protect from pruning. This lock is also held while `oldest` is updated.
     holds: Mutex<Vec<std::sync::Weak<u64>>>,
     indexes_accounts: AtomicBool,
-    /// Held during a commit; holds why no more may follow after a failed write.
+    /// The error of a failed block write, which prevents further commits. The lock also serialises commits.
     write_failure: Mutex<Option<String>>,
 }
 
 impl Ledger {
-    /// The newest committed block.
+    /// Returns the newest committed block.
     pub fn head(&self) -> Arc<Head> {
         self.inner.head.read().clone()
     }
 
-    /// The fixed config of the group: what block 0 holds, whatever the file says today.
+    /// Returns the genesis that was stored with block 0. Later edits of the genesis file do not affect it.
     pub fn genesis(&self) -> &Genesis {
         &self.inner.genesis
     }
 
-    /// The hash of the canonical genesis document.
+    /// Returns the hash of the canonical genesis document.
     pub fn genesis_hash(&self) -> B256 {
         self.inner.genesis_hash
     }
 
-    /// The secret in the keys of its index of logs, for [`OpenOptions::topic_salt`].
+    /// Returns the secret salt of the log index. Pass it as [`OpenOptions::topic_salt`] to create a ledger with
+    /// identical index keys.
     pub fn topic_salt(&self) -> [u8; 16] {
         self.inner.salt.salt
     }
@@ -121,12 +131,12 @@ impl Ledger {
         &*self.inner.storage
     }
 
-    /// The newest run of blocks whose transactions are all indexed by account.
+    /// Returns the most recent range of consecutive blocks whose transactions are all indexed by account.
     pub(crate) fn indexed_blocks(&self) -> Result<Option<std::ops::RangeInclusive<u64>>, crate::LedgerError> {
         self.inner.indexed_blocks()
     }
 
-    /// The edition the ledger was opened with.
+    /// Returns the cryptographic algorithms that the ledger uses.
     pub fn suite(&self) -> &Arc<dyn Suite> {
         &self.inner.suite
     }

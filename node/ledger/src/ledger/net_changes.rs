@@ -11,14 +11,17 @@ use crate::state::{AccountChange, Layer, SlotChange};
 use crate::storage::Column;
 use crate::{LedgerError, keys};
 
-/// The state a block is executed on: unstored blocks, oldest first, above the ledger's head.
+/// The state on which a block is executed: the committed state, overlaid with the changes of uncommitted ancestors,
+/// oldest first.
 struct Parent<'a> {
     stored: &'a StateAt,
     above: &'a [Arc<Layer>],
 }
 
-/// Net changes with the values they replace, sorted. A value written back to what it was is no change; an account that
-/// goes takes its slots along; storage without an account is refused.
+/// Compares `changes` with the parent state, and returns the values that really change, sorted by key and with their
+/// old values. Deleting an account also clears its slots.
+///
+/// Fails if a slot is written for an account that does not exist.
 pub(crate) fn net_changes(stored: &StateAt, above: &[Arc<Layer>], changes: &ChangeSet) -> Result<Layer, LedgerError> {
     let parent = Parent { stored, above };
     let mut layer = Layer {
@@ -84,7 +87,7 @@ impl Parent<'_> {
         }
     }
 
-    /// Every slot of an account that may hold a value.
+    /// Returns every storage slot of the account that may be non-zero.
     fn slots_of(&self, address: &Address) -> Result<BTreeSet<U256>, LedgerError> {
         let mut slots = BTreeSet::new();
         for entry in self.stored.engine().iterate(Column::Slots, address.as_slice()) {

@@ -1,7 +1,9 @@
-//! The record of the oldest rows that a ledger has, and the holds that keep pruning from them.
+//! Records the heights from which the ledger has all headers, bodies, receipts and states, and lets readers hold back
+//! pruning.
 //!
-//! Invariant: the record never claims a row that is missing. It rises before rows are deleted and falls after rows are written, so a reader
-//! that misses a row asks for it afterwards. Rows below it may exist, and are then read as any other.
+//! Invariant: every row at or above the recorded heights exists. The heights are raised before rows are deleted, and
+//! lowered after rows are written. A reader that misses a row therefore checks them afterwards, to distinguish pruning
+//! from corruption. Older rows may still exist and can be read normally.
 
 use std::sync::{Arc, Weak};
 
@@ -12,17 +14,20 @@ use crate::error::StorageResultExt;
 use crate::storage::{Batch, Column, Storage};
 use crate::{LedgerError, keys, records};
 
-/// While it or a clone lives, pruning spares the blocks from its height on, and the state before them.
+/// A guard against pruning. Until all its clones are dropped, the ledger keeps the blocks from its height on, and the
+/// state before them.
 #[derive(Clone, Debug)]
 pub struct Hold(Arc<u64>);
 
 impl Hold {
+    /// Returns the height of the first block that is protected from pruning.
     pub fn height(&self) -> u64 {
         *self.0
     }
 }
 
-/// The record of a storage; a ledger without one is whole.
+/// Reads the heights below which a storage lacks data. They are all 0 if none are recorded, which means that the
+/// history is complete.
 pub fn read_oldest(storage: &dyn Storage) -> Result<Oldest, LedgerError> {
     let stored = storage.get(Column::Meta, keys::OLDEST);
     let stored = stored.during("read the oldest heights")?;
@@ -30,18 +35,20 @@ pub fn read_oldest(storage: &dyn Storage) -> Result<Oldest, LedgerError> {
     Ok(decoded.transpose()?.unwrap_or_default())
 }
 
-/// Adds the record to a batch, for a storage that no ledger has open.
+/// Adds a write of the oldest available heights to `batch`. Use it only for a storage that no `Ledger` has open,
+/// because a ledger caches these heights.
 pub fn put_oldest(batch: &mut Batch, oldest: Oldest) {
     batch.put(Column::Meta, keys::OLDEST, alloy_rlp::encode(oldest));
 }
 
 impl Ledger {
-    /// The heights from which this ledger has everything.
+    /// Returns the heights from which this ledger has all headers, bodies, receipts and states.
     pub fn oldest(&self) -> Oldest {
         self.inner.oldest()
     }
 
-    /// Brings back nothing: compare [`Ledger::oldest`] afterwards with what is needed.
+    /// Protects the blocks from `height` on from pruning until the returned guard is dropped. They may already be
+    /// pruned, so check [`Ledger::oldest`] afterwards.
     pub fn hold(&self, height: u64) -> Hold {
         let hold = Arc::new(height);
         let mut holds = self.inner.holds.lock();
@@ -61,7 +68,8 @@ impl Inner {
         Ok(())
     }
 
-    /// Writes rows together with a change of the record. `change` also gets the lowest hold, or `u64::MAX`.
+    /// Updates the oldest available heights with `change`, writes them atomically with `batch`, and returns them.
+    /// `change` also receives the lowest height that a `Hold` protects, or `u64::MAX` if there is none.
     pub(crate) fn write_oldest(
         &self,
         mut batch: Batch,
@@ -79,7 +87,7 @@ impl Inner {
         Ok(oldest)
     }
 
-    /// Fails if rows of this height may be missing.
+    /// Fails with `Pruned` if `height` is below the oldest height for which the ledger has this kind of data.
     pub(crate) fn require(&self, part: Part, height: u64) -> Result<(), LedgerError> {
         match self.oldest().of(part) {
             oldest if height < oldest => Err(LedgerError::Pruned { part, height, oldest }),
@@ -87,7 +95,8 @@ impl Inner {
         }
     }
 
-    /// The error for a row of a committed block that was not found.
+    /// Returns the error for a missing row of a committed block: `Pruned` if the block is old enough, and otherwise
+    /// `Corrupt`.
     pub(crate) fn missing(&self, part: Part, height: u64, row: &str) -> LedgerError {
         let corrupt = || LedgerError::corrupt(format!("{row} of block {height}"), "it is missing");
         self.require(part, height).err().unwrap_or_else(corrupt)

@@ -1,4 +1,5 @@
-//! Opening a ledger: making block 0, or checking that what is there is whole and ours.
+//! Opens a ledger. An empty storage gets block 0. An existing ledger is checked for its format, for belonging to this
+//! node and group, and for the integrity of its newest headers.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -24,24 +25,26 @@ use crate::state::{StateCache, StateHasher};
 use crate::storage::{Batch, Column, Engine, Storage, StorageError};
 use crate::{LedgerError, OpenError, keys};
 
-/// Headers whose chain of hashes is checked at open: whatever a crash can touch, at a cost that does not grow.
+/// The number of recent headers whose hash chain is verified when a ledger opens. This covers what a crash can affect,
+/// at a constant cost.
 const CHECKED_AT_OPEN: u64 = 128;
 
-/// An open ledger.
+/// The result of opening a ledger.
 #[derive(Debug)]
 pub struct OpenedLedger {
     pub ledger: Ledger,
-    /// Where the genesis it was opened with differs from block 0's, which holds (left: block 0, right: the file).
-    /// Anything here is an alarm.
+    /// The differences between the stored genesis (left), which stays in force, and the configured one (right). Any
+    /// difference warrants an alarm.
     pub genesis_differences: Vec<GenesisDifference>,
 }
 
 /// Parameters that tests and simulators may override.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OpenOptions {
-    /// Bytes of hot state kept in memory.
+    /// The size of the in-memory cache of accounts, slots and code, in bytes.
     pub state_cache_bytes: usize,
-    /// For a new ledger whose rows are compared with another's. By default it is random.
+    /// The salt of a new ledger's log index, or `None` for a random one. Set it if the ledger's rows will be compared
+    /// with another ledger's.
     pub topic_salt: Option<[u8; 16]>,
     /// Whether a thread hashes the state of each snapshot ahead of time. Otherwise the block that needs the hash computes it.
     pub hashes_in_background: bool,
@@ -61,8 +64,12 @@ impl Default for OpenOptions {
 }
 
 impl Ledger {
-    /// Opens the ledger in a folder, or makes it: block 0 from the genesis and `genesis_changes` (predeployed code,
-    /// system contracts' tables), which are not looked at again afterwards.
+    /// Opens the ledger in `folder`, or creates it with block 0. `genesis_changes` is the initial state (predeployed
+    /// code and system contract tables), and is ignored if the ledger exists.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the folder is inaccessible or damaged, has an unsupported format, or belongs to another node or group.
     pub fn open_or_create(
         folder: &Path,
         genesis: &Genesis,
@@ -76,7 +83,8 @@ impl Ledger {
         Self::open_storage(storage, folder, genesis, genesis_changes, identity, suite, options)
     }
 
-    /// The storage in a folder, which is made if it is missing.
+    /// Opens the storage in `folder`, creating the folder if necessary. Fails if it is inaccessible or has an
+    /// unsupported format.
     pub fn open_folder(folder: &Path, engine: &dyn Engine) -> Result<Arc<dyn Storage>, OpenError> {
         engine
             .files()
@@ -99,17 +107,18 @@ impl Ledger {
         Ok(head.map(|head| head.height))
     }
 
-    /// The format that its writers must use, also for the vote log and backups. It changes only in [`Self::migrate`].
+    /// Returns the ledger's format version, in which its vote log and backups must be written too. Only
+    /// [`Self::migrate`] changes it.
     pub fn format(&self) -> Result<u32, StorageError> {
         format::of(self.storage())
     }
 
-    /// The format to which the ledger is still to be migrated next.
+    /// Returns the format version that a pending migration will produce, or `None` if no migration is pending.
     pub fn due_format(&self) -> Result<Option<u32>, StorageError> {
         Ok(self.due()?.map(|due| due.format))
     }
 
-    /// Takes one step of a due migration. No block may be committed meanwhile.
+    /// Runs one step of the pending format migration, if there is one. The caller must not commit blocks concurrently.
     pub fn migrate(&self) -> Result<(), StorageError> {
         self.due()?.map_or(Ok(()), |due| due.run(self.storage()))
     }
@@ -119,7 +128,8 @@ impl Ledger {
         Due::find(self.storage(), format::migrations(), version)
     }
 
-    /// Opens an existing ledger only to read it, as of its present head. Another process may go on writing it.
+    /// Opens an existing ledger for reading, as of its current head. Another process may continue to write to it. Fails
+    /// if the ledger is unreadable or belongs to another node or group.
     pub fn open_reader(
         storage: Arc<dyn Storage>,
         genesis: &Genesis,
@@ -151,7 +161,8 @@ impl Ledger {
         Ok(Self { inner: Arc::new(inner) })
     }
 
-    /// As [`Ledger::open_or_create`], over any storage; `folder` is what errors call it.
+    /// Opens or creates a ledger in an already open storage, with the checks of [`Ledger::open_or_create`]. `folder` is
+    /// used only in error messages.
     pub fn open_storage(
         storage: Arc<dyn Storage>,
         folder: &Path,
@@ -216,7 +227,7 @@ fn folder_error(folder: &Path, error: &std::io::Error) -> OpenError {
     }
 }
 
-/// The stored genesis, after it is clear that the folder is this node's and this group's.
+/// Verifies that the ledger belongs to this node, chain and group, and returns its stored genesis.
 fn stored_genesis(
     storage: &dyn Storage,
     folder: &Path,
@@ -293,7 +304,7 @@ fn hex(bytes: &[u8]) -> String {
     alloy_primitives::hex::encode(bytes)
 }
 
-/// The head before there is a block: what block 0 is prepared on.
+/// Returns a dummy head with an empty state, which serves as the parent while block 0 is created.
 pub(super) fn placeholder(genesis: &Genesis, hash: HashFn) -> Head {
     let parent_root = match genesis.state {
         StateKind::Mpt => alloy_trie::EMPTY_ROOT_HASH,
@@ -379,7 +390,8 @@ impl Inner {
         }
     }
 
-    /// Writes block 0 with identity and format in one batch: a folder holds a whole ledger or none.
+    /// Creates the ledger by writing block 0, the identity and the format version in one batch, so that a crash cannot
+    /// leave a partial ledger.
     fn create(self, node: NodeId, changes: &ChangeSet) -> Result<Ledger, LedgerError> {
         let inner = Arc::new(self);
         let mut layer = net_changes(&StateAt::new(inner.clone(), 0), &[], changes)?;
@@ -409,7 +421,8 @@ impl Inner {
         Ok(Ledger { inner })
     }
 
-    /// Checks block 0, the newest headers' chain of hashes, and the body and sealers of the head; sets the sealers.
+    /// Verifies block 0, the hash chain of the newest headers, and the head's body and sealer set. Also loads that
+    /// sealer set and the oldest available heights.
     fn check_chain(&self) -> Result<(), LedgerError> {
         self.load_oldest()?;
         let head = self.head.read().clone();

@@ -1,4 +1,4 @@
-//! The state root of a candidate block, before it is committed.
+//! Computes the state root of a candidate block from its changes, without writing to the database.
 
 use std::sync::Arc;
 
@@ -10,26 +10,27 @@ use super::{Head, Inner, Ledger, StateAt};
 use crate::LedgerError;
 use crate::state::{Layer, LayeredNodes, state_digest, trie_root};
 
-/// A candidate block's state: its root, and all that committing it will write. Several may coexist; cloning shares.
+/// The state root of an uncommitted block, and the state changes that committing it will write. Several candidates can
+/// exist at once, and cloning is cheap.
 #[derive(Clone, Debug)]
 pub struct PreparedState {
     layer: Arc<Layer>,
-    /// Candidates between the head and this one, oldest first.
+    /// The changes of this block's uncommitted ancestors, oldest first.
     above: Vec<Arc<Layer>>,
 }
 
 impl PreparedState {
-    /// The height it is for.
+    /// Returns the height of the candidate block.
     pub fn height(&self) -> u64 {
         self.layer.height
     }
 
-    /// The state root that the candidate's header must carry.
+    /// Returns the state root that the candidate's header must carry.
     pub fn state_root(&self) -> B256 {
         self.layer.state_root
     }
 
-    /// The mark that the candidate's section must carry.
+    /// Returns the snapshot commitment that the candidate block must carry, or `None` if none is due at its height.
     pub fn snapshot(&self) -> Option<SnapshotCommitment> {
         self.layer.snapshot
     }
@@ -40,10 +41,12 @@ impl PreparedState {
 }
 
 impl Ledger {
-    /// Computes the state root after `changes`, executed on the head, or on an uncommitted candidate `parent` (Aura).
-    /// `protocol_version` is the candidate's. Nothing is written.
+    /// Computes the state root of a candidate block from its `changes` and its `protocol_version`, without writing
+    /// anything. The block extends the uncommitted candidate `parent`, or the head if that is `None`.
     ///
-    /// [`LedgerError::Stale`] when another block was committed meanwhile.
+    /// # Errors
+    ///
+    /// Returns [`LedgerError::Stale`] if another block was committed in the meantime.
     pub fn prepare(
         &self,
         parent: Option<&PreparedState>,
@@ -73,7 +76,8 @@ impl Ledger {
 }
 
 impl Inner {
-    /// Computes the root of a layer whose changes, height and parent are known.
+    /// Fills in the state root, the new trie nodes and the snapshot commitment of `layer`, whose changes, height and
+    /// parent root must be set.
     pub(super) fn compute_root(
         &self,
         layer: &mut Layer,
@@ -98,7 +102,8 @@ impl Inner {
     }
 }
 
-/// The candidates up to `parent` that are not committed yet. They must stand on the head without a gap.
+/// Returns the changes of `parent` and its ancestors that are not committed yet, oldest first. Fails with `Stale`
+/// unless they directly extend the head.
 fn uncommitted_layers(head: &Head, parent: Option<&PreparedState>) -> Result<Vec<Arc<Layer>>, LedgerError> {
     let Some(parent) = parent else { return Ok(Vec::new()) };
     let stale = || LedgerError::Stale {

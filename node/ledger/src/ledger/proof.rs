@@ -12,28 +12,33 @@ use crate::{LedgerError, records};
 /// The result of `eth_getProof`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AccountProof {
-    /// The account asked for.
+    /// The address of the proven account.
     pub address: Address,
-    /// Its leaf; an account that does not exist has the empty one.
+    /// The account's leaf in the state trie, or an empty account if it does not exist.
     pub account: TrieAccount,
-    /// Encoded nodes from the state root towards the account; they prove absence too.
+    /// The encoded trie nodes on the path from the state root to the account. They prove its value or its absence.
     pub account_proof: Vec<Bytes>,
-    /// One for each slot asked for, in that order.
+    /// The proofs of the requested storage slots, in request order.
     pub storage_proof: Vec<SlotProof>,
 }
 
-/// The proof of one slot.
+/// The Merkle proof of one storage slot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SlotProof {
     pub slot: U256,
-    /// Its value; zero when it was never set.
+    /// The slot's value, which is zero if it was never set.
     pub value: U256,
     /// Encoded nodes from the account's storage root towards the slot; empty when the account has no storage.
     pub proof: Vec<Bytes>,
 }
 
 impl Ledger {
-    /// Proves an account and some of its slots as of a height. [`LedgerError::NoTrie`] in `state: Storage` groups.
+    /// Returns Merkle proofs for an account and some of its slots in the state after block `height`.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`LedgerError::NoTrie`] in a group with `state: Storage`, and fails if the height is pruned or above the
+    /// head.
     pub fn proof(&self, address: &Address, slots: &[U256], height: u64) -> Result<AccountProof, LedgerError> {
         if self.inner.genesis.state != StateKind::Mpt {
             return Err(LedgerError::NoTrie);

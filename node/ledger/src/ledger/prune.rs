@@ -1,10 +1,10 @@
-//! Drops old bodies, receipts and history (ADR 0094).
+//! Prunes old block bodies, receipts and state history (ADR 0094).
 //!
-//! ```text
-//! prune_below: one small write raises the record ─▶ Sweep: deletes the rows below it, page by page ─▶ the engine returns their space
-//! ```
+//! 1. `prune_below` raises the recorded oldest heights with one small write.
+//! 2. A `Sweep` deletes the rows below those heights, page by page.
+//! 3. The storage engine reclaims their disk space.
 //!
-//! A sweep keeps nothing on disk. After a crash the next one finds the rows that are left.
+//! A sweep does not store its progress. After a crash, the next sweep finds the remaining rows.
 
 use althing_types::Oldest;
 use althing_types::snapshot::Snapshots;
@@ -15,7 +15,7 @@ use crate::storage::{Batch, Column};
 use crate::store::height_of;
 use crate::{LedgerError, keys};
 
-/// The indexes come first, so that none points at a deleted row for long.
+/// The columns to prune, in order. Indexes come first, so that they do not keep pointing at deleted rows.
 const COLUMNS: [Column; 5] = [
     Column::Transactions,
     Column::Meta,
@@ -23,25 +23,26 @@ const COLUMNS: [Column; 5] = [
     Column::Bodies,
     Column::History,
 ];
-/// The size of one page. A block waits while its deletions are written.
+/// The maximum number of rows that one pruning step examines. Commits wait while a step's deletions are written.
 const PAGE_ROWS: usize = 4_096;
 const PAGE_BYTES: usize = 8 << 20;
-/// Bytes whose files are rewritten at once. That cannot be interrupted, and needs as much free space.
+/// The number of scanned bytes after which their key range is compacted. A compaction cannot be interrupted, and needs
+/// that much free disk space.
 const RECLAIM_BYTES: usize = 128 << 20;
 
-/// One pass over the rows that [`Ledger::oldest`] no longer claimed when it began.
+/// An incremental pass that deletes the rows below [`Ledger::oldest`], as of the start of the pass.
 #[derive(Debug)]
 pub struct Sweep {
     ledger: Ledger,
     oldest: Oldest,
-    /// An index into [`COLUMNS`].
+    /// The column that is being pruned, as an index into [`COLUMNS`].
     column: usize,
     /// The key at which the next page begins.
     next: Vec<u8>,
     stretch: Stretch,
 }
 
-/// The keys that were read since space was last returned.
+/// The key range that has been scanned since disk space was last reclaimed.
 #[derive(Debug, Default)]
 struct Stretch {
     from: Vec<u8>,
@@ -50,13 +51,15 @@ struct Stretch {
 }
 
 impl Ledger {
-    /// The first block that comes with the newest marked snapshot. This node needs no earlier one, nor does the hash of its state.
+    /// Returns the lowest height that pruning must keep: the first of the blocks that are served with the newest
+    /// certified snapshot, or 1 if there is none. Neither this node nor its hash of the state needs an earlier block.
     pub fn first_needed(&self) -> u64 {
         let newest = self.genesis().snapshots().newest(self.head().height);
         newest.map_or(1, Snapshots::first_block)
     }
 
-    /// The first block that is not older than this time, or the head. Blocks whose header is missing count as older.
+    /// Returns the height of the first block whose time is at least `unix_ms`, or the head's height if there is none.
+    /// Blocks whose header is missing count as older.
     pub fn first_since(&self, unix_ms: u64) -> Result<u64, LedgerError> {
         let mut low = self.oldest().header;
         let mut high = self.head().height;
@@ -70,7 +73,10 @@ impl Ledger {
         Ok(low)
     }
 
-    /// Gives up the blocks below `height`, except those that are needed or held. A [`Sweep`] then deletes their rows. Not for a ledger in a store.
+    /// Records the blocks below `height` as pruned, except those that the newest snapshot or a `Hold` needs, and
+    /// returns the new oldest heights. A [`Sweep`] then deletes their rows.
+    ///
+    /// Must not be used on a ledger in an external database.
     pub fn prune_below(&self, height: u64) -> Result<Oldest, LedgerError> {
         let height = height.min(self.first_needed());
         self.inner.write_oldest(Batch::default(), |oldest, held| {
@@ -84,7 +90,8 @@ impl Ledger {
         })
     }
 
-    /// No older blocks may be added to the ledger while it lasts.
+    /// Starts a pass that deletes the rows of pruned blocks. The caller must not add older blocks to the ledger until
+    /// it has finished.
     pub fn sweep(&self) -> Sweep {
         Sweep {
             ledger: self.clone(),
@@ -97,7 +104,7 @@ impl Ledger {
 }
 
 impl Sweep {
-    /// Does one bounded piece of work, and returns whether more is due.
+    /// Deletes the next page of pruned rows, and returns whether more steps are needed.
     pub fn step(&mut self) -> Result<bool, LedgerError> {
         let Some(&column) = COLUMNS.get(self.column) else {
             return Ok(false);
@@ -122,7 +129,7 @@ impl Sweep {
         Ok(self.column < COLUMNS.len())
     }
 
-    /// The deletions of the next page, and whether the column ends with it.
+    /// Scans the next page of `column`. Returns the deletions for it, and whether the column is finished.
     fn read_page(&mut self, column: Column) -> Result<(Batch, bool), LedgerError> {
         let (prefix, first_kept): (&[u8], _) = match column {
             Column::Meta => (keys::LOGS, self.oldest.receipt),
@@ -148,7 +155,7 @@ impl Sweep {
             bytes += key.len() + value.len();
             self.stretch.bytes += key.len() + value.len();
             match pruned {
-                // A recovery is in the block at which a sealer set begins.
+                // Keep the body of a block at which a sealer set begins, because it may contain a recovery.
                 Some(height)
                     if column == Column::Bodies && (height == 0 || self.ledger.sealers_begin_at(height)?) => {}
                 Some(_) => batch.delete(column, key),

@@ -1,4 +1,7 @@
-//! Reading blocks, transactions, receipts, certificates, sealers and states.
+//! Reads blocks, transactions, receipts, certificates, sealer sets and states.
+//!
+//! A block above the head reads as `None`. A missing row of a committed block is an error: `Pruned` if it is older than
+//! what the ledger keeps, and otherwise `Corrupt`.
 
 use std::sync::Arc;
 
@@ -26,7 +29,8 @@ pub struct StoredBlock {
 }
 
 impl Ledger {
-    /// The header of a height; none above the head.
+    /// Returns the header at `height`, or `None` if that is above the head. Fails if the header is missing or does not
+    /// match its hash.
     pub fn header(&self, height: u64) -> Result<Option<StoredHeader>, LedgerError> {
         if let Some(RecentBlock { block: stored, .. }) = self.recent(height) {
             let Block {
@@ -50,7 +54,7 @@ impl Ledger {
         header.verify(self.inner.hash).map(Some)
     }
 
-    /// The height of a block hash; none when it is not of this chain.
+    /// Returns the height of the block with this hash, or `None` if the ledger has no such block.
     pub fn height_of(&self, hash: &B256) -> Result<Option<u64>, LedgerError> {
         let stored = self
             .inner
@@ -61,7 +65,7 @@ impl Ledger {
         Ok(height.filter(|height| self.inner.head_has_reached(*height)))
     }
 
-    /// The block of a height; none above the head.
+    /// Returns the block at `height`, or `None` if that is above the head. Fails if the block is pruned or unreadable.
     pub fn block(&self, height: u64) -> Result<Option<Arc<StoredBlock>>, LedgerError> {
         if let Some(recent) = self.recent(height) {
             return Ok(Some(recent.block));
@@ -87,7 +91,7 @@ impl Ledger {
         })))
     }
 
-    /// The block of a hash; none when it is not of this chain.
+    /// Returns the block with this hash, or `None` if the hash is unknown. Fails if the block is pruned or unreadable.
     pub fn block_by_hash(&self, hash: &B256) -> Result<Option<Arc<StoredBlock>>, LedgerError> {
         match self.height_of(hash)? {
             Some(height) => self.block(height),
@@ -95,7 +99,7 @@ impl Ledger {
         }
     }
 
-    /// The height and index of a transaction; none when no block has it.
+    /// Returns a transaction's block height and its index in that block, or `None` if the hash is unknown.
     pub fn transaction_position(&self, hash: &B256) -> Result<Option<(u64, u32)>, LedgerError> {
         let stored = self
             .inner
@@ -106,13 +110,14 @@ impl Ledger {
         Ok(position.filter(|(height, _)| self.inner.head_has_reached(*height)))
     }
 
-    /// Whether a block on the local disk has this transaction. It never asks a store.
+    /// Returns whether a block on the local disk contains this transaction. Never queries an external database.
     pub fn has_recent_transaction(&self, hash: &B256) -> Result<bool, LedgerError> {
         let stored = self.inner.storage.get_local(Column::Transactions, hash.as_slice());
         Ok(stored.during("find a transaction")?.is_some())
     }
 
-    /// A transaction with its sender; none when there is no such block or index.
+    /// Returns a transaction with its sender, or `None` if there is no such block or index. Fails if the block is
+    /// pruned or unreadable.
     pub fn transaction(&self, height: u64, index: u32) -> Result<Option<RecoveredTransaction>, LedgerError> {
         let recovered = |transaction: &Arc<Transaction>, sender: &Address| {
             let transaction = transaction.clone();
@@ -137,7 +142,8 @@ impl Ledger {
             .map(|(t, sender)| recovered(t, sender)))
     }
 
-    /// The FISCO transactions of a block as sender and randomid; the others, and their signatures and inputs, are not decoded.
+    /// Returns the sender and `randomid` (the replay protection nonce) of each FISCO-format transaction in a block,
+    /// without decoding anything else.
     pub fn random_ids(&self, height: u64) -> Result<Vec<(Address, U256)>, LedgerError> {
         let body = self.body(height)?;
         let rows = body.transactions.iter().zip(&body.senders);
@@ -148,7 +154,8 @@ impl Ledger {
         rows.filter(|(raw, _)| fisco::is_fisco(raw)).map(read).collect()
     }
 
-    /// The receipts of a height, in the order of the transactions; none above the head.
+    /// Returns a block's receipts in transaction order, or `None` if `height` is above the head. Fails if they are
+    /// pruned or unreadable.
     pub fn receipts(&self, height: u64) -> Result<Option<Arc<Vec<StoredReceipt>>>, LedgerError> {
         if let Some(recent) = self.recent(height) {
             return Ok(Some(recent.receipts));
@@ -160,7 +167,8 @@ impl Ledger {
         Ok(Some(Arc::new(receipts)))
     }
 
-    /// One receipt; none when there is no such block or index.
+    /// Returns a transaction's receipt, or `None` if there is no such block or index. Fails if it is pruned or
+    /// unreadable.
     pub fn receipt(&self, height: u64, index: u32) -> Result<Option<StoredReceipt>, LedgerError> {
         if let Some(recent) = self.recent(height) {
             return Ok(recent.receipts.get(index as usize).cloned());
@@ -177,7 +185,8 @@ impl Ledger {
         }
     }
 
-    /// As [`Ledger::receipt`] for searches, which cannot afford a block for each: a row of a store is not compared with its header.
+    /// Returns a transaction's receipt like [`Ledger::receipt`], but does not verify a receipt from an external
+    /// database against its header. Searches use this, because verification reads the whole block.
     pub fn unchecked_receipt(&self, height: u64, index: u32) -> Result<Option<StoredReceipt>, LedgerError> {
         if let Some(recent) = self.recent(height) {
             return Ok(recent.receipts.get(index as usize).cloned());
@@ -195,7 +204,7 @@ impl Ledger {
             .transpose()
     }
 
-    /// The commit certificate of a height; none for block 0 and above the head.
+    /// Returns a block's commit certificate, or `None` for block 0 and for heights above the head.
     pub fn certificate(&self, height: u64) -> Result<Option<CommitCertificate>, LedgerError> {
         if height == 0 || !self.inner.head_has_reached(height) {
             return Ok(None);
@@ -211,7 +220,8 @@ impl Ledger {
         Ok(Some(certificate))
     }
 
-    /// The sealers valid for a height, from 1 up to the one after the head; none elsewhere.
+    /// Returns the sealers that decide the block at `height`, or `None` unless `height` is between 1 and the head's
+    /// height plus one.
     pub fn sealers(&self, height: u64) -> Result<Option<SealerSet>, LedgerError> {
         let head = self.head();
         match height {
@@ -221,18 +231,19 @@ impl Ledger {
         }
     }
 
-    /// Whether a sealer set begins at this height, as it does at each recovery. The bodies of these blocks stay on the local disk.
+    /// Returns whether a new sealer set takes effect at `height`, as one does at every recovery. The bodies of such
+    /// blocks stay on the local disk.
     pub fn sealers_begin_at(&self, height: u64) -> Result<bool, LedgerError> {
         let stored = self.inner.storage.get(Column::Meta, &keys::sealers(height));
         Ok(stored.during("read the sealers")?.is_some())
     }
 
-    /// The state after the head.
+    /// Returns a read-only view of the state after the current head.
     pub fn state_latest(&self) -> StateAt {
         StateAt::new(self.inner.clone(), self.head().height)
     }
 
-    /// The state after a block.
+    /// Returns a read-only view of the state after block `height`. Fails if that state is pruned or above the head.
     pub fn state_at(&self, height: u64) -> Result<StateAt, LedgerError> {
         self.inner.require(Part::State, height)?;
         match self.head().height {
@@ -251,13 +262,14 @@ impl Ledger {
 }
 
 impl Inner {
-    /// Whether a block may be read. It is in the storage a moment before it is the head, and a client with its
-    /// receipt would find the state before it.
+    /// Returns whether the block at `height` is visible to readers. A block is stored shortly before it becomes the
+    /// head; a client that got a receipt in that interval would still see the previous state.
     fn head_has_reached(&self, height: u64) -> bool {
         height <= self.head.read().height
     }
 
-    /// The stored header of a height, unverified; none above the head, an error where one is missing below it.
+    /// Reads a header without verifying its hash. Returns `None` above the head, and fails if a committed block's
+    /// header is missing.
     pub(crate) fn header_record(&self, height: u64) -> Result<Option<StoredHeader>, LedgerError> {
         if !self.head_has_reached(height) {
             return Ok(None);
@@ -279,7 +291,7 @@ impl Inner {
         BodyRecord::read(height, &stored)
     }
 
-    /// All receipts of a block, which has this many.
+    /// Reads all `count` receipts of the block at `height`. Fails if one is missing.
     pub(super) fn read_receipts(&self, height: u64, count: u32) -> Result<Vec<StoredReceipt>, LedgerError> {
         let mut receipts = Vec::with_capacity(count as usize);
         for (index, entry) in (0..count).zip(self.storage.iterate(Column::Receipts, &keys::position(height, 0))) {

@@ -1,4 +1,4 @@
-//! The newest blocks, decoded: what clients ask for right after a commit.
+//! An in-memory cache of the newest blocks and their receipts, which clients request right after a commit.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -6,12 +6,13 @@ use std::sync::Arc;
 use super::StoredBlock;
 use crate::records::StoredReceipt;
 
-/// Blocks kept at most.
+/// The maximum number of cached blocks.
 const BLOCKS_MAX: usize = 16;
-/// Encoded bytes of kept blocks and receipts at most; decoded they take about three times as much.
+/// The maximum encoded size of the cached blocks and receipts, in bytes. Decoded, they take about three times as much
+/// memory.
 const BYTES_MAX: usize = 4 << 20;
 
-/// A ring of the newest blocks.
+/// A bounded cache of the newest blocks, in height order.
 #[derive(Debug, Default)]
 pub(super) struct RecentBlocks {
     blocks: VecDeque<RecentBlock>,
@@ -35,7 +36,7 @@ impl RecentBlocks {
         }
     }
 
-    /// Heights follow each other, so that a height is a place.
+    /// Returns the block at `height` if it is cached. Cached heights are consecutive, so no search is needed.
     pub(super) fn get(&self, height: u64) -> Option<&RecentBlock> {
         let first = self.blocks.front()?.block.block.height();
         self.blocks.get(usize::try_from(height.checked_sub(first)?).ok()?)

@@ -11,11 +11,11 @@ use crate::error::StorageResultExt;
 use crate::storage::{Column, Storage};
 use crate::{LedgerError, keys, records};
 
-/// The state after one block. It stays what it is, whatever is committed meanwhile. Cloning shares.
+/// A read-only view of the state after one block, unaffected by later commits. Cloning is cheap.
 ///
-/// Reads take the latest value first and ask afterwards whether a later block may have been written by then; only if
-/// so, the history tells the value before it. A block's values and their history are written together, so no order of
-/// a read and a commit can give a value of another height.
+/// A read first fetches the latest value and then checks whether a later block may have been written. If so, it looks
+/// in the history for the value that was replaced. Values and their history are written atomically, so a read that
+/// races with a commit still gets the value of its own height.
 #[derive(Clone, Debug)]
 pub struct StateAt {
     inner: Arc<Inner>,
@@ -27,7 +27,7 @@ impl StateAt {
         Self { inner, height }
     }
 
-    /// The block this is the state after.
+    /// Returns the height of the last block whose changes this state includes.
     pub const fn height(&self) -> u64 {
         self.height
     }
@@ -54,7 +54,7 @@ impl StateAt {
         Ok(value)
     }
 
-    /// The stored bytes of a state key at this height; none is empty.
+    /// Returns the encoded value of an account or slot at this view's height. It is empty if there was no value.
     fn value(&self, column: Column, key: &[u8]) -> Result<Vec<u8>, LedgerError> {
         let latest = self.engine().get(column, key).during("read the state")?;
         if self.inner.writing_height.load(Ordering::SeqCst) <= self.height {
@@ -66,7 +66,7 @@ impl StateAt {
             .engine()
             .seek(Column::History, &from, &prefix)
             .during("read the history of the state")?;
-        // Pruning may have overtaken this reader, and then the seek has passed over the value.
+        // Pruning may have deleted the history row since this view was created, in which case the seek missed it.
         self.inner.require(Part::State, self.height)?;
         Ok(replaced.map_or_else(|| latest.unwrap_or_default(), |(_, before)| before.into_vec()))
     }

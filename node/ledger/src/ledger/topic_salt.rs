@@ -1,7 +1,8 @@
-//! The secret by which a ledger turns topics into keys of its index of logs (ADR 0096).
+//! The secret salt with which log topics are hashed into keys of the log index (ADR 0096).
 //!
-//! An encrypted disk has its keys in the clear, and an indexed amount is easily guessed. Every ledger has a salt, because a backup or a store
-//! may later fill an encrypted disk with its rows.
+//! Disk encryption leaves database keys in the clear, and a topic such as an amount is easy to guess from an unsalted
+//! hash. Unencrypted ledgers have a salt too, because their rows may later reach an encrypted disk through a backup or
+//! an external database.
 
 use althing_types::{B256, HashFn};
 
@@ -11,6 +12,7 @@ use crate::{LedgerError, keys};
 
 #[derive(Clone, Copy)]
 pub(super) struct TopicSalt {
+    /// A ledger's secret salt, with the hash function that turns log topics into index keys.
     pub(super) salt: [u8; 16],
     hash: HashFn,
 }
@@ -22,7 +24,7 @@ impl std::fmt::Debug for TopicSalt {
 }
 
 impl TopicSalt {
-    /// A random one, unless one is given.
+    /// Creates a salt from the `given` bytes, or from random bytes if there are none.
     pub(super) fn new(given: Option<[u8; 16]>, hash: HashFn) -> Result<Self, getrandom::Error> {
         let mut salt = given.unwrap_or_default();
         if given.is_none() {
@@ -31,7 +33,7 @@ impl TopicSalt {
         Ok(Self { salt, hash })
     }
 
-    /// None if the row is damaged.
+    /// Decodes a stored salt. Returns `None` if its length or checksum is wrong.
     pub(super) fn of_row(row: &[u8], hash: HashFn) -> Option<Self> {
         let salt = *row.first_chunk()?;
         Some(Self { salt, hash }).filter(|it| it.row() == row)
@@ -48,7 +50,7 @@ impl TopicSalt {
         batch.put(Column::Meta, keys::TOPIC_SALT, self.row());
     }
 
-    /// With a checksum: under a changed salt, searches would silently find nothing.
+    /// Encodes the salt with a checksum, because a corrupted salt would make log searches silently find nothing.
     fn row(&self) -> Vec<u8> {
         [&self.salt, &(self.hash)(&self.salt)[..4]].concat()
     }

@@ -1,4 +1,4 @@
-//! Hot accounts, slots and code in memory, for the execution of the next block.
+//! An in-memory cache of recently used accounts, slots and code, which speeds up the execution of the next block.
 
 use althing_types::{Account, Address, B256, Bytes, U256};
 use lru::LruCache;
@@ -6,14 +6,14 @@ use parking_lot::Mutex;
 
 use super::Layer;
 
-/// Parts with a lock each, so that threads that execute in parallel seldom wait.
+/// The number of separately locked parts of the cache. Sharding reduces contention during parallel execution.
 const SHARDS: usize = 16;
-/// Bytes an account or slot takes with its links and its place in the table.
+/// The estimated memory of one cache entry in bytes, including the overhead of the LRU list and the hash table.
 const ENTRY_BYTES: usize = 208;
-/// The share of the cache that code may take: a half.
+/// The divisor that gives the part of the cache reserved for code: 2 means half.
 const CODE_SHARE: usize = 2;
 
-/// The latest state's hot values, bounded by bytes.
+/// A size-bounded LRU cache of the accounts, slots and code of the latest state.
 pub(crate) struct StateCache {
     shards: Box<[Mutex<Shard>]>,
     entries_per_shard: usize,
@@ -21,7 +21,7 @@ pub(crate) struct StateCache {
     code_bytes_max: usize,
 }
 
-/// Values as of one height; a reader of any other height finds nothing.
+/// One separately locked part of the cache. Its values are those at `height`, and lookups for any other height miss.
 struct Shard {
     height: u64,
     accounts: LruCache<Address, Option<Account>>,
@@ -34,7 +34,7 @@ struct CodeCache {
 }
 
 impl StateCache {
-    /// An empty cache of the state at a height.
+    /// Creates an empty cache with a capacity of `bytes`, for the state at `height`.
     pub(crate) fn new(bytes: usize, height: u64) -> Self {
         let shard = |_| {
             Mutex::new(Shard {
@@ -63,7 +63,8 @@ impl StateCache {
         self.shard(address.0.0[19])
     }
 
-    /// Slots of one contract spread over the shards: many are hashes, the others are small numbers.
+    /// Returns the shard for a slot. It is chosen by the lowest byte, which spreads both hashed and small slot numbers
+    /// evenly.
     fn of_slot(&self, slot: &U256) -> Option<&Mutex<Shard>> {
         self.shard(slot.byte(0))
     }
@@ -86,7 +87,7 @@ impl StateCache {
         }
     }
 
-    /// Keeps what was read of the state at a height, unless the cache has moved on.
+    /// Caches an account that was read at `height`. Does nothing if the cache is at another height.
     pub(crate) fn insert_account(&self, height: u64, address: &Address, account: Option<Account>) {
         if let Some(mut shard) = self
             .of_account(address)
@@ -98,7 +99,7 @@ impl StateCache {
         }
     }
 
-    /// Keeps what was read of the state at a height, unless the cache has moved on.
+    /// Caches a slot that was read at `height`. Does nothing if the cache is at another height.
     pub(crate) fn insert_slot(&self, height: u64, address: &Address, slot: &U256, value: U256) {
         if let Some(mut shard) = self
             .of_slot(slot)
@@ -114,7 +115,8 @@ impl StateCache {
         self.code.lock().code.get(hash).cloned()
     }
 
-    /// Code never changes under its hash, so it has no height. The rows of tables are here too, and are often smaller than their entries.
+    /// Caches contract code or a table row under its hash, which is valid at every height. The entry's overhead is
+    /// counted too, because it often exceeds the size of a table row.
     pub(crate) fn insert_code(&self, hash: B256, code: &Bytes) {
         if code.len() > self.code_bytes_max {
             return;
@@ -133,7 +135,7 @@ impl StateCache {
         }
     }
 
-    /// Moves on to a block that is now durable.
+    /// Applies the changes of a newly committed block, and advances the cache to its height.
     pub(crate) fn advance(&self, layer: &Layer) {
         for (index, shard) in self.shards.iter().enumerate() {
             let mut shard = shard.lock();

@@ -4,11 +4,14 @@ use althing_types::{B256, HashFn};
 
 use super::Layer;
 
-/// Keeps these bytes apart from everything else the ledger hashes, and names the encoding.
+/// The domain separation tag of the state digest, which also identifies the version of its encoding.
 const DOMAIN: &[u8; 16] = b"althing.state.v1";
 
-/// `H(domain, protocol version, parent root, changed accounts, changed slots, full-state hash)`: fixed-width
-/// big-endian fields, lists with their length, sorted by key. Code is committed to by its account.
+/// Computes the state root of a group without a trie: `H(domain, protocol version, parent root, changed accounts,
+/// changed slots, full-state hash)`.
+///
+/// Fields are big-endian with a fixed width. Lists are sorted by key and prefixed with their length. Code is covered by
+/// its account's code hash.
 pub(crate) fn state_digest(hash: HashFn, protocol_version: u32, layer: &Layer, full_state: Option<B256>) -> B256 {
     let size = 128 + layer.accounts.len() * 93 + layer.slots.len() * 84;
     let mut bytes = Vec::with_capacity(size);

@@ -1,4 +1,5 @@
-//! The hash of a whole state, so that divergence of data that no transaction reads shows (ADR 0039).
+//! Divides the whole state at a height into chunks and hashes them (ADR 0039). The hash reveals differences between
+//! nodes even in data that no transaction reads.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -8,15 +9,18 @@ use crate::error::StorageResultExt;
 use crate::storage::{Column, Entries, Entry, Storage};
 use crate::{LedgerError, keys};
 
-/// Bytes gathered before they are hashed. Part of the protocol: every node cuts alike.
+/// The size in bytes at which a snapshot chunk ends. It is part of the protocol, because all nodes must produce the
+/// same chunks.
 const CHUNK_BYTES: usize = 64 * 1024;
-/// Entries of one key's history that are read in a row before a seek is cheaper.
+/// The number of one key's history rows that are read sequentially before seeking becomes cheaper.
 const STEPS_BEFORE_SEEK: usize = 32;
 const DURING: &str = "hash the whole state";
 
-/// The hash of all accounts, then all slots, as they were after block `height`, while later blocks may be committed. Entries are key and value
-/// with their lengths, by ascending key, gathered into chunks of at least 64 KiB; the result is the hash of the chunks' hashes.
-/// None when `cancelled` was set meanwhile.
+/// Hashes the whole state after block `height`, or returns `None` if cancelled. Later blocks may be committed
+/// concurrently.
+///
+/// Accounts and then slots are encoded in key order as length-prefixed keys and values, and divided into chunks of
+/// about 64 KiB. The result is the hash of the chunks' hashes.
 pub(crate) fn full_state_hash(
     storage: &dyn Storage,
     height: u64,
@@ -30,8 +34,10 @@ pub(crate) fn full_state_hash(
     Ok((!cancelled.load(Ordering::Relaxed)).then(|| hash(&hashes)))
 }
 
-/// Visits the chunks of the state after block `height`. The last of the accounts and the last of the slots are shorter, and may be empty.
-/// `storage` has the latest values, and `history` the rows of the history above `height`.
+/// Passes each chunk of the state after block `height` to `visit`. The last chunk of accounts and the last chunk of
+/// slots are shorter, and may be empty.
+///
+/// `storage` provides the latest values, and `history` the history rows above `height`.
 pub(crate) fn each_chunk(
     storage: &dyn Storage,
     history: &dyn Storage,
@@ -54,7 +60,8 @@ pub(crate) fn each_chunk(
     Ok(())
 }
 
-/// The chunk that begins with the key `first`, and ends before `end` or with the keys of that length.
+/// Reads one chunk of the state at `height`, from key `first` up to but excluding `end`. Without `end`, it extends to
+/// the last account or, if `first` is a slot, the last slot.
 pub(crate) fn read_chunk(
     storage: &dyn Storage,
     height: u64,
@@ -69,7 +76,7 @@ pub(crate) fn read_chunk(
     Ok(chunk)
 }
 
-/// The keys and values in a chunk, as far as it is well-formed.
+/// Iterates over the keys and values in a snapshot chunk, and ends at a malformed entry.
 pub(crate) fn chunk_entries(mut chunk: &[u8]) -> impl Iterator<Item = (&[u8], &[u8])> {
     let mut part = move || {
         let (length, rest) = chunk.split_first_chunk()?;
@@ -80,7 +87,8 @@ pub(crate) fn chunk_entries(mut chunk: &[u8]) -> impl Iterator<Item = (&[u8], &[
     std::iter::from_fn(move || Some((part()?, part()?)))
 }
 
-/// An empty value is an absent entry.
+/// Appends a length-prefixed key and value to `chunk`. An empty value means that the entry does not exist, and is
+/// skipped.
 fn add(chunk: &mut Vec<u8>, key: &[u8], value: &[u8]) {
     if value.is_empty() {
         return;
@@ -106,7 +114,7 @@ fn walk(
     } else {
         Column::Slots
     };
-    // In this order: the history then has every change that the latest values show.
+    // Open this iterator before the history's, so that the history includes every change that the latest values show.
     let latest = storage.iterate(column, first);
     let mut latest = latest.take_while(|entry| !matches!((entry, end), (Ok((key, _)), Some(end)) if key[..] >= *end));
     let mut replaced = HistoryCursor::new(history, first, end, height);
@@ -130,17 +138,18 @@ fn walk(
     Ok(())
 }
 
-/// The keys of one length that changed after a height, ascending, each with the value that it had then.
+/// A cursor over the accounts, or the slots, that changed after `height`. It yields them in key order with the values
+/// that they had at `height`.
 struct HistoryCursor<'a> {
     storage: &'a dyn Storage,
     history: Entries<'a>,
     key_bytes: usize,
-    /// Without it, the search for one chunk's keys would read the history of all later ones.
+    /// The exclusive upper bound of the keys. Without it, reading one chunk could scan the history of all later chunks.
     end: Option<&'a [u8]>,
     height: u64,
     /// The key whose history is being read.
     key: Vec<u8>,
-    /// Whether its value was returned already.
+    /// Whether the cursor has already returned a value for `key`.
     is_found: bool,
     steps: usize,
 }

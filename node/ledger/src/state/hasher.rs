@@ -1,4 +1,7 @@
-//! Hashes the whole state beside the chain: that after block n·K, for the mark in block n·K + K/5 (ADR 0039).
+//! Hashes the state of each snapshot on a background thread (ADR 0039).
+//!
+//! With a snapshot interval of K, the hash of the state after block n·K is first needed in block n·K + K/5, so the
+//! chain continues meanwhile. One scan of the state is called a *walk*.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -23,7 +26,8 @@ enum Walk {
     Done { hash: B256, is_stored: bool },
 }
 
-/// The walks of one ledger, one at a time. Dropping it ends the walk, so that the database can be opened again.
+/// Computes the hashes of a ledger's snapshots, one at a time. Dropping it cancels and joins its thread, so that the
+/// database can be reopened.
 #[derive(Debug)]
 pub(crate) struct StateHasher {
     group: GroupId,
@@ -31,7 +35,7 @@ pub(crate) struct StateHasher {
     hash: HashFn,
     snapshots: Snapshots,
     uses_thread: bool,
-    /// The latest walk and the height of its state.
+    /// The height of the latest snapshot to be hashed, and the progress of that computation.
     walk: Mutex<Option<(u64, Walk)>>,
     cancelled: Arc<AtomicBool>,
 }
@@ -55,7 +59,8 @@ impl StateHasher {
         }
     }
 
-    /// Starts the walk that a block after `head` will need, unless it runs or its result is stored.
+    /// Starts hashing the snapshot that a block after `head` will commit to, unless this has already started or the
+    /// hash is stored.
     pub(crate) fn start(&self, head: u64) {
         let Some(base) = self.snapshots.pending(head) else {
             return;
@@ -64,7 +69,7 @@ impl StateHasher {
         if walk.as_ref().is_some_and(|(of, _)| *of == base) {
             return;
         }
-        // Without a stored result or a thread, `hash_of` walks by itself and reports what fails.
+        // If there is neither a stored result nor a thread, `hash_of` computes the hash itself and reports any error.
         if let Ok(Some(hash)) = self.stored(base) {
             *walk = Some((base, Walk::Done { hash, is_stored: true }));
             return;
@@ -93,7 +98,8 @@ impl StateHasher {
         *walk = spawned.ok().map(|thread| (base, Walk::Running(thread)));
     }
 
-    /// The hash of the state after block `base`, which is committed. Waits for the walk.
+    /// Returns the hash of the whole state after the committed block `base`. Waits for the background thread, or
+    /// computes the hash itself if that has no result.
     pub(crate) fn hash_of(&self, base: u64) -> Result<B256, LedgerError> {
         let mut walk = self.walk.lock();
         let walked = match walk.take() {
@@ -119,7 +125,8 @@ impl StateHasher {
         Ok(hash)
     }
 
-    /// Adds the result of a finished walk to a block's batch, so that a restart does not repeat the walk. Never waits for one.
+    /// Adds a newly finished state hash to a block's batch, so that it is not recomputed after a restart. Does not wait
+    /// for the background thread.
     pub(crate) fn store(&self, batch: &mut Batch) {
         let mut walk = self.walk.lock();
         let is_finished = |(_, walk): &mut (u64, Walk)| matches!(walk, Walk::Running(thread) if thread.is_finished());

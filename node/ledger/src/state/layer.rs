@@ -1,4 +1,4 @@
-//! The net changes of one block that is not stored yet, with what they replace.
+//! A *layer* holds the net state changes of one uncommitted block, together with the values that they replace.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use crate::storage::{Column, Storage};
 use crate::trie::{NodeSource, Nodes};
 use crate::{LedgerError, keys, records};
 
-/// An account's change.
+/// An account before and after a block. `None` means that the account does not exist.
 #[derive(Clone, Debug)]
 pub(crate) struct AccountChange {
     pub(crate) address: Address,
@@ -18,7 +18,7 @@ pub(crate) struct AccountChange {
     pub(crate) new: Option<Account>,
 }
 
-/// A slot's change.
+/// The value of a storage slot before and after a block.
 #[derive(Clone, Debug)]
 pub(crate) struct SlotChange {
     pub(crate) address: Address,
@@ -41,7 +41,7 @@ pub(crate) struct Layer {
 }
 
 impl Layer {
-    /// The account, where this layer changes it.
+    /// Returns the account's new value if this block changes it. `Some(None)` means that the block deletes it.
     pub(crate) fn account(&self, address: &Address) -> Option<Option<Account>> {
         let at = self
             .accounts
@@ -50,7 +50,7 @@ impl Layer {
         self.accounts.get(at).map(|change| change.new)
     }
 
-    /// The slot, where this layer changes it.
+    /// Returns the slot's new value, or `None` if this block does not change it.
     pub(crate) fn slot(&self, address: &Address, slot: &U256) -> Option<U256> {
         let at = self
             .slots
@@ -59,7 +59,7 @@ impl Layer {
         self.slots.get(at).map(|change| change.new)
     }
 
-    /// How many writes committing it takes.
+    /// Returns the number of database writes needed to commit these changes.
     pub(crate) fn size(&self) -> usize {
         2 * (self.accounts.len() + self.slots.len()) + self.code.len() + self.nodes.len()
     }
@@ -97,7 +97,7 @@ impl Layer {
     }
 }
 
-/// Trie nodes of unstored blocks above those of the ledger.
+/// A source of trie nodes that looks in uncommitted blocks first, and then in the database.
 pub(crate) struct LayeredNodes<'a> {
     pub(crate) storage: &'a dyn Storage,
     pub(crate) above: &'a [Arc<Layer>],

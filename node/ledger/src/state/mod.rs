@@ -1,4 +1,7 @@
-//! The state: latest accounts and slots, the value each had before each change, and what the state root commits to.
+//! Stores the world state and computes its root.
+//!
+//! The database holds the latest value of each account and slot, and a *history* of the values that each block
+//! replaced. Any earlier state can be read from these two.
 //!
 //! ```text
 //! ChangeSet ──net (against the parent)──▶ Layer ──digest or trie──▶ state root       (prepare)

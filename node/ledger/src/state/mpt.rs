@@ -8,13 +8,13 @@ use super::layer::SlotChange;
 use crate::trie::{NodeSource, Nodes, Trie};
 use crate::{LedgerError, records};
 
-/// Applies a layer's changes to the trie of its parent: the new root and the nodes that are new.
+/// Applies a block's changes to its parent's state trie. Returns the new root and the trie nodes to store.
 pub(crate) fn trie_root(layer: &Layer, source: &dyn NodeSource, hash: HashFn) -> Result<(B256, Nodes), LedgerError> {
     let mut nodes = Nodes::new();
     let mut trie = Trie::at(layer.parent_root, source, hash);
     let mut slots = layer.slots.chunk_by(|a, b| a.address == b.address).peekable();
     let mut accounts = layer.accounts.iter().peekable();
-    // Two ascending lists, walked together: an address may stand in either or in both.
+    // Merge the two sorted lists. An address may occur in either or both.
     loop {
         let of_account = accounts.peek().map(|change| change.address);
         let of_slots = slots
@@ -41,7 +41,7 @@ pub(crate) fn trie_root(layer: &Layer, source: &dyn NodeSource, hash: HashFn) ->
     Ok((trie.seal(&mut nodes), nodes))
 }
 
-/// Reads an account's leaf.
+/// Decodes an account's leaf of the state trie.
 pub(crate) fn decode_leaf(address: &Address, leaf: &[u8]) -> Result<TrieAccount, LedgerError> {
     records::decode(|| format!("trie leaf of account {address}"), leaf)
 }

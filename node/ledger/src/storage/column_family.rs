@@ -1,35 +1,35 @@
 //! The columns of a group's database, and the column families in which RocksDB keeps them.
 
-/// A column: an ordered key space of its own.
+/// A separate, ordered key space in a group's database, comparable to a table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Column {
-    /// Format, identity, genesis document, head, sealer sets, and the index of logs.
+    /// Holds the format version, identity, genesis document, head, sealer sets, and the log and account indexes.
     Meta,
-    /// Height to header and section.
+    /// Maps a height to the block's header and section.
     Headers,
-    /// Height to transactions and senders.
+    /// Maps a height to the block's transactions and their senders.
     Bodies,
-    /// Height and index to receipt.
+    /// Maps a height and a transaction index to the receipt.
     Receipts,
-    /// Transaction hash to height and index.
+    /// Maps a transaction's hash to its block height and index.
     Transactions,
-    /// Block hash to height.
+    /// Maps a block's hash to its height.
     BlockHashes,
-    /// Height to commit certificate.
+    /// Maps a height to the block's commit certificate.
     Certificates,
-    /// Address to account, latest.
+    /// Maps an address to the account's latest value.
     Accounts,
-    /// Address and slot to value, latest.
+    /// Maps an address and a slot number to the slot's latest value.
     Slots,
-    /// Hash to code, or to a byte value such as a row of a table (ADR 0064).
+    /// Maps a hash to contract code, or to another byte string such as a table row (ADR 0064).
     Code,
-    /// Account or slot and height to the value before that height.
+    /// Maps an account or slot and a height to the value that the block at that height replaced.
     History,
-    /// Node hash to trie node; groups with `state: MPT` only.
+    /// Maps a hash to a trie node. Used only by groups with `state: MPT`.
     Trie,
-    /// Height to the net changes of that block; with a store only.
+    /// Maps a height to the block's net changes. Used only by groups with an external database.
     Changes,
-    /// The records of the vote log; in a store only.
+    /// Holds the records of the vote log. Used only in an external database.
     Votes,
 }
 
@@ -52,7 +52,7 @@ impl Column {
         Self::Votes,
     ];
 
-    /// The name of its table or collection in a store; part of the format.
+    /// Returns the column's name in an external database. The names are part of the storage format.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Meta => "meta",
@@ -72,7 +72,8 @@ impl Column {
         }
     }
 
-    /// The family that holds it, and the byte with which its keys begin there; part of the format.
+    /// Returns the RocksDB column family that holds this column, and the byte that prefixes its keys there. Both are
+    /// part of the storage format.
     pub(super) const fn place(self) -> (Family, u8) {
         match self {
             Self::Meta => (Family::State, b'm'),
@@ -117,10 +118,10 @@ impl Family {
         Self::History,
     ];
 
-    /// The name on disk; part of the format.
+    /// Returns the column family's name in RocksDB. The names are part of the storage format.
     pub(super) const fn name(self) -> &'static str {
         match self {
-            // Every database has this one.
+            // RocksDB always creates this family.
             Self::State => "default",
             Self::Hashes => "hashes",
             Self::Headers => "headers",
@@ -131,12 +132,12 @@ impl Family {
         }
     }
 
-    /// Whether readers ask for exact keys that may be absent, so that a Bloom filter pays.
+    /// Returns whether the family gets point lookups of keys that may be absent, which makes a Bloom filter worthwhile.
     pub(super) const fn is_looked_up(self) -> bool {
         matches!(self, Self::State | Self::Hashes)
     }
 
-    /// Whether the values are mostly hashes, which no compression shrinks.
+    /// Returns whether the family's data consists mostly of hashes, which do not compress.
     pub(super) const fn is_incompressible(self) -> bool {
         matches!(self, Self::Hashes)
     }

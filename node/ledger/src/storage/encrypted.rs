@@ -9,7 +9,8 @@ use crate::{Cipher, keys};
 /// The key in [`Column::Meta`] of the row that marks an encrypted storage. It is the first key, and readers begin after it.
 const MARKER: &[u8] = b"";
 
-/// The storage, through `cipher` if there is one. Refuses rows that were written otherwise, so that no folder gets both kinds.
+/// Wraps `disk` so that its values are encrypted with `cipher`, or returns it unchanged if there is no cipher. Fails if
+/// the existing data was written with another key or setting, so that a folder never holds a mixture.
 pub(super) fn through(cipher: Option<&Cipher>, disk: Arc<dyn Storage>) -> Result<Arc<dyn Storage>, StorageError> {
     let refuse = |why: &str| {
         Err(StorageError::Key(format!(
@@ -55,12 +56,14 @@ fn after_marker(column: Column, from: &[u8]) -> &[u8] {
     }
 }
 
-/// The format's number is not encrypted, so that every program can refuse one that it does not know.
+/// Returns whether a row is stored unencrypted. Only the format version is, so that any release can reject a format
+/// that it does not know.
 fn is_clear(column: Column, key: &[u8]) -> bool {
     column == Column::Meta && key == keys::FORMAT
 }
 
-/// The context of a value, so that it cannot be moved to another row.
+/// Returns the associated data for encrypting a row's value. It names the column and key, so the ciphertext cannot be
+/// moved to another row.
 fn place(column: Column, key: &[u8]) -> Vec<u8> {
     [column.name().as_bytes(), b"/", key].concat()
 }

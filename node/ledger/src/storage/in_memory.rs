@@ -1,4 +1,4 @@
-//! The engine of tests and the simulator: the same order and atomicity, no disk.
+//! An in-memory storage for tests and the simulator, with the same ordering and atomicity as one on disk.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use parking_lot::RwLock;
 use super::column_family::Column;
 use super::interface::{Batch, Entries, Entry, Storage, StorageError};
 
-/// A key in its column.
+/// A column and a key within it, which together identify a row.
 type ColumnKey = (Column, Vec<u8>);
 
 /// In-memory columns. The data is lost on drop.
@@ -17,7 +17,7 @@ pub struct InMemory {
 }
 
 impl InMemory {
-    /// An empty engine.
+    /// Creates an empty storage.
     pub fn new() -> Self {
         Self::default()
     }

@@ -11,10 +11,10 @@ pub type Entry = (Box<[u8]>, Box<[u8]>);
 /// Entries of one column, ascending by key, as they were when the iterator was made.
 pub type Entries<'a> = Box<dyn Iterator<Item = Result<Entry, StorageError>> + 'a>;
 
-/// Why an engine failed. Data is never defaulted.
+/// A failure of a storage engine. Unreadable data is always reported and never replaced by a default.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StorageError {
-    /// The engine found bytes that are not what it wrote (a checksum, a missing file).
+    /// The stored data is damaged, as shown for example by a wrong checksum or a missing file.
     #[error("the data is corrupt: {0}")]
     Corrupt(String),
     /// The disk has no room.
@@ -23,19 +23,19 @@ pub enum StorageError {
     /// The folder cannot be written.
     #[error("the folder cannot be written: {0}; give the node's user the right to write there, then restart the node")]
     ReadOnly(String),
-    /// Another process holds the folder.
+    /// Another process has locked the database folder.
     #[error("another process holds the folder: {0}; stop it, an identity runs at most once")]
     Locked(String),
-    /// The store does not answer, or is full.
+    /// The external database does not respond, or is full.
     #[error("{0}")]
     Unavailable(String),
-    /// The store's credentials, settings or contents are not accepted.
+    /// The external database cannot be used because of its credentials, settings or contents.
     #[error("{0}")]
     Refused(String),
-    /// Another process has claimed the store.
+    /// Another process has taken over the external database, so this one may no longer write to it.
     #[error("{0}")]
     Fenced(String),
-    /// The data are not encrypted as this node encrypts. They are intact.
+    /// The data is intact, but does not match this node's encryption key or setting.
     #[error("{0}")]
     Key(String),
     /// Anything else the engine reports.
@@ -45,45 +45,48 @@ pub enum StorageError {
 
 /// Opens the storages of all groups of a process, and owns the memory that they share.
 pub trait Engine: Send + Sync + std::fmt::Debug {
-    /// Creates whatever is missing in an existing folder.
+    /// Opens the database in an existing folder, and creates it there if necessary.
     fn open(&self, folder: &Path) -> Result<Arc<dyn Storage>, StorageError>;
 
-    /// The size of the cache that its storages share.
+    /// Returns the size in bytes of the read cache that all storages of this engine share.
     fn cache_bytes(&self) -> usize;
 
-    /// Enlarges that cache to at least this size. It never shrinks, because another group may have asked for its size.
+    /// Enlarges the shared read cache to at least `bytes`. It never shrinks, because another group may need the current
+    /// size.
     fn grow_cache(&self, bytes: usize);
 
-    /// The file system that holds its folders.
+    /// Returns the file system that holds the engine's folders.
     fn files(&self) -> Arc<dyn FileSystem>;
 }
 
-/// The data of one group. `tests/it/engines.rs` checks every implementation.
+/// An ordered key-value database that holds one group's data. `tests/it/engines.rs` checks every implementation.
 pub trait Storage: Send + Sync + std::fmt::Debug {
-    /// The value of a key.
+    /// Returns the value of `key`, or `None` if there is no such row.
     fn get(&self, column: Column, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError>;
 
-    /// As [`Storage::get`], but never over a network: a local copy does not find the rows beyond its horizon.
+    /// Returns the value of `key` without using the network. Unlike [`Storage::get`], it does not find old rows that
+    /// only an external database still has.
     fn get_local(&self, column: Column, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
         self.get(column, key)
     }
 
-    /// The entries from a key on, itself included; later writes do not show.
+    /// Iterates in key order over the entries at or after `from`. The iterator does not see later writes.
     fn iterate<'a>(&'a self, column: Column, from: &[u8]) -> Entries<'a>;
 
-    /// The first entry at or after `from` whose key starts with `prefix`.
+    /// Returns the first entry at or after `from` whose key starts with `prefix`.
     fn seek(&self, column: Column, from: &[u8], prefix: &[u8]) -> Result<Option<Entry>, StorageError>;
 
     /// Writes a batch atomically; returns when it is durable.
     fn write(&self, batch: Batch) -> Result<(), StorageError>;
 
-    /// Returns the disk space of the rows that were deleted from `from` to `to`, both included. It may take long, and blocks no other call.
+    /// Frees the disk space of deleted rows with keys in `from..=to`. This may take a long time, but does not block
+    /// other calls.
     fn reclaim(&self, _column: Column, _from: &[u8], _to: &[u8]) -> Result<(), StorageError> {
         Ok(())
     }
 }
 
-/// Writes that happen together or not at all.
+/// A list of writes that are applied atomically.
 #[derive(Clone, Debug, Default)]
 pub struct Batch {
     pub(super) operations: Vec<Operation>,
@@ -98,14 +101,14 @@ pub struct Operation {
 }
 
 impl Batch {
-    /// An empty batch with room for this many writes.
+    /// Creates an empty batch with capacity for this many writes.
     pub fn with_capacity(writes: usize) -> Self {
         Self {
             operations: Vec::with_capacity(writes),
         }
     }
 
-    /// Sets a key.
+    /// Adds a write that sets `key` to `value`.
     pub fn put(&mut self, column: Column, key: impl Into<Vec<u8>>, value: impl Into<Vec<u8>>) {
         self.operations.push(Operation {
             column,
@@ -114,7 +117,7 @@ impl Batch {
         });
     }
 
-    /// Removes a key.
+    /// Adds a write that deletes `key`.
     pub fn delete(&mut self, column: Column, key: impl Into<Vec<u8>>) {
         self.operations.push(Operation {
             column,
@@ -128,17 +131,17 @@ impl Batch {
         self.operations.retain(keep);
     }
 
-    /// Its writes, in order.
+    /// Returns the writes in the order in which they were added.
     pub fn operations(&self) -> &[Operation] {
         &self.operations
     }
 
-    /// How many writes it holds.
+    /// Returns the number of writes in the batch.
     pub fn len(&self) -> usize {
         self.operations.len()
     }
 
-    /// Whether it holds none.
+    /// Returns whether the batch has no writes.
     pub fn is_empty(&self) -> bool {
         self.operations.is_empty()
     }
@@ -178,7 +181,7 @@ impl<W: FnMut(Batch) -> Result<(), StorageError>> Batches<W> {
         }
     }
 
-    /// Writes what is left.
+    /// Writes the buffered operations, if there are any.
     pub(crate) fn flush(&mut self) -> Result<(), StorageError> {
         self.bytes = 0;
         if self.batch.is_empty() {

@@ -1,6 +1,10 @@
-//! The one owner of the disk: ordered columns of bytes, read concurrently, written in atomic synced batches.
+//! The key-value layer below the ledger: ordered columns of bytes, which are read concurrently and written in atomic
+//! batches.
 //!
-//! Invariant: a batch is on disk as a whole when [`Storage::write`] returns, or not at all.
+//! An `Engine` opens one `Storage` for each group. Nodes use RocksDB, optionally with encryption, and tests can use
+//! `InMemory`. `Store` is the interface to an external database.
+//!
+//! Invariant: a batch is stored completely or not at all, and is durable when [`Storage::write`] succeeds.
 
 mod column_family;
 mod encrypted;
@@ -24,7 +28,8 @@ use althing_types::config::{GroupConfig, StorageEngine};
 use crate::Cipher;
 use crate::files::FileSystem;
 
-/// The engines of a process. No other place turns a setting into an engine.
+/// The process's storage engine and its optional encryption. This is the only code that selects an engine from the
+/// configuration.
 #[derive(Clone, Debug)]
 pub struct Engines {
     local: Arc<dyn Engine>,
@@ -32,7 +37,7 @@ pub struct Engines {
 }
 
 impl Default for Engines {
-    /// RocksDB without encryption.
+    /// Returns RocksDB without encryption.
     fn default() -> Self {
         Self::new(Arc::new(RocksDb::default()), None)
     }
@@ -44,17 +49,19 @@ impl Engines {
         Self { local, cipher }
     }
 
-    /// Engines whose storages encrypt their values.
+    /// Returns RocksDB with all values encrypted by `cipher`.
     pub fn encrypted(cipher: Cipher) -> Self {
         Self::new(Arc::new(RocksDb::default()), Some(cipher))
     }
 
-    /// The cipher for the node's other files that hold parts of a ledger. None if the node does not encrypt.
+    /// Returns the cipher, which also encrypts ledger data outside the database, such as the vote log. Returns `None`
+    /// if encryption is off.
     pub const fn cipher(&self) -> Option<&Cipher> {
         self.cipher.as_ref()
     }
 
-    /// The engine of the local disk, which with a store holds the copy. Also applies the group's `[storage]` settings to the engine.
+    /// Applies a group's `[storage]` cache size, and returns the engine for the local disk. With an external database,
+    /// this engine holds the local copy.
     pub fn select(&self, config: &GroupConfig) -> &dyn Engine {
         match config.storage {
             StorageEngine::RocksDb | StorageEngine::PostgreSql | StorageEngine::MongoDb => {

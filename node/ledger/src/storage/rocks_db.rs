@@ -14,26 +14,29 @@ use super::column_family::{Column, Family};
 use super::interface::{Batch, Engine, Entries, Entry, Storage, StorageError};
 use crate::files::{FileSystem, OsFileSystem};
 
-/// Bytes of one column family's write buffer before it is flushed.
+/// The size in bytes at which a column family's write buffer is flushed.
 const WRITE_BUFFER_BYTES: usize = 8 << 20;
-/// Bytes a write buffer grows by; small, so that idle families cost little.
+/// The allocation step of a write buffer, in bytes. It is small so that idle column families use little memory.
 const ARENA_BLOCK_BYTES: usize = 64 << 10;
-/// Bytes of a data block.
+/// The size of a data block in RocksDB's table files, in bytes.
 const BLOCK_BYTES: usize = 8 << 10;
 /// Bits of Bloom filter per key: about 1 % of absent keys cost a read.
 const BLOOM_BITS: f64 = 10.0;
-/// Files one group keeps open.
+/// The maximum number of files that one group's database keeps open.
 const OPEN_FILES: i32 = 256;
 /// Bytes of write-ahead log after which the oldest family is flushed; bounds the replay at open.
 const WAL_BYTES: u64 = 48 << 20;
-/// Bytes of that log which may outlast a reclaim. Flushing each time would leave many tiny files in the families that never merge theirs.
+/// The size in bytes of the write-ahead log above which `reclaim` also flushes all column families. Flushing every time
+/// would leave many tiny files in families whose files are never merged.
 const WAL_SPARED_BYTES: u64 = 8 << 20;
-/// Bytes of blocks, indexes and filters that were read from disk, unless a group asks for more.
+/// The initial size in bytes of the shared cache of data blocks, indexes and filters. A group's settings can enlarge
+/// it.
 const CACHE_BYTES: usize = 32 << 20;
-/// Bytes of the write buffers of all groups.
+/// The total size of the write buffers of all groups, in bytes.
 const ALL_WRITE_BUFFERS_BYTES: usize = 32 << 20;
 
-/// All databases share its cache and write buffers, so that many groups take the memory of one.
+/// The RocksDB storage engine. All groups' databases share one cache and one write buffer budget, so more groups need
+/// little more memory.
 pub struct RocksDb {
     cache: Cache,
     cache_bytes: Mutex<usize>,
@@ -86,7 +89,8 @@ impl Engine for RocksDb {
     }
 }
 
-/// The families that a newer format has added. RocksDB opens all or none, and the format must be read to be refused by its number.
+/// Returns the column families in `folder` that this release does not know. RocksDB requires all families to be opened,
+/// and a newer database must be opened to report its format version.
 fn later_families(folder: &Path) -> impl Iterator<Item = ColumnFamilyDescriptor> {
     // A new folder has no list, and any other fault shows when the database is opened.
     let found = DB::list_cf(&Options::default(), folder).unwrap_or_default().into_iter();
@@ -98,7 +102,8 @@ fn later_families(folder: &Path) -> impl Iterator<Item = ColumnFamilyDescriptor>
     })
 }
 
-/// RocksDB would create an empty database beside another engine's files. Its own folder has one of these from the first write on.
+/// Returns whether `folder` has files but is not a RocksDB database, which always has `LOCK` or `CURRENT`. RocksDB
+/// would silently create an empty database beside another engine's files.
 fn is_foreign(folder: &Path) -> bool {
     let mut entries = folder.read_dir().into_iter().flatten().flatten();
     entries.any(|entry| entry.path().is_file()) && !["LOCK", "CURRENT"].iter().any(|own| folder.join(own).exists())
@@ -117,7 +122,7 @@ impl Database {
             .ok_or_else(|| StorageError::Corrupt(format!("no column family {name}")))
     }
 
-    /// The entries at or after `from` whose keys start with `prefix`.
+    /// Iterates over the entries at or after `from` whose keys start with `prefix`.
     fn entries<'a>(&'a self, column: Column, from: &[u8], prefix: &[u8]) -> Entries<'a> {
         let handle = match self.handle(column) {
             Ok(handle) => handle,
@@ -167,7 +172,7 @@ fn database_options(shared: &RocksDb, folder: &Path) -> Result<Options, StorageE
 fn logger(folder: &Path) -> InfoLogger {
     let folder = folder.to_owned();
     InfoLogger::new_callback_logger(LogLevel::Warn, move |level, text| {
-        // The options arrive whatever the level.
+        // RocksDB logs its options regardless of the configured level.
         if matches!(level, LogLevel::Warn | LogLevel::Error | LogLevel::Fatal) {
             tracing::warn!(folder = %folder.display(), "RocksDB: {}", text.trim_end());
         }
@@ -202,7 +207,8 @@ fn family_options(family: Family, shared: &RocksDb) -> Options {
     options
 }
 
-/// RocksDB gives a class and a text; the causes a person can mend are told apart by the system's words in the text.
+/// Converts a RocksDB error. Its kind is too coarse, so causes that an administrator can fix, such as a full disk, are
+/// recognised by the message text.
 fn engine_error(error: rocksdb::Error) -> StorageError {
     let kind = error.kind();
     let text = error.into_string();
@@ -277,7 +283,7 @@ fn wal_bytes(folder: &Path) -> u64 {
     logs.filter_map(|file| file.metadata().ok()).map(|it| it.len()).sum()
 }
 
-/// The smallest key above every key with this prefix; none when there is no such key.
+/// Returns the smallest key that is greater than every key with this prefix, or `None` if there is none.
 fn after_prefix(prefix: &[u8]) -> Option<Vec<u8>> {
     let last = prefix.iter().rposition(|byte| *byte != 0xff)?;
     let mut bound = prefix.get(..=last)?.to_vec();

@@ -1,44 +1,49 @@
-//! The interface of a store: the place of one group of one node in a database server.
+//! The interface to a *store*: the part of an external database that holds one group of one node.
 //!
-//! An engine provides ordered columns and one conditional transaction. It neither retries nor interprets an owner record, so that the rules of
-//! fencing exist once.
+//! An implementation provides ordered columns and a write that is conditional on an *owner record*. It neither retries
+//! writes nor interprets that record, so the fencing rules are implemented only once, in `crate::store`.
 
 use super::column_family::Column;
 use super::interface::{Batch, Entry, StorageError};
 
-/// Blocks and votes have an owner record each, so that a vote never waits for a block.
+/// One of the two independent streams of writes to an external database. Each has its own owner record, so that a vote
+/// never waits for a block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Lane {
     Blocks,
     Votes,
 }
 
-/// An owner record. Each write replaces it with one that differs from all earlier ones.
+/// The fencing token that identifies the process allowed to write to an external database. Each write replaces it with
+/// a value that differs from all earlier ones.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Owner {
-    /// Raised by each claim; below 2^63.
+    /// A number that increases whenever a process claims the database. It is below 2^63.
     pub epoch: u64,
-    /// Raised by each write; below 2^63.
+    /// A number that increases with each write within an epoch. It is below 2^63.
     pub sequence: u64,
-    /// Tells apart two processes that claim the same epoch.
+    /// An identifier of the owning process, which distinguishes two processes that claim the same epoch.
     pub holder: String,
 }
 
-/// A server that passed [`Store::check`].
+/// The identity of a database server that passed [`Store::check`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Server {
-    /// Equal for all databases that fail together.
+    /// An identifier of the server or cluster. Databases with the same identifier fail together.
     pub id: String,
 }
 
-/// Why a store failed. The texts say what to do, and hold no credentials.
+/// A failure of an external database. The messages include a remedy and never contain credentials.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StoreError {
-    /// No answer in time, no primary, or no room. **A write may have happened, may still happen, and may be visible without being
-    /// durable.** A later write that succeeds in the same lane settles all three.
+    /// The server timed out, has no primary, or is full.
+    ///
+    /// **A write may have happened, may still happen, or may be visible without being durable.** A later successful
+    /// write in the same lane resolves this uncertainty.
     #[error("{0}")]
     Unavailable(String),
-    /// Credentials, rights or settings that a person must change. A write is as uncertain as after `Unavailable`.
+    /// An administrator must change the credentials, privileges or settings. The outcome of a write is unknown, as
+    /// after `Unavailable`.
     #[error("{0}")]
     Refused(String),
     /// The owner record is not the expected one. Nothing was written.
@@ -55,29 +60,36 @@ impl From<StoreError> for StorageError {
     }
 }
 
-/// Every call blocks for a bounded time, connects anew if it must, and may come from any thread, also from one of a tokio runtime. Reads and
-/// the two lanes do not wait for each other. Reads see every write that has returned.
+/// An external database that holds the ledger and vote log of one group of one node.
+///
+/// Every call blocks for a bounded time and reconnects if necessary. It may be made from any thread, including those of
+/// a tokio runtime. Reads, block writes and vote writes do not wait for each other, and reads see every write that has
+/// returned.
 pub trait Store: Send + Sync + std::fmt::Debug {
-    /// Hosts and ports, without credentials.
+    /// Returns the server's hosts and ports, without credentials.
     fn address(&self) -> String;
 
-    /// Refuses settings that can lose a commit. Changes nothing.
+    /// Verifies that the server's settings cannot lose a committed write, and returns its identity. Changes nothing.
     fn check(&self) -> Result<Server, StoreError>;
 
     /// Creates the tables that are missing. Before that, reads find nothing.
     fn create(&self) -> Result<(), StoreError>;
 
-    /// The owner record; none before the lane's first write.
+    /// Returns the record of which process owns `lane`, or `None` before the lane's first write.
     fn owner(&self, lane: Lane) -> Result<Option<Owner>, StoreError>;
 
-    /// Replaces the owner record `from` with `to` and applies `batch`, in one transaction. Returns when that survives the loss of a server.
-    /// A value may have 64 MiB.
+    /// Replaces the owner record `from` with `to` and applies `batch`, in one transaction. Returns once the transaction
+    /// would survive the loss of a server. Values may be up to 64 MiB.
+    ///
+    /// # Errors
+    ///
+    /// Returns `OwnerChanged`, and writes nothing, if the current record is not `from`.
     fn write(&self, lane: Lane, from: Option<&Owner>, to: &Owner, batch: &Batch) -> Result<(), StoreError>;
 
-    /// The value of a key.
+    /// Returns the value of `key`, or `None` if there is no such row.
     fn get(&self, column: Column, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError>;
 
-    /// The first entries at or after `from` whose keys start with `prefix`, ascending: at most `limit`, and fewer once they exceed 16 MiB.
-    /// Only an empty page means that there are no more.
+    /// Returns up to `limit` entries at or after `from` whose keys start with `prefix`, in key order. A page ends early
+    /// once it exceeds 16 MiB, so only an empty page means that there are no more.
     fn scan(&self, column: Column, from: &[u8], prefix: &[u8], limit: usize) -> Result<Vec<Entry>, StoreError>;
 }

@@ -1,4 +1,8 @@
-//! The row of [`Column::Changes`]: all that a block wrote under keys that do not begin with its height.
+//! The per-block record in [`Column::Changes`], which lists the rows that a block wrote under keys that do not begin
+//! with its height.
+//!
+//! It allows those rows to be dropped from the local copy, or written again to an external database that has lost the
+//! block.
 
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 use althing_crypto::Suite;
@@ -11,19 +15,20 @@ use crate::storage::Batches;
 use crate::storage::{Batch, Column, Storage, StorageError};
 use crate::{LedgerError, keys};
 
-/// The net changes of one block. A block that was uploaded into the store has no such row.
+/// The state, metadata, code and trie nodes that one block wrote. Blocks that were committed before the ledger moved
+/// into an external database have no such record.
 #[derive(Clone, Debug, Default, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Changes {
-    /// Accounts, then slots, each by ascending key.
+    /// The changed accounts followed by the changed slots, each in key order.
     pub state: Vec<StateChange>,
     pub meta: Vec<MetaRow>,
-    /// The keys that it wrote in [`Column::Code`].
+    /// The keys that the block wrote in [`Column::Code`].
     pub code: Vec<B256>,
-    /// The keys that it wrote in [`Column::Trie`].
+    /// The keys that the block wrote in [`Column::Trie`].
     pub nodes: Vec<B256>,
 }
 
-/// An account or a slot, with its stored bytes before and after the block. No bytes are no row.
+/// The encoded value of an account or slot before and after a block. An empty value means that the row does not exist.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct StateChange {
     pub key: Bytes,
@@ -47,13 +52,14 @@ pub(super) const fn state_column(key: &[u8]) -> Column {
 }
 
 impl Changes {
+    /// Decodes the stored changes of the block at `height`. Fails if the row is corrupt.
     pub fn read(height: u64, row: &[u8]) -> Result<Self, LedgerError> {
         records::decode(|| format!("changes of block {height}"), row)
     }
 
-    /// Adds the row to the batch of a block.
+    /// If `batch` commits a new block, derives that block's `Changes` from it and appends them to it.
     pub(super) fn add_to(batch: &mut Batch) {
-        // A migration, a snapshot and old blocks write headers too.
+        // Migrations, snapshots and backfills write headers too, but commit no new block.
         if !writes_record(batch, keys::HEAD)
             || writes_record(batch, keys::OLDEST)
             || writes_record(batch, keys::MIGRATION)
@@ -89,7 +95,7 @@ impl Changes {
         }
     }
 
-    /// The entries of the index of logs.
+    /// Returns the rows that the block added to the log and account indexes.
     pub(super) fn index(&self) -> impl Iterator<Item = &MetaRow> {
         self.meta.iter().filter(|row| keys::indexed_height(&row.key).is_some())
     }
@@ -100,7 +106,7 @@ impl Changes {
         }
     }
 
-    /// Adds a block's certificate, its receipts and its entries in all indexes.
+    /// Adds a block's certificate and receipts, read from `source`, and all its index rows to `batch`.
     pub(super) fn put_results(
         &self,
         source: &dyn Storage,
@@ -128,7 +134,7 @@ impl Changes {
     }
 }
 
-/// The batch that wrote a block, rebuilt from the disk, and the block's header.
+/// Reconstructs from `source` the batch that committed the block at `height`, and returns it with the block's header.
 pub(super) fn block_batch(
     source: &dyn Storage,
     suite: &dyn Suite,
@@ -172,7 +178,8 @@ pub(super) fn writes_record(batch: &Batch, key: &[u8]) -> bool {
         .any(|it| it.column == Column::Meta && it.key == key)
 }
 
-/// Writes the history of the blocks above `height` to `target`, from their changes. Returns false if the first of them has no such row.
+/// Rebuilds the state history of the blocks above `height` in `target`, from their `Changes` records. Returns false if
+/// the first of these blocks has no such record.
 pub(crate) fn copy_history(store: &dyn Storage, height: u64, target: &dyn Storage) -> Result<bool, StorageError> {
     let first = keys::height(height + 1);
     if store.get(Column::Changes, &first)?.is_none() {

@@ -1,4 +1,5 @@
-//! A store between its claim and the start of its group.
+//! The last phase of opening an external database: this process has exclusive write access, but the group has not
+//! started yet.
 
 use std::sync::Arc;
 
@@ -16,10 +17,11 @@ use crate::storage::{Batches, Column, Engine, Storage, StorageError};
 use crate::vote_log::Record;
 use crate::{Ledger, OpenError, VoteLog, format, keys};
 
-/// A store that no other process can write any more, and that has every block of the disk.
+/// An external database that only this process can write to, and that has every block of the local disk.
 ///
-/// If the disk [is behind](Self::is_disk_behind), the caller verifies and executes the blocks of [`Self::stored`] on [`Self::disk`], and
-/// calls [`Self::adopt`]. Then it calls [`Self::run`]. To leave the store, it builds another ledger instead, and calls [`Self::release`].
+/// If the disk [is behind](Self::is_disk_behind), the caller verifies and executes the blocks of [`Self::stored`] on
+/// [`Self::disk`], and calls [`Self::adopt`]. Then it calls [`Self::run`]. To move out of the database, it builds
+/// another ledger instead, and calls [`Self::release`].
 pub struct Claimed<'a> {
     pub(super) opening: &'a Opening<'a>,
     pub(super) link: Arc<Link>,
@@ -28,10 +30,10 @@ pub struct Claimed<'a> {
     pub(super) is_disk_behind: bool,
 }
 
-/// A claimed store with its copy.
+/// Everything that a group needs to run on an external database and its local copy.
 #[derive(Debug)]
 pub struct OpenedCopy {
-    /// For [`Ledger::open_storage`].
+    /// The storage to pass to [`Ledger::open_storage`]. It writes to both the external database and the local disk.
     pub storage: Arc<dyn Storage>,
     pub votes: Votes,
     /// The vote log's records, in the order they were appended.
@@ -69,7 +71,8 @@ impl Claimed<'_> {
         })
     }
 
-    /// Makes the ledger that was built on [`Self::disk`] the local copy. Until then, a crash leaves a disk that was empty without a ledger.
+    /// Completes a takeover by recording the ledger that was built on [`Self::disk`] as a valid local copy. After a
+    /// crash before this call, the takeover starts again.
     pub fn adopt(&self, built: &Ledger) -> Result<(), StorageError> {
         let link = &*self.link;
         if !link.disk.binding().is_copying {
@@ -79,7 +82,7 @@ impl Claimed<'_> {
         while built.due_format()?.is_some_and(|due| due <= stored_format) {
             built.migrate()?;
         }
-        // Proofs of old states read their trie nodes from the disk. A node is harmless if it has its hash.
+        // Proofs of old states read their trie nodes from the disk. A trie node that matches its hash is safe to copy.
         let mut batches = Batches::new(|batch| link.monitor.go_on().and_then(|()| link.disk.storage.write(batch)));
         for entry in link.reader.iterate(Column::Trie, &[]) {
             let (key, node) = entry?;
@@ -139,7 +142,8 @@ impl Claimed<'_> {
     }
 }
 
-/// Copies records that say which rows the store has to the disk.
+/// Copies the metadata rows with these keys from the external database to the local disk, and deletes those that the
+/// database lacks.
 pub(super) fn copy_records(link: &Link, keys: &[&[u8]]) -> Result<(), StorageError> {
     let local = &*link.disk.storage;
     let mut batches = Batches::new(|batch| local.write(batch));

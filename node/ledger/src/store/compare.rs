@@ -1,7 +1,9 @@
-//! Compares the rows of a store with those of a ledger that is built from it, while the store's node may go on writing.
+//! Verifies every row of an external database against a ledger that is rebuilt from it. The node may continue to write
+//! meanwhile.
 //!
-//! A join proves the blocks and one state. It does not read the store's indexes, senders and other states, which clients do read. So the
-//! rows that the join writes are added to a tally, and the store's rows are subtracted.
+//! Rebuilding (a *join*) verifies the blocks and one state, but not the indexes, senders and other states, which
+//! clients also read. So the rows that the join writes are added to a `Tally`, the database's rows are subtracted, and
+//! any remainder is reported.
 
 use std::borrow::Cow;
 use std::ops::RangeInclusive;
@@ -19,16 +21,17 @@ use crate::state::chunk_entries;
 use crate::storage::{Batch, Column, Entries, Entry, Storage, StorageError};
 use crate::{Ledger, keys};
 
-/// A verdict names at most this many rows.
+/// The maximum number of incorrect rows that a `Verdict` lists.
 const FINDINGS_MAX: usize = 100;
-/// The vote log changes while it is read, so only a fault that lasts for this many reads is one.
+/// The number of reads in which the vote log must be incomplete before this is reported. A running node changes the log
+/// while it is read.
 const READS_OF_VOTES: usize = 50;
 
 const MISSING: &str = "it is missing";
 const ADDED: &str = "no block has written it";
 const CHANGED: &str = "it differs from what the chain has written";
 
-/// A row that is changed, missing or added.
+/// A row of the external database that is modified, missing or unexpected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
     pub column: Column,
@@ -39,17 +42,18 @@ pub struct Finding {
 /// The result of a [`Comparison`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Verdict {
-    /// The head when the check began.
+    /// The height of the ledger when the check began.
     pub height: u64,
     /// The number of stored rows that were read.
     pub rows: u64,
     pub findings: Vec<Finding>,
-    /// Whether more rows are wrong than are named.
+    /// Whether there may be more incorrect rows than `findings` lists.
     pub is_partial: bool,
 }
 
 impl Verdict {
-    /// Returns whether an added row of the history was read in place of this account or slot, whose own row may be right.
+    /// Returns whether an unexpected history row was found that shadows this account or slot. The latest value's own
+    /// row may then be correct.
     fn hides(&self, state_key: &[u8]) -> bool {
         let history = self.findings.iter().filter(|it| it.column == Column::History);
         history
@@ -70,22 +74,24 @@ impl Verdict {
     }
 }
 
-/// A storage that records the rows of the ledger that is built in it.
+/// A storage in which a ledger is rebuilt from an external database. It records the rows written, so that they can be
+/// compared with the database's.
 #[derive(Debug)]
 pub struct Comparison {
     stored: Ledger,
     target: Arc<dyn Storage>,
-    /// The first block that the join executes.
+    /// The height of the first block that is executed, rather than copied, during the rebuild.
     first_executed: u64,
-    /// The first block for which the store has a row of changes.
+    /// The height of the first block that has a `Changes` record in the external database.
     first_changes: u64,
-    /// The blocks whose transactions the store lists by account.
+    /// The range of blocks that the external database's account index covers.
     indexed: Option<RangeInclusive<u64>>,
     tally: Mutex<Tally>,
 }
 
 impl Comparison {
-    /// Wraps the empty storage `target`, for a join from `stored` that begins with the snapshot at `base`, or at 0 with the genesis.
+    /// Wraps the empty storage `target`, in which the ledger `stored` will be rebuilt from the snapshot at height
+    /// `base`, or from the genesis if `base` is 0.
     pub fn new(stored: Ledger, target: Arc<dyn Storage>, base: u64) -> Result<Self, StorageError> {
         let first_changes = stored
             .storage()
@@ -101,7 +107,8 @@ impl Comparison {
         })
     }
 
-    /// Adds a row of the block at `height` to the tally, if both sides must have it.
+    /// Adds a row of the block at `height` to the tally, provided that both the external database and the rebuilt
+    /// ledger should have it.
     fn count(&self, side: Side, height: u64, column: Column, key: &[u8], value: &[u8]) {
         let is_executed = height >= self.first_executed;
         let is_compared = match column {
@@ -178,7 +185,8 @@ impl Comparison {
                 || naming_height(&key).filter(|height| column == Column::Meta && *height > verdict.height);
             match height_of(column, &key, &value).or_else(of_later_sealers) {
                 Some(height) if height <= verdict.height => self.count(Side::Stored, height, column, &key, &value),
-                // It was written since the check began, unless there is still no such block.
+                // The row belongs to a block committed since the check began, or is unexpected if there is still no
+                // such block.
                 Some(height) => {
                     if height > newest {
                         newest = head(store)?.map_or(0, |head| head.height);
@@ -268,7 +276,7 @@ impl Storage for Comparison {
         self.target.seek(column, from, prefix)
     }
 
-    /// Counts the rows of blocks, and stores only those that the join reads again.
+    /// Adds each block's rows to the tally, and stores only the rows that the rebuild will read again.
     fn write(&self, mut batch: Batch) -> Result<(), StorageError> {
         Changes::add_to(&mut batch);
         let unread = 1..Snapshots::first_block(self.first_executed.saturating_sub(1));

@@ -1,4 +1,5 @@
-//! The local disk, and its memory of the store.
+//! The local disk of a group that uses an external database, and the record (`Binding`) in which the disk keeps track
+//! of that database.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -13,33 +14,38 @@ use crate::storage::{Batch, Batches, Column, Storage, StorageError};
 
 const KEY: &[u8] = b"own/tie";
 
-/// How a disk is tied to a store. The default is a disk that has never had one.
+/// A local disk's persistent record of its relationship to an external database. The default describes a disk that has
+/// never used one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub(super) struct Binding {
-    /// The vote log is in the store, and the disk is only a copy.
+    /// Whether the external database holds the ledger and the vote log, so that this disk is only a copy.
     pub(super) is_bound: bool,
-    /// A takeover has not passed its checks, so the rows count for nothing.
+    /// Whether the local copy is still being built from the external database. Its rows are not valid until then.
     pub(super) is_copying: bool,
     pub(super) is_fenced: bool,
-    /// An opening has found the store restored, and its vote log is not void yet.
+    /// Whether the external database was found to have lost writes, and its outdated vote log has yet to be discarded.
     pub(super) has_lost_votes: bool,
-    /// The last claim that is known to have succeeded: its epoch, and the random number in its holder.
+    /// The epoch of this disk's last successful claim of the database. `claim` is the random number that identifies
+    /// that claim.
     pub(super) epoch: u64,
     pub(super) claim: u64,
-    /// The number of a claim whose outcome is unknown; 0 for none. It is written before the claim.
+    /// The random identifier of a claim of the database whose outcome is unknown, or 0 if there is none. It is stored
+    /// before the claim is attempted.
     pub(super) next_claim: u64,
-    /// A sequence that the lane of votes has reached under `claim`.
+    /// A sequence number that vote writes have reached under `claim`. A lower number in the database shows that it has
+    /// lost votes.
     pub(super) sequence: u64,
-    /// `[storage] restored` at the last claim.
+    /// The value of the setting `[storage] restored` when this disk last claimed the database.
     pub(super) restored: u64,
-    /// The disk has every row of the heights from this one on.
+    /// The height from which the disk has every row. Missing rows of older blocks are read from the external database.
     pub(super) floor: u64,
-    /// The lowest height that may still have rows to drop.
+    /// The lowest height whose rows may not have been dropped from the disk yet.
     pub(super) oldest: u64,
-    /// The disk has a whole ledger that is to replace the store's.
+    /// Whether the disk holds a ledger that must be uploaded to replace the one in the external database.
     pub(super) needs_upload: bool,
 }
 
+/// The local storage of a group that uses an external database, with its cached `Binding`.
 #[derive(Debug)]
 pub(super) struct Disk {
     pub(super) storage: Arc<dyn Storage>,
@@ -61,7 +67,8 @@ impl Disk {
         self.binding.lock().clone()
     }
 
-    /// It rises before rows are dropped, so a reader asks for it after its read.
+    /// Returns the height from which the disk has every row. It is raised before rows are dropped, so a reader must
+    /// check it after its read.
     pub(super) fn floor(&self) -> u64 {
         self.floor.load(Ordering::SeqCst)
     }
@@ -70,7 +77,7 @@ impl Disk {
         self.write(Batch::default(), change)
     }
 
-    /// Writes rows together with a change of the binding.
+    /// Applies `change` to the disk's `Binding` record, and writes the record atomically with `batch`.
     pub(super) fn write(&self, mut batch: Batch, change: impl FnOnce(&mut Binding)) -> Result<(), StorageError> {
         let mut binding = self.binding.lock();
         let mut changed = binding.clone();
@@ -86,7 +93,7 @@ impl Disk {
         Ok(())
     }
 
-    /// Deletes the rows of a column whose keys `is_obsolete` accepts, but never the binding.
+    /// Deletes the rows of `column` whose keys satisfy `is_obsolete`. The `Binding` record is always kept.
     pub(super) fn clear(&self, column: Column, is_obsolete: impl Fn(&[u8]) -> bool) -> Result<(), StorageError> {
         let mut batches = Batches::new(|batch| self.write(batch, |_| {}));
         for entry in self.storage.iterate(column, &[]) {
@@ -99,7 +106,8 @@ impl Disk {
     }
 }
 
-/// For a group without a store: a copy lacks the vote log, and old blocks too.
+/// Fails if `local` is the copy of an external database. A group without that database must not run on it, because a
+/// copy lacks the vote log and old blocks.
 pub fn refuse_copy(local: &dyn Storage, folder: &Path) -> Result<(), OpenError> {
     let binding = record::<Binding>(local, KEY).map_err(|source| OpenError::Storage {
         folder: folder.into(),
@@ -111,8 +119,9 @@ pub fn refuse_copy(local: &dyn Storage, folder: &Path) -> Result<(), OpenError> 
     Ok(())
 }
 
-/// Passes the claim of a store from a group's ledger to the one from a snapshot that replaces it. The next opening uploads the new ledger.
-/// Nothing changes if the old one has no store, or the new one has left it.
+/// Transfers ownership of an external database from the ledger `old` to its replacement `new`, which was built from a
+/// snapshot and is uploaded when the group next opens. Does nothing if `old` uses no external database, or `new` has
+/// moved out of it.
 pub fn inherit_claim(old: &dyn Storage, new: &dyn Storage) -> Result<(), StorageError> {
     match record::<Binding>(old, KEY)? {
         Some(binding) if binding.is_bound && record::<Binding>(new, KEY)?.is_none() => Binding {

@@ -1,4 +1,5 @@
-//! Drops the rows of old blocks from the local disk.
+//! Drops the rows of old blocks from the local copy of an external database. The *horizon* is the number of recent
+//! blocks that the copy keeps.
 
 use althing_types::Snapshots;
 
@@ -10,22 +11,26 @@ use crate::keys;
 use crate::records::{StoredHeader, StoredReceipt};
 use crate::storage::{Batch, Column, StorageError};
 
-/// Headers stay for this many blocks more: `BLOCKHASH` and proofs of life read the last 256 on the execute thread.
+/// The number of additional blocks for which headers stay on the local disk. `BLOCKHASH` and liveness attestations read
+/// the last 256 headers during execution.
 const HEADERS_KEPT: u64 = 300;
-/// The size of one batch.
+/// The maximum number of blocks that are dropped in one batch.
 const BLOCKS_MAX: u64 = 256;
 const ROWS_MAX: usize = 20_000;
 
+/// The policy that determines which recent blocks stay in the local copy of an external database.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Horizon {
-    /// `[storage] local_blocks`.
+    /// The number of recent blocks to keep on the local disk (`[storage] local_blocks`).
     pub(super) blocks: u64,
     pub(super) snapshots: Snapshots,
 }
 
 impl Horizon {
-    /// The lowest height that stays. Reading a snapshot needs the history back to its block: for its hash, and then for joining nodes and
-    /// backups. Those get as much time after the next mark as the hash has.
+    /// Returns the lowest height that must stay on the local disk.
+    ///
+    /// Hashing a snapshot, serving it and backing it up all need the state history back to its block. Once the next
+    /// snapshot is certified, readers of the previous one get as many further blocks as are allowed for hashing.
     fn first_kept(self, head: u64) -> u64 {
         let snapshots = self.snapshots;
         let served = snapshots
@@ -37,8 +42,9 @@ impl Horizon {
             .min(base.map_or(u64::MAX, |base| base + 1))
     }
 
-    /// Makes a disk with a new ledger a copy: from now on, the store answers for all of its present blocks. Their indexes and old history
-    /// are dropped at once, because no row of changes lists them.
+    /// Turns a newly built or uploaded ledger into a local copy, which relies on the external database for all blocks
+    /// up to `head`. Their indexes and old history are dropped at once, because no `Changes` record lists them for
+    /// later removal.
     pub(super) fn begin(self, disk: &Disk, head: u64, oldest: u64) -> Result<(), StorageError> {
         disk.remember(|binding| {
             binding.is_copying = false;
@@ -53,7 +59,7 @@ impl Horizon {
         disk.clear(Column::Meta, |key| keys::indexed_height(key).is_some())
     }
 
-    /// Drops one batch, and returns whether more is due.
+    /// Drops one batch of old blocks from the local disk, and returns whether more remain to be dropped.
     pub(super) fn prune(self, copy: &LocalCopy, head: u64) -> Result<bool, StorageError> {
         let first = copy.link.disk.binding().oldest;
         let kept = self.first_kept(head);
@@ -70,7 +76,8 @@ impl Horizon {
     }
 }
 
-/// After a takeover or an upload, the disk has only a part of a block's rows.
+/// Adds the deletions of one block's local rows to `batch`. After a takeover or an upload, some of these rows are
+/// already absent.
 fn drop_block(copy: &LocalCopy, height: u64, batch: &mut Batch) -> Result<(), StorageError> {
     let local = copy.local();
     let key = keys::height(height);

@@ -1,4 +1,8 @@
-//! Claims of a store, and writes under them. All rules of fencing and of unknown outcomes are here.
+//! Fencing and retries for writes to an external database.
+//!
+//! A process *claims* the database by replacing the owner records of both *lanes*, votes and blocks. Every write is
+//! conditional on its lane's record, so a former owner can no longer write. A write whose outcome is unknown is retried
+//! until one attempt succeeds or the group halts.
 
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
@@ -12,41 +16,41 @@ use super::monitor::Monitor;
 use super::reader::StoreReader;
 use crate::storage::{Batch, Lane, Owner, StorageError, Store, StoreError};
 
-/// Failures in a row that never halt a group, however long they took.
+/// The number of consecutive database failures that are tolerated however long they take.
 const FAILURES_MIN: u32 = 2;
-/// Attempts to claim a lane whose owner keeps writing.
+/// The maximum number of attempts to replace an owner record while its current owner keeps writing.
 const CLAIM_ATTEMPTS: u32 = 100;
 
-/// A store with the disk that copies it.
+/// An external database together with the local disk that holds its copy.
 #[derive(Debug)]
 pub(super) struct Link {
     pub(super) store: Arc<dyn Store>,
     pub(super) reader: StoreReader,
     pub(super) disk: Disk,
     pub(super) monitor: Arc<Monitor>,
-    /// For how long a store may fail before the group halts.
+    /// How long the external database may keep failing before the group halts.
     pub(super) patience: Duration,
     pub(super) suite: Arc<dyn Suite>,
-    /// The sequence of the last confirmed write of votes, which the disk learns only once a second.
+    /// The sequence number of the last confirmed vote write. It is saved to the local disk only once a second.
     pub(super) voted: AtomicU64,
 }
 
-/// How an owner record relates to a disk's claims.
+/// The result of comparing the external database's owner record with the claim that the local disk has recorded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Lineage {
     Own,
-    /// From before the disk's last write.
+    /// The owner record is missing or predates this disk's last write, as after a restore of the database.
     Older,
-    /// A later claim of another disk.
+    /// A process with another disk has since claimed the database.
     Other,
 }
 
-/// The right to write one lane.
+/// The exclusive right to write either blocks or votes to an external database.
 #[derive(Debug)]
 pub(super) struct Claim {
     link: Arc<Link>,
     lane: Lane,
-    /// The record of the last write that returned.
+    /// The owner record that the last successful write stored.
     owner: Owner,
 }
 
@@ -58,7 +62,7 @@ pub(super) fn fenced() -> StorageError {
     )
 }
 
-/// Each `RandomState` has keys from the operating system.
+/// Returns a non-zero random number. `RandomState` is seeded by the operating system.
 fn random() -> u64 {
     RandomState::new().hash_one(0).max(1)
 }
@@ -67,7 +71,8 @@ fn is_of_claim(owner: &Owner, claim: u64) -> bool {
     owner.holder.starts_with(&format!("{claim:016x}-"))
 }
 
-/// Judges the owner record of the lane of votes, which decides who owns a store.
+/// Determines whether `owner` is this disk's own claim, an outdated record, or another disk's later claim. `owner` is
+/// the record of the votes lane, which decides who owns the database.
 pub(super) fn lineage(binding: &Binding, owner: Option<&Owner>) -> Lineage {
     match owner {
         Some(owner) if is_of_claim(owner, binding.next_claim) => Lineage::Own,
@@ -78,9 +83,11 @@ pub(super) fn lineage(binding: &Binding, owner: Option<&Owner>) -> Lineage {
 }
 
 impl Link {
-    /// Claims the lanes of votes and of blocks from the holder of `seen`. When it returns, no earlier write can still happen.
+    /// Takes over write access from the owner `seen`, and returns the claims for votes and for blocks, in that order.
+    /// Afterwards no write of a former owner can take effect.
     ///
-    /// Epochs follow the clock, so that a claim of a restored store is still above the claims that the restore has undone.
+    /// The epoch is at least `unix_ms`, so that a claim of a restored database is still higher than the claims that the
+    /// restore erased.
     pub(super) fn claim(self: &Arc<Self>, seen: Option<&Owner>, unix_ms: u64) -> Result<(Claim, Claim), StorageError> {
         self.disk.remember(|binding| {
             if binding.next_claim == 0 {
@@ -96,7 +103,8 @@ impl Link {
         };
         let holder = |owner: Option<&Owner>| owner.map(|owner| owner.holder.clone());
         let votes = self.claim_lane(Lane::Votes, &owner, |found| Ok(holder(found) == holder(seen)))?;
-        // Asked after the record of blocks is read: of two claimants, only the one that holds the votes can take the blocks last.
+        // This is checked after the blocks' owner record is read. Of two claimants, only the one that holds the votes
+        // can thus end up with the blocks.
         let holds_votes = |_: Option<&Owner>| Ok(self.store.owner(Lane::Votes)?.as_ref() == Some(&owner));
         Ok((votes, self.claim_lane(Lane::Blocks, &owner, holds_votes)?))
     }
@@ -127,7 +135,8 @@ impl Link {
         ))
     }
 
-    /// Requires that the record which was found continues `confirmed`, which was known before the read. Otherwise it ends all writing.
+    /// Verifies that the owner record `found` still belongs to this process and is not older than `confirmed`, which
+    /// must have been known before the read. Otherwise records a fault that stops all writes.
     pub(super) fn still_own(&self, confirmed: &Owner, found: Option<Owner>) -> Result<Owner, StorageError> {
         let error = match found {
             Some(found) if found.holder == confirmed.holder && found.sequence >= confirmed.sequence => {
@@ -157,7 +166,7 @@ impl Link {
         Err(self.monitor.fail(error))
     }
 
-    /// Whether a store that has failed this often since `began` halts the group.
+    /// Returns whether the database has failed often enough, and long enough since `began`, to halt the group.
     pub(super) fn is_overdue(&self, began: Instant, failures: u32) -> bool {
         failures > FAILURES_MIN && began.elapsed() >= self.patience
     }
@@ -168,7 +177,8 @@ impl Claim {
         &self.owner
     }
 
-    /// Returns when the batch is durable. After an error it may be stored or not, and neither lane takes another.
+    /// Writes `batch` durably to the external database, retrying after failures. After an error, the batch may or may
+    /// not be stored, and no more blocks or votes can be written.
     pub(super) fn write(&mut self, batch: &Batch) -> Result<(), StorageError> {
         let link = &*self.link;
         let began = Instant::now();
@@ -178,9 +188,10 @@ impl Claim {
         let mut failures = 0;
         loop {
             link.monitor.fault().map_or(Ok(()), Err)?;
-            // Each attempt has a record of its own, so of several that are under way at most one follows `from`.
+            // Each attempt writes a different owner record, so at most one of several in flight can replace `from`.
             to.sequence += 1;
-            // A visible attempt holds the batch, but may not be durable before another write has succeeded.
+            // If an earlier attempt is visible, it has stored the batch. An empty write is still needed to be sure that
+            // it is durable.
             let rows = if from == self.owner { batch } else { &nothing };
             let error = match link.store.write(self.lane, Some(&from), &to, rows) {
                 Ok(()) => break,

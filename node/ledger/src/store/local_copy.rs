@@ -1,4 +1,5 @@
-//! The storage of a group with a store: it writes to both sides, and reads the store only for heights that the disk has dropped.
+//! The `Storage` of a group that uses an external database. Writes go to the database and then to the local disk. Reads
+//! use the database only for old blocks that the disk has dropped.
 
 use std::sync::Arc;
 
@@ -12,20 +13,21 @@ use crate::keys;
 use crate::records::StoredHeader;
 use crate::storage::{Batch, Column, Entries, Entry, Storage, StorageError};
 
+/// A storage that writes through to an external database and serves recent data from the local disk.
 #[derive(Debug)]
 pub(super) struct LocalCopy {
     pub(super) link: Arc<Link>,
-    /// Held from a block's write to the store until the disk has it too.
+    /// The right to write blocks. The lock is held until both the external database and the disk have a block.
     pub(super) blocks: Mutex<Blocks>,
 }
 
-/// The lane of blocks.
+/// Whether blocks can currently be written to the external database.
 #[derive(Debug)]
 pub(super) enum Blocks {
     Claimed(Claim),
-    /// The store may be a block ahead of the disk, until the group is opened again.
+    /// A write to the local disk failed. The external database may be one block ahead until the group is reopened.
     Failed(StorageError),
-    /// The disk is being filled with blocks that the store has.
+    /// The local disk is catching up with the external database, so writes go only to the disk.
     Joining,
 }
 
@@ -44,7 +46,8 @@ impl LocalCopy {
         &*self.link.disk.storage
     }
 
-    /// Fails at once while the store is known to be away, so that no reader's thread waits for a timeout.
+    /// Runs `read` on the external database. Fails immediately if the database is known to be unavailable, so that
+    /// readers do not wait for a timeout.
     fn ask<T>(&self, read: impl FnOnce(&dyn Storage) -> Result<T, StorageError>) -> Result<T, StorageError> {
         let monitor = &self.link.monitor;
         let answer = match monitor.silence() {
@@ -59,7 +62,7 @@ impl LocalCopy {
         Ok(StoredHeader::read(height, &row)?.verify(self.link.suite.hash_fn())?)
     }
 
-    /// A row of the store. A body is compared with its header.
+    /// Reads a row from the external database. A block body is verified against its header.
     fn stored_row(&self, column: Column, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
         let found = self.link.reader.get(column, key)?;
         if let (Column::Bodies, Some(row), Some(height)) = (column, &found, keys::leading_height(key)) {
@@ -68,7 +71,7 @@ impl LocalCopy {
         Ok(found)
     }
 
-    /// The store's receipts of one block, compared with its header.
+    /// Reads a block's receipts from the external database, and verifies them against its header.
     fn stored_receipts(&self, height: u64) -> Result<Vec<Entry>, StorageError> {
         let reader = &self.link.reader;
         let key = keys::height(height);
@@ -83,7 +86,8 @@ impl LocalCopy {
     }
 }
 
-/// The reader may be any client, which is not told the store's address or user.
+/// Converts a failed database read into an error that is safe to show to any client, without the database's address or
+/// user.
 fn unreadable(error: StorageError) -> StorageError {
     tracing::debug!("the store cannot be read: {error}");
     if let StorageError::Corrupt(why) = error {
@@ -99,7 +103,7 @@ fn unreadable(error: StorageError) -> StorageError {
 impl Storage for LocalCopy {
     fn get(&self, column: Column, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
         let found = self.local().get(column, key)?;
-        // The height of a hash is in the row that is missing.
+        // In a lookup by hash, the height is in the missing value, so assume height 0.
         let height = height_of(column, key, &keys::height(0));
         if found.is_none() && self.is_dropped(height) {
             return self.ask(|_| self.stored_row(column, key));
@@ -111,8 +115,10 @@ impl Storage for LocalCopy {
         self.local().get(column, key)
     }
 
-    /// The history is read only on the disk: the hash of the whole state needs it from a height that the horizon spares.
-    /// Receipts from the store end with their block, which is checked as a whole.
+    /// Iterates over the local disk, or over the external database if `from` belongs to a dropped block.
+    ///
+    /// The state history is always read locally, because the part needed for hashing the state is never dropped.
+    /// Receipts from the database end with their block, which is verified as a whole.
     fn iterate<'a>(&'a self, column: Column, from: &[u8]) -> Entries<'a> {
         let height = height_of(column, from, &[]).filter(|_| column != Column::History);
         if !self.is_dropped(height) {
@@ -163,7 +169,7 @@ impl Storage for LocalCopy {
         }
         blocks.claim()?.write(&batch)?;
         if writes_record(&batch, keys::OLDEST) {
-            // These are blocks from before a snapshot, which are below the floor.
+            // This batch backfills blocks from before a snapshot, which the local disk does not keep.
             batch.retain(|it| it.key == keys::OLDEST);
         }
         let written = self.local().write(batch);

@@ -1,4 +1,5 @@
-//! The work beside a running group: it watches the claims and keeps the horizon.
+//! Background work for a group that uses an external database. Once a second it checks that the database responds and
+//! still belongs to this process, and drops old blocks from the local copy.
 
 use std::sync::Arc;
 use std::thread::JoinHandle;
@@ -12,10 +13,11 @@ use super::votes::Votes;
 use crate::storage::{Lane, StorageError};
 
 const TICK: Duration = Duration::from_secs(1);
-/// A server's settings can change while it runs.
+/// The number of probes between checks of the server's durability settings, which can change while it runs.
 const PROBES_PER_CHECK: u32 = 60;
 
-/// Tests call its steps; a node gives it a thread.
+/// The background task that probes an external database and trims the local copy. A node runs it on a thread; tests
+/// call its steps directly.
 #[derive(Debug)]
 pub struct Maintenance {
     pub(super) copy: Arc<LocalCopy>,
@@ -24,14 +26,16 @@ pub struct Maintenance {
     pub(super) probes: Probes,
 }
 
+/// Counters for the periodic probes of an external database.
 #[derive(Debug, Default)]
 pub(super) struct Probes {
     since_check: u32,
-    /// The time of the first failure in a row, and their number.
+    /// The start time and length of the current series of failed probes, or `None` if the last probe succeeded.
     failing: Option<(Instant, u32)>,
 }
 
-/// Dropping it ends the thread and waits for it, so that the disk can be opened again.
+/// A handle to the thread that runs `Maintenance`. Dropping it stops and joins the thread, so that the local database
+/// can be reopened.
 #[derive(Debug)]
 pub struct MaintenanceThread {
     monitor: Arc<Monitor>,
@@ -43,11 +47,13 @@ impl Maintenance {
         &self.copy.link.monitor
     }
 
-    /// Asks for the owner records, which is how an idle process learns of its successor, of a restore and of a store that is away.
+    /// Reads the owner records and reports problems to the monitor. This lets even an idle process notice that the
+    /// database was taken over, was restored or is unreachable.
     pub fn probe(&mut self) {
         let link = Arc::clone(&self.copy.link);
         let Some(votes) = self.votes.owner() else { return };
-        // The next opening notices a restore by it. A failing disk shows at the next block.
+        // The next opening uses this number to detect a restore. A disk error can be ignored here, because the next
+        // commit reports it.
         let _ = link
             .disk
             .remember(|binding| binding.sequence = binding.sequence.max(votes.sequence));
@@ -56,7 +62,7 @@ impl Maintenance {
             .into_iter()
             .chain(blocks.map(|it| (Lane::Blocks, it)));
         let mut answered = lanes.try_for_each(|(lane, confirmed)| {
-            // A loss is the monitor's fault from here on.
+            // `still_own` itself records a lost claim in the monitor.
             let _ = link.still_own(&confirmed, link.store.owner(lane)?);
             Ok(())
         });
@@ -80,14 +86,14 @@ impl Maintenance {
         }
     }
 
-    /// Does one bounded piece of work, and returns whether more is due.
+    /// Drops one batch of old blocks from the local copy, and returns whether more remain to be dropped.
     pub fn work(&self) -> Result<bool, StorageError> {
         self.monitor().fault().map_or(Ok(()), Err)?;
         self.horizon
             .prune(&self.copy, head(self.copy.local())?.map_or(0, |head| head.height))
     }
 
-    /// Runs until the monitor is stopped. Its log lines have the caller's span.
+    /// Starts a thread that runs this task until the monitor is stopped. It logs within the caller's tracing span.
     pub fn spawn(self, name: String) -> std::io::Result<MaintenanceThread> {
         let monitor = Arc::clone(self.monitor());
         let span = tracing::Span::current();

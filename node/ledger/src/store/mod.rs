@@ -1,4 +1,8 @@
-//! A ledger and a vote log that a store holds, with a disposable copy on the local disk (spec/ledger.md 9, ADR 0078).
+//! Keeps a ledger and its vote log in an external database (the *store*), with a disposable copy on the local disk
+//! (spec/ledger.md 9, ADR 0078).
+//!
+//! A process must *claim* the store before writing, which *fences* the previous owner. Blocks and votes are written in
+//! separate *lanes*, each with its own owner record. The local copy keeps only the recent blocks within its *horizon*.
 //!
 //! ```text
 //! open:    decide (pure) ─▶ claim both lanes ─▶ vote log ─▶ give the store what only the disk has ─▶ the caller joins from the store
@@ -7,8 +11,12 @@
 //! maintenance:  asks for the owner records; drops the rows beyond the horizon
 //! ```
 //!
-//! Invariants: the store has every block that the local disk has, unless it was restored. The local disk has every row of the heights from
-//! its *floor* on. A disk that has lost its claim never claims again. Nothing here copies a block or a state from the store to the disk.
+//! # Invariants
+//!
+//! - The store has every block that the local disk has, unless the store was restored from a backup.
+//! - The local disk has every row from a recorded height on, called its *floor*.
+//! - A disk that has lost its claim never claims again.
+//! - This module never copies a block or a state from the store to the disk. The caller verifies and imports them.
 
 mod changes;
 mod claimed;

@@ -1,4 +1,5 @@
-//! The state of a group's store as others see it, and the signal that ends all waiting for it.
+//! Tracks the health of a group's external database for status reports and metrics, and provides the stop signal that
+//! interrupts retries.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -9,22 +10,23 @@ use tracing::{info, warn};
 
 use crate::storage::{Lane, StorageError};
 
-/// A write that takes a third of the default round is slow, and shows for a minute.
+/// The duration from which a write is reported as slow, for the following minute. It is a third of the default
+/// consensus round.
 const SLOW: Duration = Duration::from_secs(1);
 const SLOW_SHOWN: Duration = Duration::from_secs(60);
 /// The pause between two log lines about progress.
 const PROGRESS_PAUSE: Duration = Duration::from_secs(5);
 
-/// Receives the measurements of one group's store.
+/// Receives the metrics of one group's external database.
 pub trait Meter: Send + Sync + std::fmt::Debug {
-    /// A write has succeeded; the time includes its retries.
+    /// Records a successful write and its duration, including retries.
     fn wrote(&self, lane: Lane, seconds: f64);
 
-    /// A call of the store has failed.
+    /// Records a failed call to the external database.
     fn failed(&self);
 }
 
-/// One opening of a group's store.
+/// The health and the stop signal of a group's external database. Each attempt to open the group has its own monitor.
 #[derive(Debug)]
 pub struct Monitor {
     meter: Box<dyn Meter>,
@@ -35,11 +37,12 @@ pub struct Monitor {
 
 #[derive(Debug)]
 struct Seen {
-    /// The status while nothing fails.
+    /// The status to report when there is no error.
     status: StoreStatus,
-    /// Ends all writing until the group is opened again.
+    /// The error that prevents all writes until the group is reopened.
     fault: Option<StorageError>,
-    /// A full store answers reads, so each kind of call clears only its own trouble.
+    /// The error of the last write, if it failed. A successful probe does not clear it, because a full database still
+    /// answers reads.
     write_trouble: Option<StorageError>,
     probe_trouble: Option<StorageError>,
     slow_at: Option<Instant>,
@@ -47,7 +50,8 @@ struct Seen {
 }
 
 impl Monitor {
-    /// After a failed opening, `before` keeps that failure shown until the store takes a write.
+    /// Creates a monitor. `before` is the monitor of the previous attempt to open the group, whose fault continues to
+    /// be reported until a write succeeds.
     pub fn new(engine: &str, meter: Box<dyn Meter>, before: Option<&Self>) -> Self {
         let before = before.map(|before| before.seen.lock());
         let status = StoreStatus {
@@ -74,6 +78,7 @@ impl Monitor {
         }
     }
 
+    /// Returns the external database's current status, including any error or recent slow write.
     pub fn status(&self) -> StoreStatus {
         let seen = self.seen.lock();
         let mut status = seen.status.clone();
@@ -96,24 +101,24 @@ impl Monitor {
         status
     }
 
-    /// Why the group can neither vote nor commit until it is opened again.
+    /// Returns the error, if any, that prevents the group from voting and committing until it is reopened.
     pub fn fault(&self) -> Option<StorageError> {
         self.seen.lock().fault.clone()
     }
 
-    /// The failure of the last probe; none while the store answers.
+    /// Returns the error of the last probe, or `None` if the external database is responding.
     pub fn silence(&self) -> Option<StorageError> {
         self.seen.lock().probe_trouble.clone()
     }
 
-    /// Ends retries, copying and the maintenance's thread, each after its current call of the store.
+    /// Signals retries, copying and the maintenance thread to stop after their current database call.
     pub fn stop(&self) {
         let _seen = self.seen.lock();
         self.stopped.store(true, Ordering::Relaxed);
         self.stopping.notify_all();
     }
 
-    /// The flag that [`Self::stop`] sets.
+    /// Returns the cancellation flag that [`Self::stop`] sets.
     pub const fn stopped(&self) -> &AtomicBool {
         &self.stopped
     }
@@ -122,7 +127,7 @@ impl Monitor {
         self.stopped.load(Ordering::Relaxed)
     }
 
-    /// Ends the long loops of an opening.
+    /// Fails if the group has been stopped. Long loops call this as a cancellation point while the group opens.
     pub(super) fn go_on(&self) -> Result<(), StorageError> {
         if self.is_stopped() {
             return Err(StorageError::Unavailable(
@@ -132,7 +137,7 @@ impl Monitor {
         Ok(())
     }
 
-    /// Waits, and returns false once it is stopped.
+    /// Sleeps for `time` or until the monitor is stopped. Returns false if it is stopped.
     pub(super) fn pause(&self, time: Duration) -> bool {
         self.stopping
             .wait_while_for(&mut self.seen.lock(), |_| !self.is_stopped(), time);
@@ -145,14 +150,15 @@ impl Monitor {
         status.server_id = server_id.or_else(|| status.server_id.take());
     }
 
-    /// Shows a state that has no progress.
+    /// Sets the reported state, and clears the progress, the message and the last write error.
     pub fn settled(&self, state: StoreState) {
         let mut seen = self.seen.lock();
         (seen.status.state, seen.status.percent, seen.status.message) = (state, None, None);
         (seen.write_trouble, seen.logged_at) = (None, None);
     }
 
-    /// Shows progress. `share` is from 0 to 1. The percentage never falls, and is below 100 until the work is done.
+    /// Reports the progress of a takeover or a move, where `share` is between 0 and 1. The reported percentage never
+    /// decreases and is at most 99.
     pub fn progress(&self, state: StoreState, share: f64) {
         let mut seen = self.seen.lock();
         let before = seen.status.percent.filter(|_| seen.status.state == state);
@@ -168,7 +174,7 @@ impl Monitor {
         }
     }
 
-    /// Shows why the maintenance's work does not advance.
+    /// Reports the error that delays the removal of old rows from the local copy, or clears it if `error` is `None`.
     pub(super) fn hindered(&self, error: Option<&StorageError>) {
         let message = error.map(|error| format!("dropping old rows is delayed: {error}"));
         let before = std::mem::replace(&mut self.seen.lock().status.message, message.clone());
@@ -207,7 +213,8 @@ impl Monitor {
         }
     }
 
-    /// Records and returns a fault. The first one stays, unless the later one is final.
+    /// Records `error` as the fault that stops all writes, and returns it. An earlier fault is kept, unless the new one
+    /// is `Fenced`.
     pub fn fail(&self, error: StorageError) -> StorageError {
         let mut seen = self.seen.lock();
         let is_final = |error: &StorageError| matches!(error, StorageError::Fenced(_));
@@ -217,7 +224,7 @@ impl Monitor {
             .is_none_or(|first| is_final(&error) && !is_final(first))
         {
             seen.fault = Some(error.clone());
-            // The store counts as away until a probe finds otherwise.
+            // Treat the database as unavailable until a probe succeeds.
             seen.probe_trouble = Some(error.clone());
         }
         error

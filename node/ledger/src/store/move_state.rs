@@ -1,4 +1,4 @@
-//! The store's record of whether it holds its node's ledger.
+//! The record in an external database that shows whether a ledger is moving into it, is complete, or has moved out.
 
 use std::sync::Arc;
 
@@ -7,15 +7,16 @@ use crate::storage::{Batch, Column, Storage, StorageError, Store};
 
 const KEY: &[u8] = b"own/standing";
 
+/// The stage of a ledger's move into or out of an external database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum MoveState {
-    /// The store holds the ledger and the vote log, if it holds anything.
+    /// No move is in progress: the database holds the current ledger and vote log, or is empty.
     Whole,
-    /// A disk uploads its ledger, and still has the vote log.
+    /// A ledger is being uploaded from a disk, which still holds the authoritative vote log.
     MovingIn,
-    /// The rows of the ledger are being replaced, and count for nothing. No disk has a newer vote log.
+    /// The ledger's rows are being replaced and are not valid. The vote log is valid, because no disk has a newer one.
     Replacing,
-    /// The ledger and the vote log have gone on on a disk.
+    /// The ledger and the vote log have moved to a local disk, so the database is out of date.
     MovedOut,
 }
 
@@ -36,7 +37,8 @@ impl MoveState {
     }
 }
 
-/// Returns false while a ledger is uploaded into this store, and after it has moved out.
+/// Returns whether the external database's contents are current. This is false while a ledger is being uploaded, and
+/// after it has moved out.
 pub fn is_whole(store: &dyn Storage) -> Result<bool, StorageError> {
     Ok(MoveState::read(store)? == MoveState::Whole)
 }

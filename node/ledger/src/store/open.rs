@@ -1,4 +1,12 @@
-//! Opens a group that has a store. Each write is ordered so that a crash after it is harmless: the next opening decides anew.
+//! Opens a group that uses an external database.
+//!
+//! 1. Connect, and check the database's settings, format and identity.
+//! 2. Compare the database with the local disk to choose an `OpenMode`.
+//! 3. Claim the database, which fences its previous owner.
+//! 4. Determine which vote log is valid.
+//! 5. Upload the data that only the disk has.
+//!
+//! The writes are ordered so that a crash at any point is harmless: the next attempt decides again.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -25,34 +33,40 @@ use crate::records::Identity;
 use crate::storage::{Column, Engine, Lane, Storage, StorageError, Store, StoreError};
 use crate::{Engines, OpenError, VoteLog, format, keys, read_oldest};
 
-/// For how long a store may fail before its group halts: more than twice the failover of a MongoDB shard.
+/// How long an external database may keep failing before its group halts. This is more than twice the failover time of
+/// a MongoDB shard.
 pub const PATIENCE: Duration = Duration::from_secs(30);
 
-/// The inputs for opening a group that has a store.
+/// The inputs for opening a group that uses an external database.
 pub struct Opening<'a> {
-    /// The storage of the local disk, and its folder.
+    /// The storage on the local disk, which is in `folder`.
     pub local: Arc<dyn Storage>,
     pub folder: &'a Path,
-    /// The vote log before a move in and after a move out.
+    /// The file that holds the vote log before it moves into the external database, and after it moves out.
     pub votes_file: &'a Path,
-    /// Provides the file system and the cipher for that file.
+    /// Provides the file system and the cipher for `votes_file`.
     pub engines: &'a Engines,
     pub connect: &'a dyn Fn() -> Result<Arc<dyn Store>, StoreError>,
     pub config: &'a StoreConfig,
-    /// `[storage] type` is RocksDB, so the ledger moves out.
+    /// Whether the ledger is to move out of the external database, because `[storage] type` is RocksDB.
     pub is_leaving: bool,
     pub genesis: &'a Genesis,
     pub node: NodeId,
     pub suite: Arc<dyn Suite>,
     pub monitor: Arc<Monitor>,
     pub patience: Duration,
-    /// Milliseconds since 1970.
+    /// The current time in milliseconds since 1970, from which the claim's epoch is derived.
     pub unix_ms: u64,
 }
 
 impl Opening<'_> {
-    /// Claims the store, and gives it what only the disk has, which may take long. Returns `None` if the group is to run on its disk and
-    /// its file of votes.
+    /// Takes exclusive write access to the external database, and uploads any data that only the disk has, which may
+    /// take a long time. Returns `None` if the group is to run without the database.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the database is unavailable, belongs to another node, has been taken over, or conflicts with the local
+    /// ledger.
     pub fn claim(&self) -> Result<Option<Claimed<'_>>, OpenError> {
         let failed = |source| {
             if matches!(source, StorageError::Unavailable(_) | StorageError::Refused(_)) {
@@ -79,7 +93,7 @@ impl Opening<'_> {
         if binding.is_fenced {
             return Err(fenced());
         }
-        // Without asking the store: this is also the way back from one that could never be reached.
+        // Do not contact the database, so that a node can also back out of one that it could never reach.
         if self.is_leaving && !binding.is_bound && head(&*self.local)?.is_some() {
             return Ok(None);
         }
@@ -90,7 +104,7 @@ impl Opening<'_> {
         if facts.way().inspect_err(|error| remember_fence(&link, error))? == OpenMode::Apart {
             return Ok(None);
         }
-        // The claim replaces the owner record, which may be the only evidence.
+        // Record a restore now: the claim overwrites the owner record, which may be the only evidence of it.
         link.disk
             .remember(|binding| binding.has_lost_votes = facts.is_restored())?;
         link.store.create()?;
@@ -132,7 +146,8 @@ impl Opening<'_> {
         }))
     }
 
-    /// Completes the opening of a bound disk, so that the store has every block that the disk has.
+    /// Brings the external database up to date with the disk after a successful claim. If the disk has no valid ledger,
+    /// clears the disk instead.
     fn settle(&self, link: &Link, blocks: &mut Claim, facts: &Facts, way: OpenMode) -> Result<(), StorageError> {
         if MoveState::read(&link.reader)? != MoveState::Whole {
             blocks.write(&MoveState::Whole.batch())?;
@@ -180,7 +195,8 @@ impl Opening<'_> {
         Ok(())
     }
 
-    /// Reads only. A store that fails here is never claimed.
+    /// Connects to the external database and checks its settings, format and identity, without writing. A database that
+    /// fails these checks is never claimed.
     fn connect(&self, disk: Disk) -> Result<Arc<Link>, StorageError> {
         let mut own = Identity {
             node_id: self.node.as_bytes().to_vec().into(),
@@ -189,7 +205,7 @@ impl Opening<'_> {
             genesis_hash: genesis_hash(self.genesis, self.suite.hash_fn()),
         };
         if let Some(local) = record::<Identity>(&*self.local, keys::IDENTITY)? {
-            // Block 0 wins over an edited file.
+            // The stored genesis takes precedence over an edited genesis file.
             own.genesis_hash = local.genesis_hash;
             refuse_foreign(&local, &own, "this folder", "point the group at its own data folder")?;
         }
@@ -250,7 +266,8 @@ impl Opening<'_> {
         })
     }
 
-    /// Settles which vote log counts. It also marks a store whose ledger is about to be replaced.
+    /// Opens the vote log in the external database: imports it from the local file, discards it after a restore, or
+    /// resumes it. Also updates the `MoveState` if the database's ledger is about to be replaced.
     fn open_votes(
         &self,
         link: &Link,
@@ -261,7 +278,7 @@ impl Opening<'_> {
     ) -> Result<StoredVotes, StorageError> {
         let found = FoundVotes::read(&link.reader)?;
         let restored = self.config.restored;
-        // The file counts until the disk is bound, so a crash before that carries it over again.
+        // The file stays authoritative until the disk is bound, so after an earlier crash it is imported again.
         let has_file =
             !facts.binding.is_bound && (way == OpenMode::Upload || (way == OpenMode::New && !found.has_records()));
         let in_file = has_file.then(|| VoteLog::open_in(self.engines.files(), self.votes_file, self.engines.cipher()));
@@ -282,7 +299,7 @@ impl Opening<'_> {
         } else {
             found.resume(claim)?
         };
-        // A successor trusts the votes of a store with this mark, so outdated ones must be gone first.
+        // A successor trusts the votes of a database in the state `Replacing`, so outdated votes must be removed first.
         if !is_moving_in && matches!(way, OpenMode::Upload | OpenMode::New) {
             blocks.write(&MoveState::Replacing.batch())?;
         }

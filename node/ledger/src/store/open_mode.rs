@@ -1,42 +1,47 @@
-//! Decides from the state of disk and store how a group opens.
+//! Decides how to open a group, from the contents of its local disk and its external database. This module performs no
+//! I/O.
 
 use super::disk::Binding;
 use super::link::{Lineage, fenced};
 use super::move_state::MoveState;
 use crate::storage::StorageError;
 
+/// The action that reconciles the local disk and the external database when a group opens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum OpenMode {
-    /// The group runs on its disk, and the store is left alone.
+    /// The group runs on its local disk and does not use the external database.
     Apart,
-    /// Neither side has a ledger.
+    /// Neither the disk nor the external database has a ledger, so a new one is created.
     New,
-    /// Only the store has a ledger.
+    /// Only the external database has a ledger, so the local copy is built from it.
     TakeOver,
-    /// Both sides have the ledger, and the one that is behind catches up.
+    /// Both the disk and the external database have the ledger, and whichever is behind catches up.
     Resume,
-    /// The disk's ledger replaces whatever the store has.
+    /// The disk's ledger is uploaded, replacing any ledger in the external database.
     Upload,
 }
 
+/// The observed state of the disk and the external database, from which the `OpenMode` is chosen.
 #[derive(Debug)]
 pub(super) struct Facts {
     pub(super) binding: Binding,
     pub(super) lineage: Lineage,
-    /// The heads; none without a ledger.
+    /// The height of the ledger on the local disk, or `None` if it has none. `stored` is the height in the external
+    /// database.
     pub(super) local: Option<u64>,
     pub(super) stored: Option<u64>,
     pub(super) move_state: MoveState,
-    /// The store has a vote log, which may be empty.
+    /// Whether the external database has a vote log, even an empty one.
     pub(super) has_votes: bool,
-    /// `[storage] type` is RocksDB.
+    /// Whether the ledger is to move out of the external database, because `[storage] type` is RocksDB.
     pub(super) is_leaving: bool,
-    /// `[storage] restored`.
+    /// The setting `[storage] restored`, which an administrator raises after restoring the database from a backup.
     pub(super) restored: u64,
 }
 
 impl Facts {
-    /// Whether the disk proves that the store has lost writes.
+    /// Returns whether the local disk shows that the external database has lost writes, as after a restore from a
+    /// backup.
     pub(super) fn is_restored(&self) -> bool {
         self.binding.is_bound
             && (self.binding.has_lost_votes
@@ -52,7 +57,8 @@ impl Facts {
         let refuse = |why: &str| Err(StorageError::Refused(why.to_owned()));
         let is_own = self.lineage == Lineage::Own;
         let move_state = match self.move_state {
-            // A move out has ended between marking the store and freeing the disk, so no vote has been cast since.
+            // A move out was interrupted between marking the database and unbinding the disk, so no vote has been cast
+            // since.
             MoveState::MovedOut if binding.is_bound && is_own && !binding.needs_upload => MoveState::Whole,
             move_state => move_state,
         };
@@ -88,7 +94,7 @@ impl Facts {
             }
             Some(_) if binding.needs_upload => Ok(OpenMode::Upload),
             Some(_) if is_whole => Ok(OpenMode::Resume),
-            // An upload would lose what a disk with a floor has dropped.
+            // This disk has dropped old blocks, which an upload would lose.
             Some(_) if binding.floor > 0 => refuse(
                 "the store does not hold this node's ledger, and this folder is a copy without the old blocks; connect the former \
                  store again, or restore it and raise [storage] restored. To change the store, move to type=rocksdb first. If it is \

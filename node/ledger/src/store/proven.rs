@@ -1,4 +1,5 @@
-//! Compares the body and the receipts of a block with the roots in its header. A server has no checksum that the node could trust.
+//! Verifies a block's body and receipts against the Merkle roots in its header, because an external database has no
+//! checksum that the node could trust.
 
 use althing_crypto::Suite;
 use althing_types::Block;
@@ -8,7 +9,8 @@ use crate::records::{BodyRecord, StoredHeader, StoredReceipt};
 use crate::storage::{Column, Entries, Entry, StorageError};
 use crate::{has_receipts, keys};
 
-/// The senders in it are not checked: that would recover every signature.
+/// Decodes a block body and verifies its transactions against the header. The senders are not verified, because that
+/// would require recovering every signature.
 pub(super) fn body(suite: &dyn Suite, header: &StoredHeader, row: &[u8]) -> Result<BodyRecord, StorageError> {
     let height = header.header.number;
     let body = BodyRecord::read(height, row)?;
@@ -21,7 +23,7 @@ pub(super) fn body(suite: &dyn Suite, header: &StoredHeader, row: &[u8]) -> Resu
     Ok(body)
 }
 
-/// Checks the row of a block's body, and takes the block's receipts from the front of `rows`.
+/// Takes a block's receipts from the front of `rows`, verifies them and the body against the header, and returns them.
 pub(super) fn receipts(
     suite: &dyn Suite,
     header: &StoredHeader,

@@ -1,4 +1,5 @@
-//! Reads a store as a storage, and the records that both sides have.
+//! A read-only `Storage` over an external database, and helpers that read rows from either the database or the local
+//! disk.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,11 +11,13 @@ use crate::keys;
 use crate::records::{self, HeadRecord};
 use crate::storage::{Batch, Column, Entries, Entry, Storage, StorageError, Store};
 
-/// Pages grow, because most readers want the receipts of one small block, and a takeover wants everything.
+/// The number of rows in the first page of a scan. Later pages grow, because most readers need only one small block's
+/// receipts, whereas a takeover reads everything.
 const FIRST_PAGE: usize = 32;
 const PAGE_MAX: usize = 16_384;
 
-/// A store that is only read. Its iterators fetch page by page, so they may show later writes, except those of accounts and slots.
+/// A read-only `Storage` over an external database. Its iterators fetch page by page, so they may see later writes,
+/// except in the columns of accounts and slots.
 #[derive(Clone, Debug)]
 pub struct StoreReader(Arc<dyn Store>);
 
@@ -23,7 +26,7 @@ impl StoreReader {
         Self(store)
     }
 
-    /// The entries at or after `from` whose keys start with `prefix`.
+    /// Iterates over the entries at or after `from` whose keys start with `prefix`.
     pub(super) fn entries<'a>(&'a self, column: Column, from: &[u8], prefix: &[u8]) -> Entries<'a> {
         let mut scan = Scan {
             reader: self,
@@ -48,10 +51,10 @@ impl StoreReader {
     }
 }
 
-/// One pass over a column of a store.
+/// A paged scan of one column of an external database.
 ///
-/// Accounts and slots appear as they were when the pass began. A reader of an old state merges them with the history, and a page of the
-/// history that it has fetched earlier would lack the changes since.
+/// Accounts and slots appear as they were when the scan began. This is needed because a reader of an old state merges
+/// them with history pages that it may have fetched earlier, and that lack later changes.
 struct Scan<'a> {
     reader: &'a StoreReader,
     column: Column,
@@ -61,7 +64,8 @@ struct Scan<'a> {
     limit: usize,
     /// The last block whose changes are in `former`.
     undone_through: Option<u64>,
-    /// The first values of the unread rows that have changed during the pass. An empty value means that there was no row.
+    /// The original values of the unread rows that have changed since the scan began. An empty value means that the row
+    /// did not exist.
     former: BTreeMap<Box<[u8]>, Box<[u8]>>,
 }
 
@@ -121,30 +125,30 @@ impl Storage for StoreReader {
     }
 }
 
-/// The smallest key above this one.
+/// Returns the smallest key that is greater than `key`.
 pub(super) fn after(key: &[u8]) -> Vec<u8> {
     [key, &[0]].concat()
 }
 
-/// The entries of a local storage whose keys start with `prefix`, from `from` on.
+/// Iterates over a local storage's entries at or after `from` whose keys start with `prefix`.
 pub(super) fn prefixed<'a>(storage: &'a dyn Storage, column: Column, from: &[u8], prefix: &'a [u8]) -> Entries<'a> {
     let entries = storage.iterate(column, from.max(prefix));
     Box::new(entries.take_while(move |entry| !matches!(entry, Ok((key, _)) if !key.starts_with(prefix))))
 }
 
-/// A record of the column Meta.
+/// Reads and decodes an RLP record of `Column::Meta`. Returns `None` if it does not exist.
 pub(super) fn record<T: Decodable>(storage: &dyn Storage, key: &[u8]) -> Result<Option<T>, StorageError> {
     let what = || format!("record {}", String::from_utf8_lossy(key));
     let stored = storage.get(Column::Meta, key)?;
     Ok(stored.map(|bytes| records::decode(what, &bytes)).transpose()?)
 }
 
-/// None before block 0.
+/// Reads the record of the newest block. Returns `None` if block 0 has not been written yet.
 pub(super) fn head(storage: &dyn Storage) -> Result<Option<HeadRecord>, StorageError> {
     record(storage, keys::HEAD)
 }
 
-/// A row that must be there.
+/// Reads a row, and fails with `Corrupt` if it does not exist.
 pub(super) fn required(storage: &dyn Storage, column: Column, key: &[u8]) -> Result<Vec<u8>, StorageError> {
     storage.get(column, key)?.ok_or_else(|| missing(column, key))
 }
@@ -154,7 +158,8 @@ pub(super) fn missing(column: Column, key: &[u8]) -> StorageError {
     StorageError::Corrupt(format!("row {key} of {} is missing", column.name()))
 }
 
-/// The block that a row belongs to; none for the rows of the latest state and the records.
+/// Returns the height of the block to which a row belongs, or `None` for rows such as the latest state, which belong to
+/// no single block.
 pub(crate) fn height_of(column: Column, key: &[u8], value: &[u8]) -> Option<u64> {
     match column {
         Column::Headers | Column::Bodies | Column::Receipts | Column::Certificates | Column::Changes => {

@@ -5,13 +5,15 @@
 
 use std::hash::{BuildHasher, RandomState};
 
-/// Cells of each of the three parts. They name about twice as many rows, in 3 MiB.
+/// The number of cells in each of the table's three parts. The table takes 3 MiB and can identify about twice this many
+/// differing rows.
 const CELLS: usize = 8_192;
-/// A name is its kind, its length, and as many bytes of its key as fit.
+/// The size of a row's identifier in 64-bit words. It holds the row's column, the key's length, and as much of the key
+/// as fits.
 const NAME_WORDS: usize = 12;
 const KEY_BYTES_MAX: usize = 8 * NAME_WORDS - 2;
 
-/// A row's name and the hash of its contents, a checksum of both, and 1; or a sum of such.
+/// A cell of the lookup table: the sums of the identifiers, content hashes and checksums of its rows, and their count.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Cell {
     name: [u64; NAME_WORDS],
@@ -21,7 +23,7 @@ struct Cell {
 }
 
 impl Cell {
-    /// Sums wrap, so a factor of `u64::MAX` subtracts.
+    /// Adds `other`, multiplied by `factor`, to this cell. The arithmetic wraps, so a factor of `u64::MAX` subtracts.
     fn add(&mut self, other: &Self, factor: u64) {
         let add = |sum: &mut u64, word: u64| *sum = sum.wrapping_add(word.wrapping_mul(factor));
         self.name
@@ -34,13 +36,14 @@ impl Cell {
     }
 }
 
+/// The origin of a compared row: the rebuilt ledger (`Expected`) or the external database (`Stored`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Side {
     Expected,
     Stored,
 }
 
-/// A row that only one side has.
+/// A row that occurs in only one of the two compared sets.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Unmatched {
     pub(super) kind: u8,
@@ -48,10 +51,12 @@ pub(super) struct Unmatched {
     pub(super) side: Side,
 }
 
+/// An invertible Bloom lookup table, which finds the differences between two sets of rows in constant memory.
 #[derive(Debug)]
 pub(super) struct Tally {
     cells: Vec<Cell>,
-    /// Random for each check, so that no row can be made to collide with another.
+    /// The hasher for rows. It is randomly keyed for each comparison, so that an attacker cannot construct colliding
+    /// rows.
     hasher: RandomState,
 }
 
@@ -91,7 +96,8 @@ impl Tally {
         }
     }
 
-    /// The row that is alone in a cell, and its factor.
+    /// If cell `index` holds exactly one row, returns that row and its sign: 1 if it was added, or `u64::MAX` if it was
+    /// subtracted.
     fn single(&self, index: usize) -> Option<(Cell, u64)> {
         let cell = self.cells.get(index).filter(|it| matches!(it.count, 1 | u64::MAX))?;
         let mut row = Cell::default();
@@ -99,7 +105,7 @@ impl Tally {
         (row.checksum == self.hasher.hash_one((row.name, row.contents))).then_some((row, cell.count))
     }
 
-    /// The unmatched rows, ascending, and whether these are all.
+    /// Returns the rows that occur in only one of the two sets, sorted, and whether that list is complete.
     pub(super) fn finish(mut self) -> (Vec<Unmatched>, bool) {
         let mut found = Vec::new();
         loop {

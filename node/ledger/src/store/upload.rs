@@ -1,4 +1,5 @@
-//! Writes to a store what only the disk has. The disk's rows need no check, because the node has written them itself.
+//! Uploads a ledger, or missing blocks, from the local disk to an external database. The disk's rows are trusted,
+//! because the node wrote them itself.
 
 use althing_types::store::StoreState;
 use tracing::info;
@@ -21,7 +22,8 @@ pub(super) fn upload(link: &Link, blocks: &mut Claim) -> Result<(), StorageError
     write_rows(link, blocks, true)
 }
 
-/// Writes each row of the disk to the store, or deletes each row of the store.
+/// Copies the ledger's rows from the disk to the external database if `is_upload` is true, and otherwise deletes them
+/// from the database.
 fn write_rows(link: &Link, blocks: &mut Claim, is_upload: bool) -> Result<(), StorageError> {
     let source = if is_upload { &*link.disk.storage } else { &link.reader };
     let mut batches = Batches::new(|batch| link.monitor.go_on().and_then(|()| blocks.write(&batch)));
@@ -44,7 +46,8 @@ fn write_rows(link: &Link, blocks: &mut Claim, is_upload: bool) -> Result<(), St
     batches.flush()
 }
 
-/// Gives a restored store the blocks that it has lost.
+/// Writes the blocks that an external database has lost in a restore back to it. Fails if the disk has already dropped
+/// one of them, or holds a different chain.
 pub(super) fn refill(link: &Link, blocks: &mut Claim) -> Result<(), StorageError> {
     let local: &dyn Storage = &*link.disk.storage;
     let Some((own, stored)) = head(local)?

@@ -1,4 +1,6 @@
-//! The vote log of a running group, in a file or in a store.
+//! The vote log of a running group, which is kept in a local file or in an external database.
+//!
+//! In a database, each record is a numbered row. A summary row counts them, so that a missing row is detected.
 //!
 //! ```text
 //! row:     number u64 → CRC-32C of key and rest ‖ height u64 ‖ payload
@@ -15,7 +17,7 @@ use crate::vote_log::{RECORD_BYTES_MAX, Record, VoteLog, VoteLogError};
 
 const SUMMARY: u64 = u64::MAX;
 
-/// Has the methods of [`VoteLog`]. Clones share it.
+/// A shared handle to a group's vote log, which is either a [`VoteLog`] file or in an external database.
 #[derive(Clone, Debug)]
 pub struct Votes(Arc<Mutex<Place>>);
 
@@ -25,10 +27,11 @@ enum Place {
     Store(StoredVotes),
 }
 
+/// A vote log in an external database. Changes are buffered until the next sync.
 #[derive(Debug)]
 pub(super) struct StoredVotes {
     claim: Claim,
-    /// The records that are still needed, by their numbers.
+    /// The vote records that are still needed, each with its row number.
     live: Vec<(u64, Record)>,
     next: u64,
     restored: u64,
@@ -42,7 +45,8 @@ fn put(batch: &mut Batch, number: u64, first: u64, rest: &[u8]) {
     batch.put(Column::Votes, key, [&checksum.to_be_bytes(), body.as_slice()].concat());
 }
 
-/// Reads [`put`]; none for a damaged row.
+/// Decodes a row written by [`put`] into its number, its first integer (a height or a row count) and the remaining
+/// bytes. Returns `None` if the row is damaged.
 fn read<'a>(key: &[u8], value: &'a [u8]) -> Option<(u64, u64, &'a [u8])> {
     let (checksum, body) = value.split_first_chunk()?;
     let (first, rest) = body.split_first_chunk()?;
@@ -51,17 +55,17 @@ fn read<'a>(key: &[u8], value: &'a [u8]) -> Option<(u64, u64, &'a [u8])> {
     is_intact.then_some((number, u64::from_be_bytes(*first), rest))
 }
 
-/// Whether a row of [`Column::Votes`] matches its checksum.
+/// Returns whether a row of [`Column::Votes`] matches its checksum.
 pub fn is_intact_vote(key: &[u8], value: &[u8]) -> bool {
     read(key, value).is_some()
 }
 
-/// The rows of a store's vote log.
+/// The vote log as read from an external database, before it is checked for completeness.
 #[derive(Debug, Default)]
 pub(super) struct FoundVotes {
     keys: Vec<Box<[u8]>>,
     records: Vec<(u64, Record)>,
-    /// The summary's number of rows.
+    /// The number of records according to the summary row, or `None` if that row is missing or damaged.
     count: Option<u64>,
     /// The highest `[storage] restored` that the store has seen.
     pub(super) restored: Option<u64>,
@@ -87,13 +91,13 @@ impl FoundVotes {
         Ok(found)
     }
 
-    /// Whether the rows are intact, and as many as the summary says.
+    /// Returns whether all rows are intact, and their number matches the summary row.
     pub(super) fn is_complete(&self) -> bool {
         let rows = self.records.len();
         self.count == Some(rows as u64) && self.keys.len() == rows + 1
     }
 
-    /// Goes on with these records.
+    /// Opens the vote log for appending, keeping its records. Fails if a row is damaged or missing.
     pub(super) fn resume(self, claim: Claim) -> Result<StoredVotes, StorageError> {
         if !self.is_complete() {
             return Err(StorageError::Corrupt(
@@ -160,7 +164,8 @@ impl StoredVotes {
         Ok(())
     }
 
-    /// The rows go with the next sync, which saves a transaction.
+    /// Removes the records whose heights satisfy `is_obsolete`. Their rows are deleted with the next sync, which saves
+    /// a transaction.
     fn forget(&mut self, is_obsolete: impl Fn(u64) -> bool) {
         for (number, _) in self.live.extract_if(.., |(_, record)| is_obsolete(record.height)) {
             self.unsynced.delete(Column::Votes, number.to_be_bytes());
@@ -190,6 +195,8 @@ impl Votes {
         Self(Arc::new(Place::Store(votes).into()))
     }
 
+    /// Appends a record for `height`, which is durable after the next `sync`. Fails if the payload is too large or the
+    /// write fails.
     pub fn append(&self, height: u64, payload: &[u8]) -> Result<(), VoteLogError> {
         match &mut *self.0.lock() {
             Place::File(log) => log.append(height, payload),
@@ -197,6 +204,7 @@ impl Votes {
         }
     }
 
+    /// Appends a record that makes all earlier records for `height` obsolete.
     pub fn supersede(&self, height: u64, payload: &[u8]) -> Result<(), VoteLogError> {
         match &mut *self.0.lock() {
             Place::File(log) => log.supersede(height, payload),
@@ -207,6 +215,7 @@ impl Votes {
         }
     }
 
+    /// Marks the records below `height` as obsolete. They may be deleted only later.
     pub fn reset_below(&self, height: u64) -> Result<(), VoteLogError> {
         match &mut *self.0.lock() {
             Place::File(log) => log.reset_below(height),
@@ -217,7 +226,8 @@ impl Votes {
         }
     }
 
-    /// In a store, this fails once another process has claimed it.
+    /// Makes all appended records durable. Fails if the write fails, or if another process has taken over the external
+    /// database.
     pub fn sync(&self) -> Result<(), VoteLogError> {
         match &mut *self.0.lock() {
             Place::File(log) => log.sync(),
@@ -225,7 +235,7 @@ impl Votes {
         }
     }
 
-    /// The record of the last write; none for a file.
+    /// Returns the owner record of the last write to the external database, or `None` if the log is a file.
     pub(super) fn owner(&self) -> Option<Owner> {
         match &*self.0.lock() {
             Place::File(_) => None,

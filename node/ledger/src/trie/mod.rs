@@ -16,8 +16,9 @@ use althing_types::B256;
 
 use crate::LedgerError;
 
-/// Where stored nodes come from.
+/// A source of encoded trie nodes, addressed by hash.
 pub(crate) trait NodeSource {
-    /// The encoded node of a hash; a hash that a stored node names is always there.
+    /// Returns the encoded trie node with this hash. A missing node is an error, because every referenced node must
+    /// exist.
     fn node(&self, hash: &B256) -> Result<Vec<u8>, LedgerError>;
 }

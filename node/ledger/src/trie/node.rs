@@ -1,4 +1,4 @@
-//! One node: its shapes and its encoding.
+//! The node types of the Merkle Patricia trie, and their RLP encoding.
 
 use alloy_rlp::{Encodable, Header};
 use alloy_trie::Nibbles;
@@ -7,22 +7,22 @@ use althing_types::{B256, HashFn};
 
 use super::tree::Nodes;
 
-/// The payload of a full branch: sixteen hashes with their headers, and the empty value.
+/// The RLP payload size of a full branch node in bytes: sixteen hashes with their headers, and the empty value.
 const BRANCH_BYTES: usize = 16 * 33 + 1;
 
-/// A node, loaded as far as it was walked.
+/// A trie node, whose descendants are loaded on demand.
 #[derive(Clone, Debug, Default)]
 pub(super) enum Node {
-    /// No key.
+    /// An empty subtree.
     #[default]
     Empty,
-    /// Not loaded yet.
+    /// A stored node that has not been loaded yet, identified by its hash.
     Stored(B256),
-    /// One key.
+    /// The remaining path and the value of a single key.
     Leaf { path: Nibbles, value: Vec<u8> },
-    /// Several keys with a common way.
+    /// A path segment that all keys below this node share.
     Extension { path: Nibbles, child: Box<Node> },
-    /// Several keys that part here.
+    /// A node at which keys diverge, with one child for each value of the next nibble.
     Branch(Box<[Node; 16]>),
 }
 
@@ -77,7 +77,7 @@ impl Node {
         }
     }
 
-    /// A child: nothing, a hash, or a node of less than 32 bytes in place.
+    /// Decodes a reference to a child, which is empty, a hash, or an inline node of less than 32 bytes.
     fn decode_child(mut raw: &[u8]) -> Result<Self, String> {
         if raw.len() < 32 && raw.first().is_some_and(|byte| *byte >= alloy_rlp::EMPTY_LIST_CODE) {
             return Self::decode_list(&mut raw);
@@ -90,7 +90,7 @@ impl Node {
         }
     }
 
-    /// The node's encoding; nodes below it that are 32 bytes or more go into `nodes`.
+    /// Returns the node's RLP encoding, and adds its loaded descendants of 32 bytes or more to `nodes`.
     pub(super) fn encode(&self, hash: HashFn, nodes: &mut Nodes) -> Vec<u8> {
         let mut payload = Vec::with_capacity(BRANCH_BYTES);
         match self {
@@ -123,7 +123,8 @@ impl Node {
         encoded
     }
 
-    /// How a parent names this node: in place below 32 bytes, by hash otherwise.
+    /// Appends a parent's reference to this node to `out`: the encoding itself if it is shorter than 32 bytes, and
+    /// otherwise its hash.
     fn write_reference(&self, hash: HashFn, nodes: &mut Nodes, out: &mut Vec<u8>) {
         match self {
             Self::Empty => out.push(alloy_rlp::EMPTY_STRING_CODE),
@@ -152,7 +153,7 @@ fn item<'a>(bytes: &mut &'a [u8]) -> Result<&'a [u8], String> {
     Ok(start.get(..start.len() - rest.len()).unwrap_or_default())
 }
 
-/// The payload of an RLP string.
+/// Returns the payload of an RLP string.
 fn string(mut raw: &[u8]) -> Result<&[u8], String> {
     Header::decode_bytes(&mut raw, false).map_err(|e| e.to_string())
 }

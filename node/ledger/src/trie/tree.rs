@@ -1,4 +1,4 @@
-//! Reading and changing a trie.
+//! Lookups, insertions, removals and proofs in a Merkle Patricia trie.
 
 use std::collections::HashMap;
 
@@ -20,7 +20,7 @@ pub(crate) struct Trie<'a> {
 }
 
 impl<'a> Trie<'a> {
-    /// The trie with this root; nothing is loaded yet.
+    /// Opens the trie with this root hash. Nodes are loaded from `source` on demand.
     pub(crate) fn at(root: B256, source: &'a dyn NodeSource, hash: HashFn) -> Self {
         let root = if root == EMPTY_ROOT_HASH {
             Node::Empty
@@ -53,7 +53,7 @@ impl<'a> Trie<'a> {
         }
     }
 
-    /// Sets a key.
+    /// Inserts or replaces the value of `key`.
     pub(crate) fn insert(&mut self, key: &B256, value: Vec<u8>) -> Result<(), LedgerError> {
         let root = std::mem::take(&mut self.root);
         self.root = self.insert_at(root, Nibbles::unpack(key), value)?;
@@ -67,7 +67,7 @@ impl<'a> Trie<'a> {
         Ok(())
     }
 
-    /// Encodes what was loaded or changed into `nodes`; the new root hash.
+    /// Encodes all loaded or changed nodes into `nodes`, and returns the new root hash.
     pub(crate) fn seal(self, nodes: &mut Nodes) -> B256 {
         match &self.root {
             Node::Empty => EMPTY_ROOT_HASH,
@@ -154,7 +154,7 @@ impl<'a> Trie<'a> {
         }
     }
 
-    /// A branch with a single child left becomes that child with a longer path.
+    /// Returns a branch with these children. If only one child is left, returns that child with a longer path instead.
     fn shrink(&self, mut children: Box<[Node; 16]>) -> Result<Node, LedgerError> {
         let mut left = children
             .iter()
@@ -175,7 +175,7 @@ impl<'a> Trie<'a> {
     }
 }
 
-/// The encoded nodes from a root towards a key: they prove its value, or that it has none.
+/// Returns the encoded nodes on the path from `root` to `key`, which prove the key's value or its absence.
 pub(crate) fn prove(root: B256, source: &dyn NodeSource, key: &B256) -> Result<Vec<Bytes>, LedgerError> {
     let mut node = if root == EMPTY_ROOT_HASH {
         Node::Empty
@@ -197,7 +197,8 @@ pub(crate) fn prove(root: B256, source: &dyn NodeSource, key: &B256) -> Result<V
     }
 }
 
-/// The child of a loaded node towards a key, with the rest of the way; none where the way ends.
+/// Descends one level along `path`, and returns the child and the remaining path. Returns `None` if the path cannot be
+/// followed further.
 fn step<'n>(node: &'n Node, path: &Nibbles) -> Option<(&'n Node, Nibbles)> {
     match node {
         Node::Extension { path: own, child } if path.starts_with(own) => Some((child, path.slice(own.len()..))),
@@ -209,14 +210,15 @@ fn step<'n>(node: &'n Node, path: &Nibbles) -> Option<(&'n Node, Nibbles)> {
     }
 }
 
-/// The child a path names at a position. A path that ends there is no 32-byte key: the trie is corrupt.
+/// Returns the child that nibble `at` of `path` selects. Fails if the path is too short, which with 32-byte keys means
+/// that the trie is corrupt.
 fn child<'n>(children: &'n mut [Node; 16], path: &Nibbles, at: usize) -> Result<&'n mut Node, LedgerError> {
     path.get(at)
         .and_then(|nibble| children.get_mut(usize::from(nibble)))
         .ok_or_else(|| LedgerError::corrupt("trie", "a way through it is longer than 64 nibbles"))
 }
 
-/// A node reached over a longer way: leaves and extensions take the way into their own path.
+/// Prepends `path` to a node. A leaf or an extension gets a longer path, and a branch is wrapped in an extension.
 fn prefixed(path: Nibbles, node: Node) -> Node {
     match node {
         Node::Empty => Node::Empty,

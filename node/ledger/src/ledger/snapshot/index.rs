@@ -1,4 +1,5 @@
-//! Reads the chunks of a snapshot from the latest values and the history. No copy of the state is kept for it.
+//! Reads a snapshot's chunks for peers and backups. They are reconstructed from the latest state and the history, so no
+//! separate copy of the state is kept.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -11,23 +12,29 @@ use crate::storage::{Column, Storage};
 use crate::store::copy_history;
 use crate::{Ledger, LedgerError};
 
-/// The hash and the first key of each chunk of one snapshot: about 100 bytes for every 64 KiB.
+/// The hash and first key of each chunk of a snapshot, which allow any chunk to be read on demand. It takes about 100
+/// bytes per 64 KiB chunk.
 #[derive(Debug)]
 pub struct SnapshotIndex {
     height: u64,
     hashes: Vec<B256>,
-    /// No bytes for an empty chunk.
+    /// The first state key in each chunk. The key is empty for an empty chunk.
     first_keys: Vec<Box<[u8]>>,
 }
 
 impl SnapshotIndex {
+    /// Returns the hashes of the snapshot's chunks, in order.
     pub fn hashes(&self) -> &[B256] {
         &self.hashes
     }
 }
 
 impl Ledger {
-    /// Walks the whole state of a marked snapshot, and compares it with the mark. None if it was cancelled.
+    /// Scans the whole state of the snapshot at `height` to build its chunk index. Returns `None` if cancelled.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the state is pruned, or does not match the snapshot commitment on the chain.
     pub fn index_snapshot(&self, height: u64, cancelled: &AtomicBool) -> Result<Option<SnapshotIndex>, LedgerError> {
         let inner = &self.inner;
         let mut hashes = Vec::new();
@@ -53,10 +60,11 @@ impl Ledger {
         }))
     }
 
-    /// Passes the chunks of the state after this block to `visit`, for as long as it returns true. They are not compared with a mark.
+    /// Passes each chunk of the state after block `height` to `visit`, until that returns false. The chunks are not
+    /// verified against a snapshot commitment.
     ///
-    /// The history is sorted by key, so all of it is read. For a store that nobody writes, `scratch` avoids that: the changes of the later
-    /// blocks are sorted there instead.
+    /// The history is sorted by key, so all of it is read. For an external database that is not being written, pass a
+    /// `scratch` storage to avoid this: only the changes of later blocks are then read and sorted there.
     pub fn visit_chunks(
         &self,
         height: u64,
@@ -88,7 +96,8 @@ impl Ledger {
         })
     }
 
-    /// One chunk; none beyond the last. It is hashed again, because a peer would blame this node for a wrong one.
+    /// Returns chunk `number` of a snapshot, or `None` if there is no such chunk. Fails if its hash differs from the
+    /// index, because a peer would blame this node for a wrong chunk.
     pub fn snapshot_chunk(&self, index: &SnapshotIndex, number: usize) -> Result<Option<Vec<u8>>, LedgerError> {
         let Some((first, hash)) = index.first_keys.get(number).zip(index.hashes.get(number)) else {
             return Ok(None);

@@ -1,11 +1,15 @@
-//! Snapshots: what blocks say about them, reading them for a peer, and making a ledger of one (spec/ledger.md 10).
+//! State snapshots, from which a new node can join without executing every block (spec/ledger.md 10).
+//!
+//! A snapshot is the state after a block, divided into chunks. A later block carries a commitment to it, which the
+//! specification calls its *mark*. This module computes commitments, reads chunks for peers, and builds a ledger from
+//! received chunks.
 //!
 //! ```text
 //! member:  latest values + history ─▶ SnapshotIndex ─▶ chunks
 //! joiner:  chunks, code, blocks ─▶ Staging (a storage of its own) ─▶ trie ─▶ finish ─▶ opened as any ledger ◀─ older blocks
 //! ```
 //!
-//! Invariant: nothing here checks a certificate or a hash of what it is given. The caller has done so.
+//! The caller must verify the hashes and certificates of everything that it passes in.
 
 mod index;
 mod old_blocks;
@@ -26,18 +30,20 @@ pub use index::SnapshotIndex;
 pub use old_blocks::{OldBlock, has_receipts};
 pub use staging::Staging;
 
-/// A set of sealers that begins before a snapshot.
+/// A sealer set in the history that leads up to a snapshot, with the proof of the change to it.
 #[derive(Clone, Debug)]
 pub struct ProvenSealers {
-    /// The first height that it decides.
+    /// The height of the first block that these sealers decide.
     pub first: u64,
     pub sealers: SealerSet,
-    /// Kept for the next node that joins, because this ledger lacks the block. It may be empty if that is the snapshot's block.
+    /// The encoded proof of the change to this set. It is stored for nodes that join later, because this ledger lacks
+    /// the block with the change. It may be empty if that is the snapshot's own block.
     pub proof: Vec<u8>,
 }
 
 impl Inner {
-    /// The mark that the block of this height must carry. Waits for the hash of the state.
+    /// Returns the snapshot commitment that the block at `height` must carry, or `None` if none is due. Blocks until
+    /// the snapshot's state has been hashed.
     pub(super) fn mark(&self, height: u64) -> Result<Option<SnapshotCommitment>, LedgerError> {
         let Some(base) = self.genesis.snapshots().marked_by(height) else {
             return Ok(None);
@@ -53,7 +59,8 @@ impl Inner {
 }
 
 impl Ledger {
-    /// The totals that the section of the next block must carry, if it has these receipts.
+    /// Returns the chain's transaction totals that the next block must carry, given its receipts. Returns `None` unless
+    /// that block is at a snapshot height.
     pub fn next_totals(&self, receipts: &[Receipt]) -> Option<Totals> {
         let head = self.head();
         self.genesis().snapshots().is_at(head.height + 1).then(|| Totals {
@@ -62,7 +69,7 @@ impl Ledger {
         })
     }
 
-    /// The heights above `after` at which a set of sealers begins, ascending.
+    /// Returns the heights above `after` at which a new sealer set takes effect, in ascending order.
     pub fn sealer_changes(&self, after: u64) -> Result<Vec<u64>, LedgerError> {
         let next = self.head().height + 1;
         let mut heights = Vec::new();
@@ -78,7 +85,8 @@ impl Ledger {
         Ok(heights)
     }
 
-    /// [`ProvenSealers::proof`] of the set that begins at this height, if it came with a snapshot.
+    /// Returns the [`ProvenSealers::proof`] of the sealer set that takes effect at height `first`, or `None` if that
+    /// set was not received with a snapshot.
     pub fn sealer_proof(&self, first: u64) -> Result<Option<Vec<u8>>, LedgerError> {
         let stored = self.inner.storage.get(Column::Meta, &proof_key(first));
         stored.during("read the proof of a change of sealers")

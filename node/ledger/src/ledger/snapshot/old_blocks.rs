@@ -1,4 +1,5 @@
-//! Blocks that a ledger stores without having executed them.
+//! Stores historical blocks without executing them: those that accompany a snapshot, and older ones that are backfilled
+//! later.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -14,22 +15,23 @@ use crate::ledger::topic_salt::TopicSalt;
 use crate::storage::{Batch, Column};
 use crate::{Head, Ledger, LedgerError, keys};
 
-/// A block with its results.
+/// A historical block with its certificate and receipts, which is stored without being executed.
 #[derive(Clone, Debug)]
 pub struct OldBlock {
     pub hash: B256,
     pub block: Arc<Block>,
     pub certificate: CommitCertificate,
-    /// One for each transaction.
+    /// The receipts, in transaction order.
     pub receipts: Vec<Receipt>,
-    /// One for each transaction.
+    /// The senders, in transaction order.
     pub senders: Vec<Address>,
 }
 
 /// Returns whether these are the receipts that a block's header and section commit to.
 pub fn has_receipts(suite: &dyn Suite, block: &Block, receipts: &[Receipt]) -> bool {
     let transactions = || block.transactions.iter().map(|it| &**it);
-    // The roots take an unknown type for 0, and an address that is malformed or zero for none.
+    // The roots treat an unknown type as 0, and a malformed or zero address as absent, so these fields need their own
+    // check.
     let is_canonical = |(transaction, receipt): (&Transaction, &Receipt)| {
         receipt.transaction_type == transaction.ethereum().map_or(0, Typed2718::ty)
             && receipt
@@ -50,7 +52,8 @@ pub fn has_receipts(suite: &dyn Suite, block: &Block, receipts: &[Receipt]) -> b
             .is_none_or(|roots| roots.receipts == proofs())
 }
 
-/// The rows of these blocks, without their history. `indexed` are the heights of which the index claims to list all accounts.
+/// Returns a batch that stores `blocks` with their receipts and indexes, but no state history. `indexed` is the range
+/// of heights that the account index must cover completely.
 pub(super) fn rows(blocks: Vec<OldBlock>, salt: &TopicSalt, indexed: Option<&RangeInclusive<u64>>) -> Batch {
     let mut batch = Batch::default();
     for old in blocks {
@@ -60,7 +63,7 @@ pub(super) fn rows(blocks: Vec<OldBlock>, salt: &TopicSalt, indexed: Option<&Ran
         for (key, indexes) in account_index::entries(&old.block, &old.senders, &old.receipts, is_indexed) {
             batch.put(Column::Meta, key, indexes);
         }
-        // Only its height and hash are read.
+        // `write_block` reads only the height and the hash.
         let head = Head {
             height,
             hash: old.hash,
@@ -76,7 +79,8 @@ pub(super) fn rows(blocks: Vec<OldBlock>, salt: &TopicSalt, indexed: Option<&Ran
 }
 
 impl Ledger {
-    /// The height and hash of the newest block that the ledger lacks, because it began with a snapshot or has pruned.
+    /// Returns the height and hash of the newest block that is missing because of pruning or a join from a snapshot.
+    /// Returns `None` if the ledger has all blocks.
     pub fn missing_block(&self) -> Result<Option<(u64, B256)>, LedgerError> {
         let oldest = self.oldest().receipt;
         if oldest <= 1 {
@@ -86,7 +90,8 @@ impl Ledger {
         Ok(child.map(|child| (oldest - 1, child.header.parent_hash)))
     }
 
-    /// Stores blocks that descend without a gap from [`Ledger::missing_block`]. Others may be committed meanwhile.
+    /// Backfills older blocks, which must be consecutive and in descending order, starting at
+    /// [`Ledger::missing_block`]. New blocks may be committed concurrently.
     pub fn prepend(&self, blocks: Vec<OldBlock>) -> Result<(), LedgerError> {
         let Some(first) = blocks.last().map(|old| old.block.height()) else {
             return Ok(());

@@ -1,4 +1,7 @@
-//! Fills an empty storage with a snapshot. It is a ledger only after the last write.
+//! Builds a ledger from a snapshot in an empty storage.
+//!
+//! The caller adds chunks, code and recent blocks, builds the trie if the group has one, and calls `finish`. Only that
+//! last write makes the storage a valid ledger.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -17,10 +20,10 @@ use crate::{Ledger, LedgerError, keys, put_oldest};
 
 const DURING: &str = "store a snapshot";
 
-/// A ledger in the making.
+/// An incomplete ledger that is being built from a snapshot.
 #[derive(Debug)]
 pub struct Staging {
-    /// The node's ledger so far, from which identity and block 0 are taken.
+    /// The node's current ledger, from which the identity and block 0 are copied.
     origin: Ledger,
     storage: Arc<dyn Storage>,
     /// The height of the snapshot.
@@ -28,6 +31,8 @@ pub struct Staging {
 }
 
 impl Staging {
+    /// Starts to build a ledger in the empty `storage` from the snapshot at `height`. `origin` provides the identity
+    /// and block 0.
     pub const fn new(origin: Ledger, storage: Arc<dyn Storage>, height: u64) -> Self {
         Self {
             origin,
@@ -36,7 +41,7 @@ impl Staging {
         }
     }
 
-    /// Chunks may come in any order, and more than once.
+    /// Stores the accounts and slots in these snapshot chunks. Chunks may arrive in any order, and more than once.
     pub fn put_chunks(&self, chunks: &[Bytes]) -> Result<(), LedgerError> {
         let mut batch = Batch::default();
         for (key, value) in chunks.iter().flat_map(|chunk| chunk_entries(chunk)) {
@@ -46,7 +51,8 @@ impl Staging {
         self.storage.write(batch).during(DURING)
     }
 
-    /// The hashes that the chunks name, with repeats: the code of each account, and each word of the accounts that hold byte values.
+    /// Returns the hashes of all code and table rows that the stored chunks refer to, possibly with duplicates.
+    /// `holders` are the system accounts whose slots contain such hashes.
     pub fn named_values<'a>(&'a self, holders: &'a [Address]) -> impl Iterator<Item = Result<B256, LedgerError>> + 'a {
         let code = self.storage.iterate(Column::Accounts, &[]).map(|entry| {
             let account = records::decode_account(&Address::ZERO, &entry.during(DURING)?.1)?;
@@ -70,12 +76,13 @@ impl Staging {
         stored.map_or(Ok(U256::ZERO), |bytes| records::decode_slot(address, slot, &bytes))
     }
 
+    /// Returns whether the code or table row with this hash has been stored.
     pub fn has_value(&self, hash: &B256) -> Result<bool, LedgerError> {
         let stored = self.storage.get(Column::Code, hash.as_slice());
         Ok(stored.during(DURING)?.is_some())
     }
 
-    /// Stores the first values under the first hashes.
+    /// Stores contract code or table rows, each under the hash at the same index. Surplus hashes are ignored.
     pub fn put_values(&self, hashes: &[B256], values: &[Bytes]) -> Result<(), LedgerError> {
         let mut batch = Batch::default();
         for (hash, value) in hashes.iter().zip(values) {
@@ -84,19 +91,24 @@ impl Staging {
         self.storage.write(batch).during(DURING)
     }
 
-    /// The ledger needs all from [`althing_types::Snapshots::first_block`] to the snapshot's.
+    /// Stores blocks that accompany the snapshot. The ledger needs every block from
+    /// [`althing_types::Snapshots::first_block`] up to the snapshot's height.
     pub fn put_blocks(&self, blocks: Vec<OldBlock>) -> Result<(), LedgerError> {
         let batch = rows(blocks, &self.origin.inner.salt, None);
         self.storage.write(batch).during(DURING)
     }
 
-    /// Whether [`Staging::build_trie`] is needed.
+    /// Returns whether the group has a state trie, in which case [`Staging::build_trie`] must be called.
     pub fn needs_trie(&self) -> bool {
         self.origin.genesis().state == StateKind::Mpt
     }
 
-    /// Computes the trie of the chunks, and compares it with the snapshot's block. `scratch` is empty, and is of no use afterwards.
-    /// False if it was cancelled.
+    /// Builds the state trie from the stored chunks, and returns false if cancelled. `scratch` must be empty and can be
+    /// discarded afterwards.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the root differs from the state root of the snapshot's block.
     pub fn build_trie(&self, scratch: &dyn Storage, cancelled: &AtomicBool) -> Result<bool, LedgerError> {
         let Some(root) = trie::build(&*self.storage, scratch, self.origin.inner.hash, cancelled)? else {
             return Ok(false);
@@ -107,8 +119,14 @@ impl Staging {
         Ok(true)
     }
 
-    /// Makes the snapshot's block the head. `state` is the hash in the mark, which the block that marks it will need. `changes` ascend.
-    /// `first` is the oldest stored block.
+    /// Completes the ledger by making the snapshot's block its head.
+    ///
+    /// `state` is the snapshot's state hash, which is needed to execute the later block that commits to it. `changes`
+    /// are the sealer changes in ascending order, and `first` is the height of the oldest stored block.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the snapshot's block is missing, has no totals, or disagrees with `changes`.
     pub fn finish(self, state: B256, changes: &[ProvenSealers], first: u64) -> Result<(), LedgerError> {
         let header = self.header()?;
         let origin = &self.origin.inner;

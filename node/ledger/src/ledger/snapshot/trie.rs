@@ -1,7 +1,8 @@
-//! Builds the trie of a state that came as flat values.
+//! Builds the state trie from the accounts and slots of a snapshot.
 //!
-//! A trie is ordered by the hashes of its keys. Inserted in any other order, each batch would rewrite nodes all over it, and replaced
-//! nodes are never deleted. So a scratch storage sorts the leaves first.
+//! A trie is ordered by the hashes of its keys. If leaves were inserted in another order, each batch would rewrite
+//! nodes throughout the trie, and replaced nodes are never deleted. The leaves are therefore sorted in a scratch
+//! storage first.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -14,11 +15,12 @@ use crate::storage::{Batch, Column, Entry, Storage};
 use crate::trie::{Nodes, Trie};
 use crate::{LedgerError, keys, records};
 
-/// Rows of one write, and leaves that are held in memory.
+/// The maximum number of rows per write, and of trie leaves held in memory.
 const ROWS: usize = 20_000;
 const DURING: &str = "build the trie of a snapshot";
 
-/// Writes the nodes, and returns the root. None if it was cancelled.
+/// Builds the trie of the accounts and slots in `storage`, and writes its nodes there. Returns the state root, or
+/// `None` if cancelled.
 pub(super) fn build(
     storage: &dyn Storage,
     scratch: &dyn Storage,
@@ -61,7 +63,7 @@ fn until<'a>(
     entries.map(|entry| entry.during(DURING))
 }
 
-/// The root of one trie. Each key ends with the hash under which its leaf stands.
+/// Builds one trie from `leaves` and returns its root. The last 32 bytes of each entry's key are its key in the trie.
 fn insert_all(
     leaves: impl Iterator<Item = Result<Entry, LedgerError>>,
     writer: &mut Writer<'_>,
@@ -75,7 +77,7 @@ fn insert_all(
     };
     while leaves.peek().is_some() {
         if root != EMPTY_ROOT_HASH {
-            // The next part reads the right edge of the one before it.
+            // The next batch of leaves reads the rightmost nodes that the previous batch wrote.
             writer.flush()?;
         }
         let mut trie = Trie::at(root, &source, hash);
