@@ -1,4 +1,5 @@
-//! The files of a connection. They are read again for each new one, so a changed password needs no restart.
+//! Reads the connection settings from a folder: the file `uri`, and optionally `ca.crt` and `client.pem`. The files are
+//! read again for each new connection, so a changed password needs no restart.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -7,7 +8,7 @@ use althing_ledger::storage::StoreError;
 use althing_types::store::{CA_FILE, URI_FILE};
 use parking_lot::Mutex;
 
-/// Optional, beside the file `uri`: the certificate and private key (PEM) that the node shows to the server.
+/// The name of the optional PEM file, next to `uri`, that holds the node's TLS client certificate and private key.
 pub const CLIENT_FILE: &str = "client.pem";
 
 /// The system's root certificates on Debian and Alpine, Red Hat, and SUSE.
@@ -17,17 +18,18 @@ const SYSTEM_ROOTS: [&str; 3] = [
     "/etc/ssl/ca-bundle.pem",
 ];
 
+/// The kind of database server that a connection URI names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Scheme {
     Postgres,
     Mongo,
 }
 
-/// The folder of one store.
+/// The folder that holds the connection URI and the TLS files for one external database.
 pub(crate) struct Files {
     folder: PathBuf,
     scheme: Scheme,
-    /// Of the last `uri` that was readable.
+    /// The server's hosts and ports, from the last successful read of the file `uri`.
     address: Mutex<String>,
 }
 
@@ -58,7 +60,7 @@ impl Files {
         Ok(uri)
     }
 
-    /// Completes the sentence "FOLDER/uri …".
+    /// Returns a `Refused` error whose message is the path of the file `uri` followed by `fault`.
     pub(crate) fn refuse(&self, fault: impl fmt::Display) -> StoreError {
         refuse(&self.folder, fault)
     }
@@ -67,7 +69,8 @@ impl Files {
         Some(self.folder.join(CA_FILE)).filter(|path| path.exists())
     }
 
-    /// The certificates against which the server's is verified.
+    /// Returns the path of the root certificates for verifying the server: the folder's `ca.crt`, or else
+    /// `SSL_CERT_FILE` or the system's bundle.
     pub(crate) fn roots(&self) -> Option<PathBuf> {
         let named = std::env::var_os("SSL_CERT_FILE").map(PathBuf::from);
         let mut system = named.into_iter().chain(SYSTEM_ROOTS.map(PathBuf::from));
@@ -94,7 +97,7 @@ fn refuse(folder: &Path, fault: impl fmt::Display) -> StoreError {
 pub(crate) struct Uri {
     scheme: Scheme,
     address: String,
-    /// All before the `?`.
+    /// The part of the URI before the `?`, including the credentials.
     base: String,
     options: Vec<(String, String)>,
 }
@@ -108,7 +111,8 @@ impl Uri {
         Self::parse(text.trim()).map_err(|fault| refuse(folder, fault))
     }
 
-    /// Stricter than the drivers, which take a part of a password for a host if it has special characters, and then print it.
+    /// Parses a connection URI. This is stricter than the drivers, which can mistake part of a password with special
+    /// characters for a host, and then print it.
     fn parse(text: &str) -> Result<Self, &'static str> {
         const FORM: &str =
             "is malformed; write postgresql://USER:PASSWORD@HOST:PORT/DATABASE, or the same with mongodb://";
@@ -158,14 +162,15 @@ impl Uri {
         found.last().map(|(_, value)| value)
     }
 
-    /// With the password: for a driver only.
+    /// Returns the complete URI. It includes the password, so it must only be passed to a driver.
     pub(crate) fn text(&self) -> String {
         let options: Vec<_> = self.options.iter().map(|(name, it)| format!("{name}={it}")).collect();
         let mark = if options.is_empty() { "" } else { "?" };
         format!("{}{mark}{}", self.base, options.join("&"))
     }
 
-    /// A driver's complaint about this text, unless it quotes the password.
+    /// Builds the message for a URI that the driver rejected. The driver's own message `said` is left out if it
+    /// contains the password.
     pub(crate) fn complaint(&self, said: &str) -> String {
         let credentials = self.base.rsplit_once('@').and_then(|(it, _)| it.split_once("://"));
         match credentials.and_then(|(_, it)| it.split_once(':')) {

@@ -1,11 +1,23 @@
-//! The database servers that can hold a node's ledgers and vote logs, each behind [`Store`] (ADR 0077).
+//! PostgreSQL and MongoDB as external databases for a node's ledgers and vote logs (ADR 0077).
+//!
+//! Both implement the ledger's trait [`Store`]. Fencing and the retrying of failed writes are in the ledger crate.
 //!
 //! ```text
 //! folder (uri, ca.crt, client.pem) ──▶ connect ──▶ Store ──▶ postgres/  one statement for each write; views for people
 //!                                                        └─▶ mongo/     one transaction for each write
 //! ```
 //!
-//! Invariants: a database belongs to the node that created its tables, and every call of another node is refused; no text holds a password.
+//! # Modules
+//!
+//! - `postgres`, `mongo`: the two implementations.
+//! - `files`: the connection URI and the TLS files.
+//! - `rules`: the limits and error messages that both implementations share.
+//! - `runtime`: blocking calls on the asynchronous drivers.
+//!
+//! # Invariants
+//!
+//! - A database belongs to the node that created its tables, and calls from any other node are refused.
+//! - No message contains a password.
 
 mod files;
 mod mongo;
@@ -23,10 +35,12 @@ use althing_types::{GroupId, NodeId};
 pub use files::CLIENT_FILE;
 use files::{Files, Scheme};
 
-/// The store of a node's group, in the server that the files in `folder` name. Nothing is sent and no thread starts before its first call.
+/// Returns a handle to the external database of a node's group, configured by the files in `folder`. It connects, and
+/// starts threads, only on first use.
 ///
 /// # Errors
-/// [`StoreError::Refused`] if the file `uri` is missing or malformed.
+///
+/// Returns [`StoreError::Refused`] if the file `uri` is missing or malformed.
 pub fn connect(folder: &Path, node: NodeId, group: GroupId) -> Result<Arc<dyn Store>, StoreError> {
     let files = Files::open(folder)?;
     Ok(match files.scheme() {
@@ -35,7 +49,8 @@ pub fn connect(folder: &Path, node: NodeId, group: GroupId) -> Result<Arc<dyn St
     })
 }
 
-/// The engine that [`connect`] would choose, with the same errors.
+/// Returns the kind of database that [`connect`] would use for `folder`. Fails if the file `uri` is missing or
+/// malformed.
 pub fn engine_of(folder: &Path) -> Result<StorageEngine, StoreError> {
     Ok(match Files::open(folder)?.scheme() {
         Scheme::Postgres => StorageEngine::PostgreSql,

@@ -7,22 +7,24 @@ use althing_ledger::storage::{Batch, Lane, Operation, Owner, StoreError};
 use althing_types::NodeId;
 use althing_types::store::CA_FILE;
 
-/// The longest that a call without a batch takes.
+/// The timeout of a database call that writes no batch.
 pub(crate) const CALL_TIME: Duration = Duration::from_secs(15);
-/// A page ends with the entry that exceeds this.
+/// The size limit of one page of a scan, in bytes. The entry that exceeds it is the last of the page.
 pub(crate) const PAGE_BYTES: usize = 16 << 20;
 pub(crate) const PAGE_ENTRIES: usize = 100_000;
-/// Further reads of a store wait, so that clients of the node cannot use up the server's connections.
+/// The maximum number of concurrent reads per group. Further reads wait, so that the node's clients cannot exhaust the
+/// server's connections.
 pub(crate) const READERS: usize = 4;
 
-/// The time grows with the batch, or a slow server would never store a large one: 1 ms for a row, and for a KiB.
+/// Returns the timeout for writing `batch`: `CALL_TIME` plus 1 ms per row and per KiB. With a fixed timeout, a slow
+/// server could never store a large batch.
 pub(crate) fn write_time(batch: &Batch) -> Duration {
     let values = batch.operations().iter().filter_map(|it| it.value.as_ref());
     let bytes: usize = values.map(Vec::len).sum();
     CALL_TIME + Duration::from_millis((batch.len() + bytes / 1024) as u64)
 }
 
-/// The last write of each key, ascending by column and key.
+/// Returns the batch's last write to each key, sorted by column and key.
 pub(crate) fn net_writes(batch: &Batch) -> Vec<&Operation> {
     let mut writes: Vec<_> = batch.operations().iter().rev().collect();
     writes.sort_by(|one, other| (one.column, &one.key).cmp(&(other.column, &other.key)));
@@ -30,13 +32,13 @@ pub(crate) fn net_writes(batch: &Batch) -> Vec<&Operation> {
     writes
 }
 
-/// The least key above all that start with `prefix`, if there is one.
+/// Returns the smallest key that is greater than every key with this prefix, or `None` if there is none.
 pub(crate) fn after_prefix(prefix: &[u8]) -> Option<Vec<u8>> {
     let last = prefix.iter().rposition(|byte| *byte != u8::MAX)?;
     Some([&prefix[..last], &[prefix[last] + 1]].concat())
 }
 
-/// Part of the format.
+/// Returns the name under which a lane's owner record is stored. The names are part of the storage format.
 pub(crate) const fn lane_name(lane: Lane) -> &'static str {
     match lane {
         Lane::Blocks => "blocks",
@@ -44,7 +46,7 @@ pub(crate) const fn lane_name(lane: Lane) -> &'static str {
     }
 }
 
-/// Epoch and sequence as both servers store them.
+/// Returns an owner record's epoch and sequence number as the signed integers that both databases store.
 pub(crate) const fn numbers(owner: &Owner) -> (i64, i64) {
     (owner.epoch.cast_signed(), owner.sequence.cast_signed())
 }
@@ -57,7 +59,7 @@ pub(crate) fn owner_of(epoch: i64, sequence: i64, holder: &str) -> Owner {
     }
 }
 
-/// Refuses a store that records another nodeID.
+/// Fails if the nodeID `recorded` in the database is not `node`.
 pub(crate) fn check_node(address: &str, recorded: &str, node: NodeId) -> Result<(), StoreError> {
     if recorded == node.to_string() {
         return Ok(());

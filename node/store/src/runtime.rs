@@ -1,4 +1,4 @@
-//! Blocking calls over asynchronous drivers.
+//! Runs the asynchronous database drivers behind the blocking `Store` interface.
 
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -8,13 +8,15 @@ use tokio::runtime::{Builder, Runtime};
 
 use crate::rules::unreachable;
 
-/// Serves the sockets and timers of all stores. With two threads, a vote passes while a block is encrypted.
+/// The runtime that drives the sockets and timers of all external databases. It has two threads, so that a vote can be
+/// sent while a block is being encrypted.
 static RUNTIME: LazyLock<std::io::Result<Runtime>> = LazyLock::new(|| {
     let mut builder = Builder::new_multi_thread();
     builder.worker_threads(2).thread_name("store").enable_all().build()
 });
 
-/// Runs `call` on this thread, so that the encoding of one call delays no other.
+/// Blocks until `call` completes, or fails after `time`. The future is polled on the calling thread, so that encoding
+/// one request does not delay others.
 pub(crate) fn wait<T>(
     address: &str,
     time: Duration,

@@ -1,4 +1,4 @@
-//! The driver's client, and the commands that need no transaction.
+//! The connection to MongoDB: client options, TLS, and the commands that run outside a transaction.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -14,6 +14,7 @@ use super::errors::{Failure, without_write_errors};
 use crate::files::{Files, Uri};
 use crate::rules::{self, CALL_TIME};
 
+/// The names of a group's three MongoDB collections.
 pub(super) struct Collections {
     pub(super) ledger: String,
     pub(super) votes: String,
@@ -30,17 +31,18 @@ impl Collections {
     }
 }
 
+/// A MongoDB client for one group, which reads from the primary and writes to a journaled majority.
 pub(super) struct Connection {
     pub(super) uri: Uri,
     pub(super) address: String,
     pub(super) client: Client,
     pub(super) database: Database,
     pub(super) collections: Collections,
-    /// Registered sessions that no write uses now.
+    /// Idle sessions for later writes. Each is registered in the database, so that a successor can kill it.
     pub(super) sessions: Mutex<Vec<(Lane, ClientSession)>>,
     is_created: AtomicBool,
-    /// The latest time of the cluster that an answer had. A read without it skips transactions that a shard has prepared and not yet
-    /// applied, although their commit is decided.
+    /// The latest cluster time in any response, which reads pass as `afterClusterTime`. Otherwise they would miss
+    /// committed transactions that a shard has prepared but not yet applied.
     seen: Mutex<Option<Timestamp>>,
 }
 
@@ -63,7 +65,7 @@ impl Connection {
         options.read_concern = Some(mongodb::options::ReadConcern::local());
         options.selection_criteria = Some(ReadPreference::Primary.into());
         options.app_name.get_or_insert_with(|| "althing-node".to_owned());
-        // Both end before the call does, so that the driver can give its reason.
+        // Both timeouts are shorter than that of the whole call, so that the driver's more specific error is reported.
         options.connect_timeout.get_or_insert(Duration::from_secs(4));
         options.server_selection_timeout.get_or_insert(Duration::from_secs(5));
         options.tls = tls(files, options.tls.take())?;
@@ -85,7 +87,7 @@ impl Connection {
         })
     }
 
-    /// Whether this node's collections were seen through it.
+    /// Returns whether this connection has confirmed that the node's collections exist.
     pub(super) fn is_created(&self) -> bool {
         self.is_created.load(Ordering::SeqCst)
     }
@@ -116,13 +118,14 @@ impl Connection {
         Ok(answer)
     }
 
-    /// A durable write outside a transaction.
+    /// Runs a write command outside a transaction, and waits until a majority has journaled it.
     pub(super) async fn change(&self, mut command: RawDocumentBuf) -> Result<(), Failure> {
         command.append(cstr!("writeConcern"), rawdoc! { "w": "majority", "j": true });
         without_write_errors(&self.run(command).await?)
     }
 
-    /// The server's answer with the first documents by `_id`, as many as fit 16 MB; [`found`] reads it.
+    /// Queries the first `limit` documents that match `filter`, in `_id` order and up to 16 MB. Returns the raw
+    /// response, from which [`found`] extracts them.
     pub(super) async fn find(
         &self,
         collection: &str,
@@ -142,14 +145,14 @@ impl Connection {
         .await
     }
 
-    /// A document of the collection `owners`.
+    /// Returns the document with this `id` from the collection `owners`, if it exists.
     pub(super) async fn record(&self, id: &str) -> Result<Option<RawDocumentBuf>, Failure> {
         let answer = self.find(&self.collections.owners, rawdoc! { "_id": id }, 1).await?;
         Ok(found(&answer)?.pop().map(ToOwned::to_owned))
     }
 }
 
-/// The documents in the answer to a `find`.
+/// Extracts the documents from the response to a `find` command.
 pub(super) fn found(answer: &RawDocument) -> Result<Vec<&RawDocument>, Failure> {
     let batch = answer.get_document("cursor")?.get_array("firstBatch")?;
     let documents = batch

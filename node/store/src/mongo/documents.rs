@@ -1,4 +1,4 @@
-//! Entries as documents.
+//! Converts the ledger's key-value entries to and from MongoDB documents.
 //!
 //! ```text
 //! { _id: "slots/00ff…", v: value }                       the key as hex, since MongoDB sorts binary data by length first
@@ -28,7 +28,8 @@ fn document(id: &str, bytes: &[u8]) -> RawDocumentBuf {
     document
 }
 
-/// Adds the documents of one entry. Parts get new ids each time, so that a reader never joins those of two values.
+/// Appends the documents for one entry, splitting a large value into parts. Parts get new ids on every write, so that a
+/// reader never mixes the parts of two values.
 pub(super) fn encode(id: &str, value: &[u8], documents: &mut Vec<RawDocumentBuf>) {
     let (first, rest) = value.split_at(value.len().min(PART_BYTES));
     let mut head = document(id, first);
@@ -46,7 +47,7 @@ pub(super) fn encode(id: &str, value: &[u8], documents: &mut Vec<RawDocumentBuf>
     documents.push(head);
 }
 
-/// One page of the entries that match `filter`.
+/// Reads one page of the entries that match `filter`, reassembling values that were split into parts.
 pub(super) async fn entries(
     connection: &Connection,
     column: Column,

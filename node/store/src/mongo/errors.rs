@@ -1,4 +1,4 @@
-//! Sorts the driver's errors into those that pass and those that need a person.
+//! Classifies MongoDB's errors as temporary (`Unavailable`) or as needing an administrator (`Refused`).
 
 use althing_ledger::storage::StoreError;
 use mongodb::bson::RawDocument;
@@ -14,10 +14,10 @@ const TOO_LARGE_FOR_CACHE: i32 = 388;
 pub(super) const DUPLICATE_KEY: i32 = 11_000;
 const OUT_OF_DISK_SPACE: i32 = 14_031;
 
-/// A failure whose code may still be needed.
+/// A MongoDB failure before its conversion to `StoreError`, so that callers can still inspect the error code.
 pub(super) enum Failure {
     Driver(Error),
-    /// A code and a message inside an answer that says "ok".
+    /// The code and message of a write error inside an otherwise successful response.
     Write(i32, String),
     /// A document lacks a field, or has one of another type.
     Malformed,
@@ -54,7 +54,8 @@ impl Failure {
         }
     }
 
-    /// Whether the server has aborted the transaction and asks for another attempt, as it does while it moves data between shards.
+    /// Returns whether the server aborted the transaction and asks for a retry, as it does while it moves data between
+    /// shards.
     pub(super) fn is_transient(&self) -> bool {
         self.code().is_some()
             && matches!(self, Self::Driver(error) if error.contains_label(TRANSIENT_TRANSACTION_ERROR))
@@ -101,7 +102,7 @@ fn of_server(address: &str, code: i32, message: &str) -> StoreError {
     let refused = |fault, remedy| StoreError::Refused(format!("the store at {address} {fault}; {remedy}"));
     match code {
         AUTHENTICATION_FAILED => rules::wrong_password(address),
-        // Its message repeats the whole command.
+        // The server's message is omitted, because it repeats the whole command.
         UNAUTHORIZED => refused(
             "denies the node's user an operation",
             "give it the role readWrite on the database and, in a sharded cluster, clusterManager",
@@ -112,7 +113,8 @@ fn of_server(address: &str, code: i32, message: &str) -> StoreError {
     }
 }
 
-/// The driver does not look into the answer to a raw command.
+/// Fails if a response contains a write error or a write concern error. The driver does not check this for raw
+/// commands.
 pub(super) fn without_write_errors(answer: &RawDocument) -> Result<(), Failure> {
     let error = match (answer.get("writeErrors")?, answer.get("writeConcernError")?) {
         (Some(errors), _) => errors.as_array().ok_or(Failure::Malformed)?.get_document(0)?,
@@ -125,7 +127,7 @@ pub(super) fn without_write_errors(answer: &RawDocument) -> Result<(), Failure> 
     ))
 }
 
-/// Turns the failure with this code into `None`.
+/// Tolerates one expected error: converts a failure with this MongoDB error code into `Ok(None)`.
 pub(super) fn allow<T>(result: Result<T, Failure>, code: i32) -> Result<Option<T>, Failure> {
     match result {
         Err(failure) if failure.code() == Some(code) => Ok(None),

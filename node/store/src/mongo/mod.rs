@@ -1,4 +1,4 @@
-//! MongoDB: three collections for each group.
+//! The MongoDB implementation of `Store`, which uses three collections for each group.
 //!
 //! ```text
 //! group_<n>.ledger   all columns but the votes; in a sharded cluster, spread by the hash of `_id`
@@ -6,7 +6,7 @@
 //! group_<n>.owners   the nodeID, and for each lane its owner record and its latest sessions
 //! ```
 //!
-//! Commands are built as raw BSON, which spares a block's thousands of documents the driver's serialisation.
+//! Commands are built as raw BSON, which avoids the driver's serialisation cost for a block's thousands of documents.
 
 mod connection;
 mod documents;
@@ -29,6 +29,7 @@ use crate::runtime::wait;
 use connection::{Collections, Connection};
 use errors::{DUPLICATE_KEY, Failure, NAMESPACE_EXISTS};
 
+/// The `Store` of one group in MongoDB.
 pub(crate) struct Mongo {
     files: Files,
     node: NodeId,
@@ -54,13 +55,13 @@ impl Mongo {
         }
     }
 
-    /// Gives `call` a connection to a database that is this node's or has no collections yet.
+    /// Runs `call` on a connection, with the timeout `time`. Fails if the database belongs to another node.
     fn call<T>(
         &self,
         time: Duration,
         call: impl AsyncFnOnce(&Connection) -> Result<T, Failure>,
     ) -> Result<T, StoreError> {
-        // The driver opens sockets whenever it likes, so the file is compared before each call.
+        // The driver opens sockets at any time, so check for a changed URI before each call.
         let uri = self.files.uri()?;
         let address = self.address();
         let result = wait(&address, time, async {
@@ -79,7 +80,7 @@ impl Mongo {
             result.await.map_err(|failure| failure.explain(&address))
         });
         if !matches!(result, Ok(_) | Err(StoreError::OwnerChanged)) {
-            // The next one reads the certificates again, and has no socket whose answer is outstanding.
+            // Discard the client. A new one rereads the certificates and has no socket with a pending response.
             self.connection.lock().take();
         }
         result
@@ -105,7 +106,8 @@ impl Store for Mongo {
         self.call(CALL_TIME, async |connection| settings::check(connection).await)
     }
 
-    /// Each step can be repeated, and the nodeID comes last. A replica set that has become a shard gets its collection sharded here.
+    /// Creates the collections and indexes. Each step is idempotent, and the nodeID is recorded last. If a replica set
+    /// has become a shard, this also shards the existing ledger collection.
     fn create(&self) -> Result<(), StoreError> {
         self.call(4 * CALL_TIME, async |connection| {
             let Collections { ledger, votes, owners } = &connection.collections;
@@ -123,7 +125,7 @@ impl Store for Mongo {
                 }
             }
             if is_sharded {
-                // By ranges, all new blocks would go to the shard with the highest keys.
+                // Shard by hash. With ranges, all new blocks would go to the shard with the highest keys.
                 let index = rawdoc! { "key": { "_id": "hashed" }, "name": "_id_hashed" };
                 connection
                     .change(rawdoc! { "createIndexes": ledger.as_str(), "indexes": [index] })
@@ -168,7 +170,7 @@ impl Store for Mongo {
     }
 
     fn scan(&self, column: Column, from: &[u8], prefix: &[u8], limit: usize) -> Result<Vec<Entry>, StoreError> {
-        // To the server, a limit of 0 is none.
+        // MongoDB treats a limit of 0 as unlimited.
         if limit == 0 {
             return Ok(Vec::new());
         }

@@ -1,4 +1,5 @@
-//! The deployments that can lose a commit. Every write asks for a journaled majority, so the server's default write concern does not matter.
+//! Rejects MongoDB deployments that can lose a committed write. Every write requests a journaled majority, so the
+//! server's default write concern does not matter.
 
 use althing_ledger::storage::{Server, StoreError};
 use mongodb::bson::{RawDocument, RawDocumentBuf, rawdoc};
@@ -7,7 +8,7 @@ use super::connection::{Connection, found};
 use super::errors::{Failure, UNAUTHORIZED, allow};
 use crate::rules::loses_commits;
 
-/// The server's description of itself. Refuses one without transactions.
+/// Returns the server's response to `hello`. Fails for a standalone server, which does not support transactions.
 pub(super) async fn hello(connection: &Connection) -> Result<RawDocumentBuf, Failure> {
     let hello = connection.admin(rawdoc! { "hello": 1 }).await?;
     if is_sharded(&hello) || hello.get_str("setName").is_ok() {

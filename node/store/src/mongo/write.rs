@@ -1,7 +1,9 @@
-//! A write as one transaction: the owner record, then the removal of all its keys, then their new documents.
+//! Writes a batch in one MongoDB transaction, which replaces the owner record, deletes the batch's keys and inserts
+//! their new documents.
 //!
-//! The open transaction of a frozen process would block its successor for a minute or more. So each session is registered before its first
-//! write, and a writer that keeps meeting a conflict ends the lane's other sessions. That only aborts transactions, which is always safe.
+//! The open transaction of a frozen process would block its successor for a minute or more. Each session is therefore
+//! registered before its first write, and a writer with persistent conflicts kills the lane's other sessions. This only
+//! aborts transactions, which is always safe.
 
 use std::time::Duration;
 
@@ -15,12 +17,12 @@ use super::documents;
 use super::errors::{DUPLICATE_KEY, Failure, WRITE_CONFLICT, allow, without_write_errors};
 use crate::rules;
 
-/// The time that another writer gets to finish.
+/// How long a conflicting writer is given to finish before its session is killed.
 const CONFLICT_TIME: Duration = Duration::from_secs(1);
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
-/// Sessions that are remembered for a lane.
+/// The number of recent session ids that the database keeps for block writes, and for vote writes.
 const SESSIONS: i32 = 64;
-/// A command has at most 16 MB and 100,000 documents.
+/// The size in bytes at which an insert command is split. MongoDB allows 16 MB and 100,000 documents per command.
 const COMMAND_BYTES: usize = 8 << 20;
 const COMMAND_KEYS: usize = 10_000;
 
@@ -57,7 +59,7 @@ pub(super) async fn write(
     is_written.then_some(()).ok_or_else(|| StoreError::OwnerChanged.into())
 }
 
-/// Returns false if the owner record is another one.
+/// Runs the write transaction once. Returns false, having written nothing, if the owner record is not the expected one.
 async fn attempt(
     connection: &Connection,
     session: &mut ClientSession,
@@ -77,7 +79,7 @@ async fn attempt(
     Ok(true)
 }
 
-/// Returns the number of documents that it matched or inserted.
+/// Runs a command in the session's transaction, and returns the number of documents that it matched or inserted.
 async fn run(connection: &Connection, session: &mut ClientSession, command: &RawDocumentBuf) -> Result<i32, Failure> {
     let command = connection.database.run_raw_command(command.clone());
     let answer = Box::pin(command.session(session).as_raw()).await?;
@@ -96,7 +98,8 @@ fn replacement(owners: &str, lane: Lane, from: Option<&Owner>, to: &Owner) -> Ra
     }
 }
 
-/// The server removes and inserts many documents at once, but runs upserts one by one.
+/// Translates a batch into delete and insert commands. MongoDB runs these in bulk, whereas it runs upserts one at a
+/// time.
 fn commands(connection: &Connection, batch: &Batch) -> Vec<RawDocumentBuf> {
     let writes = rules::net_writes(batch);
     let mut commands = Vec::new();
@@ -123,7 +126,8 @@ fn commands(connection: &Connection, batch: &Batch) -> Vec<RawDocumentBuf> {
             while let Some(document) = new.next_if(|_| some.as_bytes().len() < COMMAND_BYTES) {
                 some.push(document);
             }
-            // In order, a router would make a round trip whenever the next document is another shard's.
+            // With ordered inserts, a router would make a round trip whenever the next document belongs to another
+            // shard.
             commands.push(rawdoc! { "insert": name, "documents": some, "ordered": false });
         }
     }
@@ -153,7 +157,8 @@ async fn session(connection: &Connection, lane: Lane) -> Result<ClientSession, F
     Ok(session)
 }
 
-/// A user needs no right to end its own sessions.
+/// Kills all sessions registered for `lane` except `own`, which aborts their transactions. A MongoDB user needs no
+/// privilege to kill its own sessions.
 async fn end_other_sessions(connection: &Connection, lane: Lane, own: &ClientSession) -> Result<(), Failure> {
     let Some(register) = connection.record(&register_id(lane)).await? else {
         return Ok(());

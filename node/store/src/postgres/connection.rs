@@ -1,4 +1,4 @@
-//! One connection to the primary, with its TLS and the settings of its session.
+//! A connection to the PostgreSQL primary, including its TLS configuration and session settings.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -19,9 +19,11 @@ use super::{Parameter, errors};
 use crate::files::Files;
 use crate::rules::CALL_TIME;
 
-/// Only those that the server knows are set. The timeouts end the work of a client that has gone. `synchronous_commit` is fixed, so that a
-/// reload of the server's configuration cannot weaken a session that was checked. Without statistics, as after a move, the planner would sort
-/// a whole range for each page.
+/// The SQL that configures a new session, skipping settings that the server does not know.
+///
+/// The timeouts end the work of a client that has disappeared. `synchronous_commit` is pinned, so that reloading the
+/// server's configuration cannot weaken a checked session. Sequential and bitmap scans are disabled because without
+/// statistics, as after an upload, the planner would sort a whole range for each page.
 const SESSION: &str = "
     SELECT set_config(name, wanted, false) FROM pg_settings JOIN (VALUES
         ('synchronous_commit', 'on'), ('client_min_messages', 'warning'), ('default_transaction_isolation', 'read committed'),
@@ -31,12 +33,14 @@ const SESSION: &str = "
     ) AS session (name, wanted) USING (name)
     WHERE (enumvals IS NULL OR wanted = ANY (enumvals)) AND setting <> 'remote_apply'";
 
+/// An open connection to the PostgreSQL primary.
 pub(super) struct Connection {
     pub(super) client: Client,
     pub(super) address: String,
-    /// Whether this node's tables were seen through it.
+    /// Whether this connection has confirmed that the node's tables exist.
     pub(super) is_created: bool,
-    /// Set if the server stopped waiting for a standby. It then reports success, with a warning.
+    /// Whether the server has given up waiting for a standby to confirm a commit. PostgreSQL reports such a commit as
+    /// successful, with only a warning.
     is_unreplicated: Arc<AtomicBool>,
     socket: JoinHandle<()>,
 }
@@ -80,12 +84,12 @@ impl Connection {
         result.map_err(|error| errors::explain(&self.address, &error))
     }
 
-    /// One round trip, and one transaction.
+    /// Runs a statement as its own transaction, in one round trip, and returns its rows.
     pub(super) async fn query(&self, sql: &str, parameters: &[Parameter<'_>]) -> Result<Vec<Row>, StoreError> {
         self.explained(self.client.query_typed(sql, parameters).await)
     }
 
-    /// The same, for a statement with one row and column.
+    /// Runs a statement that yields exactly one row, and returns the value of its first column.
     pub(super) async fn value<T: FromSqlOwned>(
         &self,
         sql: &str,
@@ -95,7 +99,7 @@ impl Connection {
         self.explained(row.and_then(|row| row.try_get(0)))
     }
 
-    /// Finds nothing before the tables exist.
+    /// Runs a query on the node's tables. Returns no rows if the tables have not been created yet.
     pub(super) async fn read(&self, sql: &str, parameters: &[Parameter<'_>]) -> Result<Vec<Row>, StoreError> {
         if !self.is_created {
             return Ok(Vec::new());
@@ -105,7 +109,7 @@ impl Connection {
 }
 
 impl Drop for Connection {
-    /// The driver would keep the socket until a silent server has answered.
+    /// Closes the socket immediately. The driver would keep it open until an unresponsive server has answered.
     fn drop(&mut self) {
         self.socket.abort();
     }
@@ -113,7 +117,7 @@ impl Drop for Connection {
 
 fn config(files: &Files) -> Result<Config, StoreError> {
     let mut uri = files.uri()?;
-    // A certificate is always verified, so the three strict modes are one.
+    // The server's certificate is always verified, so `require`, `verify-ca` and `verify-full` are equivalent.
     let mode = match uri.take("sslmode").as_deref() {
         Some("disable") => SslMode::Disable,
         None | Some("allow" | "prefer") if files.own_roots().is_none() => SslMode::Prefer,
@@ -125,7 +129,7 @@ fn config(files: &Files) -> Result<Config, StoreError> {
     if config.get_application_name().is_none() {
         config.application_name("althing-node");
     }
-    // Short, so that a call reaches the last of several hosts.
+    // Keep the timeout short, so that one call has time to try several hosts.
     if config.get_connect_timeout().is_none() {
         config.connect_timeout(Duration::from_secs(4));
     }

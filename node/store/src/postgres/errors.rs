@@ -1,4 +1,4 @@
-//! Sorts the driver's errors into those that pass and those that need a person.
+//! Classifies PostgreSQL's errors as temporary (`Unavailable`) or as needing an administrator (`Refused`).
 
 use std::error::Error as _;
 use std::io;
@@ -9,7 +9,8 @@ use tokio_postgres::error::SqlState;
 
 use crate::rules;
 
-/// The driver's own text names only the kind of an error.
+/// Returns the message of the error's source, if it has one, because the driver's own message names only the kind of
+/// error.
 pub(super) fn cause(error: &Error) -> String {
     error.source().map_or_else(|| error.to_string(), ToString::to_string)
 }
@@ -20,7 +21,8 @@ pub(super) fn explain(address: &str, error: &Error) -> StoreError {
     }
     let kind = error.to_string();
     let cause = cause(error);
-    // rustls reports a certificate as invalid data. Other errors of I/O are the network's, also during a handshake.
+    // rustls reports a bad certificate as invalid data. Other I/O errors come from the network, even during a
+    // handshake.
     let io = error.source().and_then(|it| it.downcast_ref::<io::Error>());
     if error.is_closed() || io.is_some_and(|it| it.kind() != io::ErrorKind::InvalidData) {
         rules::unreachable(address, cause)
@@ -35,7 +37,7 @@ pub(super) fn explain(address: &str, error: &Error) -> StoreError {
     }
 }
 
-/// By the class of the code, from PostgreSQL's appendix "Error Codes".
+/// Converts a server error according to its SQLSTATE code (see the appendix "Error Codes" of the PostgreSQL manual).
 fn of_server(address: &str, code: &SqlState, message: &str) -> StoreError {
     let refused = |remedy| StoreError::Refused(format!("the store at {address} says: {message}; {remedy}"));
     match code.code() {

@@ -1,4 +1,5 @@
-//! PostgreSQL: a table for each column in the schema `store_<group>`, and views for people in `group_<group>`.
+//! The PostgreSQL implementation of `Store`. The schema `store_<group>` has a key-value table for each ledger column,
+//! and `group_<group>` has views for users' SQL queries.
 
 mod connection;
 mod errors;
@@ -21,6 +22,7 @@ use connection::Connection;
 
 type Parameter<'a> = (&'a (dyn ToSql + Sync), Type);
 
+/// The `Store` of one group in PostgreSQL, with a pool of connections.
 pub(crate) struct Postgres {
     files: Files,
     node: NodeId,
@@ -48,7 +50,8 @@ impl Postgres {
         }
     }
 
-    /// Gives `call` a connection of its own, to a database that is this node's or has no tables yet.
+    /// Runs `call` on a pooled connection, with the timeout `time`. If `places` is given, it limits the number of
+    /// concurrent calls. Fails if the database belongs to another node.
     fn call<T>(
         &self,
         time: Duration,
@@ -73,7 +76,7 @@ impl Postgres {
             result
         });
         if matches!(result, Err(StoreError::Unavailable(_))) {
-            // They lead to the same server, and each would cost a timeout of its own.
+            // The idle connections lead to the same server, and each would run into its own timeout.
             self.idle.lock().clear();
         }
         result
@@ -100,7 +103,8 @@ impl Postgres {
         Ok(())
     }
 
-    /// One transaction, so that a store has all its tables or none.
+    /// Returns the SQL that creates the group's schemas, tables and views. It runs as one transaction, so either all
+    /// exist or none.
     fn definitions(&self) -> String {
         let schema = &self.schema;
         let mut sql = format!(
@@ -138,7 +142,7 @@ impl Store for Postgres {
                 return Ok(());
             }
             let created = connection.client.batch_execute(&self.definitions()).await;
-            // Another process may have been faster.
+            // Another process may have created the tables concurrently.
             self.recognise(connection).await?;
             match created {
                 Err(error) if error.code() == Some(&SqlState::DUPLICATE_SCHEMA) && !connection.is_created => {

@@ -1,16 +1,20 @@
-//! The settings with which a server can lose a commit. A user without any special right can read all that is asked here.
+//! Rejects PostgreSQL settings that can lose a committed write. These checks need no special privileges.
 
 use althing_ledger::storage::{Server, StoreError};
 
 use super::connection::Connection;
 use crate::rules::loses_commits;
 
-/// `reset_val` is the value without this session's own setting.
+/// A query for a server setting that weakens durability. It reads `reset_val`, which ignores this session's own
+/// overrides.
 const WEAK_SETTING: &str = "
     SELECT min(name || ' is ' || reset_val) FROM pg_settings
     WHERE name IN ('fsync', 'full_page_writes', 'synchronous_commit') AND reset_val NOT IN ('on', 'remote_apply')";
 
-/// Backups and logical subscribers also receive the log, but never become the primary. Only the latter connect to a database.
+/// A query for whether the server has a standby that commits do not wait for.
+///
+/// Backup tools and logical subscribers also receive the log but never become the primary, so they are excluded: the
+/// tools by name, and the subscribers because they connect to a database.
 const ASYNCHRONOUS_STANDBY: &str = "
     SELECT current_setting('synchronous_standby_names') = '' AND EXISTS (
         SELECT FROM pg_stat_replication standby JOIN pg_stat_activity sender USING (pid)

@@ -1,4 +1,5 @@
-//! A write as one statement. The server runs and commits it without hearing from the client again, so a frozen process holds no lock.
+//! Writes a batch and replaces the owner record in a single SQL statement. The server runs and commits it without
+//! further input from the client, so a frozen client holds no locks.
 
 use althing_ledger::storage::{Batch, Lane, Owner, StoreError};
 use tokio_postgres::types::Type;
