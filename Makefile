@@ -41,7 +41,7 @@ test-full: ## Run the full tier of tests; PART=name runs one of the parts below;
 	@scripts/test.sh test-full $(PART)
 
 conformance: ## Run Ethereum's tools on idle groups, and OpenZeppelin's own tests; not in CI; PART=tools|openzeppelin
-	@scripts/conformance.sh $(PART)
+	@scripts/check/conformance.sh $(PART)
 
 e2e: ## Run the end-to-end cases; CASE=text filters by name, KIND=local|install|cluster by kind
 	@scripts/e2e.sh $(KIND) $(CASE)
@@ -49,7 +49,7 @@ e2e: ## Run the end-to-end cases; CASE=text filters by name, KIND=local|install|
 cluster: ## Start a Kubernetes cluster on this machine, with the project's images; needs root
 	@[ "$$(id -u)" -eq 0 ] || { echo 'a cluster needs root: sudo --preserve-env=HOME,PATH make cluster' >&2; exit 1; }
 	@scripts/setup.sh build cluster
-	@scripts/images.sh
+	@scripts/release/images.sh
 	@$(BIN)/althing-cluster up
 	@$(BIN)/althing-cluster load
 	@echo; echo 'For kubectl and this cluster, in a shell of root:'
@@ -64,13 +64,13 @@ bench: ## Run the benchmarks of bench/README.md; PART=throughput|latency|idle|me
 screenshot: ## Take the pictures of the web console from the samples; their ports must be free
 	@scripts/setup.sh build browser npm
 	@scripts/build.py -p althing-local -p althing-node
-	@scripts/screenshot.sh $(BIN)
+	@scripts/docs/screenshot.sh $(BIN)
 
 chart: ## Run the benchmark `peers`, and draw the chart in bench/README.md from its output
-	@scripts/bench.sh peers $(BENCH_ARGS) | scripts/chart.py
+	@scripts/bench.sh peers $(BENCH_ARGS) | scripts/docs/chart.py
 
 dist: ## Build release binaries, images, charts, checksums and SBOM, in dist/
-	@scripts/dist.sh
+	@scripts/release/dist.sh
 
 sim: ## Run the simulator with new seeds; MINUTES=10
 	@scripts/setup.sh build
@@ -94,7 +94,7 @@ record: ## Record the ledgers, backups and frames of a new format or peer protoc
 		exit $$code
 
 fuzz: ## Fuzz every decoder of untrusted input, SECONDS=60 each (0: no limit) and RUNS=N inputs at most; DECODER=name for one
-	@scripts/fuzz.sh $(or $(SECONDS),60) $(DECODER)
+	@scripts/check/fuzz.sh $(or $(SECONDS),60) $(DECODER)
 
 fmt: ## Check the formatting
 	@cargo fmt --all --check
@@ -114,8 +114,8 @@ book: ## Build docs/ as a book with search, in target/book
 
 deny: ## Check licences, banned crates and sources of dependencies
 	@scripts/setup.sh checks
-	@scripts/supply_chain.sh deny
+	@scripts/check/supply_chain.sh deny
 
 audit: ## Check dependencies for known vulnerabilities
 	@scripts/setup.sh checks
-	@scripts/supply_chain.sh audit
+	@scripts/check/supply_chain.sh audit

@@ -23,7 +23,7 @@ TABLE = os.path.join(ROOT, "scripts", "build_seconds.tsv")
 SMALL = 0.35
 # The reference machine's speed counts as if it had been seen for this long: the first crates alone say little.
 TRUST = 15.0
-# The table is of a build with the ready-made RocksDB, which scripts/rocksdb.sh puts here. Without it, its C++ takes so many seconds.
+# The table is of a build with the ready-made RocksDB, which scripts/setup/rocksdb.sh puts here. Without it, its C++ takes so many seconds.
 ROCKSDB = os.path.join(ROOT, ".cargo", "rocksdb")
 ROCKSDB_SECONDS = 1500.0
 # Its build script compiles the C++ files on all cores that nothing else uses.

@@ -137,7 +137,7 @@ for kind in "${kinds[@]}"; do
   elif has_cluster; then
     scripts/setup.sh cluster kube-checks
     [ -n "$fast" ] || [ "$kind" != cluster ] || scripts/setup.sh solc java postgres seaweedfs browser npm bridge
-    step 'images' scripts/images.sh
+    step 'images' scripts/release/images.sh
   fi
   case $kind in
     helm3) scripts/setup.sh helm3 ;;

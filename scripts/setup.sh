@@ -35,12 +35,12 @@
 #   scripts/setup.sh conformance  web3.py, and the clock that OpenZeppelin's tests move
 set -euo pipefail
 source "$(dirname "$0")/common.sh"
-source "$(dirname "$0")/conda.sh"
-source "$(dirname "$0")/databases.sh"
-source "$(dirname "$0")/go_tools.sh"
-source "$(dirname "$0")/maven.sh"
-source "$(dirname "$0")/rocksdb.sh"
-source "$(dirname "$0")/sm_peers.sh"
+source "$(dirname "$0")/setup/conda.sh"
+source "$(dirname "$0")/setup/databases.sh"
+source "$(dirname "$0")/setup/go_tools.sh"
+source "$(dirname "$0")/setup/maven.sh"
+source "$(dirname "$0")/setup/rocksdb.sh"
+source "$(dirname "$0")/setup/sm_peers.sh"
 
 as_root() {
   if [ "$(id -u)" -eq 0 ]; then
@@ -169,7 +169,7 @@ bridge_contracts() {
   say 'fetching 110 MB, of which 400 kB are kept'
   hyperlane=$(npm_archive @hyperlane-xyz/core@12.1.0 db6e7cbb2b9ff1affbabbfae2b2185e887d0a56e8607f393687c8e9e21f00051 "$folder")
   safe=$(npm_archive @safe-global/safe-contracts@1.4.1 8803f7cf26e2c58300b8136342faa7b8bce59436e300f52115fa25b095e0bf79 "$folder")
-  "$root/scripts/bridge_contracts.py" "$hyperlane" "$safe" "$folder/kept"
+  "$root/scripts/setup/bridge_contracts.py" "$hyperlane" "$safe" "$folder/kept"
   mv --no-target-directory "$folder/kept" "$bridge_contracts"
   rm -r "$folder"
 }
@@ -192,7 +192,7 @@ go_client() {
 
 # Both as built by the maintainers of a public tool chain, at the hashes in the file; from source where that fails.
 check_tools() {
-  local wanted=$root/scripts/tools.txt stamp=$tools/.installed
+  local wanted=$root/scripts/setup/tools.txt stamp=$tools/.installed
   if stamp_is_fresh "$stamp" "$wanted"; then
     say 'unchanged'
     return

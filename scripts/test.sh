@@ -44,15 +44,15 @@ export programs computing third_party_targets
 check_sources() {
   step 'install the dependency checkers' scripts/setup.sh checks
   "$1" 'formatting' cargo fmt --all --check
-  "$1" 'references to pages' scripts/references.py
-  "$1" 'unused settings' scripts/settings.py
-  "$1" "the simulator's mutants" scripts/mutants.py --check
-  "$1" 'import cycles' scripts/cycles.py
+  "$1" 'references to pages' scripts/check/references.py
+  "$1" 'unused settings' scripts/check/settings.py
+  "$1" "the simulator's mutants" scripts/check/mutants.py --check
+  "$1" 'import cycles' scripts/check/cycles.py
   "$1" "the fuzzer's lock file" cargo tree --locked --depth 0 --manifest-path fuzz/Cargo.toml
-  "$1" 'licences and sources of dependencies' scripts/supply_chain.sh deny
-  "$1" 'known vulnerabilities of dependencies' scripts/supply_chain.sh audit
-  "$1" 'doctests of scripts' python3 -m doctest scripts/build.py scripts/cycles.py scripts/references.py scripts/settings.py
-  "$1" 'shared Cargo features' scripts/features.py
+  "$1" 'licences and sources of dependencies' scripts/check/supply_chain.sh deny
+  "$1" 'known vulnerabilities of dependencies' scripts/check/supply_chain.sh audit
+  "$1" 'doctests of scripts' python3 -m doctest scripts/build.py scripts/check/cycles.py scripts/check/references.py scripts/check/settings.py
+  "$1" 'shared Cargo features' scripts/check/features.py
   "$1" 'lints' cargo clippy --workspace --all-targets -- -D warnings
 }
 
@@ -69,7 +69,7 @@ fast_tier() {
   compile
   finish
   begin 'charts, GitOps examples, alerts, dashboards; end-to-end: installation methods' 3 \
-    bash -c 'scripts/charts.sh && scripts/e2e.sh fast install'
+    bash -c 'scripts/check/charts.sh && scripts/e2e.sh fast install'
   step 'unit tests' cargo test --workspace --lib --bins
   step 'examples in the documentation' cargo test --workspace --doc
   begin 'integration tests of operator and simulator, and its seeds' 19 bash -c 'computing_tests --skip long::'
@@ -102,8 +102,8 @@ run_part() {
       try_step 'documentation of the crates' env RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --quiet
       try_step 'the book' make --no-print-directory book
       step 'install the chart tools' scripts/setup.sh cluster kube-checks helm3
-      try_step 'charts, GitOps examples, alerts, dashboards' scripts/charts.sh
-      try_step 'charts with Helm 3' scripts/charts.sh helm3
+      try_step 'charts, GitOps examples, alerts, dashboards' scripts/check/charts.sh
+      try_step 'charts with Helm 3' scripts/check/charts.sh helm3
       ;;
     crates)
       step 'install the programs that the tests start' scripts/setup.sh packages postgres clients
@@ -113,7 +113,7 @@ run_part() {
       ALTHING_PARALLEL_BLOCKS=20000 try_step 'integration tests' integration_tests others
       try_step 'integration tests of operator and simulator, and its seeds' computing_tests
       ;;
-    mutants) step 'planted bugs' scripts/mutants.py ;;
+    mutants) step 'planted bugs' scripts/check/mutants.py ;;
     editions)
       step 'install the programs that the tests start' scripts/setup.sh packages postgres clients
       compile

@@ -71,7 +71,7 @@ jobs:
         with:
           artifact-ids: ${{ needs.build.outputs[matrix.arch] }}
           path: dist
-      - run: sudo --preserve-env=HOME,PATH scripts/try_images.sh dist/*.tar
+      - run: sudo --preserve-env=HOME,PATH scripts/release/try_images.sh dist/*.tar
   publish:
     needs: [build, try-images]
     runs-on: ubuntu-24.04

@@ -1,4 +1,4 @@
-// Checks of what installs and watches Althing: scripts/charts.sh runs them.
+// Checks of what installs and watches Althing: scripts/check/charts.sh runs them.
 module althing.dev/deploy/checks
 
 go 1.26.0

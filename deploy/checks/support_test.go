@@ -29,7 +29,7 @@ func program(t *testing.T, variable string) string {
 	t.Helper()
 	path := os.Getenv(variable)
 	if path == "" {
-		t.Fatalf("$%s must name a program; scripts/charts.sh sets it", variable)
+		t.Fatalf("$%s must name a program; scripts/check/charts.sh sets it", variable)
 	}
 	return path
 }

@@ -1,5 +1,5 @@
 # The agent of a token bridge: one program, the shared libraries that it names, and the public roots against which it verifies
-# endpoints. A release's is static, and has its licences in /licenses. scripts/images.sh builds it without a daemon;
+# endpoints. A release's is static, and has its licences in /licenses. scripts/release/images.sh builds it without a daemon;
 # the build context is a folder with these files.
 FROM scratch
 ARG VERSION

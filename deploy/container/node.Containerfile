@@ -1,5 +1,5 @@
 # The ledger node: one program and nothing else but the shared libraries that it names; a release's is static, names none,
-# and has its licences in /licenses. No shell, no user database. scripts/images.sh builds it without a daemon;
+# and has its licences in /licenses. No shell, no user database. scripts/release/images.sh builds it without a daemon;
 # the build context is a folder with these files.
 FROM scratch
 ARG VERSION

@@ -36,7 +36,7 @@ enum Command {
         #[command(flatten)]
         which: ClusterOptions,
     },
-    /// Give it images, as docker-archive or OCI tar files; without any, those that scripts/images.sh built
+    /// Give it images, as docker-archive or OCI tar files; without any, those that scripts/release/images.sh built
     Load {
         #[command(flatten)]
         which: ClusterOptions,

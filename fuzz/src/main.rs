@@ -15,7 +15,7 @@ use libfuzzer_sys::fuzz_target;
 
 type Decoder = fn(&[u8]);
 
-/// The decoders, as scripts/fuzz.sh names them.
+/// The decoders, as scripts/check/fuzz.sh names them.
 const DECODERS: [(&str, Decoder); 17] = [
     ("frame", althing_network::fuzzing::frame),
     ("handshake", althing_network::fuzzing::handshake),

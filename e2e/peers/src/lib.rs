@@ -1,1 +1,1 @@
-//! Nothing: this package only pins the sources of the peers that `scripts/sm_peers.sh` builds.
+//! Nothing: this package only pins the sources of the peers that `scripts/setup/sm_peers.sh` builds.

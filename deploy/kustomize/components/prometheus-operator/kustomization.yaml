@@ -3,7 +3,7 @@
 #   resources: [<path to overlays/hosted>]
 #   components: [<path to this folder>]
 #
-# The objects are what the chart renders with monitoring.*.enabled; scripts/charts.sh says when they differ. A Prometheus that
+# The objects are what the chart renders with monitoring.*.enabled; scripts/check/charts.sh says when they differ. A Prometheus that
 # selects by labels needs them added with `labels:`.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component

@@ -182,7 +182,7 @@ fn run_all(arguments: &Arguments, options: &Options) -> io::Result<bool> {
         return writeln!(out, "no violation").map(|()| true);
     };
     let mut program = std::env::args().next().unwrap_or_default();
-    // scripts/mutants.py compiles this program with bugs, of which the variable selects one.
+    // scripts/check/mutants.py compiles this program with bugs, of which the variable selects one.
     if let Ok(mutant) = std::env::var("ALTHING_MUTANT") {
         program = format!("ALTHING_MUTANT={mutant} {program}");
     }

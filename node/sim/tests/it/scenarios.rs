@@ -1,4 +1,4 @@
-//! Scripted runs with lost disks, large blocks and observers. scripts/mutants.py shows that those of a former bug fail with that bug.
+//! Scripted runs with lost disks, large blocks and observers. scripts/check/mutants.py shows that those of a former bug fail with that bug.
 
 use althing_replica::task::TaskKind;
 use althing_sim::byzantine::Withholder;

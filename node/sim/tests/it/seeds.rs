@@ -1,4 +1,4 @@
-//! Properties of random runs. The program `althing-sim` runs many more seeds, and scripts/mutants.py shows that they find bugs.
+//! Properties of random runs. The program `althing-sim` runs many more seeds, and scripts/check/mutants.py shows that they find bugs.
 
 use althing_sim::{Coverage, Fault, Feature, Options, Report, Selection, Verbosity, run};
 use clap::ValueEnum;

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Prints the licences of everything that is compiled into these packages, each text once, under the crates that it covers.
 
-    scripts/licences.py althing-local althing-node
+    scripts/release/licences.py althing-local althing-node
 """
 
 import json

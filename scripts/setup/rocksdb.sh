@@ -37,10 +37,10 @@ write_if_changed() {
 # the full path in a program: it starts without LD_LIBRARY_PATH.
 rocksdb() {
   local folder=$root/.cargo/rocksdb config=$root/.cargo/config.toml wanted sum file
-  local mark='# Written by scripts/setup.sh: RocksDB comes ready made (scripts/rocksdb.sh).'
+  local mark='# Written by scripts/setup.sh: RocksDB comes ready made'
   wanted=$(sed -n 's/^version = ".*+\([0-9.]*\)"$/\1/p' <(grep -A 1 '^name = "librocksdb-sys"$' "$root/Cargo.lock"))
   if [ "$wanted" != "$rocksdb_version" ]; then
-    say "Cargo.lock has RocksDB $wanted, scripts/rocksdb.sh has $rocksdb_version: set version and hashes there" >&2
+    say "Cargo.lock has RocksDB $wanted, scripts/setup/rocksdb.sh has $rocksdb_version: set version and hashes there" >&2
     return 1
   fi
   if ! read -r sum file < <(rocksdb_library); then
@@ -53,16 +53,16 @@ rocksdb() {
     if ! rocksdb_download "$file" "$folder/$file"; then
       say 'RocksDB could not be had ready made: Cargo compiles it (10 to 25 minutes more)'
       rm -r "$folder"
-      ! grep -qxF "$mark" "$config" 2>/dev/null || rm "$config"
+      ! grep -qF "$mark" "$config" 2>/dev/null || rm "$config"
       return
     elif ! is_verified; then
       rm "$folder/$file"
-      say "$file of $rocksdb_artifact:$rocksdb_version is not what scripts/rocksdb.sh pins; check your Maven mirror" >&2
+      say "$file of $rocksdb_artifact:$rocksdb_version is not what scripts/setup/rocksdb.sh pins; check your Maven mirror" >&2
       return 1
     fi
   fi
   write_if_changed "$folder/librocksdb.so" "INPUT(\"$folder/$file\")"
-  if [ -f "$config" ] && ! grep -qxF "$mark" "$config"; then
+  if [ -f "$config" ] && ! grep -qF "$mark" "$config"; then
     grep -q ROCKSDB_LIB_DIR "$config" ||
       say "$config is yours and stays. To spare Cargo compiling RocksDB, add below [env]: ROCKSDB_LIB_DIR = \"$folder\""
     return

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Corrects the CycloneDX document that cargo-cyclonedx wrote for a package, in place.
 
-    scripts/sbom.py althing-node FILE
+    scripts/release/sbom.py althing-node FILE
 
 It removes the crates that only `althing-features` depends on, which are compiled but not linked, and adds the standard libraries of Rust, C and
 C++ that a static program contains.
@@ -19,7 +19,7 @@ from licences import crates_of, output, runtime_of
 def main(package, path):
     with open(path, encoding="utf-8") as file:
         # The references of the workspace's own packages name the folder of the checkout, which is no part of the program.
-        document = json.loads(file.read().replace(Path(__file__).resolve().parents[1].as_uri(), "file://."))
+        document = json.loads(file.read().replace(Path(__file__).resolve().parents[2].as_uri(), "file://."))
     linked = crates_of([package])
     document["components"] = [it for it in document["components"] if (it["name"], f"v{it['version']}") in linked]
     root = document["metadata"]["component"]["bom-ref"]

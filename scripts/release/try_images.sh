@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Runs the sample four-agencies on a cluster of this machine with the images of a release. It needs root.
 #
-#   scripts/try_images.sh dist/*.tar
+#   scripts/release/try_images.sh dist/*.tar
 set -euo pipefail
-source "$(dirname "$0")/common.sh"
+source "$(dirname "$0")/../common.sh"
 if [ $# -ne 3 ]; then
   echo "try_images.sh: expected the archives of the three images, found $# names" >&2
   exit 2

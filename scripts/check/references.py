@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 from urllib.parse import unquote
 
-SELF = "scripts/references.py"  # Skipped: its examples are dead on purpose.
+SELF = "scripts/check/references.py"  # Skipped: its examples are dead on purpose.
 CONTENTS = "docs/SUMMARY.md"
 RECORDS = "docs/adr/README.md"
 GAP = r"(?: |\n[ \t]*(?://[/!]?|#)? *)"  # A citation can continue on the next line of a comment.
@@ -99,7 +99,7 @@ def read(path):
 
 
 def main():
-    root = Path(__file__).resolve().parent.parent
+    root = Path(__file__).resolve().parents[2]
     names = subprocess.check_output(["git", "ls-files", "-z"], cwd=root, text=True).split("\0")
     files = {name: read(root / name) for name in names if name and (root / name).exists()}
     errors = [f"{name}:1: not listed in {index}" for name, index in unlisted_pages(files)]

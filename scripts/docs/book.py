@@ -7,9 +7,10 @@ import subprocess
 import sys
 from pathlib import Path
 
-from references import CODE, FENCE, LINK, RECORDS, blank
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "scripts" / "check"))
 
-ROOT = Path(__file__).resolve().parent.parent
+from references import CODE, FENCE, LINK, RECORDS, blank
 
 
 def book_path(name):

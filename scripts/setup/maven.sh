@@ -5,7 +5,7 @@
 maven_download() {
   if [ ! -x "$2/downloader/bin/maven-artifact" ]; then
     python3 -m venv "$2/downloader" &&
-      "$2/downloader/bin/python" -m pip install --quiet --disable-pip-version-check --only-binary=:all: --require-hashes -r "$root/scripts/maven.txt" ||
+      "$2/downloader/bin/python" -m pip install --quiet --disable-pip-version-check --only-binary=:all: --require-hashes -r "$root/scripts/setup/maven.txt" ||
       return
   fi
   "$2/downloader/bin/maven-artifact" "$1" "$2/artifact.jar" >/dev/null

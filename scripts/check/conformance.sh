@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # Tools and test suites of others against a consortium of this script's own (docs/conformance/).
 #
-#   scripts/conformance.sh tools          libraries and deployment tools on an idle group
-#   scripts/conformance.sh openzeppelin   OpenZeppelin's tests of votes and governors, on a group and on anvil
-#   scripts/conformance.sh                both
+#   scripts/check/conformance.sh tools          libraries and deployment tools on an idle group
+#   scripts/check/conformance.sh openzeppelin   OpenZeppelin's tests of votes and governors, on a group and on anvil
+#   scripts/check/conformance.sh                both
 #
 # ALTHING_BIN names a folder with althing and althing-node; without it they are built. Ports are moved by ALTHING_PORT_OFFSET, or by 700.
 set -euo pipefail
 # shellcheck source=scripts/common.sh
-source "$(dirname "$0")/common.sh"
+source "$(dirname "$0")/../common.sh"
 cd "$root"
 
 suites=$root/e2e/conformance

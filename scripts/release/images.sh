@@ -2,12 +2,12 @@
 # The images of the node, the operator and the agent of bridges, as archives that `ctr images import` and `docker load` read. No daemon, no
 # registry; they are named localhost/althing/{node,operator,bridge}:VERSION.
 #
-#   scripts/images.sh                           from the build of this checkout, into $ALTHING_CACHE/images: for clusters of this machine
-#   scripts/images.sh PROGRAMS ARCHIVES FILE…   from the programs of one folder into another, with these licence files: for releases (dist.sh)
+#   scripts/release/images.sh                           from the build of this checkout, into $ALTHING_CACHE/images: for clusters of this machine
+#   scripts/release/images.sh PROGRAMS ARCHIVES FILE…   from the programs of one folder into another, with these licence files: for releases (dist.sh)
 #
 # An image has one program and the shared libraries that it names; a program of a release is static and names none.
 set -euo pipefail
-source "$(dirname "$0")/common.sh"
+source "$(dirname "$0")/../common.sh"
 cd "$root"
 # Programs run as a user of their own.
 umask 022
@@ -44,7 +44,7 @@ pack() {
 build_image() {
   local image=$1 program=$from/althing-$1 archive=$archives/$1.tar context=$archives/$1.new
   local name=localhost/althing/$image:$version
-  local inputs=("$program" "deploy/container/$image.Containerfile" scripts/images.sh Cargo.toml "${licences[@]}")
+  local inputs=("$program" "deploy/container/$image.Containerfile" scripts/release/images.sh Cargo.toml "${licences[@]}")
   if [ -f "$archive" ] && stamp_is_fresh "image-$image" "${inputs[@]}"; then
     say "$name: unchanged"
     return

@@ -17,10 +17,10 @@ postgres() {
   return "$failed"
 }
 
-# conda_program NAME PROGRAM...: the packages that scripts/NAME.txt pins, for servers that Debian lacks. The programs find their libraries
+# conda_program NAME PROGRAM...: the packages that scripts/setup/NAME.txt pins, for servers that Debian lacks. The programs find their libraries
 # beside them, so all packages stay together.
 conda_program() {
-  local name=$1 folder=$cache/$1 wanted=$root/scripts/$1.txt package sha256 packages
+  local name=$1 folder=$cache/$1 wanted=$root/scripts/setup/$1.txt package sha256 packages
   shift
   if stamp_is_fresh "$folder/.installed" "$wanted"; then
     say 'unchanged'
@@ -28,7 +28,7 @@ conda_program() {
   fi
   if [ "$(uname -sm)" != 'Linux x86_64' ] || ! has micromamba; then
     type -P "$@" >/dev/null && say 'those on PATH' && return
-    say "$name comes from conda-forge on amd64: install micromamba, or put $* of the version in scripts/$name.txt on PATH" >&2
+    say "$name comes from conda-forge on amd64: install micromamba, or put $* of the version in scripts/setup/$name.txt on PATH" >&2
     return 1
   fi
   rm -rf "$folder" "$folder.download"
@@ -39,7 +39,7 @@ conda_program() {
     [ "$(find "$folder.download" -type f \( -name "${package//=/-}.conda" -o -name "${package//=/-}.tar.bz2" \) -exec cat {} + |
       sha256sum)" != "$sha256  -" ] || continue
     rm -rf "$folder" "$folder.download"
-    say "conda-forge's $package is not what scripts/$name.txt pins; check your mirror" >&2
+    say "conda-forge's $package is not what scripts/setup/$name.txt pins; check your mirror" >&2
     return 1
   done < <(grep -v '^#' "$wanted")
   rm -rf "$folder.download"

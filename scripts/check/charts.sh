@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Everything that installs and watches Althing, without a cluster: charts, kustomizations, GitOps examples, alerts, dashboards.
 #
-#   scripts/charts.sh            all checks, by Helm 4
-#   scripts/charts.sh helm3      those of the charts once more, by Helm 3 (make test-full)
-#   scripts/charts.sh generate   writes what is copied from the charts: deploy/kustomize/components/prometheus-operator
+#   scripts/check/charts.sh            all checks, by Helm 4
+#   scripts/check/charts.sh helm3      those of the charts once more, by Helm 3 (make test-full)
+#   scripts/check/charts.sh generate   writes what is copied from the charts: deploy/kustomize/components/prometheus-operator
 set -euo pipefail
-source "$(dirname "$0")/common.sh"
+source "$(dirname "$0")/../common.sh"
 cd "$root"
 
 bin=$cache/cluster/bin

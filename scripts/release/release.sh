@@ -15,7 +15,7 @@ released=(althing-node=althing-node althing-local=althing althing-bridge=althing
 build_release() {
   local flags='-C target-feature=+crt-static'
   # Cargo does not watch this file, so its sum is among the arguments.
-  local lookups=$root/scripts/static_lookups.c
+  local lookups=$root/scripts/release/static_lookups.c
   [ "$(uname -m)" != x86_64 ] || flags="$flags -C target-cpu=x86-64-v2"
   RUSTFLAGS=$flags ROCKSDB_COMPILE=true cargo rustc --locked --release --target "$host" "$@" -- \
     -C "link-arg=$lookups" -C "link-arg=-DSUM=$(sha256sum <"$lookups" | cut -c 1-16)"

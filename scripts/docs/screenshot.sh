@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Takes the pictures of the web console in docs/images from the running samples, in about three minutes.
 #
-#   scripts/screenshot.sh PROGRAMS   with `althing` and `althing-node` of that folder; ALTHING_PORT_OFFSET moves the ports
+#   scripts/docs/screenshot.sh PROGRAMS   with `althing` and `althing-node` of that folder; ALTHING_PORT_OFFSET moves the ports
 set -euo pipefail
-source "$(dirname "$0")/common.sh"
+source "$(dirname "$0")/../common.sh"
 PATH=$(realpath "${1:?name the folder of the programs, such as target/debug}"):$PATH
 cd "$root"
 

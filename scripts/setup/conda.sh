@@ -5,7 +5,7 @@
 # shellcheck shell=bash
 
 conda_rows() {
-  grep "^$1 " "$root/scripts/conda.txt"
+  grep "^$1 " "$root/scripts/setup/conda.txt"
 }
 
 # Whether a tool comes ready made on this machine.
@@ -39,7 +39,7 @@ conda_tool() {
   fi
   if ! conda_rows "$1" | awk '{ print $5 "  " $3 }' | (cd "$folder/files/bin" && sha256sum --check --strict --quiet); then
     rm -rf "$folder"
-    say "conda-forge's $1 is not what scripts/conda.txt pins; check your mirror, or set ALTHING_FROM_SOURCE=1" >&2
+    say "conda-forge's $1 is not what scripts/setup/conda.txt pins; check your mirror, or set ALTHING_FROM_SOURCE=1" >&2
     exit 1
   fi
   rm -f "$(stamp "tool-$1")"

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Reports import cycles among the Rust files of a crate that cross folders or have more than four files.
 
-    scripts/cycles.py [FOLDER...]
+    scripts/check/cycles.py [FOLDER...]
 
 A file imports the file that defines a name, however the name is re-exported. Test code and comments do not count.
 A file without a `mod` line is reported too, because the compiler never sees it.
@@ -149,7 +149,7 @@ def undeclared(files):
 
 
 def main():
-    root = Path(__file__).resolve().parent.parent
+    root = Path(__file__).resolve().parents[2]
     command = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", *sys.argv[1:]]
     names = subprocess.check_output(command, cwd=root, text=True).split("\0")
     files = {name: (root / name).read_text("utf-8") for name in names if name.endswith(".rs") and (root / name).exists()}

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Takes the bridge's contracts and their licences from npm's archives: scripts/bridge_contracts.py HYPERLANE.tgz SAFE.tgz FOLDER.
+"""Takes the bridge's contracts and their licences from npm's archives: scripts/setup/bridge_contracts.py HYPERLANE.tgz SAFE.tgz FOLDER.
 
 Each contract becomes NAME.hex, its creation code. bridge/src/artifacts.rs has the hashes.
 """
@@ -33,7 +33,7 @@ def members(archive):
 
 
 def main(hyperlane, safe, folder):
-    files = {"NOTICE": NOTICE, "LICENSE-hyperlane": (Path(__file__).parent.parent / "LICENSE").read_text()}
+    files = {"NOTICE": NOTICE, "LICENSE-hyperlane": (Path(__file__).resolve().parents[2] / "LICENSE").read_text()}
     for name, read in members(hyperlane):
         factory = re.fullmatch(r"dist/typechain/factories/contracts/(?:.*/)?(\w+)__factory\.js", name)
         if factory and factory[1] in HYPERLANE:

@@ -14,7 +14,7 @@ import time
 import tomllib
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 TABLE = ROOT / "node/sim/mutants.toml"
 SWITCH = """std::convert::identity({ static IS_ON: std::sync::LazyLock<bool> =
     std::sync::LazyLock::new(|| std::env::var("ALTHING_MUTANT").is_ok_and(|name| name == "%s")); *IS_ON })"""

@@ -2,9 +2,9 @@
 # Random bytes for every decoder of bytes from outside: a panic, an input that takes over a second, or one that takes over 512 MiB ends
 # the run with the bytes that did it.
 #
-#   scripts/fuzz.sh SECONDS [DECODER]   fuzz/src/main.rs has the decoders; RUNS=N ends each after so many inputs, BYTES=N bounds their length
+#   scripts/check/fuzz.sh SECONDS [DECODER]   fuzz/src/main.rs has the decoders; RUNS=N ends each after so many inputs, BYTES=N bounds their length
 set -euo pipefail
-source "$(dirname "$0")/common.sh"
+source "$(dirname "$0")/../common.sh"
 
 seconds=$1 chosen=${2:-}
 target=$(rustc -vV | sed -n 's/^host: //p')

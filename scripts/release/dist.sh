@@ -9,7 +9,7 @@
 #
 # .github/workflows/release.yaml runs it on a machine of each architecture, signs what comes out and publishes it.
 set -euo pipefail
-source "$(dirname "$0")/common.sh"
+source "$(dirname "$0")/../common.sh"
 source "$(dirname "$0")/release.sh"
 cd "$root"
 
@@ -30,7 +30,7 @@ compile() {
       return 1
     fi
     if ! grep --quiet use_built_in_lookups "$release_programs/${program#*=}"; then
-      say "${program#*=} lacks scripts/static_lookups.c, and would crash on some host names; check the link arguments in scripts/release.sh" >&2
+      say "${program#*=} lacks scripts/release/static_lookups.c, and would crash on some host names; check the link arguments in scripts/release/release.sh" >&2
       return 1
     fi
   done
@@ -55,7 +55,7 @@ archive() {
   chmod -R a+rX "$folder/bridge-contracts"
   # Safe's licence, the LGPL, consists of additions to this one.
   cp /usr/share/common-licenses/GPL-3 "$folder/bridge-contracts/$(basename "$bridge_contracts")/LICENSE-gpl"
-  scripts/licences.py "${released[@]%%=*}" >"$folder/THIRD-PARTY-LICENCES"
+  scripts/release/licences.py "${released[@]%%=*}" >"$folder/THIRD-PARTY-LICENCES"
   tar --create --gzip --owner=0 --group=0 --numeric-owner --sort=name --file "$dist/$name.tar.gz" --directory "$dist" "$name"
   rm -r "$folder"
 }
@@ -64,8 +64,8 @@ archive() {
 images() {
   local image limit megabytes file
   mkdir -p "$dist/images"
-  scripts/licences.py althing-node althing-kubernetes althing-bridge >"$dist/images/THIRD-PARTY-LICENCES"
-  scripts/images.sh "$release_programs" "$dist/images" LICENSE "$dist/images/THIRD-PARTY-LICENCES"
+  scripts/release/licences.py althing-node althing-kubernetes althing-bridge >"$dist/images/THIRD-PARTY-LICENCES"
+  scripts/release/images.sh "$release_programs" "$dist/images" LICENSE "$dist/images/THIRD-PARTY-LICENCES"
   for image in node=60 operator=30 bridge=30; do
     limit=${image#*=} image=${image%=*}
     file=$dist/althing-$image-$version-linux-$arch.tar
@@ -93,7 +93,7 @@ materials() {
   for program in "${released[@]}"; do
     package=${program%%=*}
     folder=$(dirname "$(cargo pkgid --package "$package" | sed -E 's|^path\+file://([^#]*)#.*|\1/Cargo.toml|')")
-    scripts/sbom.py "$package" "$folder/$package.cdx.json"
+    scripts/release/sbom.py "$package" "$folder/$package.cdx.json"
     mv "$folder/$package.cdx.json" "$dist/${program#*=}-$version-linux-$arch.cdx.json"
   done
   git ls-files -z --others --exclude-standard -- '*.cdx.json' | xargs -0 --no-run-if-empty rm

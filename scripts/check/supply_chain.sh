@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # What is compiled in: `deny` for licences, bans and sources (deny.toml), `audit` for known vulnerabilities.
 set -euo pipefail
-source "$(dirname "$0")/common.sh"
+source "$(dirname "$0")/../common.sh"
 cd "$root"
 
 case ${1:-} in

@@ -9,7 +9,7 @@ import sys
 from html import escape
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 BACKGROUND, BORDER, TEXT, DIM, ACCENT = "#161b22", "#444c56", "#e6edf3", "#9aa5b1", "#56d4a0"
 WIDTH = 900
 MARGIN = 20
