@@ -1,18 +1,23 @@
-//! Notices that votes are missing from the vote log, and decides when the consensus restarts with an abstention (spec/ledger.md 3).
-//! [`crate::sync::BlockSync`] determines its height.
+//! Detects that votes are missing from this node's vote log, and decides when the consensus restarts (spec/ledger.md
+//! 3).
+//!
+//! A node that has lost votes could contradict them, so it must *abstain*: cast no vote through the last height at
+//! which it may have voted. It first restarts its consensus with an open-ended abstention. Once
+//! [`crate::sync::BlockSync`] has determined the height, it restarts again with that height.
 
 use althing_consensus::Record;
 
-/// The height of an abstention that is undetermined, and that of its record, which is no vote.
+/// The placeholder for the end of an abstention that is not determined yet. It is also the pseudo-height of abstention
+/// records in the vote log, which are not votes.
 const OPEN: u64 = u64::MAX;
 
 /// Proof that the vote log is outdated, as after restoring a backup. The host must restart the consensus with an undetermined abstention
 /// before its next step, and tell sync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LostVotes {
-    /// The height of the signature that peers hold.
+    /// The height at which peers hold a signature of this node that its vote log lacks.
     pub height: u64,
-    /// The last height that the log accounts for.
+    /// The greatest height at which this node has voted according to its vote log.
     pub known: u64,
 }
 
@@ -21,11 +26,12 @@ pub struct LostVotes {
 pub struct AbstentionEnd {
     /// The last height at which the node must not vote; 0 if the group is new.
     pub through: u64,
-    /// The number of [`LostVotes`] that sync had been told of. Sync runs on another thread, so its result can cross the next one.
+    /// The number of [`LostVotes`] that sync had been notified of when it determined this result. Sync runs on another
+    /// thread, so the count is needed to discard a result that predates a further loss.
     pub losses: u64,
 }
 
-/// Tracks which of a node's votes its vote log accounts for.
+/// Tracks the heights that a node's vote log covers, to detect lost votes and decide when the node must stop voting.
 #[derive(Debug)]
 pub struct Abstention {
     /// Whether the node waits for sync to determine the end of its abstention.
@@ -36,16 +42,17 @@ pub struct Abstention {
     voted_through: u64,
     /// The last height whose votes the log may have dropped.
     forgotten: u64,
-    /// The abstention in the log as the process found it.
+    /// The last height of the abstention that the vote log recorded at process start; `OPEN` if it recorded none.
     found: u64,
-    /// The greatest height that a recovery in that log decides; 0 for none.
+    /// The greatest height at which a recovery takes effect, among those in the vote log at process start; 0 if there
+    /// was none.
     recovered: u64,
-    /// A restart that waits until the decided block is written.
+    /// The abstention height of a pending consensus restart, which is deferred until the decided block is written.
     deferred: Option<u64>,
 }
 
 impl Abstention {
-    /// For a node that starts with this vote log and a ledger of this height.
+    /// Creates the tracker for a node that starts with this vote log and a ledger of this height.
     pub fn new(log: &[Record], height: u64) -> Self {
         let recovered = log.iter().filter_map(|record| match record {
             Record::Recovered(recovery) => Some(recovery.recovered_height()),
@@ -62,18 +69,21 @@ impl Abstention {
         }
     }
 
-    /// The last height that a log accounts for.
+    /// Returns the greatest height at which `log` holds a binding vote or has pruned one.
     pub fn reach(log: &[Record]) -> u64 {
         let signed = Record::in_force(log.to_vec());
         let heights = signed.iter().map(Record::height).filter(|of| *of != Record::LASTING);
         heights.fold(Record::forgotten(log), u64::max)
     }
 
-    /// The height through which a node abstains because its ledger, at `head`, is behind its vote log. None unless that is more than
-    /// `through`, which defaults to the logged abstention. `installed` is the height that the installed recovery decides.
+    /// Returns the height through which the node must abstain because its ledger, at `head`, is behind its vote log.
     ///
-    /// Later votes stay binding, so that a group that needs them goes on. But if a recovery lies ahead, nothing shows in which domain they
-    /// were signed, and the abstention covers them too.
+    /// Returns `None` unless that height exceeds `through`, which defaults to the logged abstention. `installed` is the
+    /// height at which the installed recovery takes effect.
+    ///
+    /// The abstention normally covers only the pruned votes. Later votes stay binding, so that a group that needs them
+    /// can make progress. If a recovery lies ahead, however, their signing domain is unknown, and the abstention covers
+    /// them too.
     pub fn behind(&self, through: Option<u64>, head: u64, installed: Option<u64>) -> Option<u64> {
         let through = through.unwrap_or(self.found);
         let needed = match through.max(self.forgotten) {
@@ -84,9 +94,10 @@ impl Abstention {
         (needed > through).then_some(needed)
     }
 
-    /// Called before the log drops the records up to a written block. The result, if any, must supersede its predecessor first.
+    /// Prepares for pruning the vote log through the block at height `written`. If votes would be dropped, returns a
+    /// `Record::Forgotten`, which the caller must store in place of the previous one before it prunes.
     pub fn forgets(&mut self, written: u64) -> Option<Record> {
-        // A node that does not vote writes nothing: only a vote syncs the log.
+        // A node that does not vote writes no such record, because only a vote syncs the log to disk.
         let through = written.min(self.voted_through);
         (through > self.forgotten).then(|| {
             self.forgotten = through;
@@ -94,33 +105,39 @@ impl Abstention {
         })
     }
 
-    /// Notes that a recovery from this height has named the log's ticket: votes above it were of another domain, and signatures below it
-    /// prove no further loss. The result must supersede its predecessor.
+    /// Ends the abstention because a recovery from the block at height `through` lists this vote log's incarnation.
+    ///
+    /// Votes above that height were in another signing domain, and signatures below it prove no further loss. The
+    /// caller must store the returned record in place of the previous `Record::Forgotten`.
     pub const fn freed(&mut self, through: u64) -> Record {
         (self.voted_through, self.forgotten) = (through, through);
         self.is_open = false;
         Record::Forgotten { through }
     }
 
-    /// Whether the height has yet to be determined. A new log is indistinguishable from a lost one, and the node may have crashed before
-    /// sync resolved that.
+    /// Returns whether `log` leaves the end of the node's abstention undetermined. That is so for a new log, which is
+    /// indistinguishable from a lost one, and after a crash before sync determined the end.
     pub fn is_open(log: &[Record]) -> bool {
         Record::abstention(log).is_none_or(|through| through == OPEN)
     }
 
-    /// Whether the log says only that the group was new. If such a node then gets a ledger from a snapshot, it must abstain again: it may
-    /// have been wrong, and the snapshot skips the certificates in which its own signature would have shown that.
+    /// Returns whether the log holds no votes, only the conclusion that the group was new and no abstention was needed.
+    ///
+    /// If such a node then gets a ledger from a snapshot, it must abstain again. The conclusion may have been wrong,
+    /// and the snapshot skips the certificates in which its own signature would have shown that.
     pub fn rests_on_a_new_group(log: &[Record]) -> bool {
         Record::abstention(log) == Some(0) && Self::reach(log) == 0
     }
 
-    /// Whether a disk with this log and a ledger of height `head` is older than the disk on which the node once had `seen_height`. Its log
-    /// then lacks votes. A log that has outlasted its ledger shows by itself how far that ledger had come.
+    /// Returns whether the disk has been rolled back: neither its ledger, at `head`, nor its vote log reaches
+    /// `seen_height`, a height that the node is known to have had. The log then lacks votes. If only the ledger was
+    /// lost, the log still shows how far it had come.
     pub fn is_old_copy(log: &[Record], head: u64, seen_height: u64) -> bool {
         head.max(Record::forgotten(log)).max(Self::reach(log).saturating_sub(1)) < seen_height
     }
 
-    /// Notes a new record of this height, and returns whether it is a vote.
+    /// Tracks a record that was just written to the vote log under `height`. Returns whether it counts as a vote, which
+    /// abstention and recovery records do not.
     pub fn persisted(&mut self, height: u64) -> bool {
         if height < Record::FORGOTTEN {
             self.voted_through = self.voted_through.max(height);
@@ -128,8 +145,11 @@ impl Abstention {
         height != OPEN
     }
 
-    /// Notes the greatest height at which an imported certificate or a verified message holds this node's signature. `is_writing` says
-    /// that a decided block is not in the ledger yet.
+    /// Checks whether peers hold a signature of this node above the heights that its vote log covers, and if so begins
+    /// an abstention and returns the proof.
+    ///
+    /// `signed` is the greatest height of this node's signatures in an imported certificate or a verified message.
+    /// `is_writing` means that a decided block is not in the ledger yet.
     pub fn cited(&mut self, signed: Option<u64>, is_writing: bool) -> Option<LostVotes> {
         let height = signed.filter(|height| *height > self.voted_through)?;
         self.lost(is_writing);
@@ -137,7 +157,8 @@ impl Abstention {
         Some(LostVotes { height, known })
     }
 
-    /// Notes that the consensus restarts because votes are lost.
+    /// Begins an open-ended abstention because votes were lost. The caller restarts the consensus. `is_writing` means
+    /// that a decided block is not in the ledger yet, in which case a second restart follows that write.
     pub fn lost(&mut self, is_writing: bool) {
         self.is_open = true;
         self.losses += 1;
@@ -162,7 +183,8 @@ impl Abstention {
         self.written(is_writing)
     }
 
-    /// Called after each written block. Returns the height to restart with, if a restart has waited for it.
+    /// Returns the abstention height of a deferred consensus restart, once no decided block is waiting to be written.
+    /// The host calls it after writing each block.
     pub fn written(&mut self, is_writing: bool) -> Option<u64> {
         self.deferred.take_if(|_| !is_writing)
     }

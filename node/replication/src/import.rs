@@ -3,12 +3,13 @@
 use althing_consensus::BlockSummary;
 use althing_types::{B256, CommitCertificate, NodeId, SealerSet};
 
-/// A block that does not answer this node's request.
+/// The reason why a fetched block cannot be the next block of this node's ledger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Misplaced {
     #[error("block {height} does not follow block {head}")]
     Height { height: u64, head: u64 },
-    /// The only one that an honest peer can cause, from another branch.
+    /// The block's parent is not this node's last block. This is the only error that an honest peer can cause, by being
+    /// on another branch.
     #[error("block {height} has another parent")]
     Parent { height: u64 },
     #[error("the certificate of block {height} is another block's")]
@@ -34,7 +35,8 @@ pub fn check_place(
     Ok(())
 }
 
-/// The height of a verified certificate if this node has signed it, for [`crate::Abstention::cited`].
+/// Returns the height of a verified certificate if `node` is among its signers. [`crate::Abstention::cited`] uses it to
+/// detect lost votes.
 pub fn height_signed_by(node: &NodeId, certificate: &CommitCertificate, sealers: &SealerSet) -> Option<u64> {
     let own = sealers.index_of(node)? as u64;
     let is_signed = certificate.signatures.iter().any(|signature| signature.sealer == own);

@@ -1,25 +1,28 @@
-//! Decides which old blocks enough other members keep, so that this node may drop them (ADR 0094).
+//! Decides which old blocks this node may prune because enough other members keep them (ADR 0094).
 
 use althing_types::Oldest;
 
 use crate::sync::Status;
 
-/// A member with a recent status.
+/// Another member of the group, with its recent announcement of the blocks that it holds.
 #[derive(Clone, Copy, Debug)]
 pub struct Member {
     pub status: Status,
     pub is_of_own_agency: bool,
 }
 
-/// The members on which a node relies for the blocks that it drops.
+/// How many other members keep the old blocks, and how far this node may therefore prune.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Keepers {
-    /// Those that keep all blocks, and have all that this node has.
+    /// The number of members that do not prune, and whose history reaches back at least as far as this node's.
     pub count: usize,
-    /// Enough of them have the blocks below this one; 0 if they are too few.
+    /// The height below which enough other members hold the blocks for this node to prune them; 0 if there are too few.
     pub below: u64,
 }
 
+/// Computes how far this node may prune. A block must be kept by `copies` other members, or by one of the same agency
+/// that has an external database. `own` describes the oldest data that this node still has.
+///
 /// A member that prunes never counts. Otherwise all would see that the others still have a block, and drop it together.
 pub fn keepers(copies: u32, own: &Oldest, members: &[Member]) -> Keepers {
     let keeps = |member: &&Member| {
@@ -34,7 +37,8 @@ pub fn keepers(copies: u32, own: &Oldest, members: &[Member]) -> Keepers {
         Some(last) => ends.get(last).copied(),
         None => Some(u64::MAX),
     };
-    // One false word of another agency must not be enough to lose the past.
+    // Only a database of this node's agency suffices alone: one false claim by another agency must not be enough to
+    // lose history.
     let is_own_store = |member: &&Member| member.is_of_own_agency && member.status.holdings.has_store;
     let by_store = members.iter().filter(keeps).filter(is_own_store).map(end).max();
     Keepers {

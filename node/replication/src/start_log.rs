@@ -1,24 +1,27 @@
-//! The records that each start of a consensus gets (spec/ledger.md 3). A process reads its vote log once, and restarts the consensus for an
-//! abstention or a recovery.
+//! Supplies the vote log records for each start of the consensus (spec/ledger.md 3). A process reads its vote log only
+//! once, but may restart the consensus later for an abstention or a recovery.
 
 use althing_consensus::Record;
 use althing_types::Bytes;
 
+/// The vote log records that the next start of the consensus must be given.
 #[derive(Debug)]
 pub struct StartLog {
-    /// The vote log as the process found it, until the first start.
+    /// The records that the vote log held at process start. The first start of the consensus takes them.
     found: Vec<Record>,
-    /// The newest record that binds at all heights.
+    /// The newest record that applies at all heights, such as Raft's term. Every start of the consensus gets it.
     lasting: Option<Record>,
 }
 
 impl StartLog {
+    /// Wraps the records that were read from the vote log at process start.
     pub fn new(mut found: Vec<Record>) -> Self {
         let lasting = found.extract_if(.., |it| it.height() == Record::LASTING).last();
         Self { found, lasting }
     }
 
-    /// Notes a new record, and returns whether it supersedes the earlier ones of its height, which no pruning would ever drop.
+    /// Tracks a record that is written to the vote log. Returns whether it must replace the earlier records of its
+    /// pseudo-height, which pruning would never drop.
     pub fn persisted(&mut self, height: u64, record: &Bytes) -> bool {
         let is_lasting = height == Record::LASTING;
         if is_lasting {
@@ -28,7 +31,8 @@ impl StartLog {
         is_lasting || height == Record::MARKED
     }
 
-    /// The value for [`althing_consensus::Start::log`].
+    /// Returns the records for [`althing_consensus::Start::log`]: the whole log the first time, and afterwards only the
+    /// record that applies at all heights.
     pub fn next_start(&mut self) -> Vec<Record> {
         let found = std::mem::take(&mut self.found);
         found.into_iter().chain(self.lasting.clone()).collect()

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Admits each key once per pause.
+/// A rate limiter that admits each key at most once per interval.
 #[derive(Debug)]
 pub struct Throttle<K> {
     pause_ms: u64,
@@ -10,6 +10,7 @@ pub struct Throttle<K> {
 }
 
 impl<K: Ord> Throttle<K> {
+    /// Creates a rate limiter that admits each key at most once in `pause_ms` milliseconds.
     pub const fn new(pause_ms: u64) -> Self {
         Self {
             pause_ms,
@@ -17,7 +18,8 @@ impl<K: Ord> Throttle<K> {
         }
     }
 
-    /// Whether the pause of this key is over; if so, the next begins. A refusal does not prolong it.
+    /// Returns whether `key` may act now, and if so starts its next waiting interval. A refusal does not prolong the
+    /// interval.
     pub fn admits(&mut self, key: K, now_ms: u64) -> bool {
         let pauses = |since_ms: &u64| now_ms.saturating_sub(*since_ms) < self.pause_ms;
         if self.admitted_ms.get(&key).is_some_and(pauses) {
@@ -29,7 +31,7 @@ impl<K: Ord> Throttle<K> {
     }
 }
 
-/// A throttle that postpones a key to the end of its pause instead of refusing it.
+/// A rate limiter that queues a key until its waiting interval is over, instead of refusing it.
 #[derive(Debug)]
 pub struct ThrottledQueue<K> {
     throttle: Throttle<K>,
@@ -37,6 +39,7 @@ pub struct ThrottledQueue<K> {
 }
 
 impl<K: Ord + Copy> ThrottledQueue<K> {
+    /// Creates a queue that releases each key at most once in `pause_ms` milliseconds.
     pub const fn new(pause_ms: u64) -> Self {
         Self {
             throttle: Throttle::new(pause_ms),
@@ -44,6 +47,7 @@ impl<K: Ord + Copy> ThrottledQueue<K> {
         }
     }
 
+    /// Queues `key`, unless it is queued already.
     pub fn push(&mut self, key: K) {
         self.waiting.insert(key);
     }
@@ -52,7 +56,7 @@ impl<K: Ord + Copy> ThrottledQueue<K> {
         self.waiting.is_empty()
     }
 
-    /// Takes the keys whose pause is over, each once.
+    /// Removes and returns the queued keys whose waiting interval is over.
     pub fn take_due(&mut self, now_ms: u64) -> impl Iterator<Item = K> {
         let throttle = &mut self.throttle;
         self.waiting.extract_if(.., move |key| throttle.admits(*key, now_ms))

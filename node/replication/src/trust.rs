@@ -1,4 +1,8 @@
-//! The rule by which a node judges a ledger from any source (spec/ledger.md 10, ADR 0099).
+//! The roots of trust against which a node verifies a ledger, whether it comes from peers, a backup or an external
+//! database (spec/ledger.md 10, ADR 0099).
+//!
+//! A ledger must contain the block of the node's *checkpoint*, a recent block that it is configured to trust, and
+//! exactly the recoveries that its administrator has installed.
 
 use std::sync::Arc;
 
@@ -81,7 +85,8 @@ impl Trust {
         self.anchor.as_ref()
     }
 
-    /// Returns the height of that block, or 0. Certificates up to it prove nothing, because former sealers may have made them.
+    /// Returns the height of the trusted checkpoint block, or 0 without one. Certificates up to that height prove
+    /// nothing, because former sealers may have made them.
     pub fn height(&self) -> u64 {
         self.anchor.as_ref().map_or(0, |anchor| anchor.height)
     }
@@ -95,8 +100,8 @@ impl Trust {
         self.suite.hash_fn()
     }
 
-    /// Requires that the block of this height carries the recovery that is installed for it, and otherwise none. `carried` is the digest
-    /// of the one in the block.
+    /// Checks that the block at `height` carries the recovery that is installed for that height, or none if none is.
+    /// `carried` is the digest of the recovery in the block.
     pub fn check_recovery(&self, height: u64, carried: Option<B256>) -> Result<(), Unproven> {
         let installed = self.recoveries.iter().find(|it| it.height == height);
         OtherBranch::check(installed.map(|it| it.digest), carried).map_err(|other| match other {
@@ -105,8 +110,8 @@ impl Trust {
         })
     }
 
-    /// Requires that a quorum of `sealers` has signed the certificate, and that it does not contradict the checkpoint. `recovered` is
-    /// the last recovery up to its height, which determines the signing domain.
+    /// Verifies that a quorum of `sealers` has signed the certificate, and that it does not contradict the checkpoint.
+    /// `recovered` is the last recovery up to its height, which determines the signing domain.
     pub fn check_certificate(
         &self,
         certificate: &CommitCertificate,

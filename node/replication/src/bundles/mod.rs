@@ -1,4 +1,7 @@
-//! Passes the newest bundle of each agency from node to node (spec/governance.md 3, ADR 0090). A node does not read a bundle's body.
+//! Spreads the newest bundle of each agency to all nodes (spec/governance.md 3, ADR 0090).
+//!
+//! A *bundle* is a signed document with an agency's public facts, such as its certificates and node addresses.
+//! Operators write and read bundles; a node only verifies the signature and passes them on.
 //!
 //! ```text
 //! operator ──take──▶ Relay ◀──receive── peers: their lists, and bundles
@@ -6,9 +9,11 @@
 //! ```
 //!
 //! Invariants:
-//! - An agency's place belongs to its key. Only a bundle signed by that key, under a certificate of the chain, takes or changes it.
-//! - A peer's list decides only what that peer is sent, so a lie in it hides nothing from others.
-//! - The work and the bytes that a peer can cause are charged to its agency.
+//!
+//! - Bundles are stored by agency key. Only a bundle signed by that key, with a certificate issued under the chain
+//!   certificate, creates or replaces the entry.
+//! - A peer's list of bundles decides only what that peer is sent, so a false list hides nothing from others.
+//! - The work and the traffic that a peer can cause are charged to its agency.
 
 mod relay;
 #[cfg(test)]

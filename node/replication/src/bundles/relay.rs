@@ -1,4 +1,4 @@
-//! The bundles that a node holds, and their way to its peers.
+//! Stores the newest bundle of each agency, and sends each peer the bundles that it lacks, at a limited rate.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,27 +8,32 @@ use althing_types::{B256, Bytes, NodeId};
 
 use super::wire::{AGENCIES_MAX, BUNDLE_BYTES_MAX, Bundle, Listed, Message};
 
-/// How often [`Relay::tick`] is due. In each, the peers of one agency are sent one bundle together.
+/// The interval at which [`Relay::tick`] must be called. Each tick sends at most one bundle to all the peers of one
+/// agency combined.
 pub const TICK_MS: u64 = 200;
-/// The list is sent again after this long, which repairs every loss.
+/// The interval at which the list of stored bundles is resent to each peer, which makes up for any lost message.
 pub(super) const REPEAT_MS: u64 = 10_000;
-/// The bundles from the peers of one agency that are verified in one tick. The others come again.
+/// The maximum number of bundles from the peers of one agency that are verified per tick. The rest are dropped, and
+/// their senders repeat them later.
 pub(super) const CHECKS_MAX: usize = 4;
-/// An agency that signs without end gets this rate on each connection, and a bundle a second at most.
+/// The maximum rate at which one agency's bundles are sent on each connection. Together with the limit of one bundle a
+/// second, it contains an agency that keeps signing new ones.
 const BYTES_PER_MS: u64 = 4;
 const PAUSE_MIN_MS: u64 = 1_000;
 
-/// The hash of the key that vouches for a peer; `None` for all peers right under the chain certificate.
+/// Identifies a peer's agency by the hash of the key that issued the peer's certificate. It is `None` for all peers
+/// whose certificates the chain key issued directly.
 pub type PeerAgency = Option<[u8; 32]>;
 
-/// The node's trust.
+/// Verifies agency certificates against the chain certificates that the node trusts.
 pub trait Certifier {
     fn suite(&self) -> &dyn Suite;
-    /// The key of an agency certificate in PEM that holds now, or the reason why it is none.
+    /// Returns the public key of a PEM agency certificate that is currently valid, or the reason why it is not
+    /// accepted.
     fn agency_key(&self, certificate: &str) -> Result<NodeId, String>;
 }
 
-/// The reasons for which a message changes nothing.
+/// The reason why a bundle, or a message about bundles, is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     #[error("the message is neither a bundle nor a list of bundles: {0}")]
@@ -49,41 +54,49 @@ pub enum Refusal {
 struct Held {
     listed: Listed,
     bundle: Bundle,
-    /// The count of changes when it came.
+    /// The value of the relay's change counter when this bundle was stored, which orders bundles by arrival.
     arrival: u64,
 }
 
 #[derive(Debug, Default)]
 struct Peer {
     agency: PeerAgency,
-    /// By its last list, and what it was sent since. Nothing is sent before its first list.
+    /// The sequence number and digest of the peer's bundle for each agency key, from its last list and what it was sent
+    /// since. It is `None` until the first list arrives, and no bundle is sent before then.
     has: Option<BTreeMap<B512, (u64, B256)>>,
-    /// The count of changes and the time at which it was sent our list.
+    /// The relay's change counter and the time in milliseconds when this peer was last sent our list of bundles.
     told: Option<(u64, u64)>,
-    /// The earliest time for the next bundle of each agency.
+    /// For each agency key, the earliest time at which this peer may be sent another bundle of that agency.
     next_ms: BTreeMap<B512, u64>,
     served_ms: u64,
 }
 
-/// The state machine.
+/// The state machine that stores each agency's newest bundle (its signed public facts) and exchanges bundles with
+/// peers.
 #[derive(Debug, Default)]
 pub struct Relay {
     held: BTreeMap<B512, Held>,
     changes: u64,
     peers: BTreeMap<NodeId, Peer>,
-    /// The verifications of this tick.
+    /// The number of bundles verified in the current tick, by the agency of the peers that sent them.
     checks: BTreeMap<PeerAgency, usize>,
 }
 
 impl Relay {
-    /// The bundles with their digests, the one that came first in front: an agency that keeps signing goes last.
+    /// Returns the stored bundles with their digests in order of arrival, so that an agency that keeps signing new ones
+    /// comes last.
     pub fn held(&self) -> Vec<(B256, &Bundle)> {
         let mut all: Vec<_> = self.held.values().collect();
         all.sort_by_key(|held| held.arrival);
         all.iter().map(|held| (held.listed.digest, &held.bundle)).collect()
     }
 
-    /// Keeps a bundle if it is the newest of its agency.
+    /// Verifies a bundle and stores it if it is the newest of its agency.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the bundle is too large, its certificate or signature is invalid, a newer one is stored, or there is no
+    /// room for another agency.
     pub fn take(&mut self, bundle: Bundle, certifier: &impl Certifier) -> Result<(), Refusal> {
         if bundle.bytes() > BUNDLE_BYTES_MAX {
             return Err(Refusal::Huge(bundle.bytes()));
@@ -121,7 +134,8 @@ impl Relay {
         Ok(())
     }
 
-    /// A peer is connected, or connected anew. Its list may have come before this event.
+    /// Registers a peer that has connected or reconnected, so that it is sent our list of bundles. Its own list is
+    /// kept, because that may have arrived before this event.
     pub fn peer_up(&mut self, peer: NodeId, agency: PeerAgency) {
         let known = self.peers.entry(peer).or_default();
         (known.agency, known.told) = (agency, None);
@@ -132,7 +146,8 @@ impl Relay {
         self.peers.retain(|peer, _| is_connected(peer));
     }
 
-    /// A message of an authenticated peer.
+    /// Handles a list of bundles or a bundle from an authenticated peer. Fails if the message is malformed or the
+    /// bundle is rejected.
     pub fn receive(
         &mut self,
         (peer, agency): (NodeId, PeerAgency),
@@ -146,7 +161,7 @@ impl Relay {
                 known.has = Some(list.iter().map(|it| (it.key, it.version())).collect());
                 Ok(())
             }
-            // Several peers send the same news.
+            // Several peers may send the same new bundle, which need not be verified again.
             Message::Bundle(bundle) if self.held.values().any(|held| held.bundle == bundle) => Ok(()),
             Message::Bundle(bundle) => {
                 let checks = self.checks.entry(agency).or_default();
@@ -159,7 +174,8 @@ impl Relay {
         }
     }
 
-    /// The messages that are due. One that the network drops needs no care.
+    /// Returns the lists and bundles that are due to be sent, each with its recipient. The caller need not retry a
+    /// message that the network drops.
     pub fn tick(&mut self, now_ms: u64) -> Vec<(NodeId, Bytes)> {
         self.checks.clear();
         let mut messages = vec![];
@@ -194,7 +210,8 @@ impl Peer {
         self.has.as_ref().is_some_and(|has| !has.is_empty())
     }
 
-    /// The bundle that it lacks and has waited for longest, which then counts as sent.
+    /// Selects the next bundle to send to this peer and records it as sent. Of the bundles that the peer lacks, it is
+    /// the one whose rate limit expired first.
     fn take_turn<'a>(&mut self, held: &'a BTreeMap<B512, Held>, now_ms: u64) -> Option<&'a Held> {
         let has = self.has.as_mut()?;
         let next_ms = |held: &Held| self.next_ms.get(&held.listed.key).copied().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! The two messages about bundles: one byte, and RLP.
+//! The wire format of bundles and of lists of bundles: one kind byte, followed by RLP.
 
 use alloy_primitives::{B512, keccak256};
 use alloy_rlp::{RlpDecodable, RlpEncodable};
@@ -8,26 +8,26 @@ use super::Refusal;
 
 const LIST: u8 = 1;
 const BUNDLE: u8 = 2;
-/// Keeps a bundle apart from everything else that an agency's key signs.
+/// The domain separator that distinguishes a bundle from everything else that an agency's key signs.
 const DOMAIN: &[u8] = b"althing/bundle/v1";
-/// The certificate and the body of a bundle together.
+/// The maximum combined size of a bundle's certificate and body.
 pub const BUNDLE_BYTES_MAX: usize = 128 << 10;
-/// The bundles that a node holds, and the entries of a list.
+/// The maximum number of agencies whose bundles a node stores, and of entries in a list of bundles.
 pub const AGENCIES_MAX: usize = 128;
 
-/// An agency's public facts, as its operator signed them.
+/// A document with an agency's public facts, such as its certificates and node addresses, signed by its operator.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Bundle {
     /// The agency certificate in PEM.
     pub certificate: String,
     pub sequence: u64,
     pub body: String,
-    /// r and s, over the edition's hash of [`Self::signed`].
+    /// The agency's signature (`r` followed by `s`) over the hash of [`Self::signed`].
     pub signature: B512,
 }
 
 impl Bundle {
-    /// The bytes that the agency signs.
+    /// Returns the bytes that the agency signs: a domain separator, the sequence number, the certificate and the body.
     pub fn signed(&self) -> Vec<u8> {
         let length = self.certificate.len() as u64;
         let certificate = self.certificate.as_bytes();
@@ -42,17 +42,19 @@ impl Bundle {
         .concat()
     }
 
-    /// Names the bundle in both editions. It leaves out the signature, of which anybody can make a second valid form.
+    /// Returns the bundle's identifier: the Keccak-256 hash of the signed bytes, in both editions. It leaves out the
+    /// signature, because anybody can derive a second valid form of that.
     pub fn digest(&self) -> B256 {
         keccak256(self.signed())
     }
 
+    /// Returns the combined size of the certificate and the body, in bytes.
     pub const fn bytes(&self) -> usize {
         self.certificate.len() + self.body.len()
     }
 }
 
-/// A bundle that the sender holds.
+/// An entry in the list by which a node announces the bundles that it holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Listed {
     /// The agency's public key.
@@ -62,20 +64,23 @@ pub struct Listed {
 }
 
 impl Listed {
-    /// The digest breaks a tie, so that all nodes end with the same one of two bundles under one number.
+    /// Returns the key by which the newer of two bundles is chosen. The digest breaks a tie, so that all nodes keep the
+    /// same one of two bundles with equal sequence numbers.
     pub(super) const fn version(&self) -> (u64, B256) {
         (self.sequence, self.digest)
     }
 }
 
+/// A message by which nodes exchange agencies' bundles.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Message {
-    /// All that the sender holds.
+    /// Announces all bundles that the sender holds.
     List(Vec<Listed>),
     Bundle(Bundle),
 }
 
 impl Message {
+    /// Encodes the message as a kind byte followed by RLP.
     pub fn encode(&self) -> Bytes {
         let (kind, body) = match self {
             Self::List(list) => (LIST, alloy_rlp::encode(list)),
@@ -84,7 +89,8 @@ impl Message {
         [&[kind], &body[..]].concat().into()
     }
 
-    /// Allocates no more than the length of `bytes`, which the network bounds.
+    /// Decodes a peer's message, and fails if it is malformed or lists too many agencies. It allocates no more than the
+    /// length of `bytes`, which the network bounds.
     pub fn decode(bytes: &[u8]) -> Result<Self, Refusal> {
         let decoded = match bytes.split_first() {
             Some((&LIST, body)) => alloy_rlp::decode_exact(body).map(Self::List),

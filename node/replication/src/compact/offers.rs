@@ -10,29 +10,34 @@ use super::named::Named;
 use super::wire::{Answer, Compact, ID_BYTES, Message, Request, digest};
 use crate::CONGESTED_BYTES;
 
-/// A smaller saving, of a packet or so, is not worth the risk of a round trip.
+/// The minimum number of bytes that the compact form of a message must save. A smaller saving, of a packet or so, is
+/// not worth the risk of an extra round trip.
 pub const SAVING_MIN: usize = 2_048;
-/// The group may be this many blocks ahead of a member that still asks.
+/// The number of recent compact messages whose transactions the sender keeps. A member that is up to this many blocks
+/// behind can still request them.
 const KEPT: usize = 3;
-/// Answers to one peer for each time that it was sent a message: what it lacks, and the rest after a collision.
+/// The maximum number of requests answered for each compact message sent to a peer: one for the transactions that it
+/// lacks, and one for the rest after a collision of short ids.
 const ANSWERS_MAX: u8 = 2;
 
-/// The block in a message.
+/// Describes the block inside a consensus message that is to be sent in compact form.
 #[derive(Debug)]
 pub struct Enclosed<'a> {
     pub role: BlockRole,
     pub height: u64,
     pub hash: B256,
     pub bytes: &'a [u8],
-    /// Its last transactions, which are to be left out.
+    /// The trailing transactions of the block, which are to be replaced with short ids.
     pub named: Vec<Named>,
 }
 
 impl Enclosed<'_> {
-    /// Names only the transactions that the receivers are expected to have.
+    /// Reduces `named` to the trailing transactions that receivers should already have from gossip. The others are then
+    /// sent in full.
     pub fn keep_shared(&mut self, is_pooled: impl Fn(&B256) -> bool) {
-        // Gossip has not spread what the sender's pool lacks, such as the transaction of a recovery, which comes first. But the next
-        // leader has probably seen a block proposed that is handed to it.
+        // Gossip has not spread a transaction that the sender's pool lacks, such as that of a recovery, which comes
+        // first in its block. A block that is handed to the next leader is exempt, because that leader has probably
+        // seen its proposal.
         if self.role == BlockRole::Proposal
             && let Some(last) = self.named.iter().rposition(|it| !is_pooled(&it.hash))
         {
@@ -41,7 +46,8 @@ impl Enclosed<'_> {
     }
 }
 
-/// The last compact messages that this node sent, oldest first.
+/// The transactions of the last few compact messages that this node sent, oldest first. They are kept for receivers
+/// that request missing ones.
 #[derive(Debug, Default)]
 pub struct Offers(VecDeque<Offer>);
 
@@ -53,7 +59,8 @@ struct Offer {
 }
 
 impl Offers {
-    /// The compact form of `message`, if that is worth it.
+    /// Returns `message` with the transactions in `block.named` replaced by short ids, and keeps them for later
+    /// requests. Returns `None` if that would save too little, or `message` does not contain the block.
     pub fn compact(&mut self, to: To, message: &[u8], block: &Enclosed<'_>, hash_fn: HashFn) -> Option<Bytes> {
         let named = &block.named;
         let bytes: usize = named.iter().map(|it| it.bytes).sum();
@@ -92,10 +99,16 @@ impl Offers {
         Some(Message::Compact(compact).encode())
     }
 
-    /// Fails if the message is forgotten, or the peer has had its answers. `queued_bytes` wait for the line to the peer, as for gossip.
+    /// Returns the encoded answer to a peer's request for transactions of a compact message. `queued_bytes` is the size
+    /// of the send queue to that peer.
     ///
-    /// `None` for a large answer behind a long queue, which probably holds the same transactions: a second copy would delay both. Only
-    /// in the first round, so that a queue that never ends costs one round, and not the block.
+    /// Returns `None` for a large answer behind a long queue, which probably holds the same transactions: a second copy
+    /// would delay both. This applies only in the first round, so that a queue that never drains costs one round, and
+    /// not the block.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the message is no longer kept, or the peer has used up its requests for it.
     pub fn answer(
         &mut self,
         peer: NodeId,

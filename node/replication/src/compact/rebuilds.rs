@@ -1,11 +1,11 @@
-//! The receiver's side: compact messages that wait for their transactions, and when to ask for them.
+//! The receiver's side: rebuilds compact messages from the pool, and decides when to request missing transactions.
 //!
-//! A missing transaction is usually still on its way by gossip, and asking for it would send it twice over a line that is already
-//! full. But one that the pool has refused never comes, and a client can arrange that. So the wait is a small multiple of the time that
-//! asking would take.
+//! A missing transaction is usually still on its way by gossip, and requesting it would send it twice over a link that
+//! is already full. But one that the pool has refused never arrives, and a client can arrange that. The receiver
+//! therefore waits a small multiple of the time that a request would take.
 //!
-//! Invariant: the end of a wait is fixed when it begins, within a third of the round. A member decides when transactions arrive, so an
-//! arrival must never prolong it.
+//! Invariant: the end of a wait is fixed when it begins, within a third of the round. A member controls when
+//! transactions arrive, so an arrival must never prolong the wait.
 
 use std::collections::BTreeMap;
 
@@ -17,18 +17,21 @@ use althing_types::{B256, Bytes, DecodeError, HashFn, NodeId};
 use super::named::Named;
 use super::wire::{Answer, Compact, Message, Request, ShortId, WHAT, digest};
 
-/// The least wait: the signatures of a frame of gossip take about as long.
+/// The minimum wait for gossip to deliver missing transactions. Verifying the signatures of one gossip frame takes
+/// about as long.
 const WAIT_MIN_MS: u64 = 20;
-/// The speed of a line, 1 Mbit/s, until an answer has shown that it is faster.
+/// The assumed speed of a link, 1 Mbit/s, until an answer has shown that it is faster.
 const SLOW_BYTES_PER_MS: u64 = 128;
-/// Gossip shares its sender's line with the copies for other members, so it takes longer than an answer.
+/// The wait for gossip, as a multiple of the time that requesting the missing transactions would take. Gossip is slower
+/// because it shares its sender's link with the copies for other members.
 const ANSWER_TIMES: u64 = 4;
-/// The wait takes one of so many parts of the round at most. The rest is for the request and the answer.
+/// The wait for gossip takes at most `1 / ROUND_PARTS` of the round's remaining time. The rest is left for the request
+/// and its answer.
 const ROUND_PARTS: u64 = 3;
-/// Messages that wait, for each sealer and for all other members together.
+/// The maximum number of incomplete compact messages that are kept for each sealer, and for all other members together.
 const WAITING_MAX: usize = 3;
 
-/// The sender of a compact message, and the budget that it was admitted under.
+/// The sender of a compact message, with the attributes that select which rate limit applies to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Source {
     pub peer: NodeId,
@@ -36,21 +39,23 @@ pub struct Source {
     pub is_sealer: bool,
 }
 
+/// The next action or the outcome in rebuilding a compact message.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Send this request for `misses` transactions.
+    /// The host must send `request` to the message's sender, to fetch `misses` missing transactions.
     Ask { request: Bytes, misses: usize },
-    /// The original message; `hits` of its transactions were not requested.
+    /// The original message is complete. `hits` of its transactions were found locally, without a request.
     Rebuilt { message: Bytes, hits: usize },
-    /// The sender's own transactions do not match its digest.
+    /// The message cannot be rebuilt: even the transactions that its sender supplied do not match its digest.
     Failed(DecodeError),
 }
 
-/// Oldest first.
+/// The received compact messages that still lack transactions, oldest first.
 #[derive(Debug, Default)]
 pub struct Rebuilds {
     waiting: Vec<Rebuild>,
-    /// The bytes of each sealer's last answer, and the milliseconds that it took. A peer can make its own look slow, and no other's.
+    /// The size in bytes and the duration in milliseconds of each sealer's last answer, used to estimate link speed. It
+    /// is kept per peer, so that no peer can make another's link look slow.
     last_answers: BTreeMap<NodeId, (u64, u64)>,
 }
 
@@ -60,21 +65,22 @@ struct Rebuild {
     compact: Compact,
     parts: Vec<Option<Part>>,
     missing: usize,
-    /// The encoded bytes of `parts`.
+    /// The total encoded size in bytes of the transactions found so far.
     held: usize,
-    /// No part before this position is missing.
+    /// A position in `parts` before which no transaction is missing.
     cursor: usize,
-    /// False after a collision.
+    /// Whether transactions may be taken from the local pool. It is cleared when a short id has matched the wrong
+    /// transaction.
     trusts_pool: bool,
     state: State,
     requested: usize,
-    /// Requests without an answer.
+    /// The number of requests for missing transactions that have not been answered yet.
     awaited: usize,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
-    /// For gossip.
+    /// Waiting until `due_ms` for gossip to deliver the missing transactions.
     Waiting {
         due_ms: u64,
     },
@@ -91,8 +97,9 @@ struct Part {
 }
 
 impl Rebuilds {
-    /// Takes a compact message. `decoded` are the transactions of its block, if this node has seen that before. `round_ms` is the time
-    /// that is left of the current round.
+    /// Starts to rebuild a received compact message. `decoded` has the transactions of its block if this node has seen
+    /// that block before, and `find` looks one up in the pool. `round_ms` is the time that is left of the current
+    /// round.
     pub fn begin(
         &mut self,
         source: Source,
@@ -133,7 +140,8 @@ impl Rebuilds {
         WAIT_MIN_MS + measured_ms.min(missing_bytes / SLOW_BYTES_PER_MS)
     }
 
-    /// Takes what has reached the pool since. It runs after every event, so it stops at the first gap unless a wait is over.
+    /// Fills incomplete messages with transactions that have since reached the pool. It runs after every event, so it
+    /// stops at a message's first missing transaction unless the wait for gossip is over.
     pub fn look(&mut self, now_ms: u64, find: &impl Fn(ShortId) -> Option<Named>) {
         for rebuild in self.waiting.iter_mut().filter(|it| it.trusts_pool) {
             while rebuild.cursor < rebuild.parts.len() && rebuild.find(rebuild.cursor, find) {
@@ -146,7 +154,8 @@ impl Rebuilds {
         }
     }
 
-    /// Takes an answer, and returns the source of its message; `None` if none awaits it, as when gossip was faster.
+    /// Adds the transactions of a peer's answer to the message that lacked them, and returns that message's source.
+    /// Returns `None` if no message awaits the answer, as when gossip was faster. Fails if the answer is malformed.
     pub fn answered(
         &mut self,
         peer: &NodeId,
@@ -172,7 +181,7 @@ impl Rebuilds {
         if let State::Asked { at_ms } = rebuild.state
             && rebuild.source.is_sealer
         {
-            // Sealers come and go.
+            // The sealers change over time, so the table needs a bound.
             if self.last_answers.len() > SEALERS_MAX {
                 self.last_answers.clear();
             }
@@ -182,7 +191,8 @@ impl Rebuilds {
         Ok(Some(rebuild.source))
     }
 
-    /// The next thing to do. The caller repeats this until it is `None`, after every other call.
+    /// Returns the next request to send, or the next message that is complete or has failed. After calling any other
+    /// method, the host repeats this one until it returns `None`.
     pub fn step(&mut self, now_ms: u64, hash_fn: HashFn) -> Option<(Source, Step)> {
         let is_due = |it: &Rebuild| it.is_full() || it.state == State::ToAsk;
         let index = self.waiting.iter().position(is_due)?;
@@ -195,20 +205,22 @@ impl Rebuilds {
         Some((source, step))
     }
 
-    /// Drops the messages that are of no use at this height.
+    /// Drops the incomplete messages that are too old or too far ahead for a node that is deciding `height`.
     pub fn retain(&mut self, height: u64) {
         self.waiting.retain(|it| it.compact.is_of_use_at(height));
     }
 
+    /// Returns whether no compact message is waiting for transactions.
     pub const fn is_empty(&self) -> bool {
         self.waiting.is_empty()
     }
 
+    /// Returns whether a compact message with this block is waiting for transactions.
     pub fn awaits(&self, block: &B256) -> bool {
         self.waiting.iter().any(|it| it.compact.block == *block)
     }
 
-    /// When [`Self::look`] must be called next.
+    /// Returns the time at which the next wait for gossip ends and [`Self::look`] must be called, if there is one.
     pub fn wake_ms(&self) -> Option<u64> {
         let due = self.waiting.iter().filter_map(|it| match it.state {
             State::Waiting { due_ms } => Some(due_ms),
@@ -249,7 +261,8 @@ impl Rebuild {
         self.parts[position] = part;
     }
 
-    /// Whether the part is there afterwards.
+    /// Looks up the transaction at `position` by its short id if it is missing. Returns whether it is present
+    /// afterwards.
     fn find(&mut self, position: usize, find: &impl Fn(ShortId) -> Option<Named>) -> bool {
         if self.parts[position].is_none() {
             self.put(position, find(self.compact.ids()[position]).map(Part::from));
@@ -263,7 +276,8 @@ impl Rebuild {
         }
     }
 
-    /// More than the declared bytes are never kept or copied: eight bytes can name half a MiB.
+    /// Returns whether collecting transactions is over: none is missing, or those found exceed the size that the sender
+    /// declared. The size check bounds memory, because an id of eight bytes can name half a MiB.
     const fn is_full(&self) -> bool {
         self.missing == 0 || self.held > self.compact.bytes
     }

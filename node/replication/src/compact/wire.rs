@@ -1,4 +1,5 @@
-//! The messages of compact blocks: one kind byte, then RLP. They share the consensus's module, whose own kinds are lower.
+//! The wire format of compact blocks: one kind byte, followed by RLP. These messages use the same network module as the
+//! consensus, whose own kind bytes are lower.
 
 use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable};
 use althing_consensus::{BlockRole, FUTURE_HEIGHTS};
@@ -11,39 +12,44 @@ const ANSWER: u8 = 0x13;
 pub(super) const WHAT: &str = "a compact message";
 pub(super) const ID_BYTES: usize = 8;
 
-/// The first bytes of a transaction's hash.
+/// The first eight bytes of a transaction's hash, which stand for the transaction in a compact message.
 pub type ShortId = [u8; ID_BYTES];
 
-/// A message without the last transactions of its block.
+/// A consensus message in which the trailing transactions of the block are replaced with short ids.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Compact {
     pub(super) is_handover: bool,
     pub(super) height: u64,
     /// The block's hash.
     pub block: B256,
-    /// The [`digest`] of the transactions that were cut out.
+    /// The [`digest`] of the omitted transactions, with which the receiver verifies that it found the right ones.
     pub(super) digest: B256,
-    /// The bytes that were cut out.
+    /// The total encoded size of the omitted transactions.
     pub bytes: usize,
     pub(super) before: Bytes,
     pub(super) ids: Bytes,
     pub(super) after: Bytes,
 }
 
+/// A request for those transactions of a compact message that the receiver lacks.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Request {
     pub(super) digest: B256,
-    /// One bit for each id, the lowest bit of a byte first.
+    /// A bitmap of the requested transactions: one bit for each short id in the compact message, the lowest bit of a
+    /// byte first.
     pub(super) wanted: Bytes,
 }
 
+/// The transactions that the receiver of a compact message requested, with a copy of its request.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Answer {
     pub(super) request: Request,
-    /// An RLP string for each wanted transaction. Not a list, which would be allocated before it is known to be wanted.
+    /// The requested transactions as concatenated RLP strings. A list would have to be allocated before the receiver
+    /// knows that it asked for this answer.
     pub transactions: Bytes,
 }
 
+/// A message of the compact block protocol.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Message {
     Compact(Compact),
@@ -63,7 +69,8 @@ impl Message {
         out.into()
     }
 
-    /// `None` for a message of the consensus itself.
+    /// Decodes a message of the compact block protocol. Returns `None` if the kind byte belongs to another protocol,
+    /// and fails if the message is malformed or too large.
     pub fn decode(payload: &[u8]) -> Result<Option<Self>, DecodeError> {
         let message = match payload.split_first() {
             Some((&COMPACT, body)) => Self::Compact(exact(body)?),
@@ -90,6 +97,7 @@ fn exact<T: Decodable>(body: &[u8]) -> Result<T, DecodeError> {
 }
 
 impl Compact {
+    /// Returns whether the block is a proposal, or an earlier round's block that is handed to the next leader.
     pub const fn role(&self) -> BlockRole {
         if self.is_handover {
             BlockRole::Handover
@@ -98,8 +106,9 @@ impl Compact {
         }
     }
 
-    /// Whether a node that decides this height keeps it. The transactions of a decided block have left the pool and must not be
-    /// requested, nor those of a message that the consensus would drop.
+    /// Returns whether a node that is deciding `height` should rebuild this message. It must not request the
+    /// transactions of a decided block, which have left the pool, nor those of a message too far ahead for the
+    /// consensus to keep.
     pub fn is_of_use_at(&self, height: u64) -> bool {
         (height..=height + FUTURE_HEIGHTS).contains(&self.height)
     }
@@ -110,20 +119,22 @@ impl Compact {
 }
 
 impl Request {
-    /// `wanted` has one item for each id.
+    /// Creates a request for the compact message with this digest. `wanted` has one flag for each short id, set if that
+    /// transaction is missing.
     pub(super) fn new(digest: B256, wanted: &[bool]) -> Self {
         let byte = |bits: &[bool]| bits.iter().rev().fold(0_u8, |byte, bit| (byte << 1) | u8::from(*bit));
         let wanted = wanted.chunks(8).map(byte).collect();
         Self { digest, wanted }
     }
 
-    /// The wanted positions below `count`, ascending.
+    /// Returns the positions of the requested transactions that are below `count`, in ascending order.
     pub(super) fn positions(&self, count: usize) -> impl Iterator<Item = usize> {
         (0..count.min(8 * self.wanted.len())).filter(|position| self.wanted[position / 8] & (1 << (position % 8)) != 0)
     }
 }
 
-/// The hash of the transactions' hashes, which the receiver has at hand.
+/// Computes the digest of a list of transactions: the hash of their concatenated hashes, which the receiver already
+/// has.
 pub(super) fn digest(hashes: impl Iterator<Item = B256>, hash_fn: HashFn) -> B256 {
     hash_fn(hashes.map(|hash| hash.0).collect::<Vec<_>>().as_flattened())
 }

@@ -1,4 +1,5 @@
-//! The numbers by which a frame tells clients apart. The receiver schedules and limits each number on its own, within the sender's share.
+//! Client numbers, by which a gossip frame tells apart the clients that submitted its transactions. The receiver
+//! schedules and limits each number separately, within the sender's share of the pool.
 //!
 //! ```text
 //! 0 the node itself │ 1 fetched from it, of a third node │ 2 … its clients │ FORWARDED_FROM … clients of observers behind it
@@ -8,15 +9,18 @@ use althing_types::NodeId;
 
 /// The number of distinct clients per peer. Bounded, because the peer chooses their numbers.
 pub const CLIENTS_OF_PEER: u64 = 256;
-/// The first number for the clients of observers.
+/// The lowest client number under which a node gossips transactions that it forwards for observers. Its own clients
+/// have lower numbers.
 pub const FORWARDED_FROM: u64 = 192;
-/// The numbers that one observer gets. It can invent clients, which compete with those of its uplink.
+/// How many client numbers a node uses when it forwards one observer's transactions. The limit is needed because an
+/// observer can invent clients, which compete with the forwarding node's own.
 const OF_OBSERVER: u64 = 16;
 
-/// The number under which a peer's client is passed on. The frame does not name the observer: a member could then spend any other's share.
+/// Maps a client number of the observer `peer` to the number under which this node forwards its transactions. The frame
+/// does not name the observer, because a member could then use up any other's share of the pool.
 pub(super) fn forwarded(peer: &NodeId, client: u64) -> u64 {
     let within = match client % CLIENTS_OF_PEER {
-        // Proofs of life must not wait behind a client.
+        // The observer's own transactions keep a separate number: liveness attestations must not wait behind a client.
         0 => 0,
         1 => return 1,
         client => 1 + client % (OF_OBSERVER - 1),

@@ -1,35 +1,37 @@
-//! The questions that gossip asks its node.
+//! The interface through which transaction gossip reads the state of its node.
 
 use althing_types::{B256, NodeId, SealerSet};
 
 use super::Carried;
 
-/// No method changes anything.
+/// Read-only access to the node's ledger, pool and connections, for transaction gossip.
 pub trait GossipHost {
-    /// The height of the ledger.
+    /// Returns the height of the ledger's last block.
     fn height(&self) -> u64;
 
-    /// The sealers of the next block, according to the ledger.
+    /// Returns the sealers of the next block, according to the ledger.
     fn sealers(&self) -> SealerSet;
 
-    /// The connected members.
+    /// Returns the members of the group that are connected to this node.
     fn members(&self) -> Vec<NodeId>;
 
-    /// [`crate::sync::SyncView::uplink`].
+    /// Returns the member that forwards this observer's transactions to the sealers, if any
+    /// ([`crate::sync::SyncView::uplink`]).
     fn uplink(&self) -> Option<NodeId>;
 
-    /// The bytes of blocks and transactions, of any group, that wait for the line to a peer.
+    /// Returns the bytes of blocks and transactions, of all groups, that are queued for sending to `peer`.
     fn queued_bytes(&self, peer: &NodeId) -> usize;
 
     fn is_pool_empty(&self) -> bool;
 
-    /// The first `limit` executable transactions that `is_due` selects. It is told whether one was submitted to this node, and its age in
-    /// milliseconds.
+    /// Returns the hashes of the first `limit` executable transactions in the pool that `is_due` accepts. Its arguments
+    /// are whether the transaction was submitted to this node, and its age in milliseconds.
     fn waiting(&self, limit: usize, is_due: &dyn Fn(bool, u64) -> bool) -> Vec<B256>;
 
-    /// Those that are neither in the pool nor in the ledger: an announcement is often a block behind.
+    /// Returns the hashes whose transactions are in neither the pool nor the ledger. The ledger is checked because an
+    /// announcement is often a block behind.
     fn missing(&self, hashes: Vec<B256>) -> Vec<B256>;
 
-    /// Those that the pool has, up to `bytes`.
+    /// Returns the transactions with these hashes that the pool has, up to a total size of `bytes`.
     fn requested(&self, hashes: &[B256], bytes: usize) -> Vec<Carried>;
 }

@@ -1,4 +1,5 @@
-//! The state machine of gossip.
+//! The state machine of transaction gossip. It pushes new transactions to peers, periodically announces the hashes of
+//! those that remain pending, and answers requests for them.
 
 use std::collections::BTreeSet;
 
@@ -11,30 +12,31 @@ use super::{Carried, Frame, GossipHost, Wanted, decode, decode_hashes};
 use crate::CONGESTED_BYTES;
 use crate::throttle::{Throttle, ThrottledQueue};
 
-/// The interval between announcements.
+/// The interval at which the hashes of pending transactions are announced to peers.
 const ANNOUNCE_MS: u64 = 2_000;
 /// The age at which a transaction of this node's clients is announced, in case a peer missed it.
 pub(crate) const OWN_AFTER_MS: u64 = 4_000;
 /// The age at which a peer's transaction is announced: that peer may have crashed before reaching all members.
 const OTHERS_AFTER_MS: u64 = 12_000;
-/// The limit for the answer to one request.
+/// The maximum total size of the transactions sent in answer to one request.
 const ANSWER_BYTES: usize = 1 << 20;
-/// The minimum interval between two announcements, or two requests, of one peer. A slow line delivers them in bursts, and each would
-/// fetch the same transactions again.
+/// The minimum interval between two announcements, or two requests, that are processed from one peer. A slow link
+/// delivers them in bursts, and each would fetch the same transactions again.
 const HASHES_PAUSE_MS: u64 = 1_000;
 /// The minimum interval between two announcements of the whole pool to one member, which can trigger one by announcing the group again.
 const POOL_PAUSE_MS: u64 = 5_000;
 
+/// An event that the host passes to the transaction gossip state machine.
 #[derive(Debug)]
 pub enum GossipEvent {
-    /// Only time has passed.
+    /// A timer wake-up, at the time that `Gossip::wake_ms` requested.
     Wake,
     /// A peer of this group has connected.
     Connected(NodeId),
     /// These transactions of this node's clients have entered the pool.
     Submitted(Vec<Carried>),
-    /// The answer to [`GossipOutput::Admit`]: the transactions that were new and have entered the pool. No others are passed on, so none
-    /// can go round in a circle, and a client over its share costs no further line anything.
+    /// The answer to [`GossipOutput::Admit`]: the peer's transactions that were new and have entered the pool. Only
+    /// these are forwarded, so no transaction can loop, and a client that exceeds its share loads no further link.
     Admitted {
         peer: NodeId,
         wanted: Wanted,
@@ -42,20 +44,23 @@ pub enum GossipEvent {
     },
 }
 
+/// An action that transaction gossip asks its host to carry out.
 #[derive(Debug)]
 pub enum GossipOutput {
-    /// To members only.
+    /// Send a gossip message. The host must deliver it only to members of the group.
     Send { to: To, message: Bytes },
     /// Offer these transactions to the pool, and answer [`GossipEvent::Admitted`].
     Admit { peer: NodeId, frame: Frame },
 }
 
+/// The state machine that spreads pending transactions among the members of one group.
 #[derive(Debug)]
 pub struct Gossip {
     own: NodeId,
-    /// `None` while there is nothing to announce.
+    /// The time of the next announcement of pending transactions; `None` while there is nothing to announce.
     announce_ms: Option<u64>,
-    /// The height at the last announcement, and the number of announcements.
+    /// The ledger's height at the last periodic announcement, and the number of announcements so far, which rotates the
+    /// recipient.
     announced: (u64, usize),
     hashes: Throttle<(NodeId, Purpose)>,
     /// Peers that have connected and wait for the announcement of the pool.
@@ -64,10 +69,11 @@ pub struct Gossip {
 }
 
 impl Gossip {
+    /// Creates the gossip state machine of the node `own`.
     pub const fn new(own: NodeId) -> Self {
         Self {
             own,
-            // The pool may have been restored from its file.
+            // Announce at once, because the pool may have been restored from its file.
             announce_ms: Some(0),
             announced: (0, 0),
             hashes: Throttle::new(HASHES_PAUSE_MS),
@@ -76,11 +82,12 @@ impl Gossip {
         }
     }
 
-    /// When the host has to send [`GossipEvent::Wake`]; never in an idle group.
+    /// Returns when the host must send [`GossipEvent::Wake`], or `None` in an idle group.
     pub const fn wake_ms(&self) -> Option<u64> {
         self.announce_ms
     }
 
+    /// Handles a local event, and returns the actions that follow from it together with any announcements that are due.
     pub fn step(&mut self, now_ms: u64, host: &dyn GossipHost, event: GossipEvent) -> Vec<GossipOutput> {
         if !matches!(event, GossipEvent::Wake) {
             self.announce_ms.get_or_insert(now_ms + ANNOUNCE_MS);
@@ -109,7 +116,8 @@ impl Gossip {
         std::mem::take(&mut self.out)
     }
 
-    /// Handles the bytes of a member. No honest one causes an error.
+    /// Handles a gossip message from a member: transactions, an announcement of hashes, or a request for transactions.
+    /// Fails if it is malformed, which no honest member causes.
     pub fn receive(
         &mut self,
         now_ms: u64,
@@ -156,7 +164,8 @@ impl Gossip {
         }
     }
 
-    /// Sends an observer's transactions to the sealers that it asked for. If this node is an observer too, it leaves the rest to its uplink.
+    /// Forwards an observer's transactions to the sealers in `wanted`. If this node is an observer too, it asks its own
+    /// uplink to forward them to the sealers that it cannot reach.
     fn pass_on(&mut self, host: &dyn GossipHost, peer: &NodeId, wanted: Wanted, mut transactions: Vec<Carried>) {
         if wanted == Wanted::NONE {
             return;
@@ -174,14 +183,15 @@ impl Gossip {
         self.spread(&members, uplink.map(|uplink| (uplink, rest)), &transactions);
     }
 
-    /// Those of the wanted sealers that this node is not connected to.
+    /// Returns the sealers in `wanted` that this node is not connected to.
     fn unreached(&self, host: &dyn GossipHost, members: &[NodeId], wanted: Wanted) -> Wanted {
         wanted.filter(&host.sealers(), |sealer| {
             *sealer != self.own && !members.contains(sealer)
         })
     }
 
-    /// Sends one copy to each peer and to the uplink. Only the uplink's asks to be passed on.
+    /// Sends the transactions once to each of `peers` and to the uplink. Only the uplink's copy names sealers to
+    /// forward them to.
     fn spread(&mut self, peers: &[NodeId], uplink: Option<(NodeId, Wanted)>, transactions: &[Carried]) {
         if let Some((uplink, rest)) = uplink {
             self.send_frames(&[To::One(uplink)], rest, transactions);
@@ -198,9 +208,13 @@ impl Gossip {
         }
     }
 
-    /// While blocks are made, waiting means a backlog that all have, and telling all would cost each line more than the transactions do.
-    /// One sealer at a time is enough then, because the turns reach the leader, or a sealer that will lead. A Raft leader that this node
-    /// cannot reach learns of the transactions later, when a sealer announces those of its peers.
+    /// Returns the one sealer that gets the next announcement of pending transactions, in rotation. Returns `None`,
+    /// meaning all members, if no block was made since the last announcement or no sealer is connected.
+    ///
+    /// While blocks are being made, pending transactions are a backlog that all members have, and announcing it to all
+    /// would cost each link more than the transactions do. One sealer at a time is enough, because the rotation reaches
+    /// the leader or a future leader. A Raft leader that this node cannot reach learns of the transactions later, when
+    /// a sealer announces those of its peers.
     fn sole_recipient(&mut self, host: &dyn GossipHost) -> Option<NodeId> {
         let (before, turn) = self.announced;
         self.announced = (host.height(), turn.wrapping_add(1));
@@ -208,7 +222,7 @@ impl Gossip {
         let mut members = host.members();
         members.retain(|member| sealers.contains(member));
         members.sort_unstable();
-        // Each node begins elsewhere, or all would tell the same sealer at once.
+        // Each node starts the rotation at a different sealer, or all would announce to the same one at once.
         let first = members.partition_point(|member| *member < self.own);
         let next = members.get(first.wrapping_add(turn) % members.len().max(1));
         next.copied().filter(|_| host.height() != before)
@@ -237,7 +251,8 @@ impl Gossip {
     }
 }
 
-/// A repeated hash would draw its transaction each time. The order stays, because it is that of the nonces.
+/// Decodes a list of transaction hashes and removes duplicates, each of which would cause its transaction to be sent
+/// again. The order is kept, because it is that of the nonces.
 fn distinct_hashes(payload: &[u8]) -> Result<Vec<B256>, DecodeError> {
     let mut hashes = decode_hashes(payload)?;
     let mut seen = BTreeSet::new();

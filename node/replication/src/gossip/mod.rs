@@ -1,6 +1,8 @@
-//! Transaction gossip within a group. A node sends its clients' transactions to every member once, at once. An observer that does not reach
-//! all sealers asks one member, its uplink, to pass them on. Those that keep waiting are announced by hash, and a member requests the
-//! ones that it lacks, as in Ethereum's eth/68.
+//! Transaction gossip within a group.
+//!
+//! A node sends each transaction of its clients to every connected member, immediately and once. An observer that does
+//! not reach all sealers asks one member, its *uplink*, to forward it. Transactions that remain pending are announced
+//! by hash, and a member requests the ones that it lacks, as in Ethereum's eth/68.
 
 mod clients;
 mod host;

@@ -4,30 +4,34 @@ use alloy_rlp::{Decodable, Encodable, Header, RlpDecodable, RlpEncodable};
 use althing_types::codec::{TRANSACTION_BYTES_MAX, bounded};
 use althing_types::{B256, Bytes, DecodeError, NodeId, SealerSet, U256};
 
-/// Bytes of transactions in one frame.
+/// The size at which the sender closes a frame of transactions and starts the next.
 const FRAME_BYTES: usize = 256 * 1024;
-/// Bytes a frame of transactions may have: the last one may go over [`FRAME_BYTES`].
+/// The maximum accepted size of a frame of transactions. It allows the last transaction to go beyond [`FRAME_BYTES`].
 const FRAME_BYTES_MAX: usize = FRAME_BYTES + TRANSACTION_BYTES_MAX + 1024;
-/// Transactions in one frame at most. Their signatures take some 15 ms, for which the frames of other peers wait.
+/// The maximum number of transactions in one frame. Verifying their signatures takes about 15 ms, during which the
+/// frames of other peers wait.
 const FRAME_TRANSACTIONS_MAX: usize = 256;
-/// Bytes that RLP puts around one transaction at most: its own header, and the number and two list headers of its client.
+/// The maximum RLP overhead of one transaction in a frame: its own header, its client's number and two list headers.
 const WRAPPING_BYTES: usize = 24;
-/// Hashes in one message. Repeated every 2 s, they take 130 kbit/s for each peer.
+/// The maximum number of transaction hashes in one message. Repeated every 2 s, they take 130 kbit/s for each peer.
 pub(super) const HASHES_MAX: usize = 1_024;
-/// The first byte of a frame that is to be passed on. 32 bytes of [`Wanted`] follow, and then the transactions.
+/// The first byte of a frame whose transactions the receiver should forward. The 32-byte bitmap of recipients
+/// ([`Wanted`]) follows, and then the transactions.
 const PASS_ON: u8 = 2;
 
-/// The first byte of a list of hashes. Transactions begin with [`PASS_ON`], or as an RLP list with 0xc0 or more.
+/// The meaning of a list of transaction hashes, which is its first byte. A frame of transactions instead begins with
+/// [`PASS_ON`], or with an RLP list header of 0xc0 or more.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Purpose {
-    /// The sender's pool has them.
+    /// The sender's pool has the listed transactions.
     Announcement = 0,
-    /// The sender's pool lacks them.
+    /// The sender lacks the listed transactions and asks for them.
     Request = 1,
 }
 
 impl Purpose {
-    /// `None` for a frame of transactions.
+    /// Returns whether a gossip message announces or requests transaction hashes, or `None` if it is a frame of
+    /// transactions.
     pub(super) fn of(payload: &[u8]) -> Option<Self> {
         [Self::Announcement, Self::Request]
             .into_iter()
@@ -40,6 +44,8 @@ pub(super) fn encode_hashes(purpose: Purpose, hashes: &[B256]) -> Bytes {
     [purpose as u8].into_iter().chain(hashes).collect()
 }
 
+/// Decodes the transaction hashes of an announcement or a request. Fails if there are too many, or the last is
+/// incomplete.
 pub fn decode_hashes(payload: &[u8]) -> Result<Vec<B256>, DecodeError> {
     const WHAT: &str = "a list of transaction hashes";
     bounded(WHAT, payload, 1 + 32 * HASHES_MAX)?;
@@ -55,6 +61,7 @@ pub fn decode_hashes(payload: &[u8]) -> Result<Vec<B256>, DecodeError> {
 pub struct Wanted(U256);
 
 impl Wanted {
+    /// The empty set of sealers: the frame is not to be forwarded.
     pub const NONE: Self = Self(U256::ZERO);
     pub(super) const ALL: Self = Self(U256::MAX);
 
@@ -71,7 +78,7 @@ impl Wanted {
     }
 }
 
-/// A transaction with the number of its client in gossip.
+/// An encoded transaction to gossip, with a number that identifies the client that submitted it.
 #[derive(Clone, Debug)]
 pub struct Carried {
     pub client: u64,
@@ -85,6 +92,7 @@ pub struct ClientBatch {
     pub transactions: Vec<Bytes>,
 }
 
+/// A decoded gossip message: transactions grouped by client, and the sealers to forward them to.
 #[derive(Debug)]
 pub struct Frame {
     pub wanted: Wanted,
@@ -122,7 +130,8 @@ pub fn decode(payload: &[u8]) -> Result<Frame, DecodeError> {
     Ok(Frame { wanted, batches })
 }
 
-/// Counts the transactions of a frame before anything is allocated for them. A client without any counts as one.
+/// Checks that a frame does not have too many transactions, before anything is allocated for them. An empty batch
+/// counts as one transaction.
 fn check_count(mut payload: &[u8]) -> alloy_rlp::Result<()> {
     let mut clients = Header::decode_bytes(&mut payload, true)?;
     let mut count = 0;
@@ -142,7 +151,8 @@ fn check_count(mut payload: &[u8]) -> alloy_rlp::Result<()> {
     Ok(())
 }
 
-/// Splits by encoded bytes and by number: peers cut off the sender of a frame that is too long.
+/// Splits transactions into frames that respect the limits on size and count. Peers disconnect the sender of a frame
+/// that exceeds them.
 pub(super) fn frames(transactions: &[Carried]) -> impl Iterator<Item = &[Carried]> {
     let mut bytes = 0;
     let mut count = 0;

@@ -1,11 +1,16 @@
-//! Finds out whether a store has lost votes of this node, before the node votes again (spec/ledger.md 3, ADR 0079).
+//! Detects whether an external database has lost votes of this node, before the node votes again (spec/ledger.md 3, ADR
+//! 0079).
+//!
+//! The node counts its votes, and sends the signed count, its *vote sequence*, to its peers. After a start it asks for
+//! that value back. A peer that has a higher one than the vote log proves that the database was rolled back.
 //!
 //! ```text
-//! vote:   mark + 1, into the vote log with the vote ─▶ signed mark to all ─▶ the vote
-//! start:  ask ─▶ each sealer returns the last mark that it got ─▶ one above the log's?  yes: abstain   no: vote
+//! vote:   sequence + 1, into the vote log with the vote ─▶ signed sequence to all ─▶ the vote
+//! start:  ask ─▶ each sealer returns the last sequence that it got ─▶ one above the log's?  yes: abstain   no: vote
 //! ```
 //!
-//! It stands between a consensus and its host. While it compares, it acts like a slow disk, which every protocol must bear.
+//! The check sits between the consensus and its host. While it waits for answers it holds back votes, which looks to
+//! the consensus like a slow disk. Every protocol must tolerate that.
 
 mod wire;
 
@@ -20,15 +25,15 @@ use self::wire::digest;
 pub use self::wire::{Message, SignedVoteSequence};
 use crate::{Abstention, LostVotes};
 
-/// The interval at which silent sealers are asked again.
+/// The interval at which the request for this node's last vote sequence is repeated to sealers that have not answered.
 const ASK_MS: u64 = 500;
 /// The wait for the other sealers after a quorum has answered. A quorum alone may consist of liars and of sealers that missed the vote.
 const GRACE_MS: u64 = 2_000;
-/// Above so many held outputs, the messages and the records of decided heights are dropped. A node may follow a group for long
-/// without reaching its quorum.
+/// The number of held-back consensus outputs above which all messages, and the records of decided heights, are dropped.
+/// The bound is needed because a node may follow a group for a long time without reaching a quorum of its sealers.
 const HELD_MAX: usize = 64;
 
-/// This node in one group.
+/// The node key, algorithms and genesis hash with which this node signs and verifies its vote sequence in one group.
 #[derive(Clone, Debug)]
 pub struct Signer {
     pub key: Arc<dyn NodeKey>,
@@ -36,50 +41,58 @@ pub struct Signer {
     pub genesis: B256,
 }
 
-/// The result of a peer's message.
+/// What the host must do after the rollback check has handled a peer's message.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Reaction {
-    /// Carry these out, as [`Takeover::pass`] has returned them.
+    /// Carry out these outputs directly, as if [`Takeover::pass`] had returned them.
     Outputs(Vec<Output>),
-    /// As after [`Abstention::cited`]; the host calls [`Abstention::lost`].
+    /// The peer has proved that votes are missing from the vote log. The host must call [`Abstention::lost`] and
+    /// restart the consensus, as after [`Abstention::cited`].
     Lost(LostVotes),
-    /// The peer has shown a mark that this node never signed.
+    /// The peer has returned a vote sequence that this node never signed.
     Forged,
 }
 
 #[derive(Debug)]
 struct Comparison {
-    /// Records, and the messages that depend on them.
+    /// The vote log writes, and the messages that depend on them, that are held back until the rollback check ends.
     held: Vec<Output>,
     ask_ms: u64,
-    /// Set when a quorum has answered.
+    /// The time at which the check stops waiting for the remaining sealers. It is set once a quorum has answered.
     end_ms: Option<u64>,
 }
 
+/// The state machine of the rollback check. It announces this node's vote sequence, remembers those of other sealers,
+/// and holds back votes after a start until peers have had the chance to show that some were lost.
 #[derive(Debug)]
 pub struct Takeover {
     signer: Signer,
     own: NodeId,
     has_store: bool,
-    /// The digest of the recovery under which this node votes; zero before the first.
+    /// The digest of the recovery under which this node votes; zero if the group was never recovered.
     recovery: B256,
-    /// The earlier values of that digest. Votes that were cast under them bind nobody any more.
+    /// The digests of the recoveries before the current one, with zero for the time before the first. Votes cast under
+    /// them are no longer binding.
     superseded: Vec<B256>,
-    /// The newest mark in the vote log.
+    /// The newest vote sequence in the vote log.
     mark: VoteSequence,
-    /// Its record, unless it is from before this consensus started.
+    /// The id of the write that stores the newest vote sequence; `None` if it was written before the consensus last
+    /// started.
     mark_id: Option<PersistId>,
     is_announced: bool,
     abstains_through: u64,
     comparison: Option<Comparison>,
-    /// The peers that have answered this process. None when an abstention has made all answers irrelevant.
+    /// The peers that have answered the rollback check since the process started. It is `None` if no answers are
+    /// needed, because the node abstains or has no external database.
     answered: Option<BTreeSet<NodeId>>,
-    /// The last mark of each other sealer. They are not verified: a false one is shown to its sender alone.
+    /// The last vote sequence received from each other sealer. The signatures are not verified, because a false one is
+    /// only ever returned to its sender.
     seen: BTreeMap<NodeId, SignedVoteSequence>,
 }
 
 impl Takeover {
-    /// A node without a store only remembers the marks of others.
+    /// Creates the rollback check for a node that starts with this vote log. Without an external database
+    /// (`has_store`), the node only remembers the vote sequences of others.
     pub fn new(signer: Signer, log: &[Record], has_store: bool) -> Self {
         let compares = has_store && !Abstention::is_open(log);
         Self {
@@ -102,17 +115,19 @@ impl Takeover {
         }
     }
 
+    /// Returns whether votes are still held back while the node waits for its peers' answers.
     pub const fn is_comparing(&self) -> bool {
         self.comparison.is_some()
     }
 
-    /// Sets the digests of all recoveries that this node has crossed or adopted, oldest first.
+    /// Sets the digests of all recoveries that are in this node's ledger or that it has adopted, oldest first.
     pub fn set_recoveries(&mut self, digests: impl IntoIterator<Item = B256>) {
         self.superseded = std::iter::once(B256::ZERO).chain(digests).collect();
         self.recovery = self.superseded.pop().unwrap_or_default();
     }
 
-    /// Called before each start of the consensus, with [`althing_consensus::Start::abstain_through`].
+    /// Drops the held-back outputs before the consensus starts or restarts. The argument is
+    /// [`althing_consensus::Start::abstain_through`]; an open-ended abstention makes the check unnecessary and ends it.
     pub fn restart(&mut self, abstain_through: Option<u64>) {
         self.abstains_through = abstain_through.unwrap_or(self.abstains_through);
         self.mark_id = None;
@@ -123,7 +138,9 @@ impl Takeover {
         }
     }
 
-    /// Takes the outputs of a step of `core`, and returns those that the host is to carry out now.
+    /// Filters the outputs of a step of `core`, and returns those that the host must carry out now. Votes are held back
+    /// while the check runs. Afterwards, a node with an external database logs and announces its vote sequence before
+    /// each vote.
     pub fn pass(&mut self, mut outputs: Vec<Output>, core: &dyn Consensus) -> Vec<Output> {
         if let Some(Comparison { held, .. }) = &mut self.comparison {
             // A record must wait too. After a restart its vote would be repeated at once, and before that it would count in a certificate.
@@ -142,7 +159,8 @@ impl Takeover {
         let mut marked = Vec::with_capacity(outputs.len());
         for output in outputs {
             match output {
-                // The mark goes first both times, so that no vote survives or arrives without it.
+                // The vote sequence precedes the vote both in the log and on the network, so that no vote survives or
+                // arrives without it.
                 Output::Persist { id, height, .. } if height != u64::MAX => {
                     let is_lasting = height == Record::LASTING;
                     marked.push(self.raise(id, if is_lasting { core.status().height } else { height }));
@@ -188,7 +206,11 @@ impl Takeover {
         }
     }
 
-    /// For a peer that connects. It is asked also after the comparison, and before it is told a mark, which replaces the one that it has.
+    /// Returns the messages for a peer that has just connected: a request for the vote sequence that it holds for this
+    /// node, and then the current one.
+    ///
+    /// A peer that has not answered yet is asked even after the check has ended. The request comes first, because the
+    /// announcement replaces the value that the peer holds.
     pub fn connected(&self, peer: NodeId) -> Vec<Output> {
         let asks = self.answered.as_ref().is_some_and(|it| !it.contains(&peer));
         let tells = self.has_store && !self.is_comparing() && self.mark != VoteSequence::default();
@@ -198,6 +220,8 @@ impl Takeover {
             .collect()
     }
 
+    /// Handles a peer's message: stores its vote sequence, answers its request, or compares its answer with this node's
+    /// vote log.
     pub fn receive(&mut self, peer: NodeId, message: Message, core: &dyn Consensus, now_ms: u64) -> Reaction {
         match message {
             Message::VoteSequence(signed) => {
@@ -211,7 +235,8 @@ impl Takeover {
             Message::Seen(shown) => {
                 // Only a peer's first answer costs a verification.
                 let is_first = self.answered.as_mut().is_some_and(|it| it.insert(peer));
-                // A mark under an unknown recovery counts, because the store may have been restored to a time before that recovery.
+                // A vote sequence under an unknown recovery counts, because the database may have been restored to a
+                // time before that recovery.
                 let is_missing = |it: &SignedVoteSequence| {
                     it.mark > self.mark
                         && it.mark.height > self.abstains_through
@@ -242,12 +267,13 @@ impl Takeover {
         }
     }
 
-    /// When the host has to call [`Self::wake`].
+    /// Returns when the host must call [`Self::wake`], or `None` if no check is running.
     pub fn wake_ms(&self) -> Option<u64> {
         self.comparison.as_ref().map(|it| it.ask_ms)
     }
 
-    /// Asks again, or ends the comparison and returns the outputs that it has held.
+    /// Repeats the request to sealers that have not answered. Once all have answered or the grace period is over, ends
+    /// the check and returns the held-back outputs instead.
     pub fn wake(&mut self, core: &dyn Consensus, now_ms: u64) -> Vec<Output> {
         let (Some(comparison), Some(answered)) = (&mut self.comparison, &self.answered) else {
             return Vec::new();
@@ -255,7 +281,7 @@ impl Takeover {
         let status = core.status();
         let others = status.sealers.as_slice().iter().filter(|it| **it != self.own);
         let silent: Vec<NodeId> = others.filter(|it| !answered.contains(it)).copied().collect();
-        // No block is made without a quorum anyway, so waiting for one stops no group that could go on.
+        // No block is made without a quorum anyway, so waiting for one stalls no group that could make progress.
         if status.sealers.len() - silent.len() >= status.quorum() {
             comparison.end_ms.get_or_insert(now_ms + GRACE_MS);
         }

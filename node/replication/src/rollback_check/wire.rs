@@ -1,4 +1,5 @@
-//! The messages about marks. They share the module of consensus messages, so that a mark arrives before its vote.
+//! The wire format of the rollback check. Its messages use the same network module as the consensus, so that a vote
+//! sequence arrives before its vote.
 
 use alloy_primitives::B512;
 use alloy_rlp::{RlpDecodable, RlpEncodable};
@@ -10,27 +11,31 @@ use super::Signer;
 const MARK: u8 = 0x14;
 const ASK: u8 = 0x15;
 const SEEN: u8 = 0x16;
-/// Keeps a mark apart from everything else that a node's key signs.
+/// The domain separator that distinguishes a vote sequence from everything else that a node's key signs.
 const DOMAIN: &[u8] = b"althing/mark/v1";
 
+/// A sealer's signed statement of how far its vote log has come. Peers keep it, and return it after the sealer
+/// restarts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct SignedVoteSequence {
     pub mark: VoteSequence,
-    /// The digest of the recovery under which the node votes; zero before the first.
+    /// The digest of the recovery under which the node votes; zero if the group was never recovered.
     pub recovery: B256,
     pub signature: B512,
 }
 
+/// A message of the check by which a sealer detects that its vote log was rolled back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Message {
-    /// The sender's vote log has reached this mark.
+    /// Announces the position that the sender's vote log has reached.
     VoteSequence(SignedVoteSequence),
     Ask,
-    /// The last mark that the sender got from the node that asked.
+    /// Answers `Ask` with the last vote sequence that the sender received from the asking node, if any.
     Seen(Option<SignedVoteSequence>),
 }
 
 impl Message {
+    /// Encodes the message as a kind byte, followed by the RLP of its vote sequence if it has one.
     pub fn encode(&self) -> Bytes {
         let (kind, mark) = match self {
             Self::VoteSequence(mark) => (MARK, Some(mark)),
@@ -41,7 +46,8 @@ impl Message {
         [&[kind], &body[..]].concat().into()
     }
 
-    /// `None` for a message of another kind.
+    /// Decodes a message of the rollback check. Returns `None` if the kind byte belongs to another protocol, and fails
+    /// if the body is malformed.
     pub fn decode(bytes: &[u8]) -> Result<Option<Self>, DecodeError> {
         const WHAT: &str = "a message about a mark";
         let mark = |body: &[u8]| alloy_rlp::decode_exact(body).map_err(|error| DecodeError::malformed(WHAT, error));

@@ -11,19 +11,21 @@ use althing_types::{B256, HashFn, Header};
 use super::wire::{HEADERS_MAX, Item, list};
 use crate::trust::{Anchor, Unproven};
 
-/// The number of heights above the lowest needed one whose hashes are all kept.
+/// The number of consecutive block hashes that are kept, starting at the lowest height still needed. Above that range,
+/// only one hash per batch of headers is kept.
 const WINDOW: u64 = 4 * HEADERS_MAX as u64;
 
 /// The known hashes of one block's ancestors, by height.
 #[derive(Clone, Debug)]
 pub struct Ancestors {
     hashes: BTreeMap<u64, B256>,
-    /// The hashes below an earlier checkpoint. They count again once that checkpoint is proved.
+    /// The block hashes that were proved from an earlier checkpoint. They are reused once that checkpoint proves to be
+    /// an ancestor of the current one.
     earlier: BTreeMap<u64, B256>,
 }
 
 impl Ancestors {
-    /// Begins with the trusted block, if there is one.
+    /// Creates the set of proven hashes with only that of the trusted block `anchor`, if there is one.
     pub fn new(anchor: Option<&Anchor>) -> Self {
         Self {
             hashes: anchor.map(|it| (it.height, it.hash)).into_iter().collect(),
@@ -31,7 +33,8 @@ impl Ancestors {
         }
     }
 
-    /// Keeps the work that was done for an earlier checkpoint. The way down a long chain can take longer than a checkpoint lasts.
+    /// Takes over the hashes that `old` proved from an earlier checkpoint. Walking down a long chain can take longer
+    /// than the interval at which checkpoints are replaced.
     pub fn inherit(&mut self, old: Self) {
         if self.hashes.last_key_value() == old.hashes.last_key_value() {
             *self = old;
@@ -60,10 +63,12 @@ impl Ancestors {
         })
     }
 
-    /// Takes the answer to a request of [`Self::wanted`] with the same `from`, and forgets the hashes below `from`.
+    /// Verifies the headers that a peer sent for `item` and records their parent hashes. Also forgets the hashes below
+    /// `from`, which must be the value that was passed to [`Self::wanted`].
     ///
     /// # Errors
-    /// The headers are not those of the request. Nothing is taken.
+    ///
+    /// Fails without recording anything if the headers are not the requested ones.
     pub fn take(&mut self, from: u64, item: &Item, answer: &[u8], hash: HashFn) -> Result<(), Unproven> {
         let &Item::Headers { first, last, block } = item else {
             return Ok(());

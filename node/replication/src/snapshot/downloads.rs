@@ -1,4 +1,5 @@
-//! Spreads the wanted items over peers, one page at a time for each, and puts the pages together.
+//! Schedules the downloads of a joining node. It distributes the wanted items among peers, requests one page at a time
+//! from each, retries elsewhere after a failure, and reassembles the pages.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -6,14 +7,16 @@ use althing_types::{DecodeError, NodeId};
 
 use super::wire::{Ask, Item, PAGE_BYTES, Page};
 
-/// The time for a page. It doubles with each that a peer misses, three times at most, which is enough for a line of 256 kbit/s.
+/// The timeout for downloading one page. It doubles with each timeout of the peer, up to three times, which is enough
+/// for a link of 256 kbit/s.
 const PAGE_MS: u64 = 10_000;
-/// An item of several pages that takes longer is also asked of idle peers: none of it can be checked before its last page.
+/// The time after which an unfinished download of several pages is also requested from idle peers. None of it can be
+/// verified before its last page arrives.
 const ITEM_MS: u64 = 30_000;
-/// The pause of a peer that does not have an item now.
+/// How long a peer is not asked again after it has answered that it lacks an item.
 const REST_MS: u64 = 250;
 
-/// Times are monotonic milliseconds.
+/// The scheduler that downloads the parts of a snapshot from several peers. All times are monotonic milliseconds.
 #[derive(Debug)]
 pub struct Downloads {
     waiting: VecDeque<Wanted>,
@@ -24,7 +27,7 @@ pub struct Downloads {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Wanted {
     item: Item,
-    /// The only peer that is asked, once.
+    /// The only peer to request the item from, without retries; `None` if any peer will do.
     from: Option<NodeId>,
 }
 
@@ -32,7 +35,8 @@ struct Wanted {
 struct Source {
     transfer: Option<Transfer>,
     rests_until: u64,
-    /// The time that it has kept items. The peer with the least is asked first, so a slow one gets few.
+    /// The total time that downloads have waited for this peer. The peer with the least is asked first, so a slow one
+    /// gets few items.
     spent_ms: u64,
     missed: u32,
     is_refused: bool,
@@ -43,12 +47,13 @@ struct Transfer {
     wanted: Wanted,
     bytes: Vec<u8>,
     began_ms: u64,
-    /// The id and the time of the open request; none if the next page has yet to be asked for.
+    /// The id and the sending time of the outstanding page request; `None` if the next page has not been requested yet.
     asked: Option<(u64, u64)>,
 }
 
 impl Downloads {
-    /// Requests are numbered from `first_id`. It must be above those of an earlier instance, whose late answers would be taken for false ones.
+    /// Creates an idle scheduler whose request ids follow `first_id`. It must be above the ids of any earlier instance,
+    /// whose late answers would otherwise be taken for false ones.
     pub fn new(first_id: u64) -> Self {
         Self {
             waiting: VecDeque::new(),
@@ -57,40 +62,44 @@ impl Downloads {
         }
     }
 
-    /// Peers are asked until one has it.
+    /// Queues an item for download from any peer. It is retried until a peer delivers it.
     pub fn want(&mut self, item: Item) {
         self.waiting.push_back(Wanted { item, from: None });
     }
 
-    /// It is given up if this peer lacks it, is silent or is gone.
+    /// Queues an item for download from `peer` only. It is abandoned if that peer lacks it, times out or disconnects.
     pub fn want_from(&mut self, peer: NodeId, item: Item) {
         self.waiting.push_back(Wanted { item, from: Some(peer) });
     }
 
-    /// Gives up all items, and keeps what is known of the peers.
+    /// Cancels all queued and running downloads, and keeps the statistics and exclusions of peers.
     pub fn clear(&mut self) {
         self.waiting.clear();
         self.sources.values_mut().for_each(|source| source.transfer = None);
     }
 
+    /// Returns whether no download is queued or running.
     pub fn is_idle(&self) -> bool {
         self.waiting.is_empty() && self.sources.values().all(|source| source.transfer.is_none())
     }
 
-    /// The peer is not asked until it is forgiven.
+    /// Excludes `peer` from downloads until `forgive` is called.
     pub fn refuse(&mut self, peer: NodeId) {
         self.sources.entry(peer).or_default().is_refused = true;
     }
 
+    /// Allows downloads again from all peers that `refuse` excluded.
     pub fn forgive(&mut self) {
         self.sources.values_mut().for_each(|source| source.is_refused = false);
     }
 
+    /// Returns whether `peer` is excluded from downloads.
     pub fn is_refused(&self, peer: &NodeId) -> bool {
         self.sources.get(peer).is_some_and(|source| source.is_refused)
     }
 
-    /// The requests to send now. `peers` are those that may be asked.
+    /// Assigns queued items to idle peers, and returns the page requests to send now. `peers` are the nodes that may be
+    /// asked.
     pub fn asks(&mut self, now_ms: u64, peers: &[NodeId]) -> Vec<(NodeId, Ask)> {
         self.take_back(now_ms, peers);
         let mut order: Vec<(u64, NodeId)> = peers
@@ -137,14 +146,16 @@ impl Downloads {
         self.sources.values().filter_map(|source| source.transfer.as_ref())
     }
 
-    /// Lets the item of a failed transfer wait for another peer, unless one has it already.
+    /// Queues the item of a failed transfer again, unless it was meant for one peer only, or is already queued or being
+    /// downloaded.
     fn put_back(&mut self, Transfer { wanted, .. }: Transfer) {
         if wanted.from.is_none() && !self.waiting.contains(&wanted) && self.transfers().all(|it| it.wanted != wanted) {
             self.waiting.push_front(wanted);
         }
     }
 
-    /// Ends the transfers of peers that are late, gone or refused.
+    /// Cancels the transfers from peers that have timed out, disconnected or been excluded, and queues their items
+    /// again.
     fn take_back(&mut self, now_ms: u64, peers: &[NodeId]) {
         let mut lost = Vec::new();
         for (peer, source) in &mut self.sources {
@@ -167,10 +178,13 @@ impl Downloads {
         self.waiting.retain(|wanted| wanted.from.as_ref().is_none_or(is_usable));
     }
 
-    /// Takes a peer's frame, and returns the item that it completes. A frame that was not asked for is not decoded.
+    /// Handles a page from a peer, and returns the item with all its bytes if that page completes it. A page from a
+    /// peer without a running transfer is not decoded.
     ///
     /// # Errors
-    /// No honest peer sends this frame. Its item goes to another peer once the caller has refused this one.
+    ///
+    /// Fails if the page is malformed or has a wrong size, which no honest peer causes. The item goes to another peer
+    /// once the caller has excluded this one with `refuse`.
     pub fn receive(
         &mut self,
         now_ms: u64,
@@ -197,7 +211,7 @@ impl Downloads {
             }
             return Ok(None);
         }
-        // Short pages would let a peer keep an item without end.
+        // Only the last page may be short, or a peer could drag out a transfer indefinitely.
         let due = total.saturating_sub(transfer.bytes.len()).min(PAGE_BYTES);
         if total > transfer.wanted.item.bytes_max() || due == 0 || page.bytes.len() != due {
             let why = format!("it has {} bytes of an item of {total}", page.bytes.len());

@@ -1,8 +1,12 @@
-//! The rules of a node that joins from a snapshot (spec/ledger.md 10).
+//! Lets a new node join from a snapshot of the state instead of executing every block (spec/ledger.md 10).
+//!
+//! A later block contains the snapshot's hashes, its *commitment*. Each peer *offers* its newest such block, and proves
+//! every change of sealers since the genesis so that the block's certificate can be verified. The node picks the newest
+//! valid offer and downloads the snapshot from any peers. `Ancestors` proves blocks below the node's checkpoint.
 //!
 //! ```text
-//! each peer ─ offer, changes of sealers ─▶ SealerHistory ─▶ choose ─▶ a certified mark
-//! Downloads: Ask ─▶ any peers ─▶ Page … ─▶ one item, which the host checks against the mark
+//! each peer ─ offer, changes of sealers ─▶ SealerHistory ─▶ choose ─▶ a certified commitment
+//! Downloads: Ask ─▶ any peers ─▶ Page … ─▶ one item, which the host checks against the commitment
 //! ```
 
 mod ancestors;

@@ -1,4 +1,5 @@
-//! Follows the sealers from the genesis, so that a certificate of any height can be judged without the blocks before it.
+//! Verifies the changes of the sealer set from the genesis on, so that a commit certificate of any height can be
+//! checked without the blocks before it. It also compares the peers' histories to choose a snapshot.
 
 use althing_consensus::RecoveredHeight;
 use althing_types::block::header_hash;
@@ -9,10 +10,11 @@ use althing_types::{B256, CommitCertificate, NodeId, Recovery, SealerSet, Snapsh
 use super::wire::{Certified, Change};
 use crate::trust::{Trust, Unproven};
 
-/// Former sealers can certify changes without end.
+/// The maximum number of sealer set changes accepted from one peer. Former sealers could otherwise certify an endless
+/// series of them.
 const SETS_MAX: usize = 20_000;
 
-/// The sets of sealers that one peer has proved.
+/// The sequence of sealer sets since the genesis, as far as one peer has proved it.
 #[derive(Clone, Debug)]
 pub struct SealerHistory {
     trust: Trust,
@@ -39,7 +41,7 @@ fn lie(why: impl ToString) -> Unproven {
 }
 
 impl SealerHistory {
-    /// Begins with the sealers of the genesis.
+    /// Creates a history that has only `initial`, the sealers of the genesis.
     pub const fn new(trust: Trust, initial: SealerSet) -> Self {
         Self {
             trust,
@@ -48,7 +50,13 @@ impl SealerHistory {
         }
     }
 
-    /// Returns the mark in a block, if the block is certified and the mark confirms this sealer_history up to its snapshot at height `base`.
+    /// Verifies a block that a peer offers as proof of the snapshot at height `base`, and returns its snapshot
+    /// commitment.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the block is not certified, has no commitment, or commits to other sealer sets than this history has up
+    /// to `base`.
     pub fn check_offer(&self, offer: &Certified, base: u64) -> Result<SnapshotCommitment, Unproven> {
         self.check(offer)?;
         let mark = offer
@@ -67,24 +75,26 @@ impl SealerHistory {
         Ok(mark)
     }
 
-    /// The height at which the last set begins; 0 without a change.
+    /// Returns the first height of the latest sealer set, or 0 if the sealers never changed.
     pub fn last_change(&self) -> u64 {
         self.sets.last().map_or(0, |set| set.first)
     }
 
-    /// The sets of the heights up to `height + 1`, as the block of `height` left them: the first height, the sealers and the encoded [`Change`].
+    /// Returns the changes of sealers that are known once the block at `height` is committed, including one that it
+    /// names for the next block. Each has its first height, the new sealers and the encoded [`Change`].
     pub fn changes(&self, height: u64) -> impl Iterator<Item = (u64, &SealerSet, &[u8])> {
         let is_known = move |set: &&Set| set.first <= height + u64::from(set.recovery.is_none());
         let known = self.sets.iter().filter(is_known);
         known.map(|set| (set.first, &set.sealers, &set.proof[..]))
     }
 
-    /// Whether the block of this height carries a proven recovery.
+    /// Returns whether this history proves that the block at `height` carries a recovery.
     fn has_recovery_at(&self, height: u64) -> bool {
         self.set_at(height).is_some_and(|set| set.is_recovery_at(height))
     }
 
-    /// Adds the next change.
+    /// Verifies the next change of the sealer set and appends it. Fails if it is not proved, is out of order, or
+    /// exceeds the limit on changes.
     pub fn follow(&mut self, change: &Change) -> Result<(), Unproven> {
         let set = if change.recovery.is_empty() {
             self.named(change)?
@@ -123,7 +133,8 @@ impl SealerHistory {
         })
     }
 
-    /// The committee's signatures cannot be checked without the state before. The administrator's word stands for them.
+    /// Verifies a change of sealers that a recovery made, and returns the new set. The committee's signatures cannot be
+    /// checked without the preceding state, so the recovery is accepted only if the administrator has installed it.
     fn recovered(&self, change: &Change) -> Result<Set, Unproven> {
         let document = Recovery::decode(&change.recovery).map_err(lie)?;
         let header = &change.block.header;
@@ -147,12 +158,18 @@ impl SealerHistory {
         })
     }
 
-    /// Requires that the sealers of a block's height have certified it.
+    /// Verifies that the block's certificate matches its header, and is signed by a quorum of the sealers that this
+    /// history has at its height.
     pub fn check(&self, block: &Certified) -> Result<(), Unproven> {
         self.check_certificate(&self.certificate(block)?)
     }
 
-    /// The same for a certificate alone. The caller compares the block that it names.
+    /// Verifies a commit certificate against the sealers that this history has at its height. The caller compares the
+    /// block that it names.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the signatures are invalid, or the history lacks an installed recovery or contradicts the checkpoint.
     pub fn check_certificate(&self, certificate: &CommitCertificate) -> Result<(), Unproven> {
         let height = certificate.height;
         if let Some(missed) = self.missed_recovery(height) {
@@ -171,7 +188,7 @@ impl SealerHistory {
             .check_certificate(certificate, self.sealers_at(height), recovered)
     }
 
-    /// The first installed recovery up to this height that the peer has not proved.
+    /// Returns the first installed recovery up to `height` that this history does not contain.
     fn missed_recovery(&self, height: u64) -> Option<RecoveredHeight> {
         let is_crossed = |it: &RecoveredHeight| {
             self.set_at(it.height)
@@ -193,7 +210,8 @@ impl SealerHistory {
         self.sets.get(begun.checked_sub(1)?)
     }
 
-    /// The certificate, if it names this header and section.
+    /// Decodes a block's certificate and checks that it names this header, and that the header covers the section. It
+    /// does not verify the signatures.
     fn certificate(&self, block: &Certified) -> Result<CommitCertificate, Unproven> {
         let hash = self.trust.hash_fn();
         let height = block.header.number;
@@ -206,8 +224,9 @@ impl SealerHistory {
         Ok(certificate)
     }
 
-    /// Whether all that `other` has proved above the checkpoint is true here too. The heights of the changes may differ: where two sets share
-    /// a quorum, any peer can pass a later block off as the change.
+    /// Returns whether this history agrees with every sealer set that `other` has proved above the checkpoint. The
+    /// heights of the changes may differ: where two sets share a quorum, any peer can pass a later block off as the
+    /// change.
     fn includes(&self, other: &Self) -> bool {
         let has = |set: &Set| {
             let own = self.set_at(set.first).filter(|own| own.is_recovery_at(set.first));
@@ -225,36 +244,40 @@ impl SealerHistory {
     }
 }
 
-/// All that one peer has proved.
+/// One peer's input to the choice of a snapshot: the sealer changes that it has proved, and its offer.
 #[derive(Clone, Debug)]
 pub struct Candidate {
     pub peer: NodeId,
     pub sealer_history: SealerHistory,
-    /// The block that marks its snapshot. Without one, or if its changes break off, the peer only judges the offers of others.
+    /// The block that commits to the peer's snapshot. It is `None` if the peer offered none or its sealer changes were
+    /// incomplete; its history then serves only to check the offers of others.
     pub offer: Option<Certified>,
 }
 
-/// A snapshot that a peer has proved.
+/// A snapshot whose commitment has been verified, with the peer that offered it.
 #[derive(Clone, Debug)]
 pub struct Choice {
     pub peer: NodeId,
     pub sealer_history: SealerHistory,
-    /// The height of the block with the mark.
+    /// The height of the block that contains the snapshot's commitment.
     pub marked_at: u64,
-    /// The hash of that block. Below the checkpoint, the caller must still compare it with the checkpoint's ancestor.
+    /// The hash of the block that contains the snapshot's commitment. Below the checkpoint, the caller must still
+    /// compare it with the checkpoint's ancestor.
     pub marked_in: B256,
     pub mark: SnapshotCommitment,
 }
 
 type Failed = Vec<(NodeId, Unproven)>;
 
-/// Returns the offers that the sealers of their heights have certified, newest first, and the peers whose offers fail.
+/// Verifies the peers' snapshot offers. Returns the valid ones, newest first, and the peers whose offers failed, with
+/// the reasons.
 ///
-/// Sealers that have left since the checkpoint keep their keys, so one peer that proves their removal outweighs any number that leave it
-/// out.
+/// Sealers that have left since the checkpoint keep their keys, so one peer that proves their removal outweighs any
+/// number that leave it out.
 ///
 /// # Errors
-/// These two peers have proved different chains above the checkpoint.
+///
+/// Returns two peers that have proved different chains above the checkpoint.
 pub fn choose(candidates: &[Candidate], snapshots: Snapshots) -> Result<(Vec<Choice>, Failed), Box<[NodeId; 2]>> {
     let judges = || {
         candidates

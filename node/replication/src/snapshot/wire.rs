@@ -1,82 +1,95 @@
-//! The messages of modules 12 and 13. A node asks for an *item*, and gets its bytes in pages, so that no item has to fit a frame.
+//! The wire format of snapshot downloads, with requests on network module 12 and answers on module 13. A node asks for
+//! an *item* and receives its bytes in *pages*, so that no item has to fit into one frame.
 
 use alloy_rlp::{Decodable, RlpDecodable, RlpEncodable};
 use althing_types::codec::bounded;
 use althing_types::{B256, Bytes, DecodeError, Header, Receipt, Section};
 
-/// The bytes of every page but an item's last. A list stops before it exceeds them, unless its first element does.
+/// The size of the pages in which an item is downloaded; only the last may be shorter. A peer ends a list before it
+/// exceeds one page, unless its first element does.
 pub const PAGE_BYTES: usize = 1 << 20;
-/// The elements of one list. That many chunks always fit a page.
+/// The maximum number of snapshot chunks in one answer. That many always fit into a page.
 pub const CHUNKS_MAX: usize = 12;
+/// The maximum number of contract codes or byte values that one request may name.
 pub const VALUES_MAX: usize = 1_024;
+/// The maximum number of blocks in one answer.
 pub const BLOCKS_MAX: usize = 128;
+/// The maximum number of headers in one answer.
 pub const HEADERS_MAX: usize = 512;
+/// The maximum number of sealer set changes in one answer.
 pub const CHANGES_MAX: usize = 256;
-/// The hashes of two million chunks, or a block of the largest size with its receipts.
+/// The maximum size of a downloaded item. It fits the hashes of two million chunks, or a block of the largest size with
+/// its receipts.
 const ITEM_BYTES_MAX: usize = 64 << 20;
 
-/// Something that a joining node asks for. `block` is the hash of the block at `height` or `last`.
+/// A piece of data that a joining node requests from a peer. In each variant, `block` is the hash of the block at
+/// `height` or `last`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Item {
-    /// The newest block that marks a snapshot, as [`Certified`]. The fields are those of the checkpoint, or of block 0.
+    /// Requests the peer's newest block that commits to a snapshot, as [`Certified`]. The fields identify the
+    /// requester's checkpoint, or block 0.
     Offer { height: u64, block: B256 },
-    /// A list of the next [`Change`]s whose sealers begin above this height. It is empty after the last.
+    /// Requests the next [`Change`]s of the sealer set that take effect above the height `after`. An empty list means
+    /// that there are no more.
     Changes { after: u64 },
-    /// The hashes of all chunks of the snapshot of this height, joined.
+    /// Requests the concatenated hashes of all chunks of the snapshot at `height`.
     Hashes { height: u64, block: B256 },
-    /// A list of [`CHUNKS_MAX`] chunks, or of all that are left.
+    /// Requests [`CHUNKS_MAX`] chunks of the snapshot at `height`, starting at index `first`, or all that remain.
     Chunks { height: u64, first: u64, block: B256 },
-    /// A list of the code or byte values of the first of these hashes.
+    /// Requests the contract codes or byte values with these hashes. The answer may cover only a prefix of the list.
     Values(Vec<B256>),
-    /// A list of [`WholeBlock`]s, descending from `last` and not below `first`.
+    /// Requests [`WholeBlock`]s in descending order from the height `last`, and not below `first`.
     Blocks { first: u64, last: u64, block: B256 },
-    /// A list of [`HEADERS_MAX`] headers descending from `last`, or of all down to `first`.
+    /// Requests [`HEADERS_MAX`] headers in descending order from the height `last`, or all down to `first` if those are
+    /// fewer.
     Headers { first: u64, last: u64, block: B256 },
 }
 
-/// A request for one page.
+/// A joining node's request for one page of an item of snapshot data.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ask {
-    /// The answer repeats it.
+    /// The request's id, which the answer repeats.
     pub id: u64,
-    /// The page, counted from 0.
+    /// The index of the requested page, counted from 0.
     pub page: u64,
     pub item: Item,
 }
 
+/// The answer to an `Ask`: one page of the requested item.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Page {
     pub id: u64,
-    /// The bytes of the whole item; 0 if the peer does not have it now.
+    /// The size of the whole item in bytes; 0 if the peer does not have it now.
     pub total: u64,
     pub bytes: Bytes,
 }
 
-/// A block without its transactions.
+/// A block's header and extra header fields (its section) with its commit certificate, but without its transactions.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Certified {
     pub header: Header,
     pub section: Section,
-    /// Encoded, because only its own decoder bounds it.
+    /// The block's commit certificate. It stays encoded here, because only its own decoder enforces its size limits.
     pub certificate: Bytes,
 }
 
-/// The proof of a set of sealers.
+/// The proof that the sealer set changed at a certified block.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Change {
-    /// The block that names the set for the next height, or the one that carries the recovery.
+    /// The block that names the new sealers for the next height, or that carries the recovery which appoints them.
     pub block: Certified,
-    /// The nodeIDs, joined; empty for a recovery.
+    /// The concatenated nodeIDs of the new sealers; empty if a recovery document names them.
     pub sealers: Bytes,
-    /// The encoded document, or empty.
+    /// The encoded recovery document that changed the sealers; empty for an ordinary change.
     pub recovery: Bytes,
 }
 
+/// A block with its commit certificate and receipts, as a joining node downloads it.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct WholeBlock {
-    /// Encoded.
+    /// The encoded block, including its transactions.
     pub block: Bytes,
-    /// Encoded.
+    /// The block's encoded commit certificate.
     pub certificate: Bytes,
     pub receipts: Vec<Receipt>,
 }
@@ -91,8 +104,9 @@ struct AskRecord {
 }
 
 impl Item {
-    /// The height and the hash of the block that a peer must have in order to answer. An honest peer may be on a branch that a recovery has
-    /// abandoned, and would be blamed for sending that branch's data.
+    /// Returns the height and hash of the block that a peer must have in order to answer, if the item depends on one.
+    /// An honest peer may be on a branch that a recovery has abandoned, and would be blamed for sending that branch's
+    /// data.
     pub const fn required_block(&self) -> Option<(u64, B256)> {
         match *self {
             Self::Offer { height, block } | Self::Hashes { height, block } | Self::Chunks { height, block, .. } => {
@@ -103,7 +117,7 @@ impl Item {
         }
     }
 
-    /// The most bytes that an honest answer has.
+    /// Returns the maximum size in bytes of a valid answer for this item.
     pub(super) const fn bytes_max(&self) -> usize {
         match self {
             Self::Offer { .. } | Self::Headers { .. } | Self::Changes { .. } | Self::Chunks { .. } => 2 * PAGE_BYTES,
@@ -113,6 +127,7 @@ impl Item {
 }
 
 impl Ask {
+    /// Encodes the request as RLP.
     pub fn encode(&self) -> Bytes {
         let (kind, numbers, hashes) = match &self.item {
             Item::Offer { height, block } => (0, vec![*height], vec![*block]),
@@ -133,6 +148,7 @@ impl Ask {
         alloy_rlp::encode(record).into()
     }
 
+    /// Decodes a peer's request. Fails if it is too long or malformed, or its fields do not fit its kind.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         const WHAT: &str = "a request for a part of a snapshot";
         bounded(WHAT, bytes, 33 * VALUES_MAX + 32)?;
@@ -154,7 +170,8 @@ impl Ask {
 }
 
 impl Page {
-    /// The answer to a request, given the bytes of its item.
+    /// Cuts the requested page out of the encoded item. If there is no such page, the answer reports the item as
+    /// unavailable.
     pub fn of(ask: &Ask, item: &[u8]) -> Self {
         let page = usize::try_from(ask.page).ok();
         let bytes = page.and_then(|page| item.chunks(PAGE_BYTES).nth(page));
@@ -165,10 +182,12 @@ impl Page {
         }
     }
 
+    /// Encodes the page as RLP.
     pub fn encode(&self) -> Bytes {
         alloy_rlp::encode(self).into()
     }
 
+    /// Decodes a peer's page. Fails if it is too long or malformed.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         const WHAT: &str = "a page of a snapshot";
         bounded(WHAT, bytes, PAGE_BYTES + 32)?;
@@ -176,7 +195,8 @@ impl Page {
     }
 }
 
-/// Decodes an item that is a list. Its length is bounded while it is read: an element of one byte may take hundreds in memory.
+/// Decodes an RLP list, and fails if it is malformed or has more than `most` elements. The limit applies while reading,
+/// because an element of one byte may take hundreds in memory.
 pub fn list<T: Decodable>(mut bytes: &[u8], most: usize) -> Result<Vec<T>, DecodeError> {
     const WHAT: &str = "a list";
     let malformed = |error: alloy_rlp::Error| DecodeError::malformed(WHAT, error);

@@ -1,4 +1,4 @@
-//! The moment from which a sealer may propose or change rounds in a new group (spec/ledger.md 3, ADR 0007).
+//! Decides when a sealer of a new group may first propose a block or change rounds (spec/ledger.md 3, ADR 0007).
 
 use std::collections::BTreeMap;
 
@@ -6,10 +6,12 @@ use althing_types::{FaultModel, NodeId};
 
 use super::{Local, Status};
 
-/// Whether this node has begun, or a quorum has recorded that it does not abstain.
+/// Returns whether this node may start producing blocks: it already has a vote or a block, or a quorum of sealers has
+/// recorded that it does not abstain.
 ///
-/// A sealer that signs stops being a witness that the group is new. If fewer than a quorum knew that by then, the others would abstain from
-/// blocks that cannot be made without them. A peer's word that it has begun does not count, because one liar could give it.
+/// A sealer that signs can no longer attest that the group is new. If fewer than a quorum knew that by then, the others
+/// would abstain from blocks that cannot be made without them. A peer's claim that it has already voted does not count,
+/// because a single liar could make it.
 pub(super) fn may_begin(own: &NodeId, local: &Local, statuses: &BTreeMap<NodeId, Status>, model: FaultModel) -> bool {
     let votes = |sealer: &&NodeId| {
         if *sealer == own {

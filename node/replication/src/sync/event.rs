@@ -1,4 +1,4 @@
-//! The events and outputs of sync.
+//! The events that block sync receives from its host, and the actions that it returns.
 
 use althing_consensus::To;
 use althing_types::{B256, DecodeError, NodeId};
@@ -6,23 +6,26 @@ use althing_types::{B256, DecodeError, NodeId};
 use super::{SyncMessage, SyncedBlock};
 use crate::AbstentionEnd;
 
+/// An event that the host passes to the block sync state machine.
 #[derive(Clone, Copy, Debug)]
 pub enum SyncEvent {
-    /// Only time has passed.
+    /// A timer wake-up, at the time that `BlockSync::wake_ms` requested.
     Wake,
-    /// The host sends it every [`super::TICK_MS`].
+    /// The periodic event that drives status announcements. The host sends it every [`super::TICK_MS`].
     Tick,
     /// A peer of this group connected or disconnected.
     Peer { id: NodeId, up: bool },
-    /// A block is durable here.
+    /// A new block is durable in this node's ledger.
     Committed,
-    /// The height of the abstention is durable, and [`super::Local`] shows it.
+    /// The height through which this node abstains is now durable in the vote log and visible in [`super::Local`], so
+    /// it can be announced.
     Determined,
-    /// The consensus cannot commit the next block by itself.
+    /// The consensus cannot commit the next block by itself, so sync should fetch it without delay.
     Fetch,
-    /// A peer's blocks were refused.
+    /// The blocks that this peer sent were refused as invalid.
     Refused { peer: NodeId },
-    /// A peer's blocks do not follow this node's recovery or its last block. Both may be honest.
+    /// A peer's blocks do not extend this node's last block, or disagree with it about a recovery. Both nodes may be
+    /// honest.
     OtherBranch { peer: NodeId },
     /// The host has finished a [`SyncOutput::Import`].
     ImportDone,
@@ -32,23 +35,26 @@ pub enum SyncEvent {
     BarrierSubmitted(B256),
 }
 
+/// An action that block sync asks its host to carry out.
 #[derive(Debug)]
 pub enum SyncOutput {
-    /// To all, or to one, of the peers that receive this node's status.
+    /// Send a sync message to one peer, or to all that are entitled to this node's status.
     Send { to: To, message: SyncMessage },
     /// Verify and write these blocks, and answer [`SyncEvent::ImportDone`].
     Import { peer: NodeId, blocks: Vec<SyncedBlock> },
     /// The last height at which this node must not vote, for [`crate::Abstention::determined`].
     AbstainThrough(AbstentionEnd),
-    /// Submit an empty transaction that contains a new, unpredictable random number. If the pool accepts it, answer
-    /// [`SyncEvent::BarrierSubmitted`] before any other event.
+    /// Submit a barrier: an empty transaction with a new, unpredictable random number, whose block bounds the heights
+    /// of this node's lost votes. If the pool accepts it, answer [`SyncEvent::BarrierSubmitted`] before any other
+    /// event.
     SubmitBarrier,
-    /// The consensus may get work from now on: call [`crate::PoolReport::release`]. Sent once.
+    /// The consensus may produce blocks from now on, so the host must call [`crate::PoolReport::release`]. It is
+    /// emitted once.
     MayBegin,
     /// A message was dropped unread: blocks that were not requested, or too many messages of a non-member.
     NotDue,
     /// Disconnect a peer for a message that cannot be decoded.
     Malformed { peer: NodeId, error: DecodeError },
-    /// Disconnect a peer for its blocks.
+    /// Disconnect a peer because it sent invalid blocks.
     Punish(NodeId),
 }

@@ -1,4 +1,4 @@
-//! The questions that sync asks its node.
+//! The interface through which block sync reads the state of its node.
 
 use std::ops::RangeInclusive;
 
@@ -7,29 +7,34 @@ use althing_types::{AvailableRange, B256, NodeId, SealerSet};
 
 use super::SyncedBlock;
 
-/// The state of the node at one step.
+/// The state of the local ledger and consensus, which block sync reads at each step.
 #[derive(Clone, Debug)]
 pub struct Local {
     /// The head of the ledger, which can be behind that of the consensus.
     pub head: Head,
     /// The sealers of the next block, according to the ledger.
     pub sealers: SealerSet,
-    /// The sealers according to the consensus, which follows a recovery before the ledger has it.
+    /// The sealers according to the consensus. They differ from the ledger's when a recovery is adopted but not yet in
+    /// a block.
     pub voters: SealerSet,
     /// Whether this node ever voted in this group, or knows from `group.N.checkpoint` that the group has had blocks.
     pub voted: bool,
-    /// A height that the vote log holds durably, because peers rely on it.
+    /// The height through which this node does not vote, if it abstains. It must be durable in the vote log, because it
+    /// is announced and peers rely on it.
     pub abstaining_through: Option<u64>,
-    /// Whether the group runs here and the consensus gets the votes of a quorum.
+    /// Whether the group is running on this node and a quorum of sealers is connected, so that the consensus can decide
+    /// blocks without sync.
     pub hears_quorum: bool,
     pub halted: bool,
     /// Whether the ledger ends below the node's checkpoint, so that its sealers may be former ones. [`Local::new`] assumes that it does not.
     pub is_below_checkpoint: bool,
-    /// [`Local::new`] assumes a whole ledger.
+    /// The range of history that this node still stores. [`Local::new`] assumes that nothing is pruned.
     pub holdings: AvailableRange,
 }
 
 impl Local {
+    /// Combines the ledger's head and sealers with the status of the consensus. It assumes a complete ledger that has
+    /// reached its checkpoint.
     pub fn new(head: Head, sealers: SealerSet, voted: bool, consensus: &ConsensusStatus, halted: bool) -> Self {
         Self {
             head,
@@ -52,34 +57,36 @@ impl Local {
 /// Where a transaction is on this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TransactionStatus {
-    /// It waits in the pool.
+    /// The transaction is waiting in the pool.
     Pending,
-    /// It is in the ledger, in the block of this height.
+    /// The transaction is in the ledger, in the block of this height.
     Committed { height: u64 },
-    /// It is in neither, for example because it has expired.
+    /// The transaction is in neither the pool nor the ledger, for example because it has expired.
     Unknown,
 }
 
-/// No method changes anything.
+/// Read-only access to the node's ledger, pool and connections, for block sync.
 pub trait SyncHost {
     fn local(&self) -> Local;
 
-    /// Whether a peer may read all blocks.
+    /// Returns whether `peer` counts as a member of the group, and so may read all blocks.
     fn is_member(&self, peer: &NodeId) -> bool;
 
-    /// Whether a peer was a member when the block of this height was made.
+    /// Returns whether `peer` was a member when the block at `height` was made.
     fn was_member(&self, peer: &NodeId, height: u64) -> bool;
 
-    /// Whether a peer is told this node's true height.
+    /// Returns whether `peer` is entitled to this node's status announcements, which reveal its current height.
     fn receives_status(&self, peer: &NodeId) -> bool;
 
-    /// The connected peers that announce the group, members or not.
+    /// Returns the connected peers that announce this group, whether or not they are members.
     fn connected(&self) -> Vec<NodeId>;
 
-    /// A running count of the bytes of blocks and transactions from a peer, including those of a message that is still arriving.
+    /// Returns a running count of the bytes of blocks and transactions received from `peer`, including those of a
+    /// message that is still arriving.
     fn received_bytes(&self, peer: &NodeId) -> u64;
 
-    /// Whether an executable transaction that was submitted to this node has waited for so many milliseconds.
+    /// Returns whether the pool has an executable transaction that was submitted to this node and whose age is within
+    /// `ages_ms`.
     fn has_own_waiting(&self, ages_ms: RangeInclusive<u64>) -> bool;
 
     /// Looks up the transaction with this hash in the pool and the ledger.
@@ -87,11 +94,12 @@ pub trait SyncHost {
 
     fn hash(&self, height: u64) -> Option<B256>;
 
-    /// `None` for block 0, which has no certificate.
+    /// Returns the block at `height` with its commit certificate, or `None` if it is unavailable. Block 0 is never
+    /// returned, because it has no certificate.
     fn block(&self, height: u64) -> Option<SyncedBlock>;
 
-    /// Whether the node wants no blocks now, because it fetches a snapshot or the headers that prove the next block.
-    /// `highest` is the greatest height that a peer claims.
+    /// Returns whether sync must not fetch blocks now, because the node is downloading a snapshot or the headers that
+    /// prove the next block. `highest` is the greatest height that a peer claims.
     fn holds_sync(&self, _highest: u64) -> bool {
         false
     }

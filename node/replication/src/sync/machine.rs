@@ -1,4 +1,5 @@
-//! The state machine of sync.
+//! The state machine of block sync. After each event it decides whether to fetch blocks, chooses an observer's uplink,
+//! updates the node's lag, and works towards the end of an abstention.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,7 +18,7 @@ use super::{
 };
 use crate::throttle::Throttle;
 
-/// The interval of [`SyncEvent::Tick`].
+/// The interval at which the host must send [`SyncEvent::Tick`].
 pub const TICK_MS: u64 = 500;
 /// The minimum interval between two messages of one kind from a non-member. An honest node sends its status every 500 ms at most, and
 /// requests blocks only after writing the previous ones.
@@ -25,6 +26,8 @@ const NON_MEMBER_PAUSE_MS: u64 = 50;
 /// The time that the consensus gets to commit the next block before sync fetches it.
 const FETCH_DELAY_MS: u64 = 300;
 
+/// The state machine that exchanges statuses with a group's peers, fetches the blocks that this node lacks, and serves
+/// blocks to others.
 #[derive(Debug)]
 pub struct BlockSync {
     own: NodeId,
@@ -33,14 +36,15 @@ pub struct BlockSync {
     received_ms: BTreeMap<NodeId, u64>,
     rejoin: Rejoin,
     requests: Requests<Request>,
-    /// Messages of each kind from each peer that is no member.
+    /// The rate limit on messages from peers that are not members, by peer and kind byte.
     non_members: Throttle<(NodeId, Option<u8>)>,
     may_begin: bool,
     importing: bool,
-    /// Set while a peer is ahead: the end of the wait for the consensus.
+    /// The time at which sync stops waiting for the consensus and fetches the next block itself; `None` while no peer
+    /// is ahead.
     fetch_ms: Option<u64>,
     awaits_consensus: bool,
-    /// The status, without its time, that was sent to all since the last tick began.
+    /// The last status that was broadcast since the previous tick, with its timestamp zeroed for comparison.
     announced: Option<Status>,
     highest: Option<Status>,
     uplink: Uplink,
@@ -73,6 +77,7 @@ impl BlockSync {
         }
     }
 
+    /// Handles a local event, and returns the actions for the host to carry out.
     pub fn step(&mut self, now: Now, host: &dyn SyncHost, event: SyncEvent) -> Vec<SyncOutput> {
         let local = host.local();
         match event {
@@ -81,7 +86,7 @@ impl BlockSync {
                 self.forget_absent(host, &local.sealers);
                 self.uplink
                     .judge(now.monotonic_ms, |ages_ms| host.has_own_waiting(ages_ms));
-                // A status without news is repeated at every second tick.
+                // An unchanged status is repeated only at every second tick.
                 if self.announced.take() != Some(self.status(&local, 0)) {
                     self.announce(now, &local);
                 }
@@ -109,7 +114,8 @@ impl BlockSync {
         self.apply_rules(now.monotonic_ms, host, &local)
     }
 
-    /// Handles the bytes of any peer.
+    /// Handles an encoded sync message from a peer, which need not be a member, and returns the actions for the host to
+    /// carry out.
     pub fn receive(&mut self, now: Now, host: &dyn SyncHost, peer: NodeId, payload: &[u8]) -> Vec<SyncOutput> {
         if !self.is_due(now.monotonic_ms, host, &peer, payload) {
             return vec![SyncOutput::NotDue];
@@ -134,7 +140,8 @@ impl BlockSync {
         self.apply_rules(now.monotonic_ms, host, &local)
     }
 
-    /// Answers one request, if one is due. `elapsed` tells the time since `now_ms`, which is charged to the peer.
+    /// Answers one peer's request for blocks, if one is due. `elapsed` returns the time since `now_ms`, which counts
+    /// against that peer's rate limit.
     pub fn serve(&mut self, now_ms: u64, host: &dyn SyncHost, elapsed: &dyn Fn() -> Duration) -> Option<SyncOutput> {
         let (peer, request) = self.requests.take_due(now_ms)?;
         let answer = serve::answer(host, &peer, request);
@@ -146,27 +153,30 @@ impl BlockSync {
         })
     }
 
-    /// In place of [`Self::serve`], while the host has no bandwidth left. A peer discards a late answer, which would waste what is saved.
+    /// Drops block requests that have waited too long. The host calls it instead of [`Self::serve`] while it has no
+    /// bandwidth left, because a peer would discard a late answer.
     pub fn withhold(&mut self, now_ms: u64) {
         self.requests.drop_overdue(now_ms);
     }
 
-    /// When the host has to send [`SyncEvent::Wake`] and call [`Self::serve`], apart from the ticks.
+    /// Returns when the host must next send [`SyncEvent::Wake`] and call [`Self::serve`], in addition to the periodic
+    /// ticks.
     pub fn wake_ms(&self) -> Option<u64> {
         let fetch_ms = self.fetch_ms.filter(|_| self.awaits_consensus);
         self.requests.next_due().into_iter().chain(fetch_ms).min()
     }
 
-    /// The offset of the sealers' median clock from this node's.
+    /// Returns how many milliseconds the sealers' median clock is ahead of this node's.
     pub fn clock_offset_ms(&self, sealers: &SealerSet) -> i64 {
         self.peers.clock_offset_ms(sealers)
     }
 
-    /// [`SyncView::uplink`].
+    /// Returns the member through which this observer reaches the sealers, if any ([`SyncView::uplink`]).
     pub fn uplink(&self) -> Option<NodeId> {
         self.uplink.chosen().map(|(peer, _)| peer)
     }
 
+    /// Returns a copy of the sync state, for RPC and readiness checks.
     pub fn view(&self) -> SyncView {
         let peers = self.peers.statuses().iter();
         SyncView {
@@ -212,7 +222,8 @@ impl BlockSync {
         }
     }
 
-    /// A peer can send a status without announcing the group, and then no event reports its disconnection.
+    /// Drops the statuses of non-sealers that are no longer connected. A peer can send a status without announcing the
+    /// group, and then no event reports its disconnection.
     fn forget_absent(&mut self, host: &dyn SyncHost, sealers: &SealerSet) {
         let connected = std::cell::LazyCell::new(|| host.connected());
         let stays = |peer: &NodeId| sealers.contains(peer) || connected.contains(peer);
@@ -221,8 +232,8 @@ impl BlockSync {
         self.uplink.retain(|peer| host.is_member(peer));
     }
 
-    /// Whether to decode a message. Blocks must have been requested from this peer. Non-members are rate-limited, because each response
-    /// reads the ledger.
+    /// Returns whether a peer's message should be decoded at all. Blocks must have been requested from this peer.
+    /// Non-members are rate-limited, because each response reads the ledger.
     fn is_due(&mut self, now_ms: u64, host: &dyn SyncHost, peer: &NodeId, payload: &[u8]) -> bool {
         if SyncMessage::is_blocks(payload) {
             return self.peers.is_asked(peer);
@@ -273,8 +284,8 @@ impl BlockSync {
         self.out.extend(output);
     }
 
-    /// Requests blocks once this node has been behind for longer than the consensus needs to commit them. Without the votes of a quorum it
-    /// never would.
+    /// Requests blocks from a peer that is ahead. If only one block is missing and a quorum is connected, the consensus
+    /// first gets a short time to commit that block itself.
     fn catch_up(&mut self, now_ms: u64, host: &dyn SyncHost, local: &Local) {
         let height = local.head.height;
         // Below the checkpoint, the ledger's sealers may be former ones, which must not be preferred to the present members.
@@ -297,7 +308,7 @@ impl BlockSync {
         let received = |peer: &NodeId| host.received_bytes(peer);
         self.peers.measure(now_ms, received);
         if let Some((peer, request)) = self.peers.next_request(height, sealers, now_ms) {
-            // Counts from before the request is sent.
+            // Record the peer's byte count before the request is sent, as the baseline for its progress.
             self.peers.measure(now_ms, received);
             if self.starting_height == 0 {
                 self.starting_height = height;
@@ -322,7 +333,7 @@ impl BlockSync {
 
     fn measure_lag(&mut self, local: &Local) {
         let height = local.head.height;
-        // Too few sealers may be in reach to confirm a height. An observer then has the word of its uplink only.
+        // Too few sealers may be reachable to confirm a height. An observer then relies on its uplink's status alone.
         let of_uplink = self
             .uplink
             .chosen()

@@ -4,34 +4,37 @@ use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable};
 use althing_types::codec::{BLOCK_BYTES_MAX, bounded};
 use althing_types::{AvailableRange, B256, Bytes, CommitCertificate, DecodeError};
 
-/// Blocks asked for at once.
+/// The maximum number of blocks in one request.
 pub(super) const BLOCKS_PER_REQUEST: u64 = 32;
-/// Bytes of blocks in one answer, unless its only block is larger. Small, so that a slow line completes some answers.
+/// The maximum size of the blocks in one answer, unless its only block is larger. It is small so that answers complete
+/// even on a slow link.
 const ANSWER_BYTES: usize = 1 << 20;
-/// Bytes a message may have: one block of the largest size beside its certificate.
+/// The maximum size of a sync message, which fits one block of the largest size and its certificate.
 pub(super) const MESSAGE_BYTES_MAX: usize = BLOCK_BYTES_MAX + 64 * 1024;
 
-/// A node's announcement of its head.
+/// A node's periodic announcement of its last block, and of its ability to vote and to serve blocks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 #[rlp(trailing)]
 pub struct Status {
-    /// Height of its last block.
+    /// The height of the sender's last block.
     pub height: u64,
     pub hash: B256,
-    /// Whether it has ever voted or has a block above 0. If no node has begun, no votes can have been lost.
+    /// Whether the sender has ever voted or has a block above 0. If that is true of no node, no votes can have been
+    /// lost.
     pub begun: bool,
-    /// Its wall clock, milliseconds since 1970.
+    /// The sender's wall clock, in milliseconds since 1970.
     pub unix_ms: u64,
-    /// The last height at which it does not vote; 0 if there is none, and `u64::MAX` until its vote log says which, or while it is
-    /// below its checkpoint.
+    /// The last height at which the sender does not vote; 0 if it does not abstain. It is `u64::MAX` while that height
+    /// is undetermined, or while the sender's ledger is below its checkpoint.
     pub abstains_through: u64,
     pub holdings: AvailableRange,
-    /// 1 if it is connected to a quorum, and for an observer that is not, one more than its uplink's. `None` if it is cut off, behind or halted.
+    /// The number of hops from the sender to a quorum of sealers: 1 if it is connected to one, and otherwise, for an
+    /// observer, one more than its uplink's. It is `None` if the sender is cut off, behind or halted.
     pub distance: Option<u8>,
 }
 
 impl Status {
-    /// Whether it can serve the block of this height.
+    /// Returns whether the announcing node can serve the block at `height`.
     pub const fn has_block(&self, height: u64) -> bool {
         self.holdings.oldest.body <= height && height <= self.height
     }
@@ -40,13 +43,13 @@ impl Status {
 /// A request for consecutive blocks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Request {
-    /// The first height.
+    /// The height of the first requested block.
     pub from: u64,
-    /// How many, at most 32.
+    /// The number of requested blocks, at most 32.
     pub count: u64,
 }
 
-/// A block as its holder stored it.
+/// A block with its commit certificate, as sent to a node that is catching up.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct SyncedBlock {
     /// The encoded block.
@@ -71,6 +74,7 @@ pub(super) fn one_answer(blocks: impl Iterator<Item = SyncedBlock>) -> Vec<Synce
     answer
 }
 
+/// A message of the block sync protocol.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SyncMessage {
     Status(Status),
@@ -80,7 +84,7 @@ pub enum SyncMessage {
 }
 
 impl SyncMessage {
-    /// The message's bytes: a kind, then RLP.
+    /// Encodes the message as a kind byte followed by RLP.
     pub fn encode(&self) -> Bytes {
         let mut out = Vec::new();
         match self {
@@ -100,12 +104,13 @@ impl SyncMessage {
         out.into()
     }
 
-    /// Checks the kind byte only, so that large unrequested blocks can be dropped without decoding.
+    /// Returns whether an encoded message carries blocks. It reads only the kind byte, so that large unrequested blocks
+    /// can be dropped without decoding.
     pub fn is_blocks(bytes: &[u8]) -> bool {
         bytes.first() == Some(&2)
     }
 
-    /// Rejects oversized input and trailing bytes.
+    /// Decodes a peer's sync message. Fails if it is too large, is malformed or has trailing bytes.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         const WHAT: &str = "a sync message";
         bounded(WHAT, bytes, MESSAGE_BYTES_MAX)?;

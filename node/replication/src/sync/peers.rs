@@ -6,29 +6,32 @@ use althing_types::{FaultModel, NodeId, SealerSet};
 
 use super::message::{BLOCKS_PER_REQUEST, MESSAGE_BYTES_MAX, Request, Status};
 
-/// How long an answer may take to begin, and at least how long it may take before another peer is asked too; milliseconds.
+/// How long a peer has to start answering a request for blocks. It is also the minimum wait before a second peer is
+/// asked.
 pub(super) const REQUEST_TIMEOUT_MS: u64 = 4_000;
-/// The longest wait before a second peer is asked, however slow the last answer was.
+/// The longest wait before the same blocks are requested from a second peer, however slow the last answer was.
 const SECOND_PEER_MS_MAX: u64 = 60_000;
-/// An answer that arrives more slowly than this, 256 kbit/s, is given up.
+/// The minimum transfer rate, 256 kbit/s, below which a request for blocks is abandoned.
 const BYTES_PER_MS_MIN: u64 = 32;
-/// The longest pause within an answer. Otherwise a burst of transactions would pay for minutes of waiting for an answer that was dropped.
+/// The longest time without data from a peer before a request for blocks is abandoned. All received bytes extend the
+/// deadline, so a burst of transactions could otherwise cause minutes of waiting for an answer that was dropped.
 const SILENCE_MS_MAX: u64 = 15_000;
-/// The longest wait for any answer. It ends the request to a peer that sends other things without end.
+/// The longest total wait for requested blocks. It ends the request to a peer that keeps extending the deadline by
+/// sending other data.
 const ANSWER_MS_MAX: u64 = REQUEST_TIMEOUT_MS + MESSAGE_BYTES_MAX as u64 / BYTES_PER_MS_MIN;
 
-/// After this many failed requests for one height, the non-sealers have a turn. The sealers that a node knows may all have been
-/// removed since, and three that do not answer are never all in back-off.
+/// The number of failed requests for one height after which non-sealers are asked for a while. The sealers that a
+/// lagging node knows may all have been removed since, and three that do not answer are never all in back-off at once.
 const FAILURES_PER_TURN: u64 = 3;
 
-/// A request under way.
+/// A request for blocks that has not been answered yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Pending {
     request: Request,
     sent_ms: u64,
-    /// Each byte that arrives extends it.
+    /// The time at which the request is abandoned. Bytes that arrive from the peer extend it.
     deadline_ms: u64,
-    /// The peer's count of received bytes when it was last read, from the request on.
+    /// The count of bytes received from the peer at the last progress check; `None` before the first check.
     received: Option<u64>,
     /// Whether another peer has answered first.
     overtaken: bool,
@@ -42,17 +45,17 @@ pub(super) struct SyncPeers {
     /// How far each peer's clock is ahead of this node's, milliseconds.
     offsets: BTreeMap<NodeId, i64>,
     pending: BTreeMap<NodeId, Pending>,
-    /// How long the last first answer took, milliseconds.
+    /// The duration in milliseconds of the last successful block request that no other peer answered first.
     answer_ms: u64,
-    /// Requests made so far.
+    /// The number of block requests made so far, which rotates the choice of peer.
     requests: usize,
     /// The end of the back-off for each peer that timed out or sent a wrong response.
     backoff: BTreeMap<NodeId, u64>,
     /// This node's height when it last looked for a peer to ask.
     own_height: u64,
-    /// The failed requests at that height since the last turn of the non-sealers.
+    /// The number of failed block requests at the current height since non-sealers were last preferred.
     failures: u64,
-    /// Until then, non-sealers are asked in preference to sealers.
+    /// The time until which blocks are requested from non-sealers in preference to sealers.
     non_sealers_until_ms: u64,
 }
 
@@ -72,8 +75,8 @@ impl SyncPeers {
         self.statuses.insert(peer, status);
     }
 
-    /// The offset of the sealers' median clock, this node's included, from this node's clock. One false or delayed status does not distort
-    /// it.
+    /// Returns how many milliseconds the median of the sealers' clocks, including this node's, is ahead of this node's
+    /// clock. One false or delayed status does not distort it.
     pub(super) fn clock_offset_ms(&self, sealers: &SealerSet) -> i64 {
         let offsets = self.offsets.iter().filter(|(peer, _)| sealers.contains(peer));
         let mut offsets: Vec<i64> = offsets.map(|(_, offset)| *offset).chain([0]).collect();
@@ -81,7 +84,7 @@ impl SyncPeers {
         offsets.get((offsets.len() - 1) / 2).copied().unwrap_or(0)
     }
 
-    /// Handles a disconnection.
+    /// Forgets the status and the pending request of a peer that has disconnected.
     pub(super) fn lost(&mut self, peer: &NodeId) {
         self.statuses.remove(peer);
         self.offsets.remove(peer);
@@ -94,12 +97,13 @@ impl SyncPeers {
         self.offsets.retain(|peer, _| stays(peer));
     }
 
-    /// The latest announcement of each connected peer.
+    /// Returns the latest announcement of each connected peer.
     pub(super) fn statuses(&self) -> &BTreeMap<NodeId, Status> {
         &self.statuses
     }
 
-    /// The highest status among the sealers, after as many as may lie. So an honest sealer has reached this one.
+    /// Returns the highest status that the sealers announce, after skipping as many as may be lying. At least one
+    /// honest sealer has therefore reached its height. Returns `None` if too few have announced.
     pub(super) fn highest(&self, sealers: &SealerSet) -> Option<Status> {
         let announced = self.statuses.iter().filter(|(peer, _)| sealers.contains(peer));
         let mut announced: Vec<Status> = announced.map(|(_, status)| *status).collect();
@@ -107,9 +111,11 @@ impl SyncPeers {
         announced.get(self.fault_model.liars_tolerated(sealers.len())).copied()
     }
 
-    /// The peers that claim this node's next block and are not in back-off. Non-sealers are returned only if no sealer qualifies
-    /// or several have failed, because the sealers may have changed. While the sealers confirm this node's height, one failed
-    /// non-sealer excludes all of them, because an agency can create identities at no cost.
+    /// Returns the peers from which the next block can be fetched: those that claim to have it and are not in back-off.
+    ///
+    /// Non-sealers are returned only if no sealer qualifies or several have failed, because the sealers may have
+    /// changed. While the sealers confirm this node's height, one failed non-sealer excludes all of them, because an
+    /// agency can create identities at no cost.
     pub(super) fn ahead(&self, own_height: u64, sealers: &SealerSet, now_ms: u64) -> Vec<(NodeId, Status)> {
         let in_backoff = |peer: &NodeId| self.backoff.get(peer).is_some_and(|until| *until > now_ms);
         let ahead = self.statuses.iter().map(|(peer, status)| (*peer, *status));
@@ -129,7 +135,8 @@ impl SyncPeers {
         }
     }
 
-    /// The next request, if this node is behind and no answer is expected in time.
+    /// Chooses a peer and the blocks to request from it, and records the request as pending. Returns `None` if no
+    /// usable peer is ahead, or an earlier request is still expected to be answered.
     pub(super) fn next_request(
         &mut self,
         own_height: u64,
@@ -167,8 +174,11 @@ impl SyncPeers {
         Some((peer, request))
     }
 
-    /// A peer that drips its answer cannot be told from a slow line. So after twice the time of the last answer another peer is asked
-    /// too, and the first to finish wins. Each further one is waited for four times as long, because they may share the slow line.
+    /// Returns whether to keep waiting for the blocks from height `from` instead of asking another peer.
+    ///
+    /// A peer that delays its answer on purpose cannot be told from a slow link. After twice the duration of the last
+    /// answer, another peer is therefore asked too, and the first to finish wins. Each further wait is four times as
+    /// long, because the peers may share the slow link.
     fn expects_answer(&self, from: u64, now_ms: u64) -> bool {
         let awaited = || {
             let pending = self.pending.values();
@@ -179,7 +189,8 @@ impl SyncPeers {
         awaited().any(|pending| now_ms < pending.sent_ms.saturating_add(wait_ms))
     }
 
-    /// Reads the progress of the answers under way. `count` gives the bytes received from a peer so far, from any origin.
+    /// Extends the deadlines of pending requests according to the bytes that have arrived. `count` returns a running
+    /// total of the bytes received from a peer; only its increase matters.
     pub(super) fn measure(&mut self, now_ms: u64, count: impl Fn(&NodeId) -> u64) {
         for (peer, pending) in &mut self.pending {
             let count = count(peer);
@@ -189,7 +200,7 @@ impl SyncPeers {
         }
     }
 
-    /// Whether this peer was asked for blocks.
+    /// Returns whether a request for blocks to `peer` is pending.
     pub(super) fn is_asked(&self, peer: &NodeId) -> bool {
         self.pending.contains_key(peer)
     }

@@ -17,10 +17,12 @@ use althing_types::{B256, FaultModel, NodeId};
 use super::{Local, Status, SyncHost, SyncOutput, TransactionStatus};
 use crate::AbstentionEnd;
 
-/// The minimum interval between two barrier transactions, in case the pool refuses or drops them.
+/// The minimum interval between two barrier transactions (the empty transactions that end an abstention), in case the
+/// pool refuses or drops them.
 const RESUBMIT_MS: u64 = 1_000;
 
-/// The progress of one process towards either proof.
+/// Determines when a node without its vote log may vote again, by proving that the group is new or by getting a barrier
+/// transaction committed.
 #[derive(Debug)]
 pub(super) struct Rejoin {
     own: NodeId,
@@ -28,15 +30,16 @@ pub(super) struct Rejoin {
     /// The sealers that have reported that they had never signed. A report still counts after its sealer signs, because those votes are
     /// later than the loss of this node's.
     new_sealers: BTreeSet<NodeId>,
-    /// Whether the group can no longer be proved new.
+    /// Whether it has become impossible to prove that nobody has voted in this group yet.
     group_has_begun: bool,
-    /// The hash of the last barrier transaction.
+    /// The hash of the last barrier transaction: the empty transaction whose block determines the end of the
+    /// abstention.
     barrier: Option<B256>,
-    /// The earliest time for the next barrier transaction.
+    /// The earliest time at which another barrier transaction may be submitted to end the abstention.
     submit_ms: u64,
     /// How often this process has found that votes were lost.
     losses: u64,
-    /// Whether the end of the abstention was reported since the last of those losses.
+    /// Whether the end of the abstention has been reported to the host since votes were last found to be lost.
     is_reported: bool,
 }
 
@@ -54,7 +57,7 @@ impl Rejoin {
         }
     }
 
-    /// Whether this node has concluded, while it abstained, that the group is not new.
+    /// Returns whether this node has concluded, while it abstained, that the group is not new.
     pub(super) const fn group_has_begun(&self) -> bool {
         self.group_has_begun
     }
@@ -64,15 +67,19 @@ impl Rejoin {
         self.barrier = Some(hash);
     }
 
-    /// Starts again after the node has found its own signature missing from its vote log.
+    /// Discards the progress towards ending the abstention, because the node has found a signature of its own that its
+    /// vote log lacks.
     pub(super) const fn votes_lost(&mut self) {
         self.losses += 1;
         self.barrier = None;
         self.is_reported = false;
     }
 
-    /// Returns the next thing for the host to do, if any. `statuses` has the latest status of each connected peer. `is_in_sync` says
-    /// whether the node is a member at the head of the chain, because the others would refuse its transactions otherwise.
+    /// Returns the host's next action towards ending an abstention, if any: submitting a barrier transaction, or
+    /// recording the abstention's last height.
+    ///
+    /// `statuses` has the latest status of each connected peer. `is_in_sync` says whether the node is a member at the
+    /// head of the chain; the others would refuse its transactions otherwise.
     pub(super) fn step(
         &mut self,
         now_ms: u64,
@@ -112,10 +119,11 @@ impl Rejoin {
         })
     }
 
-    /// Whether the group is new; `None` while that depends on sealers that have not reported.
+    /// Returns whether enough other sealers report that they have never signed, which proves the group new. Returns
+    /// `None` while that depends on sealers that have not reported.
     ///
-    /// The node does not count itself, because its own memory is what was lost. If it did, one liar and one sealer that was down would
-    /// suffice to pass off a running group as new.
+    /// The node does not count itself, because its own memory is what was lost. If it did, one liar and one sealer that
+    /// was down would suffice to pass off a running group as new.
     fn is_group_new(&mut self, local: &Local, statuses: &BTreeMap<NodeId, Status>) -> Option<bool> {
         if local.has_begun() || self.losses > 0 {
             return Some(false);

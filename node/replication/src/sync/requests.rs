@@ -8,17 +8,19 @@ use althing_types::NodeId;
 
 use super::peers::REQUEST_TIMEOUT_MS;
 
-/// The rate of answers to one peer. Executing blocks is slower, so an honest peer seldom waits.
+/// The maximum rate at which answers are sent to one peer, 16 MB/s. Executing blocks is slower, so an honest peer
+/// seldom waits.
 const BYTES_PER_MICROSECOND: u64 = 16;
-/// A pause lasts this many times as long as the answer took, so a peer has a fifth of the thread.
+/// The pause after answering a peer, as a multiple of the time that the answer took. It limits each peer to a fifth of
+/// the thread.
 const PAUSE_FACTOR: u32 = 4;
-/// A slow disk must not make the peer's next request time out.
+/// The longest pause after answering a peer. Without this cap, a slow disk could make the peer's next request time out.
 const PAUSE_MAX: Duration = Duration::from_millis(REQUEST_TIMEOUT_MS / 2);
 
-/// Times are monotonic milliseconds.
+/// A rate-limited queue of peers' requests, which holds at most one per peer. All times are monotonic milliseconds.
 #[derive(Debug)]
 pub struct Requests<R> {
-    /// Each with the time from which it is answered.
+    /// Each peer's pending request, with the earliest time at which it may be answered.
     waiting: BTreeMap<NodeId, (u64, R)>,
     paused_until: BTreeMap<NodeId, u64>,
 }
@@ -33,12 +35,14 @@ impl<R> Default for Requests<R> {
 }
 
 impl<R> Requests<R> {
-    /// Replaces the peer's earlier request: an honest peer asks again only when it has given that one up.
+    /// Queues a peer's request. It replaces any earlier one, because an honest peer asks again only after abandoning
+    /// that.
     pub fn push(&mut self, peer: NodeId, request: R, now: u64) {
         let due = self.paused_until.get(&peer).map_or(now, |until| now.max(*until));
         self.waiting.insert(peer, (due, request));
     }
 
+    /// Returns the earliest time at which a queued request may be answered, or `None` if the queue is empty.
     pub fn next_due(&self) -> Option<u64> {
         self.waiting.values().map(|(due, _)| *due).min()
     }
@@ -55,7 +59,8 @@ impl<R> Requests<R> {
         self.waiting.retain(|_, (due, _)| now < *due + REQUEST_TIMEOUT_MS / 2);
     }
 
-    /// Begins the pause after an answer of so many bytes, which was begun at `now`.
+    /// Delays the peer's next request in proportion to the cost of the last answer, which had `bytes` bytes, was begun
+    /// at `now` and lasted `took`.
     pub fn charge(&mut self, peer: NodeId, bytes: usize, took: Duration, now: u64) {
         let pause = Duration::from_micros(bytes as u64 / BYTES_PER_MICROSECOND).max(took * PAUSE_FACTOR);
         self.paused_until.retain(|_, until| *until > now);

@@ -1,4 +1,4 @@
-//! The blocks that a peer may read, and the answer to its request.
+//! Answers peers' requests for blocks, and decides which blocks each peer may read.
 
 use alloy_rlp::Encodable;
 use althing_types::NodeId;
@@ -6,8 +6,10 @@ use althing_types::NodeId;
 use super::message::{BLOCKS_PER_REQUEST, one_answer};
 use super::{Request, SyncHost, SyncedBlock};
 
-/// The heights from `from` that a peer may read, up to one response. Members may read all blocks, and former members those of their
-/// membership. That includes the block that removed a sealer (spec/ledger.md 4) or an observer, which a leaving sealer becomes first.
+/// Returns the heights from `from` on that `peer` may read, at most as many as one request can ask for.
+///
+/// Members may read all blocks, and former members those of their membership. That includes the block that removed a
+/// sealer (spec/ledger.md 4) or an observer, which a leaving sealer becomes first.
 pub(super) fn readable<'h>(host: &'h dyn SyncHost, peer: &'h NodeId, from: u64) -> impl Iterator<Item = u64> + use<'h> {
     let may_fetch_all = host.is_member(peer);
     let through = from
@@ -16,7 +18,8 @@ pub(super) fn readable<'h>(host: &'h dyn SyncHost, peer: &'h NodeId, from: u64) 
     (from..=through).take_while(move |height| may_fetch_all || host.was_member(peer, *height))
 }
 
-/// The blocks and their bytes. A free node gets no answer at all.
+/// Returns the blocks that answer a peer's request, and their total encoded size. Returns `None`, meaning no reply at
+/// all, for a non-member that may read none of them.
 pub(super) fn answer(host: &dyn SyncHost, peer: &NodeId, request: Request) -> Option<(Vec<SyncedBlock>, usize)> {
     let count = usize::try_from(request.count).unwrap_or(0);
     let mut heights = readable(host, peer, request.from).take(count).peekable();

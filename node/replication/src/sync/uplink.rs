@@ -1,4 +1,5 @@
-//! The choice of the member through which an observer reaches the sealers (ADR 0054).
+//! Chooses an observer's *uplink*: the member that forwards its transactions to the sealers that it is not connected to
+//! (ADR 0054).
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -8,14 +9,17 @@ use althing_types::{NodeId, SealerSet};
 use super::{LAG_BLOCKS_MAX, Status};
 use crate::gossip::OWN_AFTER_MS;
 
-/// The greatest [`Status::distance`]. Observers that are cut off together take each other for the way to the sealers, and count up to it.
+/// The maximum number of hops from an observer to a quorum ([`Status::distance`]). It ends the routing loop in which
+/// observers that are cut off together choose each other as uplink, and keep raising their distances.
 const DISTANCE_MAX: u8 = 4;
 
+/// An observer's choice of the member that forwards its transactions to the sealers.
 #[derive(Debug, Default)]
 pub(super) struct Uplink {
     chosen: Option<(NodeId, Status)>,
     since_ms: u64,
-    /// When each member last left a transaction waiting. A new connection does not clear it.
+    /// For each member, when a transaction last stayed pending too long while it was the uplink. A new connection does
+    /// not clear the entry.
     failed_ms: BTreeMap<NodeId, u64>,
 }
 
@@ -24,8 +28,9 @@ impl Uplink {
         self.chosen
     }
 
-    /// Chooses among members with a recent status. Among equals the first wins, so that the choice is stable and a client's transactions
-    /// keep their order.
+    /// Chooses the uplink among the `members` that are in sync: the one with the fewest hops to a quorum, then the
+    /// least recent failure, then a sealer. Among equals the first wins, so that the choice is stable and a client's
+    /// transactions keep their order.
     pub(super) fn choose(
         &mut self,
         members: impl Iterator<Item = (NodeId, Status)>,
@@ -37,7 +42,8 @@ impl Uplink {
             status.distance.is_some_and(|it| (1..DISTANCE_MAX).contains(&it))
                 && status.height.saturating_add(LAG_BLOCKS_MAX) >= height
         });
-        // The distance comes before failures: a farther member may be behind this node, and a backlog makes every uplink fail.
+        // Distance takes precedence over failures: a farther member may route through this node, and a backlog makes
+        // every uplink fail.
         let best =
             near.min_by_key(|(peer, status)| (status.distance, self.failed_ms.get(peer), !sealers.contains(peer)));
         if best.map(|(peer, _)| peer) != self.chosen.map(|(peer, _)| peer) {
@@ -46,8 +52,9 @@ impl Uplink {
         self.chosen = best;
     }
 
-    /// Puts the uplink behind its equals if a transaction keeps waiting. Only those that it was given count, or one that no leader
-    /// includes would move the choice for ever.
+    /// Records a failure of the current uplink if a transaction has been pending too long, so that an equally near
+    /// member is preferred next. Only transactions sent through this uplink count, or one that no leader includes would
+    /// keep changing the choice.
     pub(super) fn judge(&mut self, now_ms: u64, is_waiting: impl FnOnce(RangeInclusive<u64>) -> bool) {
         let ages_ms = OWN_AFTER_MS..=now_ms.saturating_sub(self.since_ms);
         if let Some((peer, _)) = self.chosen

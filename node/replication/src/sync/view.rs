@@ -7,10 +7,11 @@ use althing_types::NodeId;
 
 use super::Status;
 
-/// Five times the longest interval between announcements, so that a loaded machine does not count as down.
+/// The age up to which a peer's status counts as recent. It is five times the longest interval between announcements,
+/// so that a loaded machine does not count as down.
 pub const STATUS_AGE_MS_MAX: u64 = 5_000;
 
-/// The tolerated lag of an announcement: the newest block may be in transit.
+/// How many blocks a node may be behind and still count as in sync, since the newest block may be in transit.
 pub const LAG_BLOCKS_MAX: u64 = 1;
 
 /// A snapshot of the sync state, for RPC and readiness.
@@ -18,13 +19,16 @@ pub const LAG_BLOCKS_MAX: u64 = 1;
 pub struct SyncView {
     /// Whether blocks are being fetched.
     pub syncing: bool,
-    /// The height this sync began at.
+    /// The height of the ledger when the current catch-up began; 0 while the node is not syncing.
     pub starting_height: u64,
-    /// The highest block that an honest sealer has announced; for an observer that reaches too few sealers to know, that of its uplink.
+    /// The highest announced status that at least one honest sealer must have reached. An observer that is connected to
+    /// too few sealers to know uses its uplink's status.
     pub highest: Option<Status>,
-    /// For a node that does not seal: the member that is nearest to a quorum, according to its recent status.
+    /// The member through which this observer reaches the sealers: the one with the fewest hops to a quorum, according
+    /// to its recent status. It is `None` on a sealer.
     pub uplink: Option<NodeId>,
-    /// For a node without its vote log: whether it has concluded that the group is not new.
+    /// Whether this node, having no vote log, has concluded that the group has already voted, so that it must abstain
+    /// for a while.
     pub group_has_begun: bool,
     /// The latest announcement of each connected peer.
     pub peers: Vec<(NodeId, Status)>,
@@ -33,7 +37,7 @@ pub struct SyncView {
 }
 
 impl SyncView {
-    /// A member's latest status, if it is at most `age_ms` old.
+    /// Returns the latest status of `peer`, if it is at most `age_ms` old.
     pub fn recent_status(&self, peer: &NodeId, now_ms: u64, age_ms: u64) -> Option<Status> {
         let recent = now_ms.saturating_sub(*self.received_ms.get(peer)?) <= age_ms;
         let status = self.peers.iter().find(|(member, _)| member == peer);
@@ -41,7 +45,8 @@ impl SyncView {
     }
 }
 
-/// The sealers that are connected, do not abstain, have a recent status and are at most one block behind this node; ascending.
+/// Returns the live sealers in ascending order: those that are connected, do not abstain, have a recent status and are
+/// at most one block behind this node. This node itself counts if `own_in_sync` is set.
 pub fn live(
     own: NodeId,
     own_in_sync: bool,
