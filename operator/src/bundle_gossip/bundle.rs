@@ -1,4 +1,5 @@
-//! A travelling bundle. Nodes verify the signature over the whole, in `node/replication/src/bundles`, and do not read the body.
+//! The signed form in which an agency's bundle (its certificates, addresses and other public facts) is gossiped between
+//! nodes. Nodes verify the signature, in `node/replication/src/bundles`, but do not parse the body.
 
 use std::collections::BTreeMap;
 
@@ -11,42 +12,49 @@ use crate::name::{AgencyName, ConsortiumName, NodeName};
 use crate::pki::signature;
 use crate::plan::PublicKey;
 
-/// Keeps a bundle apart from everything else that an agency's key signs.
+/// The domain separator of bundle signatures, which distinguishes a bundle from anything else that an agency's key
+/// signs.
 const DOMAIN: &[u8] = b"althing/bundle/v1";
-/// The certificate and the body together. Nodes have the same bound.
+/// The maximum size of a bundle's certificate and body together, in bytes. Nodes enforce the same limit.
 pub const BUNDLE_BYTES_MAX: usize = 128 << 10;
 
-/// The form of `althing_exchangeBundles`. Its texts are written in hex: budgets charge JSON by its brackets, also those inside strings, and
-/// a partner chooses these.
+/// An agency's public facts with its signature, as sent in the RPC method `althing_exchangeBundles`.
+///
+/// The strings are hex-encoded. The limits on JSON input count brackets even inside strings, and another agency
+/// controls the contents of these strings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedBundle {
     /// The agency certificate in PEM.
     #[serde(with = "hex_text")]
     pub certificate: String,
-    /// Grows with every change of the certificate or the body.
+    /// The bundle's sequence number, which increases whenever the certificate or the body changes.
     pub sequence: u64,
-    /// [`Contents`] as JSON.
+    /// The bundle's [`Contents`], serialised as JSON.
     #[serde(with = "hex_text")]
     pub body: String,
-    /// r and s of the agency key's signature.
+    /// The agency's signature over the bundle: `r` followed by `s`.
     pub signature: B512,
 }
 
-/// The facts in a bundle. Each object has its own attestation, as in a file.
+/// The public facts about an agency and its nodes that a gossiped bundle carries. Each object has its own attestation,
+/// as in an exported bundle file.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Contents {
     pub consortium: ConsortiumName,
     pub agency: AgencyName,
-    /// Without genesis documents, because every node of the consortium gets the bundle.
+    /// The agency's public facts. Genesis documents are omitted, because every node of the consortium receives the
+    /// bundle.
     pub facts: ExternalAgency,
     pub nodes: BTreeMap<NodeName, ExternalNode>,
-    /// From the registrar's namespace: the present certificates of the agencies that it admits, in PEM.
+    /// The current certificates that the registrar has issued to admitted agencies, in PEM. Only bundles from the
+    /// registrar's namespace have them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub issued: BTreeMap<AgencyName, String>,
 }
 
 impl SignedBundle {
-    /// The bytes that the agency signs.
+    /// Returns the bytes that the agency signs: the domain separator, sequence number, length-prefixed certificate and
+    /// body.
     pub fn signed(&self) -> Vec<u8> {
         let length = self.certificate.len() as u64;
         let certificate = self.certificate.as_bytes();
@@ -61,24 +69,27 @@ impl SignedBundle {
         .concat()
     }
 
-    /// Names the bundle towards nodes.
+    /// Returns the Keccak-256 hash of the signed bytes, by which nodes identify the bundle.
     pub fn digest(&self) -> B256 {
         keccak256(self.signed())
     }
 
-    /// Orders the bundles of one agency as nodes do.
+    /// Returns the sequence number and digest. Of two bundles from one agency, nodes keep the one with the greater
+    /// pair.
     pub fn version(&self) -> (u64, B256) {
         (self.sequence, self.digest())
     }
 
+    /// Returns the size of the certificate and the body together, in bytes.
     pub const fn bytes(&self) -> usize {
         self.certificate.len() + self.body.len()
     }
 
-    /// The contents, if this key has signed them.
+    /// Verifies that `key` has signed the bundle, and parses its contents.
     ///
     /// # Errors
-    /// A sentence about the bundle.
+    ///
+    /// Fails if the bundle is too large, the signature is invalid or the body cannot be parsed.
     pub fn open(&self, key: &PublicKey) -> Result<Contents, String> {
         if self.bytes() > BUNDLE_BYTES_MAX {
             return Err(format!(
@@ -89,7 +100,7 @@ impl SignedBundle {
         if !signature::verify(key, &self.signed(), self.signature.as_slice()) {
             return Err("it is not signed by the agency's key".to_owned());
         }
-        // The parser's words would quote the sender.
+        // The parser's error is dropped, because it would quote untrusted input.
         let unreadable = |_| "its contents cannot be read; if a newer Althing has signed it, upgrade".to_owned();
         serde_json::from_str(&self.body).map_err(unreadable)
     }

@@ -1,4 +1,8 @@
-//! One poll's calls of `althing_exchangeBundles`, as values. An edge asks each node, and calls again if the node lacks a stored bundle.
+//! Builds the `althing_exchangeBundles` requests with which the operator synchronises bundles with its nodes, and
+//! interprets the responses. It performs no I/O.
+//!
+//! In each poll, the caller first asks every node which bundles it holds. If a node lacks a stored bundle, a second
+//! request sends it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,13 +16,14 @@ use crate::manifest::NamespaceManifests;
 use crate::name::{AgencyName, NodeName};
 use crate::status::ObjectRef;
 
-/// As many as a node holds.
+/// The maximum number of unverified bundles that the operator keeps in memory. It equals the number that a node can
+/// hold.
 const HEARD_MAX: usize = 128;
 
-/// The bundles that nodes hold and no record does, by digest. Nothing of them is verified.
+/// Bundles fetched from nodes that the operator has not stored, by digest. They are unverified.
 pub type Received = BTreeMap<B256, Arc<SignedBundle>>;
 
-/// A node's response.
+/// A node's JSON-RPC response to `althing_exchangeBundles`.
 #[derive(Debug, Deserialize)]
 pub struct Answer {
     result: Held,
@@ -33,8 +38,10 @@ struct Held {
 }
 
 impl Answer {
-    /// The node's reasons in this answer to [`Exchange::hand_over`]. None while its `first` answer brings bundles: the records that
-    /// these replace are refused as old, which needs no person.
+    /// Returns the node's reasons for refusing bundles sent by [`Exchange::hand_over`].
+    ///
+    /// The list is empty if the node's `first` response in this poll brought new bundles. The stored bundles that those
+    /// replace are then refused as outdated, which needs no attention.
     pub fn refusals(self, first: &Self) -> Vec<String> {
         if first.result.bundles.is_empty() {
             self.result.refusals
@@ -44,17 +51,19 @@ impl Answer {
     }
 }
 
-/// The state of a namespace at the beginning of a poll.
+/// One exchange of bundles between the operator and a namespace's nodes. It holds the bundles known at the start of the
+/// poll.
 #[derive(Debug)]
 pub struct Exchange<'a> {
     manifests: &'a NamespaceManifests,
-    /// Those of own agencies first.
+    /// The stored records that contain a bundle, each with the bundle's digest. Local agencies come first.
     stored: Vec<(B256, Record)>,
     before: &'a Received,
 }
 
 impl<'a> Exchange<'a> {
-    /// `before` is the result of the last poll. `None` where all agencies are own ones: nothing travels there.
+    /// Prepares an exchange from the stored `records` and the bundles received in the previous poll, `before`. Returns
+    /// `None` if the namespace has no external agency, since no bundles are gossiped then.
     pub fn new(
         manifests: &'a NamespaceManifests,
         records: &BTreeMap<AgencyName, String>,
@@ -80,13 +89,14 @@ impl<'a> Exchange<'a> {
         })
     }
 
-    /// The first request to every node.
+    /// Returns the first request for each node. It lists the known digests, so that the node returns only new bundles.
     pub fn ask(&self) -> Value {
         let known = self.stored.iter().map(|(digest, _)| digest).chain(self.before.keys());
         request(&known.collect::<Vec<_>>(), &[])
     }
 
-    /// The request that hands a node the bundles of its consortium that it lacks; `None` if it has all.
+    /// Returns a request that sends `node` the stored bundles of its consortium that are missing from its `answer`, up
+    /// to a size limit. Returns `None` if there is nothing to send.
     pub fn hand_over(&self, node: &NodeName, answer: &Answer) -> Option<Value> {
         let held = &answer.result.held;
         let mut bytes = 0;
@@ -101,7 +111,8 @@ impl<'a> Exchange<'a> {
         (!given.is_empty()).then(|| request(&held.iter().collect::<Vec<_>>(), &given))
     }
 
-    /// Keeps a bundle for as long as a node holds it, so that one that is not stored is fetched only once.
+    /// Returns the bundles that nodes hold and the operator has not stored, given this poll's `answers`. A bundle is
+    /// remembered as long as any node holds it, so that it is fetched only once.
     pub fn heard(&self, answers: Vec<Answer>) -> Received {
         let mut heard = self.before.clone();
         heard.retain(|digest, _| answers.iter().any(|it| it.result.held.contains(digest)));

@@ -1,4 +1,9 @@
-//! Bundles as they travel between nodes, and as an edge stores them (spec/governance.md 3, ADR 0090). `pipeline/travel` decides about them.
+//! Distributes bundles through the nodes' peer-to-peer network (spec/governance.md 3, ADR 0090).
+//!
+//! A bundle holds an agency's public facts, such as certificates and node addresses. The operator signs one for each
+//! local agency, stores it in a `Record` and gives it to its nodes, from which it also fetches the bundles of other
+//! agencies. This module defines the formats and the exchange. `pipeline/bundle_gossip` decides which received bundles
+//! to store and use.
 //!
 //! ```text
 //! own facts ─▶ SignedBundle ─▶ Record ──Exchange──▶ own nodes ◀─▶ other agencies' nodes
@@ -15,5 +20,6 @@ pub use bundle::{BUNDLE_BYTES_MAX, Contents, SignedBundle};
 pub use exchange::{Answer, Exchange, Received};
 pub use record::{Record, manifests_of};
 
-/// The bound of the schema on genesis hashes and on wishes.
+/// The maximum number of groups for which a bundle carries genesis hashes or change requests, as limited by the CRD
+/// schema.
 pub(crate) const GROUPS_MAX: usize = 64;

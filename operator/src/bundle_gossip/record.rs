@@ -1,4 +1,5 @@
-//! The record of one agency: a ConfigMap on Kubernetes, an entry of `bundles.json` on a machine.
+//! The stored form of an agency's gossiped facts: a ConfigMap on Kubernetes, or an entry of `bundles.json` under
+//! `althing up`.
 
 use std::collections::BTreeMap;
 use std::iter;
@@ -12,22 +13,25 @@ use super::SignedBundle;
 use crate::name::{ConsortiumName, NodeName};
 use crate::pki::inspect;
 
-/// All that has travelled of an agency. Its signatures are verified at every use, because others may write it.
+/// The gossiped facts that the operator stores about one agency. The signatures are verified on every use, because
+/// others may have write access to the record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
     pub consortium: ConsortiumName,
-    /// The newest one.
+    /// The agency's newest bundle, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bundle: Option<SignedBundle>,
-    /// Declared Nodes that only earlier bundles had. Their manifests may be older still.
+    /// The facts of declared Nodes that appeared in earlier bundles but not in the newest. They are kept because the
+    /// Nodes' manifests may be older still.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub nodes: BTreeMap<NodeName, ExternalNode>,
-    /// Of an own agency: the newest certificate that came from the registrar, in PEM.
+    /// For a local agency, the newest agency certificate received from the registrar, in PEM.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<String>,
 }
 
 impl Record {
+    /// Creates a record with no bundle, nodes or certificate.
     pub const fn empty(consortium: ConsortiumName) -> Self {
         Self {
             consortium,
@@ -37,18 +41,24 @@ impl Record {
         }
     }
 
-    /// One that cannot be read is as none: the nodes still hold the bundle.
+    /// Parses a record from JSON, or returns `None` if it is malformed. Such a record can be treated as absent, since
+    /// the nodes still hold the bundle.
     pub fn read(text: &str) -> Option<Self> {
         serde_json::from_str(text).ok()
     }
 
+    /// Serialises the record as JSON.
     pub fn to_text(&self) -> String {
-        // Texts and numbers only: there is nothing that JSON could not hold.
+        // Serialising strings and numbers cannot fail.
         serde_json::to_string(self).unwrap_or_default()
     }
 }
 
-/// The bundle in a record as the text of a bundle's file: the Agency, then its Nodes. As with a file, its signatures do not show who sent it.
+/// Renders the bundle in a stored record as YAML manifests: the Agency, then its Nodes. Returns `None` if there is no
+/// valid bundle.
+///
+/// The signature is checked only against the bundle's own certificate, so, as with a bundle file, it does not prove who
+/// sent it.
 pub fn manifests_of(record: &str) -> Option<String> {
     let bundle = Record::read(record)?.bundle?;
     let contents = bundle.open(&inspect::first(&bundle.certificate).ok()?.key()?).ok()?;

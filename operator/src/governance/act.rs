@@ -1,4 +1,5 @@
-//! The governance calls that an agency makes on a chain.
+//! The governance transactions that the operator sends for an agency: votes and disruption leases. An `Act` describes
+//! one planned transaction, which can be simulated, shown to users and signed.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,25 +17,26 @@ use crate::name::{AgencyName, GroupName};
 use crate::pki::PrivateKey;
 use crate::transaction::{ChainTarget, SignError, SignedTransaction, UnsignedTransaction, sign};
 
-/// The reason that marks a lease as unused. The lease is returned only once the chain shows this mark: otherwise a return in flight could
-/// take the lease from a node whose next disruption has just begun (ADR 0015).
+/// The value of a disruption lease's `reason` that marks it as about to be returned. The operator returns a lease only
+/// once the chain shows this value. Otherwise a delayed return could take the lease from a node whose next disruption
+/// has just begun (ADR 0015).
 pub const RETURNING: &str = "Returning";
 
-/// One transaction of one agency's governance account.
+/// A planned governance transaction, to be signed by one agency's governance account.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Act {
-    /// In which group.
+    /// The group to which the transaction is sent.
     pub group: GroupName,
-    /// Its chain, as it was when this was planned.
+    /// The chain id, group id and block height for which the transaction was planned.
     pub chain: ChainTarget,
     pub agency: AgencyName,
     pub call: Call,
-    /// The subject under its name in this namespace.
+    /// The name of the node, agency or setting that the call concerns, for messages.
     pub subject: String,
 }
 
 impl ChainTarget {
-    /// A group's chain as it was seen.
+    /// Returns the parameters for building a group's transactions, from its genesis and its observed state.
     pub const fn of(genesis: &Genesis, view: &ChainView) -> Self {
         Self {
             chain_id: genesis.chain_id,
@@ -44,7 +46,7 @@ impl ChainTarget {
     }
 }
 
-/// The acts of each agency's account in each group.
+/// Groups planned transactions by their group and sending agency, preserving their order.
 pub fn by_account(acts: &[Act]) -> BTreeMap<(GroupName, AgencyName), Vec<Act>> {
     let mut grouped: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for act in acts {
@@ -54,7 +56,8 @@ pub fn by_account(acts: &[Act]) -> BTreeMap<(GroupName, AgencyName), Vec<Act>> {
     grouped
 }
 
-/// The transactions of one account's acts in one group. The same act, planned on the same block, is the same transaction.
+/// Signs one account's planned transactions for one group with `key`. Signing is deterministic: the same call planned
+/// at the same block gives the same transaction.
 pub fn sign_acts(acts: &[Act], key: &PrivateKey) -> Result<Vec<SignedTransaction>, SignError> {
     let messages = acts.iter().map(|act| UnsignedTransaction {
         chain: act.chain,
@@ -69,34 +72,37 @@ pub fn sign_acts(acts: &[Act], key: &PrivateKey) -> Result<Vec<SignedTransaction
 /// A stale act therefore has no effect, however late or often it arrives (ADR 0027).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Call {
-    /// Valid only for the number of its change, and for the account's votes and the committee as of `seen`.
+    /// Casts a vote. The chain accepts it only if the change number is current, and neither the committee nor the
+    /// account's vote on the subject has changed since block `seen`.
     Vote {
-        /// For what.
+        /// The change to vote for.
         ballot: Ballot,
-        /// The height of the newest block that was known.
+        /// The height of the newest known block when the vote was planned.
         seen: u64,
     },
-    /// A vote that is taken back.
+    /// Withdraws the account's vote on a subject.
     Withdraw {
-        /// On what.
+        /// The subject of the vote to withdraw.
         subject: Subject,
-        /// The block of the vote that was seen: a person may have given another one since, which is not this one's to take.
+        /// The block that recorded the vote to withdraw. It prevents withdrawing a newer vote that a person has cast
+        /// since.
         voted_in: u64,
     },
-    /// An approved change that gave way to others is looked at again.
+    /// Resumes an approved change that the chain had set aside because its next step was blocked.
     Advance(ChangeId),
-    /// The right to disturb a node is asked for, asked for again, or marked as one that is given back; over the lease that was seen.
+    /// Requests or extends a lease to take a node down, or marks it for return. The request names the lease that it
+    /// expects on the chain.
     RequestLease(LeaseRequest),
-    /// That right is given back.
+    /// Gives back the lease that allowed taking `node` down.
     ReturnLease {
         node: NodeId,
-        /// The block in which the lease that was seen was asked for.
+        /// The block in which the lease was requested. The chain refuses the call if the current lease is another one.
         asked_in: u64,
     },
 }
 
 impl Call {
-    /// The call data for [`abi::ADDRESS`].
+    /// Returns the ABI-encoded call data for the governance contract at [`abi::ADDRESS`].
     pub fn input(&self) -> Bytes {
         match self {
             Self::Vote { ballot, seen } => abi::vote(ballot, *seen),
@@ -107,10 +113,11 @@ impl Call {
         }
     }
 
-    /// Does to a value what it does to the chain.
+    /// Applies the call, as sent by `account`, to an in-memory copy of the governance state.
     ///
     /// # Errors
-    /// The refusal that the chain would return.
+    ///
+    /// Returns the refusal that the real chain would give.
     pub fn simulate(
         &self,
         chain: &mut Governance,
@@ -157,7 +164,7 @@ impl fmt::Display for Act {
     }
 }
 
-/// As its sentence.
+/// Serialises the planned transaction as its human-readable description.
 impl Serialize for Act {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_str(self)

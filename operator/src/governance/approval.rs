@@ -1,4 +1,4 @@
-//! Manual approval: the changes that can be voted on.
+//! Lists the governance changes that a person can currently vote for by hand, with their effects.
 
 use althing_governance::{Ballot, ChangeId, ChangeRequest};
 
@@ -7,14 +7,15 @@ use super::{ChainView, Effect, Entry};
 /// A change that can be voted on now.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpenChange {
-    /// Its identity.
+    /// The id by which the chain identifies the change.
     pub id: ChangeId,
-    /// The vote for it.
+    /// The ballot to submit in order to vote for the change.
     pub ballot: Ballot,
     pub effect: Effect,
 }
 
-/// The changes that have votes on the chain, and those that manifests declare and that come next; ascending by identity.
+/// Returns the changes that can be voted on now, sorted by id: those that have votes on the chain, and those in the
+/// manifest's `entries` that have the next change number and a new value.
 pub fn open(chain: &ChainView, entries: &[Entry]) -> Vec<OpenChange> {
     let state = &chain.governance;
     let voted = state.votes().iter().flat_map(|(subject, votes)| {

@@ -1,30 +1,33 @@
-//! The state of a change, as statuses report it.
+//! Describes governance changes and their progress for a Group's status and for messages.
 
 use std::fmt;
 
 use althing_governance::{ChangeRequest, Role, Value};
 use serde::{Deserialize, Serialize};
 
-/// Entries of a permission that a sentence spells out.
+/// The maximum number of a permission's entries that a message lists. Longer lists are shown as a count.
 const ENTRIES_SHOWN: usize = 8;
-/// Letters of a value that a status holds.
+/// The maximum length, in bytes, of a permission's value in the status of a change. Longer values are shown as a count
+/// of entries.
 const VALUE_LETTERS: usize = 64;
 
-/// A change that is voted on, carried out, or declared and not possible.
+/// A governance change as listed in a Group's status. It is being voted on, is being applied, or is declared but cannot
+/// proceed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Change {
-    /// Its identity on the chain, `0x` and 64 hex digits.
+    /// The change's id on the chain: `0x` and 64 hex digits.
     pub id: String,
-    /// The Node or Agency as this namespace names it, else the nodeID or account; or the key.
+    /// What is being changed: the name of a Node or Agency (its nodeID or account if it has no name here), or a
+    /// setting's key.
     pub subject: String,
     /// The current value on the chain.
     pub from: String,
     /// The proposed value.
     pub to: String,
-    /// The weight that voted for it.
+    /// The total weight of the committee members that have voted for the change.
     pub votes: u64,
-    /// The weight it needs.
+    /// The voting weight that the change needs to pass.
     pub needed: u64,
     pub stage: Stage,
     /// The reason why the change cannot proceed yet.
@@ -35,26 +38,27 @@ pub struct Change {
 /// The progress of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Stage {
-    /// It has not all the votes that it needs.
+    /// The change does not have enough votes yet.
     Voting,
-    /// An agency without a seat asks for it, and no manifest here declares it.
+    /// An agency without a committee seat has requested the change, and no manifest in this namespace declares it.
     Asked,
-    /// An agency of this namespace votes for it only when a person says so.
+    /// A local agency will not vote for the change until a person approves it.
     AwaitingApproval,
-    /// It has its votes, and is carried out step by step. A protocol version waits for the sealers' programs.
+    /// The change has enough votes and is being applied in steps. A new protocol version waits in this stage until all
+    /// sealers support it.
     Approved,
-    /// It has its votes, and gave way to others because a step lacked something for too long.
+    /// The change has enough votes, but was set aside for other changes because its next step was blocked for too long.
     GaveWay,
-    /// The manifest's number was used up by another change.
+    /// The change number in the manifest has already been used by another change.
     StaleManifest,
-    /// The manifest's number comes after the next one.
+    /// The change number in the manifest is higher than the next one that the chain accepts.
     TooEarly,
-    /// The chain would refuse it.
+    /// The chain would reject a vote for the change.
     Refused,
 }
 
 impl Stage {
-    /// Its name in statuses.
+    /// Returns the stage's name as shown in a Group's status.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Voting => "Voting",
@@ -75,7 +79,7 @@ impl fmt::Display for Stage {
     }
 }
 
-/// A value as manifests write it.
+/// Formats a governance value for display, in the spelling of manifests. A long permission list is shown as a count.
 pub fn value_text(value: &Value) -> String {
     match value {
         Value::Role(Role::Sealer) => "Sealer".to_owned(),
@@ -92,7 +96,8 @@ pub fn value_text(value: &Value) -> String {
     }
 }
 
-/// A requested change as a sentence about its subject, which is given by name.
+/// Describes a requested change in a sentence, such as "node-1 is to be Sealer". `subject` is the name of what is
+/// changed.
 pub fn wish_text(subject: &str, request: &ChangeRequest) -> String {
     match request {
         ChangeRequest::Weight(_, 0) => format!("{subject} is to lose its seat"),
@@ -101,7 +106,8 @@ pub fn wish_text(subject: &str, request: &ChangeRequest) -> String {
     }
 }
 
-/// A value as it fits into a [`Change`].
+/// Formats a governance value for a [`Change`], replacing a permission list that is too long with its number of
+/// entries.
 pub(super) fn status_text(value: &Value) -> String {
     match (value, value_text(value)) {
         (Value::Grantees(grantees), text) if text.len() > VALUE_LETTERS => {

@@ -1,4 +1,5 @@
-//! The effect of a change on fault tolerance, voting power and rights, as a value that prints itself.
+//! Computes and describes how a governance change would affect fault tolerance, voting power and rights, so that a
+//! person can see the consequences before voting.
 
 use std::fmt;
 
@@ -6,24 +7,27 @@ use althing_governance::{ChangeRequest, Governance, PROTOCOL_VERSION, Role};
 use althing_types::permissions::{Grantee, Permission};
 use althing_types::{Address, FaultModel};
 
+/// The consequences of a governance change, which `Display` describes for users. Fields named `now` and `then` hold the
+/// values before and after the change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// A node's role changes. The numbers stay if it is no sealer before or after.
+    /// A node's role changes. `now` and `then` give the fault tolerance before and after, and are equal if the number
+    /// of sealers does not change.
     Sealers {
         now: Tolerance,
         then: Tolerance,
     },
-    /// A seat changes, which voids every open vote.
+    /// A committee seat is added, removed or given another weight, which discards all open votes.
     Committee {
         now: Majority,
         then: Majority,
     },
-    /// The percentage above which a change passes; this voids every open vote too.
+    /// The voting threshold (the percentage that a change must exceed) changes, which discards all open votes.
     Threshold {
         now: u32,
         then: u32,
     },
-    /// An account gets or loses the right to deploy where not everybody may.
+    /// An account gains or loses the operator right, which lets it deploy contracts where deployment is restricted.
     Operator {
         account: Address,
         is_granted: bool,
@@ -39,28 +43,30 @@ pub enum Effect {
     },
     /// The protocol version rises.
     Version,
-    /// `voted` is the value of an earlier vote; without one, that of the genesis is in force.
+    /// A system configuration value changes. `voted` is the value set by an earlier vote, or `None` if the genesis
+    /// value is in force.
     Setting {
         key: String,
         voted: Option<String>,
     },
 }
 
-/// The effect of a change of operators on all other accounts.
+/// How granting or revoking an account's operator right affects whether other accounts may deploy contracts.
 ///
-/// While the permission `deploy` is open, everybody may deploy exactly if FISCO's list `_sys_tables_` is empty. Operators are rows of it,
-/// and it may have others, which the governance state does not show.
+/// While the `deploy` permission is open, everybody may deploy if and only if FISCO's list `_sys_tables_` is empty.
+/// Each operator is a row of that list. It may have other rows, which the governance state does not show.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Deployment {
     Stays,
-    /// The last operator goes.
+    /// The last operator account is removed, which can open contract deployment to everybody.
     Opens,
-    /// The first operator comes.
+    /// The first operator account is appointed, which restricts contract deployment to the listed accounts.
     Closes,
 }
 
 impl Deployment {
-    /// By the numbers of operators now and afterwards.
+    /// Determines the effect on contract deployment from the number of operator accounts before (`now`) and after
+    /// (`then`) a change.
     const fn of(is_permission_open: bool, now: usize, then: usize) -> Self {
         match (is_permission_open, now, then) {
             (true, 1.., 0) => Self::Opens,
@@ -77,7 +83,7 @@ pub struct Tolerance {
     pub faults: usize,
 }
 
-/// The weight that a change needs, and that of all seats.
+/// The voting weight that a change needs to pass, and the total weight of the committee.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Majority {
     pub needed: u64,
@@ -85,7 +91,7 @@ pub struct Majority {
 }
 
 impl Effect {
-    /// The effect that a change would have on this state.
+    /// Returns the effect that `request` would have on the governance state `state`.
     pub fn of(state: &Governance, request: &ChangeRequest) -> Self {
         match request {
             ChangeRequest::Role(node, to) => {
@@ -134,7 +140,8 @@ impl Effect {
         }
     }
 
-    /// The effect of one node's change of role in a group with so many sealers.
+    /// Returns the effect on fault tolerance of changing one node's role in a group that currently has `sealers`
+    /// sealers.
     pub fn of_role(sealers: usize, from: Role, to: Role, fault_model: FaultModel) -> Self {
         let then = match (from, to) {
             (Role::Sealer, Role::Observer | Role::Free) => sealers.saturating_sub(1),
@@ -148,7 +155,7 @@ impl Effect {
         Self::Sealers { now, then }
     }
 
-    /// Whether the group tolerates fewer faults afterwards.
+    /// Returns whether the change reduces the number of faults that the group tolerates.
     pub const fn lowers_tolerance(&self) -> bool {
         matches!(self, Self::Sealers { now, then } if then.faults < now.faults)
     }

@@ -1,4 +1,5 @@
-//! The entries of `spec.agreed`, as wishes a chain knows.
+//! Converts the entries of a Group's `spec.agreed` into change requests for the chain, resolving the names of Nodes and
+//! Agencies to nodeIDs and accounts.
 
 use std::collections::BTreeMap;
 
@@ -9,30 +10,32 @@ use althing_types::{Address, NodeId};
 use crate::name::{AgencyName, NodeName};
 use crate::permissions::{AGREED_FIELD, of_name, resolve};
 
+/// A governance change declared in a Group's `spec.agreed`, with names resolved to nodeIDs and accounts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
     /// The entry's path in the manifest.
     pub field: String,
     pub request: ChangeRequest,
-    /// The number of the change.
+    /// The declared change number. The chain counts the changes of each subject, and accepts votes only for the next
+    /// number.
     pub number: u64,
-    /// Whether without proofs of life.
+    /// Whether the change is to be applied without waiting for liveness attestations.
     pub force: bool,
 }
 
 impl Entry {
-    /// The manifest path of a Node's entry.
+    /// Returns the manifest path of the entry that declares the role of `node`.
     pub(crate) fn of_member(node: &str) -> String {
         format!("spec.agreed.members[{node}]")
     }
 
-    /// The manifest path of a seat's entry.
+    /// Returns the manifest path of the entry that declares the committee seat of `agency`.
     pub(crate) fn of_seat(agency: &str) -> String {
         format!("spec.agreed.committee[{agency}]")
     }
 
-    /// The number under which it is voted for: its own; the next one where its change lapsed, so that what is still declared is not
-    /// lost (ADR 0021).
+    /// Returns the change number to vote under. This is the declared number, unless the change was approved and expired
+    /// before it was applied. It is then the next number, so that the change is voted on again (ADR 0021).
     pub fn number_on(&self, state: &Governance) -> u64 {
         let ballot = Ballot {
             request: self.request.clone(),
@@ -46,13 +49,15 @@ impl Entry {
         }
     }
 
-    /// True for forced changes and changes of the committee (spec/governance.md 1).
+    /// Returns whether a person must cast the vote, which is the case for forced changes and changes of the committee
+    /// (spec/governance.md 1).
     pub const fn needs_manual_approval(&self) -> bool {
         self.force || matches!(self.request, ChangeRequest::Weight(..) | ChangeRequest::Threshold(_))
     }
 }
 
-/// The entries that can be understood now, and of the others what they lack, in words.
+/// Converts `spec.agreed` into change requests. Returns the entries that could be resolved, and a message for each that
+/// could not, for example because a nodeID is not yet known.
 pub fn entries(
     agreed: Option<&Agreed>,
     nodes: &BTreeMap<NodeName, NodeId>,

@@ -1,4 +1,8 @@
-//! Compares a namespace's declared state with the chain to derive votes and their unmet requirements (spec/governance.md 1).
+//! Decides how local agencies vote, by comparing a Group's `spec.agreed` with the governance state on its chain
+//! (spec/governance.md 1).
+//!
+//! The result is a list of transactions to send (`Act`), and an explanation for each change that is still waiting. The
+//! module performs no I/O.
 //!
 //! ```text
 //! Group.spec.agreed ─▶ Entry (node, agency or key; its number) ─┐
@@ -7,9 +11,13 @@
 //! Act ─▶ crate::transaction, signed with the agency's governance key
 //! ```
 //!
-//! Invariants: an entry causes a vote only if it has the next number or that of a lapsed change; missing and older entries have no effect
-//! (spec/safety.md 11). Committee changes and forced changes need manual approval. Acts repeat until the chain reflects them: planned on the
-//! same block they are the same transaction, and on a later one the chain refuses the duplicate.
+//! # Invariants
+//!
+//! - An entry causes a vote only if it has the next change number, or the number of an approved change that has
+//!   expired. Missing and older entries have no effect (spec/safety.md 11).
+//! - Committee changes and forced changes need manual approval.
+//! - A transaction is planned again until the chain reflects it. This is safe: at the same block it is the identical
+//!   transaction, and at a later block the chain refuses the duplicate.
 
 mod act;
 mod approval;

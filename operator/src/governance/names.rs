@@ -1,4 +1,4 @@
-//! The names of governance subjects within one namespace.
+//! Translates the nodeIDs and accounts used on a chain into the names that a namespace's manifests give them.
 
 use std::collections::BTreeMap;
 
@@ -7,19 +7,20 @@ use althing_types::{Address, NodeId};
 
 use crate::name::{AgencyName, NodeName};
 
-/// Letters of an identity in messages and tables.
+/// The number of characters of a change id, including `0x`, shown in messages and tables.
 const ID_LETTERS: usize = 14;
 
-/// The Nodes and Agencies of a namespace.
+/// Lookup tables for showing nodeIDs and accounts by the names of a namespace's Nodes and Agencies.
 #[derive(Clone, Copy, Debug)]
 pub struct Names<'a> {
     pub nodes: &'a BTreeMap<NodeName, NodeId>,
-    /// The Agencies.
+    /// The governance account of each Agency.
     pub accounts: &'a BTreeMap<AgencyName, Address>,
 }
 
 impl Names<'_> {
-    /// A Node or Agency by its name, else its nodeID or account; or the key.
+    /// Returns a display name for the subject of a vote. Nodes and agencies are shown by name if known, and otherwise
+    /// by nodeID or account. Settings are shown by key.
     pub fn subject(&self, subject: &Subject) -> String {
         match subject {
             Subject::Node(id) => {
@@ -35,14 +36,14 @@ impl Names<'_> {
         }
     }
 
-    /// The Agency of an account by its name, else the account.
+    /// Returns the name of the Agency that owns `account`, or the address itself if none is known.
     pub fn agency(&self, account: &Address) -> String {
         let known = self.accounts.iter().find(|(_, known)| *known == account);
         known.map_or_else(|| account.to_string(), |(name, _)| name.to_string())
     }
 }
 
-/// Enough of a change's identity to name it.
+/// Returns a change id abbreviated for display.
 pub fn short(id: &ChangeId) -> String {
     id.to_string().chars().take(ID_LETTERS).collect()
 }

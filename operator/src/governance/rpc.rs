@@ -1,4 +1,5 @@
-//! Builds JSON-RPC requests for a node's `/group/<id>` and parses the responses. An edge only transports them.
+//! Builds the JSON-RPC requests for governance that go to a node's `/group/<id>` endpoint, and parses the responses.
+//! The caller performs the I/O.
 
 use alloy_primitives::{Bytes, LogData, U64};
 use althing_governance::logs::{Removals, removal_topics, removals};
@@ -12,10 +13,11 @@ use serde_json::{Value, json};
 use super::{ChainView, ResponseError};
 use crate::transaction::SignedTransaction;
 
-/// The latest blocks, whose votes must do if a node refuses to search all. Even a pruned ledger has the shorter range.
+/// The numbers of recent blocks to search for votes if a node refuses to search the whole chain. Even a pruned ledger
+/// keeps the shorter range.
 const LOG_BLOCKS: [u64; 2] = [10_000, althing_types::BLOCK_LIMIT_BLOCKS];
 
-/// Asks what holds after the newest block.
+/// Builds a batch request for the newest block header and the governance state.
 pub fn state_request() -> Value {
     batch(&[
         // A whole block would make the size of the response depend on the load.
@@ -41,13 +43,14 @@ pub fn parse_state(response: &Value) -> Result<ChainView, ResponseError> {
     };
     let now = BlockTime {
         height: number("number")?,
-        // Leaves room for adding durations to the time of a false node.
+        // Capped so that adding a duration cannot overflow, even if the node lies about the time.
         unix_ms: number("timestamp")?.saturating_mul(1_000).min(u64::MAX / 2),
     };
     ChainView::read(now, &parse_result::<Bytes>(response, 1)?)
 }
 
-/// The hash of the newest block in an answer to [`state_request`].
+/// Extracts the hash of the newest block from a response to [`state_request`]. Fails if the response is an error or
+/// malformed.
 pub fn parse_hash(response: &Value) -> Result<B256, ResponseError> {
     let block: Value = parse_result(response, 0)?;
     let found = block.get("hash").cloned().unwrap_or_default();
@@ -56,7 +59,8 @@ pub fn parse_hash(response: &Value) -> Result<B256, ResponseError> {
     })
 }
 
-/// Asks for the votes and removals of the blocks up to a height. A vote lasts a week, which can be millions of blocks.
+/// Builds a batch request for the events of votes and node removals up to block `height`. It searches from block 0,
+/// because a vote stays valid for a week, which can be millions of blocks. Shorter ranges are included as fallbacks.
 pub fn removals_request(height: u64) -> Value {
     let logs = |from: u64| {
         let filter = json!({
@@ -76,7 +80,8 @@ pub fn removals_request(height: u64) -> Value {
     batch(&calls)
 }
 
-/// Reads the answer to [`removals_request`].
+/// Parses a response to [`removals_request`], using the longest block range that the node answered. Fails if it
+/// answered none.
 pub fn parse_removals(response: &Value) -> Result<Removals, ResponseError> {
     let logs: Vec<LogData> = parse_result(response, 0).or_else(|error| {
         (1..=LOG_BLOCKS.len())
@@ -86,7 +91,8 @@ pub fn parse_removals(response: &Value) -> Result<Removals, ResponseError> {
     Ok(hashes().into_iter().flat_map(|hash| removals(&logs, hash)).collect())
 }
 
-/// Asks for the transaction that records a recovery in the block of this height.
+/// Builds a request for the first transaction of block `height`, which is where a recovery from a lost quorum is
+/// recorded.
 pub fn recovery_request(height: u64) -> Value {
     batch(&[(
         "eth_getTransactionByBlockNumberAndIndex",
@@ -94,7 +100,7 @@ pub fn recovery_request(height: u64) -> Value {
     )])
 }
 
-/// Reads the answer to [`recovery_request`].
+/// Extracts the recovery document from a response to [`recovery_request`]. Fails if the response contains none.
 pub fn parse_recovery(response: &Value) -> Result<Recovery, ResponseError> {
     let transaction: Value = parse_result(response, 0)?;
     let input = transaction
@@ -106,12 +112,12 @@ pub fn parse_recovery(response: &Value) -> Result<Recovery, ResponseError> {
     })
 }
 
-/// A group's topics are made by one of these.
+/// Returns the hash functions of the standard and SM editions. A group computes its event topics with one of them.
 fn hashes() -> [HashFn; 2] {
     [Cryptography::Standard, Cryptography::Sm].map(|edition| crate::suite::of(edition).hash_fn())
 }
 
-/// Brings transactions.
+/// Builds a batch request that submits `transactions` with `eth_sendRawTransaction`.
 pub fn send(transactions: &[SignedTransaction]) -> Value {
     let calls: Vec<_> = transactions
         .iter()
@@ -120,8 +126,10 @@ pub fn send(transactions: &[SignedTransaction]) -> Value {
     batch(&calls)
 }
 
-/// Whether a node took the transactions of [`send`]; one that it has, or that is in a block, is taken too: no other one of its account
-/// has its randomid.
+/// Checks that a node accepted all `count` transactions submitted by [`send`], and otherwise returns the first error.
+///
+/// A transaction rejected as a duplicate counts as accepted. No other transaction of the account has the same
+/// `randomid`, so it is already pending or in a block.
 pub fn parse_submission(response: &Value, count: usize) -> Result<(), ResponseError> {
     for id in 0..count {
         let data = find_call(response, id).and_then(|call| call.pointer("/error/data"));
@@ -139,7 +147,7 @@ fn batch(calls: &[(&str, Value)]) -> Value {
     calls.collect()
 }
 
-/// The responses of a batch may come in any order.
+/// Finds the response with this `id` in a JSON-RPC batch, whose responses may come in any order.
 fn find_call(response: &Value, id: usize) -> Option<&Value> {
     response
         .as_array()?

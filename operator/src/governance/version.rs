@@ -1,4 +1,5 @@
-//! The sealers for which a vote on the protocol version waits.
+//! Finds the sealers that delay a protocol upgrade. Even with enough votes, a new protocol version passes only when
+//! every sealer has attested that it supports it.
 
 use std::fmt;
 
@@ -7,12 +8,12 @@ use serde::Serialize;
 
 use super::{ChainView, Names};
 
-/// A sealer that has not proved that its program supports a version.
+/// A sealer that has not yet attested that its software supports the proposed protocol version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct AwaitedSealer {
-    /// The Node's name, else its nodeID.
+    /// The name of the sealer's Node, or its nodeID if it has no name in this namespace.
     pub name: String,
-    /// The newest version of its program; none without a current proof of life.
+    /// The highest protocol version that the sealer supports, or `None` if it has no current liveness attestation.
     pub supports: Option<u32>,
 }
 
@@ -25,7 +26,8 @@ impl fmt::Display for AwaitedSealer {
     }
 }
 
-/// The sealers that a request waits for, those with old programs first; none unless it is for a protocol version and has its votes.
+/// Returns the sealers that delay the protocol upgrade `request`, those with outdated software first. Returns `None`
+/// unless `request` sets the protocol version and has enough votes.
 pub fn awaited_sealers(chain: &ChainView, request: &ChangeRequest, names: Names<'_>) -> Option<Vec<AwaitedSealer>> {
     let ChangeRequest::Config(key, value) = request else {
         return None;

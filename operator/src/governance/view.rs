@@ -9,45 +9,46 @@ use althing_types::GroupId;
 use crate::name::{GroupName, NodeName};
 use crate::plan::{GroupRole, NodeReport};
 
-/// A group's governance after its newest block.
+/// A group's governance state as of its newest block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChainView {
-    /// That block.
+    /// The height and timestamp of the block at which the state was read.
     pub now: BlockTime,
-    /// Excludes expired votes.
+    /// The governance state, with expired votes removed.
     pub governance: Governance,
 }
 
-/// Why an answer of a node is no [`ChainView`].
+/// The reason why a node's response to a governance request cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ResponseError {
-    /// The contract does not answer as it should.
+    /// The governance contract returned data that is not a plausible governance state.
     #[error(
         "the contract at {} answered {found} bytes that are not a governance state",
         abi::ADDRESS
     )]
     NoState {
-        /// How many bytes.
+        /// The length of the returned data, in bytes.
         found: usize,
     },
     #[error("the node refused: {message}")]
     Refused {
-        /// In its words.
+        /// The node's error message.
         message: String,
     },
-    /// Something else than an answer.
+    /// The response does not have the expected structure.
     #[error("the node answered {found}")]
     Other {
         /// The offending value, possibly truncated.
         found: String,
     },
-    /// A newer node's state, or a spoilt one.
+    /// The governance state cannot be decoded, because it is corrupt or comes from a newer node version.
     #[error(transparent)]
     Decode(#[from] DecodeError),
 }
 
 impl ChainView {
-    /// From the answer to [`abi::state`] after the block of this height and time (milliseconds since 1970).
+    /// Decodes the result of the contract call [`abi::state`], made at the block `now`. Fails if it is too large,
+    /// malformed or implausible.
     pub fn read(now: BlockTime, answer: &Bytes) -> Result<Self, ResponseError> {
         let state = abi::decode_state(answer).filter(|state| state.len() <= GovernanceLimits::BYTES);
         let governance = state.map(|state| Governance::decode(&state)).transpose()?;
@@ -61,8 +62,11 @@ impl ChainView {
     }
 }
 
-/// The own node that is asked about a group and is given its votes: the one in sync with the most blocks, a sealer before others. At block 0
-/// a node that has yet to join is as high as the members, and they take no transactions from it.
+/// Selects the local node through which to query a group and submit votes: the in-sync node with the most blocks, or
+/// `None` if no node is in sync.
+///
+/// Sealers win ties. At block 0, a node that has not yet joined has the same height as the members, but they accept no
+/// transactions from it.
 pub fn best_source(reports: &BTreeMap<NodeName, NodeReport>, group: GroupId) -> Option<&NodeName> {
     let reported = reports.iter().filter_map(|(node, report)| {
         let group_report = report.groups.get(&group)?;
@@ -75,7 +79,7 @@ pub fn best_source(reports: &BTreeMap<NodeName, NodeReport>, group: GroupId) -> 
     reported.max().map(|(_, _, node)| node)
 }
 
-/// Of what several nodes say about a group, that of the one with the most blocks.
+/// Stores `reported` as the state of `group`, unless `views` already has a state from the same or a later block.
 pub fn keep_newest(views: &mut BTreeMap<GroupName, ChainView>, group: GroupName, reported: ChainView) {
     let known = views.get(&group).map(|known| known.now.height);
     if known.is_none_or(|height| height < reported.now.height) {

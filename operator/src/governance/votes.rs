@@ -1,4 +1,8 @@
-//! The comparison: what each entry asks of the chain, and what an agency does about it.
+//! Plans the votes of local agencies by comparing each entry of `spec.agreed` with the chain.
+//!
+//! An entry with the next change number leads to a vote, or to the withdrawal of a vote that contradicts it. An entry
+//! whose number is outdated or too high is only reported. Every call is simulated first, so that none is sent that the
+//! chain would refuse.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -14,17 +18,18 @@ use crate::name::{AgencyName, GroupName};
 use crate::status::abridge_list;
 use crate::transaction::ChainTarget;
 
-/// An agency of this namespace, which may vote.
+/// A local agency on whose behalf the operator can send governance transactions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Voter {
-    /// Its name.
+    /// The name of the Agency.
     pub agency: AgencyName,
     pub account: Address,
-    /// Whether it votes for what the manifests declare; else a person does.
+    /// Whether the operator votes automatically for the changes that manifests declare. If false, a person casts each
+    /// vote.
     pub follows_manifests: bool,
 }
 
-/// A request from an agency without a seat.
+/// A governance change requested by an agency that has no committee seat and so cannot vote.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AgencyRequest {
     pub agency: AgencyName,
@@ -32,17 +37,17 @@ pub struct AgencyRequest {
     pub entry: Entry,
 }
 
-/// The inputs of a comparison, other than the chain's state.
+/// The inputs for planning one group's votes, other than the chain's state.
 #[derive(Clone, Copy, Debug)]
 pub struct VotingContext<'a> {
     pub group: &'a GroupName,
     /// The parameters for building the group's transactions.
     pub chain: ChainTarget,
-    /// The entries declared in the manifest.
+    /// The changes declared in the Group's `spec.agreed`.
     pub entries: &'a [Entry],
-    /// The requests of other agencies.
+    /// The changes requested by agencies without a committee seat.
     pub requests: &'a [AgencyRequest],
-    /// The own agencies, in the order in which they act.
+    /// The local agencies, in the order in which they vote.
     pub voters: &'a [Voter],
     /// This namespace's names for nodes and accounts.
     pub names: Names<'a>,
@@ -51,15 +56,17 @@ pub struct VotingContext<'a> {
 /// The result of comparing the manifest with the chain.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct VotePlan {
-    /// The acts that local agencies must submit now.
+    /// The governance transactions that local agencies must submit now.
     pub acts: Vec<Act>,
-    /// Every change that is open on the chain, or declared and not so.
+    /// The changes to list in the Group's status: those open on the chain, and those declared or requested but not
+    /// open.
     pub changes: Vec<Change>,
-    /// In what the chain differs from the manifest, and what that waits for, in words.
+    /// A message for each difference between the manifest and the chain, saying what the change is waiting for.
     pub differences: Vec<String>,
 }
 
-/// Compares what is declared with what holds.
+/// Compares the declared changes with the chain's state. Returns the transactions that local agencies should send, and
+/// the progress of each change.
 pub fn plan_votes(context: &VotingContext<'_>, chain: &ChainView) -> VotePlan {
     let mut comparison = Comparison {
         context,
@@ -87,7 +94,7 @@ pub fn plan_votes(context: &VotingContext<'_>, chain: &ChainView) -> VotePlan {
 struct Comparison<'a> {
     context: &'a VotingContext<'a>,
     chain: &'a ChainView,
-    /// The chain with the acts played on it: what it would refuse is not sent.
+    /// A copy of the governance state with the calls planned so far applied. A call that it refuses is not sent.
     simulated: Governance,
     acts: Vec<Act>,
     changes: BTreeMap<ChangeId, Change>,
@@ -129,7 +136,7 @@ impl Comparison<'_> {
         self.changes = open;
     }
 
-    /// Why a protocol version with its votes has not passed; none for any other request.
+    /// Explains why a protocol upgrade with enough votes has not passed yet. Returns `None` for any other request.
     fn awaited(&self, request: &ChangeRequest) -> Option<String> {
         let sealers = awaited_sealers(self.chain, request, self.context.names)?;
         Some(if sealers.is_empty() {
@@ -179,13 +186,14 @@ impl Comparison<'_> {
                 );
                 self.record_inactive(entry, Stage::TooEarly, why);
             }
-            // It wants what is so: a vote for something else is not wanted any more.
+            // The entry declares the value already decided, so votes for another value are withdrawn.
             (Ordering::Equal, true) => self.withdraw(&subject, &to),
             (Ordering::Equal, false) => self.vote(entry, &subject),
         }
     }
 
-    /// It was agreed on. A role may take its steps yet.
+    /// Handles an entry whose change has already been approved. If it is a role change that is still in progress,
+    /// reports that, and resumes it if it was set aside and is no longer blocked.
     fn advance_approved(&mut self, entry: &Entry, subject: &Subject, to: &Value) {
         let value = self.state().value(subject);
         if value == *to {
@@ -232,7 +240,7 @@ impl Comparison<'_> {
         }
     }
 
-    /// An agency takes its vote back, if it has one.
+    /// Plans the withdrawal of the vote that `voter` has cast on `subject`, if there is one.
     fn withdraw_vote(&mut self, voter: &Voter, subject: &Subject) {
         let Some(found) = self.state().vote_of(subject, &voter.account) else {
             return;
@@ -241,7 +249,7 @@ impl Comparison<'_> {
             subject: subject.clone(),
             voted_in: found.at.height,
         };
-        // Refused where it went with a change that passes before it: then it counts no more.
+        // A refusal is harmless: an earlier call in this plan has passed a change that discards the vote.
         drop(self.act(voter, subject, call));
     }
 
@@ -264,7 +272,8 @@ impl Comparison<'_> {
         self.changes.entry(id).or_insert(listed);
     }
 
-    /// Every own seat votes, until the change has what it needs.
+    /// Plans votes for `entry` from the local committee members until the change passes, and records its progress.
+    /// Votes that need manual approval are left to a person.
     fn vote(&mut self, entry: &Entry, subject: &Subject) {
         let ballot = Ballot {
             request: entry.request.clone(),
@@ -278,8 +287,8 @@ impl Comparison<'_> {
             if self.chain.governance.has_voted(&voter.account, &ballot) {
                 continue;
             }
-            // A vote for what was declared before must not count on where a new one cannot take its place. An agency that follows
-            // no manifest keeps it: a person gave it.
+            // If a vote for a previously declared value cannot be replaced, it is withdrawn below. An agency that votes
+            // manually keeps its vote, because a person cast it.
             if !voter.follows_manifests {
                 manual_voters.push(voter.agency.to_string());
                 continue;
@@ -326,7 +335,8 @@ impl Comparison<'_> {
         self.changes.insert(id, listed);
     }
 
-    /// The own agencies with a seat. Without a committee any one account decides, so the first agency suffices.
+    /// Returns the local agencies that have a committee seat. In a group without a committee any one account decides,
+    /// so only the first agency is returned.
     fn eligible_voters(&self) -> impl Iterator<Item = &Voter> {
         let seats = self.state().seats();
         let has_no_committee = seats.is_empty();
@@ -335,7 +345,7 @@ impl Comparison<'_> {
         eligible_voters.take(if has_no_committee { 1 } else { usize::MAX })
     }
 
-    /// Plans a call, if the chain takes it after those planned before it.
+    /// Simulates `call` after the calls already planned, and adds it to the plan unless the chain would refuse it.
     fn act(&mut self, voter: &Voter, subject: &Subject, call: Call) -> Result<GovernanceOutcome, GovernanceRefusal> {
         // Later acts of this plan are checked against the effect of this one.
         let outcome = call.simulate(&mut self.simulated, self.chain.now, voter.account)?;

@@ -1,19 +1,22 @@
-//! The one trait that a kind implements by hand.
+//! The `Declared` trait, which each manifest kind implements by hand. The other code common to all kinds is generated
+//! in `objects`.
 
 use althing_crds::Kind;
 use althing_crds::v1alpha1::{Agency, Bridge, Consortium, Group, Node, Template};
 
-/// The parts of a spec that code for all kinds needs.
+/// Access to the parts of a spec that are handled alike for every manifest kind.
 pub trait Declared {
-    /// The objects that it always needs. The first is the one that it belongs to.
+    /// Returns the kind and name of each object that this one always depends on. The first is its parent, such as a
+    /// Node's Agency.
     fn references(&self) -> Vec<(Kind, &str)>;
 
-    /// Whether it is somebody else's. Such an object has no children, and no accepted spec.
+    /// Returns whether the object is external, meaning that another namespace holds its keys. The operator creates no
+    /// child resources and records no accepted spec for such an object.
     fn is_external(&self) -> bool {
         false
     }
 
-    /// Its own `spec.template`.
+    /// Returns the object's own `spec.template`, without anything inherited from its parents.
     fn template(&self) -> Option<&Template> {
         None
     }
@@ -43,7 +46,7 @@ impl Declared for Agency {
     }
 }
 
-/// Founders are not among the references: they may leave once the genesis is recorded.
+/// A Group does not depend on its founding nodes and agencies, which may leave once the genesis is recorded.
 impl Declared for Group {
     fn references(&self) -> Vec<(Kind, &str)> {
         vec![(Kind::Consortium, &self.spec.consortium)]

@@ -1,8 +1,8 @@
-//! Manifests: multi-document YAML → typed objects by namespace and kind.
+//! Parses multi-document YAML manifests into typed objects, indexed by namespace and kind.
 //!
-//! The same schema that the API server holds an object to is walked here, so a mistake is found on this machine with the same
-//! strictness and a plainer sentence: file, document, object, field, what was found, what is accepted. Unknown fields are
-//! refused, references are not followed yet.
+//! Objects are validated against the same CRD schemas that the Kubernetes API server uses, so mistakes are found
+//! without a cluster. An error names the file, document, object and field, the value found and the values accepted.
+//! Unknown fields are rejected. References between objects are not checked here.
 
 mod declared;
 mod objects;
@@ -22,15 +22,15 @@ pub use secret::Secret;
 
 use crate::name::Namespace;
 
-/// Bytes one manifest file may have.
+/// The maximum size of one manifest file, in bytes.
 pub const FILE_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// Documents all files together may have.
+/// The maximum number of YAML documents in all manifest files together.
 pub const DOCUMENTS_MAX: usize = 10_000;
 
-/// Everything that was read, by namespace.
+/// All objects parsed from a set of manifest files, by namespace.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Manifests {
-    /// The namespaces that have at least one object or were declared.
+    /// The objects of each namespace. A namespace declared by a `Namespace` manifest is present even if it is empty.
     pub namespaces: BTreeMap<Namespace, NamespaceManifests>,
     /// The Secrets for `althing up`, by namespace and name. Planning never sees them.
     pub secrets: BTreeMap<(Namespace, String), Secret>,
@@ -40,11 +40,11 @@ pub struct Manifests {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{file}, document {document}{}: {what}", object.as_ref().map(|o| format!(", {o}")).unwrap_or_default())]
 pub struct ManifestError {
-    /// The file, as it was given.
+    /// The name of the manifest file, as the caller gave it.
     pub file: String,
-    /// The document within the file, from 1; 0 when the file could not be cut into documents.
+    /// The position of the YAML document in the file, counted from 1, or 0 if the error concerns the whole file.
     pub document: usize,
-    /// `Kind/name`, when that much could be read.
+    /// The affected object as `Kind/name`, as far as it could be identified.
     pub object: Option<String>,
     pub what: ManifestFault,
 }
@@ -52,32 +52,32 @@ pub struct ManifestError {
 /// The reasons for refusing a manifest.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ManifestFault {
-    /// Not YAML.
+    /// The text is not valid YAML, or cannot be deserialised as its kind.
     #[error("not readable as YAML: {0}")]
     Yaml(String),
-    /// Too much of it.
+    /// The input exceeds the limit on file size or on the number of documents.
     #[error("{what}: found {found}, at most {accepted} are accepted")]
     TooMuch {
         what: &'static str,
-        /// How much.
+        /// The actual number of bytes or documents.
         found: usize,
-        /// The bound.
+        /// The maximum number of bytes or documents allowed.
         accepted: usize,
     },
-    /// A field is not what it should be.
+    /// A field is missing, unknown or has an invalid value.
     #[error(transparent)]
     Field(#[from] FieldError),
-    /// A rule between fields does not hold.
+    /// The object violates one of its schema's CEL validation rules.
     #[error("{field}: {rule}")]
     Rule {
         field: String,
-        /// The rule, in words.
+        /// The message of the violated rule.
         rule: String,
     },
-    /// The object was in an earlier document already.
+    /// An earlier document already defines the same object.
     #[error("is given twice; first in {first_file}, document {first_document}")]
     Twice {
-        /// The file of the first.
+        /// The file that contains the first definition of the object.
         first_file: String,
         first_document: usize,
     },

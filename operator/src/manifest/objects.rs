@@ -1,4 +1,5 @@
-//! All that follows from the table of kinds: an object of any kind, and the objects of a namespace.
+//! Types for handling manifests of any kind: the `Object` trait, the `Manifest` enum and a namespace's collection of
+//! objects. They are generated from the list of kinds in `althing_crds::kinds!`.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -15,23 +16,24 @@ use super::read::read_spec;
 use crate::name::{self, ConsortiumName, NameError, Namespace};
 use crate::status::{ObjectRef, StatusFacts};
 
-/// An object of any kind. Every row of the table implements it.
+/// The interface common to all manifest kinds. It is implemented for each kind listed in `althing_crds::kinds!`.
 pub trait Object: Declared + Debug {
     fn kind(&self) -> Kind;
     fn metadata(&self) -> &ObjectMeta;
-    /// The generation that its status was computed from.
+    /// Returns the generation of the spec from which the object's status was computed.
     fn observed_generation(&self) -> Option<i64>;
-    /// Empty without a status.
+    /// Returns the conditions in the object's status, or an empty slice if it has no status.
     fn conditions(&self) -> &[Condition];
-    /// The rest of its status; none without one.
+    /// Returns the status fields other than conditions, or `None` if the object has no status.
     fn facts(&self) -> Option<StatusFacts>;
-    /// Its spec as JSON with the keys in order, so that equal specs are equal texts.
+    /// Returns the spec as JSON with ordered keys, so that equal specs give equal strings.
     fn spec_text(&self) -> Option<String>;
-    /// Replaces its spec. Returns `None`, and changes nothing, if the schema refuses the text.
+    /// Replaces the spec with the JSON in `text`. Returns `None`, and changes nothing, if the text fails schema
+    /// validation.
     fn restore_spec(&mut self, text: &str) -> Option<()>;
-    /// Its status as JSON, with these conditions in place of its own.
+    /// Returns the object's status as JSON, with its conditions replaced by `conditions`.
     fn status_with(&self, conditions: Vec<Condition>) -> Value;
-    /// Replaces its status; one that cannot be read removes it.
+    /// Replaces the object's status, or clears it if `status` cannot be deserialised.
     fn set_status(&mut self, status: Value);
 }
 
@@ -77,7 +79,7 @@ macro_rules! objects {
             }
         })*
 
-        /// An object of any kind, owned.
+        /// An owned manifest object of any kind.
         #[derive(Clone, Debug, PartialEq, Serialize)]
         #[serde(untagged)]
         pub enum Manifest {
@@ -91,7 +93,7 @@ macro_rules! objects {
         })*
 
         impl Manifest {
-            /// Reads a whole object, without checking it against the schema.
+            /// Deserialises an object of the given kind, without validating it against the schema.
             pub fn parse(kind: Kind, object: Value) -> serde_json::Result<Self> {
                 match kind {
                     $(Kind::$kind => serde_json::from_value(object).map(Self::$kind),)*
@@ -117,31 +119,32 @@ macro_rules! objects {
         }
 
         impl NamespaceManifests {
-            /// A namespace without objects.
+            /// Creates an empty collection for `namespace`.
             pub const fn new(namespace: Namespace) -> Self {
                 Self { namespace, $($field: BTreeMap::new(),)* }
             }
 
-            /// None when it is not here.
+            /// Looks up an object by kind and name. Returns `None` if the namespace does not contain it.
             pub fn get(&self, object: &ObjectRef) -> Option<&dyn Object> {
                 Some(match object {
                     $(ObjectRef::$kind(name) => self.$field.get(name)?,)*
                 })
             }
 
+            /// Looks up an object by kind and name for modification.
             pub fn get_mut(&mut self, object: &ObjectRef) -> Option<&mut dyn Object> {
                 Some(match object {
                     $(ObjectRef::$kind(name) => self.$field.get_mut(name)?,)*
                 })
             }
 
-            /// Every object, in the order of the table and then by name.
+            /// Iterates over all objects, by kind in the order of `althing_crds::kinds!`, and then by name.
             pub fn objects(&self) -> impl Iterator<Item = (ObjectRef, &dyn Object)> {
                 std::iter::empty()
                     $(.chain(self.$field.iter().map(|(name, it)| (ObjectRef::$kind(name.clone()), it as &dyn Object))))*
             }
 
-            /// Adds an object, or replaces the one of its kind and this name.
+            /// Adds an object, replacing any with the same kind and name. Fails if `name` is not valid for the kind.
             pub fn insert(&mut self, name: &str, manifest: Manifest) -> Result<ObjectRef, NameError> {
                 Ok(match manifest {
                     $(Manifest::$kind(object) => {
@@ -157,17 +160,18 @@ macro_rules! objects {
 althing_crds::kinds!(objects);
 
 impl NamespaceManifests {
-    /// Whether it has no object.
+    /// Returns whether the namespace contains no objects.
     pub fn is_empty(&self) -> bool {
         self.objects().next().is_none()
     }
 
-    /// The metadata of an object; none when it is not here.
+    /// Returns an object's Kubernetes metadata, or `None` if the namespace does not contain the object.
     pub fn metadata(&self, object: &ObjectRef) -> Option<&ObjectMeta> {
         Some(self.get(object)?.metadata())
     }
 
-    /// The object itself, the one that it belongs to, and so on. The last one need not be here.
+    /// Iterates over `object` and its ancestors, for example a Node, its Agency and its Consortium. The last item may
+    /// refer to an object that does not exist.
     pub fn lineage(&self, object: &ObjectRef) -> impl Iterator<Item = ObjectRef> {
         std::iter::successors(Some(object.clone()), |object| {
             let (kind, name) = *self.get(object)?.references().first()?;
@@ -175,7 +179,8 @@ impl NamespaceManifests {
         })
     }
 
-    /// The consortium that an object belongs to, whether that is here or not.
+    /// Returns the name of the Consortium that `object` belongs to, even if that Consortium has no manifest. Returns
+    /// `None` if a missing object breaks the chain of parents.
     pub fn consortium_of(&self, object: &ObjectRef) -> Option<ConsortiumName> {
         match self.lineage(object).last()? {
             ObjectRef::Consortium(name) => Some(name),

@@ -1,4 +1,5 @@
-//! Files → documents → objects.
+//! Reads manifest files: splits them into YAML documents, validates each against its kind's schema and CEL rules, and
+//! collects the typed objects.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -19,14 +20,17 @@ use crate::name::{NameError, Namespace};
 /// One file of manifests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SourceFile {
-    /// Its name, for errors.
+    /// The file's name, used in error messages.
     pub name: String,
-    /// Its content.
+    /// The file's YAML text.
     pub text: String,
 }
 
-/// Reads all files. Objects without `metadata.namespace` go to `default_namespace`. Either everything is right or every
-/// mistake of every document is returned.
+/// Parses and validates manifest files. Objects without `metadata.namespace` are placed in `default_namespace`.
+///
+/// # Errors
+///
+/// If any document is invalid, returns the errors of all documents.
 pub fn read(files: &[SourceFile], default_namespace: &Namespace) -> Result<Manifests, Vec<ManifestError>> {
     let mut reader = Reader {
         validator: Validator::new(),
@@ -100,7 +104,7 @@ struct DocumentLocation<'a> {
     document: usize,
 }
 
-/// The schema of every kind.
+/// Returns the OpenAPI schema of each manifest kind, by the kind's name.
 fn schemas() -> &'static BTreeMap<String, Value> {
     static SCHEMAS: OnceLock<BTreeMap<String, Value>> = OnceLock::new();
     SCHEMAS.get_or_init(|| {
@@ -113,8 +117,9 @@ fn schemas() -> &'static BTreeMap<String, Value> {
     })
 }
 
-/// The CEL rules of every kind, compiled once: that takes longer than all else in reading a document. Kept apart from the schemas, so that
-/// the operator does not link the interpreter.
+/// Returns the CEL validation rules of each kind. They are compiled once, because that takes longer than the rest of
+/// reading a document. They are separate from the schemas so that the operator binary does not link the CEL
+/// interpreter.
 fn rules() -> &'static BTreeMap<&'static str, CompiledSchema> {
     static RULES: OnceLock<BTreeMap<&str, CompiledSchema>> = OnceLock::new();
     RULES.get_or_init(|| {
@@ -281,7 +286,8 @@ fn check_metadata(value: &Value) -> Vec<FieldError> {
         .collect()
 }
 
-/// Reads a recorded spec of this kind. Returns `None` if the schema refuses it: no API server has checked a record.
+/// Parses a spec of this `kind` that was recorded as JSON, or returns `None` if it is invalid. It is validated against
+/// the schema here, because the API server does not check recorded specs.
 pub(crate) fn read_spec<T: Serialize + DeserializeOwned>(kind: &str, text: &str) -> Option<T> {
     // Parsed first, which drops the fields of other versions.
     let spec = serde_json::from_str(text).ok()?;
@@ -291,7 +297,8 @@ pub(crate) fn read_spec<T: Serialize + DeserializeOwned>(kind: &str, text: &str)
         .then_some(spec)
 }
 
-/// The body without `metadata`, of which the definition's schema says nothing.
+/// Validates an object against its CRD schema, ignoring `apiVersion`, `kind` and `metadata`, which are checked
+/// separately.
 fn check_body(value: &Value, schema: &Value) -> Vec<FieldError> {
     let mut body = value.clone();
     if let Some(map) = body.as_object_mut() {
@@ -333,7 +340,8 @@ fn insert(namespace: &mut NamespaceManifests, kind: Kind, value: Value) -> Resul
     inserted.map_err(|error| name_fault("/metadata/name", &error).into())
 }
 
-/// The first line gives the error and its position; the rest is a source excerpt.
+/// Returns the first line of a YAML parser's error, which gives the cause and position, without the source excerpt that
+/// follows.
 fn first_line(text: &str) -> String {
     text.lines().next().unwrap_or_default().trim_end_matches(':').to_owned()
 }

@@ -1,12 +1,12 @@
-//! A walk through an object beside its structural schema: the part of OpenAPI v3 that Kubernetes allows and our definitions
-//! use. CEL rules are not evaluated here.
+//! Validates an object against a Kubernetes structural schema. Only the subset of OpenAPI v3 that this project's CRDs
+//! use is supported. CEL rules are not evaluated here.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use regex::Regex;
 use serde_json::Value;
 
-/// A field that is not what it should be.
+/// A validation error for one field: its path, the value found and what would be accepted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{field}: found {found}; accepted: {accepted}")]
 pub struct FieldError {
@@ -17,17 +17,18 @@ pub struct FieldError {
     pub accepted: String,
 }
 
-/// Characters of a found value that an error repeats.
+/// The maximum number of characters of an invalid value that an error message quotes.
 const SHOWN_CHARACTERS_MAX: usize = 60;
 
 const ENTRY: &str = "everybody, agency/NAME, certificate/AGENCY/NAME, account/0x…, administrator/0x… or factory/0x…";
-/// Words for the patterns that people do not read, each by a part of its own.
+/// Plain descriptions that replace hard-to-read regular expressions in error messages. Each pair is a fragment that
+/// identifies the pattern, and its description.
 const FORMS: [(&str, &str); 2] = [
     ("^(everybody|", ENTRY),
     ("(ms|s|m|h|d)", "a duration with its unit, such as 2s, 500ms or 24h"),
 ];
 
-/// Every field of `value` that the schema refuses.
+/// Validates `value` against `schema`, and returns an error for each violation.
 pub(super) fn check(value: &Value, schema: &Value) -> Vec<FieldError> {
     let mut validator = SchemaValidator::default();
     validator.value("", value, schema);
@@ -162,7 +163,7 @@ impl SchemaValidator {
         self.repeats(field, items, schema);
     }
 
-    /// Lists of type `set` and `map` hold every value or key once.
+    /// Reports duplicate values in a list of Kubernetes type `set`, and duplicate keys in a list of type `map`.
     fn repeats(&mut self, field: &str, items: &[Value], schema: &Value) {
         let kind = schema.get("x-kubernetes-list-type").and_then(Value::as_str);
         let keys: Vec<&str> = match kind {
@@ -261,7 +262,7 @@ impl SchemaValidator {
     }
 }
 
-/// The pattern of a text and its words, if it has any.
+/// Returns a string schema's regular expression with its plain description, if `FORMS` has one for it.
 fn form(schema: &Value) -> Option<(&str, &'static str)> {
     let pattern = schema.get("pattern")?.as_str()?;
     let (_, words) = FORMS.into_iter().find(|(part, _)| pattern.contains(part))?;

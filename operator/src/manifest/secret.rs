@@ -1,4 +1,5 @@
-//! A Kubernetes Secret among the manifests, from which `althing up` takes the connection to a store.
+//! Parses Kubernetes Secrets found among the manifests. `althing up` takes values from them, such as the connection
+//! details of an external database.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -21,12 +22,12 @@ impl fmt::Debug for Secret {
 }
 
 impl Secret {
-    /// The value of a key.
+    /// Returns the decoded value that the Secret stores under `key`, if any.
     pub fn get(&self, key: &str) -> Option<&[u8]> {
         self.0.get(key).map(|bytes| bytes.as_slice())
     }
 
-    /// As on Kubernetes, `stringData` takes precedence over `data`.
+    /// Reads the entries of a Secret manifest. As on Kubernetes, `stringData` takes precedence over `data`.
     pub(super) fn read(object: &Value) -> Result<Self, FieldError> {
         let mut values = BTreeMap::new();
         let encoded: BTreeMap<String, ByteString> = entries(object, "data", "a mapping of texts in base64")?;

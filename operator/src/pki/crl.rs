@@ -1,4 +1,5 @@
-//! Certificate revocation lists (RFC 5280, 5), for programs that cannot read a Consortium, such as a proxy before the RPC port.
+//! Creates X.509 certificate revocation lists (RFC 5280, section 5) for programs that cannot read a Consortium
+//! manifest, such as a proxy in front of the RPC port.
 
 use jiff::Timestamp;
 use p256::ecdsa::signature::Signer;
@@ -18,30 +19,35 @@ use super::signer::{CertificateSigner, DerSignature};
 use super::x509::{extension, moment, to_pem};
 use crate::plan::Identity;
 
-/// A list to sign.
+/// The contents of a certificate revocation list (CRL) that is to be signed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RevocationOrder {
     pub issuer: Identity,
-    /// The number of the list: a later one has a greater.
+    /// The CRL number, which must increase with each new list.
     pub number: u64,
-    /// From when it holds.
+    /// The time at which the revocation list is issued.
     pub this_update: Timestamp,
-    /// Until when there is a later one.
+    /// The time by which the next revocation list will be issued.
     pub next_update: Timestamp,
-    /// A serial that appears twice is listed once, with the earlier time.
+    /// The revoked certificates. A serial number that appears twice is listed once, with the earlier time.
     pub revoked: Vec<Revoked>,
 }
 
 /// A certificate that is revoked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Revoked {
-    /// Its serial number in hex, as `spec.revocations.serials` and certificate facts have it.
+    /// The certificate's serial number in hex, as in `spec.revocations.serials` and `CertificateFacts`.
     pub serial: String,
-    /// Since when.
+    /// The time at which the certificate was revoked.
     pub at: Timestamp,
 }
 
-/// Signs a list. Returns PEM.
+/// Signs a certificate revocation list and returns it in PEM.
+///
+/// # Errors
+///
+/// Fails if the issuer's key cannot sign certificates or does not match its certificate, or if a date or serial number
+/// is invalid.
 pub fn revoke(order: &RevocationOrder, issuer: &IssuerMaterial<'_>) -> Result<String, IssueError> {
     let signer = issuer.key.signer();
     let signer = signer.ok_or_else(|| IssueError::Account(order.issuer.to_string()))?;
@@ -53,7 +59,8 @@ pub fn revoke(order: &RevocationOrder, issuer: &IssuerMaterial<'_>) -> Result<St
     })
 }
 
-/// Not by the library's builder: that names the key of the issuer's issuer, and readers look for lists by the issuer's own.
+/// Builds and signs the revocation list, and returns it in PEM. The library's builder is not used, because it writes
+/// the key identifier of the issuer's issuer, whereas verifiers look up a list by the issuer's own.
 fn sign(
     order: &RevocationOrder,
     (name, identifier): (Name, OctetString),

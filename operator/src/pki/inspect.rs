@@ -17,41 +17,42 @@ use super::request::account_of;
 use super::signer::SECP256K1_INFO_HEAD;
 use crate::plan::{KeyKind, KeyPurpose, PublicKey};
 
-/// Bytes a certificate file may have.
+/// The maximum size of a PEM certificate file, in bytes.
 pub const CERTIFICATE_FILE_BYTES_MAX: usize = 64 * 1024;
-/// Certificates a file may have.
+/// The maximum number of certificates in one PEM file.
 pub const CERTIFICATES_MAX: usize = 16;
-/// More than the operator issues. A name takes 3 bytes in a certificate and 32 in memory.
+/// The maximum number of subject alternative names kept from a certificate, which is more than the operator ever
+/// issues. It bounds memory use: a name can take 3 bytes in a certificate and 32 in memory.
 const NAMES_MAX: usize = 1024;
 
 /// Why a certificate is not accepted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InspectError {
-    /// Not PEM, or not a certificate in it.
+    /// The input is not a valid certificate in PEM, or it contains a private key.
     #[error("not a certificate in PEM: {0}")]
     Malformed(String),
-    /// Too long, or too many.
+    /// The file is too large or contains too many certificates.
     #[error("{found} {unit}; at most {accepted} are accepted")]
     TooMuch {
-        /// How much.
+        /// The actual number of bytes or certificates.
         found: usize,
-        /// Of what.
+        /// What was counted: "bytes" or "certificates".
         unit: &'static str,
-        /// The bound.
+        /// The maximum number of bytes or certificates allowed.
         accepted: usize,
     },
-    /// Issued by somebody else than claimed.
+    /// The certificate names a different issuer than expected.
     #[error("issued by {found:?}, not by {accepted:?}")]
     Issuer {
-        /// The name in the certificate.
+        /// The issuer's common name as stated in the certificate.
         found: String,
-        /// The expected name.
+        /// The common name of the expected issuer.
         accepted: String,
     },
-    /// The signature is not by the issuer's key.
+    /// The certificate's signature does not verify with the issuer's key.
     #[error("it is not signed with the key of {issuer:?}: {why}")]
     Signature { issuer: String, why: VerifyError },
-    /// Its key is of another edition than its issuer's.
+    /// The certificate's key and its issuer's key belong to different cryptographic editions (standard and SM).
     #[error(
         "it is over {found}; accepted: {accepted}, because {issuer:?}, which signed it, has one: a chain is of one edition. Have it issued over {accepted}"
     )]
@@ -62,7 +63,7 @@ pub enum InspectError {
         /// A description of the expected key.
         accepted: String,
     },
-    /// The issuer may not issue.
+    /// The issuer is not a certificate authority.
     #[error("{0:?} is no certificate authority")]
     NoAuthority(String),
 }
@@ -74,45 +75,45 @@ pub struct CertificateFacts {
     pub common_name: String,
     /// The subject's organisation.
     pub organization: String,
-    /// The role its OU names; none when it names no known one.
+    /// The role stated in the subject's organisational unit (OU), or `None` if it is not a known role.
     pub role: Option<Role>,
     /// The issuer's common name.
     pub issuer_common_name: String,
     /// The serial number, lower-case hex without leading zeros.
     pub serial: String,
-    /// First moment of validity.
+    /// The start of the certificate's validity period.
     pub not_before: Timestamp,
-    /// Last moment of validity.
+    /// The end of the certificate's validity period, inclusive.
     pub not_after: Timestamp,
-    /// Whether it may issue certificates.
+    /// Whether the subject is a certificate authority.
     pub is_ca: bool,
-    /// The public key, when it is an uncompressed point of P-256 or SM2; of a node it is the nodeID.
+    /// The public key, if it is an uncompressed P-256 or SM2 point. In a node's certificate, this is the nodeID.
     pub public_key: Option<NodeId>,
     /// The public key, when it is an uncompressed point of secp256k1. Such a key is never a nodeID.
     #[serde(skip)]
     pub secp256k1_key: Option<NodeId>,
-    /// The edition whose identities have such keys.
+    /// The cryptographic edition of the public key: standard for P-256, SM for SM2, and `None` for any other key.
     pub cryptography: Option<Cryptography>,
-    /// DNS names and IPv4 addresses, in order; the first 1,024.
+    /// The first 1,024 DNS names and IPv4 addresses among the subject alternative names, in order.
     pub dns_names: Vec<String>,
-    /// Of an agency: its account on the chain.
+    /// The account with which the agency votes, if this is an agency's certificate.
     pub governance_account: Option<Address>,
-    /// SHA-256 of the DER, 64 hex digits.
+    /// The SHA-256 hash of the certificate's DER encoding, as 64 hex digits.
     pub fingerprint: String,
 }
 
 impl CertificateFacts {
-    /// Whether the moment is within its dates.
+    /// Returns whether `now` is within the certificate's validity period.
     pub fn is_valid_at(&self, now: Timestamp) -> bool {
         self.not_before <= now && now <= self.not_after
     }
 
-    /// The key it is over, when it can be an identity's.
+    /// Returns the certified public key if it is a P-256 or SM2 key, the kinds used for identities.
     pub fn key(&self) -> Option<PublicKey> {
         Some(PublicKey::Identity(self.cryptography?, self.public_key?))
     }
 
-    /// The point that it is over, on any curve of this operator's keys.
+    /// Returns the coordinates of the certified public key if it is on P-256, SM2 or secp256k1.
     pub fn point(&self) -> Option<NodeId> {
         self.public_key.or(self.secp256k1_key)
     }
@@ -126,7 +127,8 @@ impl CertificateFacts {
     }
 }
 
-/// Every certificate of a PEM file, in order; at least one.
+/// Parses all certificates in a PEM file, in order. Fails if there is none, one is malformed, or the file exceeds the
+/// limits or contains a private key.
 pub fn all(text: &str) -> Result<Vec<CertificateFacts>, InspectError> {
     blocks(text)?
         .iter()
@@ -134,7 +136,8 @@ pub fn all(text: &str) -> Result<Vec<CertificateFacts>, InspectError> {
         .collect()
 }
 
-/// The first certificate of a PEM file.
+/// Parses the first certificate in a PEM file. Fails if it is missing or malformed, or the file exceeds the limits or
+/// contains a private key.
 pub fn first(text: &str) -> Result<CertificateFacts, InspectError> {
     let blocks = blocks(text)?;
     let pem = blocks
@@ -143,8 +146,13 @@ pub fn first(text: &str) -> Result<CertificateFacts, InspectError> {
     Ok(facts(&parse(pem)?, &pem.contents))
 }
 
-/// Checks that the first certificate of `subject` was issued by the first of `issuer`: names, authority, edition and signature. The caller
-/// checks the dates.
+/// Verifies that the first certificate in the PEM text `subject` was issued by the first in `issuer`. Validity dates
+/// are left to the caller.
+///
+/// # Errors
+///
+/// Fails if either is malformed, the issuer's name differs, the issuer is not a certificate authority, the
+/// cryptographic editions differ, or the signature is invalid.
 pub fn verify_issued_by(subject: &str, issuer: &str) -> Result<(), InspectError> {
     let subject = blocks(subject)?;
     let issuer = blocks(issuer)?;
@@ -170,7 +178,8 @@ pub fn verify_issued_by(subject: &str, issuer: &str) -> Result<(), InspectError>
     })
 }
 
-/// An SM2 key is certified by SM2 keys alone, and these certify nothing else.
+/// Checks that either both or neither of `subject` and `issuer` have an SM2 key, since a certificate chain must not mix
+/// cryptographic editions.
 fn check_edition(subject: &X509Certificate<'_>, issuer: &X509Certificate<'_>) -> Result<(), InspectError> {
     let edition = |certificate: &X509Certificate<'_>| key_of(certificate).map(|(cryptography, _)| cryptography);
     let found = edition(subject);
@@ -193,13 +202,13 @@ fn check_edition(subject: &X509Certificate<'_>, issuer: &X509Certificate<'_>) ->
 /// The parts of an issuer's certificate that are needed to issue under it.
 pub(super) struct Authority {
     pub(super) facts: CertificateFacts,
-    /// Its name in DER.
+    /// The authority's distinguished name, in DER.
     pub(super) subject: Vec<u8>,
-    /// How it names its key, where it does.
+    /// The subject key identifier in the authority's certificate, if it has one.
     pub(super) key_identifier: Option<Vec<u8>>,
 }
 
-/// Reads the first certificate of a PEM file as an issuer's.
+/// Parses the first certificate in a PEM file, and extracts what is needed to issue certificates under it.
 pub(super) fn authority(text: &str) -> Result<Authority, InspectError> {
     let blocks = blocks(text)?;
     let pem = blocks
@@ -219,8 +228,9 @@ pub(super) fn authority(text: &str) -> Result<Authority, InspectError> {
     })
 }
 
-/// SHA-256 over a set of certificates, as a node reports it to its peers: deduplicated, in ascending byte order, each prefixed with its
-/// length (4 bytes, big-endian). Input that cannot be decoded is skipped.
+/// Returns the SHA-256 hash of a set of trusted certificates, as a node reports it to its peers. The DER encodings are
+/// deduplicated, sorted, and each prefixed with its length (4 bytes, big-endian). Input that cannot be decoded is
+/// skipped.
 pub fn trust_hash<'p>(pems: impl Iterator<Item = &'p str>) -> B256 {
     let ders = pems.filter_map(|pem| Some(blocks(pem).ok()?.first()?.contents.clone()));
     let ders: BTreeSet<Vec<u8>> = ders.collect();
@@ -240,7 +250,8 @@ fn blocks(text: &str) -> Result<Vec<Pem>, InspectError> {
             accepted: CERTIFICATE_FILE_BYTES_MAX,
         });
     }
-    // Texts of certificates are copied to statuses, bundles and nodes. A key need not be a well-formed block to be lost that way.
+    // Certificate text is copied to statuses, bundles and nodes, so a private key in it would leak even if its PEM
+    // block is malformed.
     if text.contains("PRIVATE KEY") {
         return Err(InspectError::Malformed(
             "found a PRIVATE KEY block; certificates are published, so remove the key from this text".to_owned(),
@@ -320,7 +331,8 @@ fn key_of(certificate: &X509Certificate<'_>) -> Option<(Cryptography, NodeId)> {
     identity_of(certificate.public_key().raw)
 }
 
-/// The identity that a SubjectPublicKeyInfo is of.
+/// Extracts the cryptographic edition and the public key from a DER-encoded `SubjectPublicKeyInfo`. Returns `None`
+/// unless it is a P-256 or SM2 key.
 pub(super) fn identity_of(key: &[u8]) -> Option<(Cryptography, NodeId)> {
     let key = CertifiedKey::read(key)?;
     let cryptography = match key.curve {
@@ -330,7 +342,7 @@ pub(super) fn identity_of(key: &[u8]) -> Option<(Cryptography, NodeId)> {
     Some((cryptography, NodeId::new(key.point)))
 }
 
-/// SHA-256 in lower-case hex.
+/// Returns the SHA-256 hash of `bytes` in lower-case hex.
 pub(super) fn sha256_hex(bytes: &[u8]) -> String {
     let digest = ring::digest::digest(&ring::digest::SHA256, bytes);
     digest.as_ref().iter().map(|byte| format!("{byte:02x}")).collect()

@@ -1,4 +1,5 @@
-//! Issuing: a certificate order and two keys → a certificate in PEM. The issuer's key decides the edition.
+//! Issues X.509 certificates from a `CertificateOrder`, the subject's public key and the issuer's private key. The
+//! issuer's key determines the cryptographic edition (standard or SM).
 
 use jiff::Timestamp;
 use x509_cert::SubjectPublicKeyInfo;
@@ -15,16 +16,16 @@ use super::signer::{DerSignature, VerifyingKey};
 use super::x509::{CertificateContents, Contents, key_identifier, moment, name, to_pem};
 use crate::plan::{CertificateOrder, Identity, KeyKind, PublicKey};
 
-/// Bytes of a serial number; RFC 5280 allows 20, the first bit stays 0.
+/// The length of a certificate's serial number, in bytes. RFC 5280 allows up to 20, and the top bit must be 0.
 const SERIAL_BYTES: usize = 16;
 
 /// Why a certificate or a revocation list cannot be issued.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum IssueError {
-    /// An account's key signs no certificates, and none are issued over it.
+    /// The issuer's or subject's key is a ledger account key, which can neither sign certificates nor be certified.
     #[error("{0} can neither sign certificates nor be certified: its key is an account's")]
     Account(String),
-    /// Two editions in one chain.
+    /// The subject's and issuer's keys belong to different cryptographic editions (standard and SM).
     #[error(
         "the certificate of {subject} by {issuer} would be over {found}; accepted: {accepted}, because the issuer's is one and a chain is of one edition. Make it over {accepted}"
     )]
@@ -33,25 +34,25 @@ pub enum IssueError {
         issuer: String,
         /// The kind of the subject's key.
         found: KeyKind,
-        /// The kind of the issuer's.
+        /// The kind of the issuer's key.
         accepted: KeyKind,
     },
     /// The issuer's certificate cannot be read.
     #[error("the certificate of {issuer}: {source}")]
     Issuer { issuer: String, source: InspectError },
-    /// The issuer's certificate is of another key.
+    /// The issuer's certificate does not match the signing key.
     #[error("the certificate of {0} belongs to another key than the one that would sign")]
     IssuerKey(String),
-    /// The validity ends before it begins, or no certificate can carry it.
+    /// The validity period is empty, or its dates cannot be represented in X.509.
     #[error("the certificate of {subject} would be valid from {from} to {to}")]
     Validity {
         subject: String,
-        /// Its begin.
+        /// The requested start of the validity period.
         from: Timestamp,
-        /// Its end.
+        /// The requested end of the validity period.
         to: Timestamp,
     },
-    /// A name that no certificate can carry.
+    /// A field, such as a name or key, cannot be encoded in X.509.
     #[error("the certificate of {subject} cannot be written: {why}")]
     Encoding { subject: String, why: String },
 }
@@ -60,11 +61,17 @@ pub enum IssueError {
 #[derive(Debug)]
 pub struct IssuerMaterial<'a> {
     pub key: &'a PrivateKey,
-    /// Its certificate in PEM; none when the order is self-signed.
+    /// The issuer's certificate in PEM, or `None` to issue a self-signed certificate.
     pub certificate: Option<&'a str>,
 }
 
-/// Issues the certificate: `subject` is the public half of the subject's key, serials come from `entropy`. Returns PEM.
+/// Issues the certificate that `order` describes for the public key `subject`, and returns it in PEM. `entropy`
+/// supplies the random serial number.
+///
+/// # Errors
+///
+/// Fails if a key is of an unsuitable kind, the issuer's certificate does not match its key, or a date or name cannot
+/// be encoded.
 pub fn issue(
     order: &CertificateOrder,
     subject: &PublicKey,
@@ -98,7 +105,8 @@ pub fn issue(
     to_pem(&made).map_err(|e| encoding(e.to_string()))
 }
 
-/// The subject's key, when it is an identity of the issuer's edition.
+/// Converts the subject's public key for use in a certificate. Fails for an account key, an invalid point, or a
+/// cryptographic edition other than the issuer's.
 fn certified(order: &CertificateOrder, subject: &PublicKey, issuer: KeyKind) -> Result<VerifyingKey, IssueError> {
     if subject.point().is_none() {
         return Err(IssueError::Account(order.subject.to_string()));
@@ -117,7 +125,8 @@ fn certified(order: &CertificateOrder, subject: &PublicKey, issuer: KeyKind) -> 
     })
 }
 
-/// The issuer's name as its certificate has it, byte for byte, and how it names its key.
+/// Returns the issuer's distinguished name, exactly as encoded in its certificate `pem`, and its key identifier. Fails
+/// if the certificate does not belong to `key`.
 pub(super) fn issuer_identifiers(
     issuer: &Identity,
     pem: &str,
@@ -156,7 +165,7 @@ fn validity(order: &CertificateOrder) -> Result<Validity, IssueError> {
     }
 }
 
-/// Positive and of full length, whatever the draw.
+/// Generates a random serial number that is always positive and `SERIAL_BYTES` long.
 fn serial(entropy: &mut dyn FnMut(&mut [u8])) -> x509_cert::der::Result<SerialNumber> {
     let mut serial = [0; SERIAL_BYTES];
     entropy(&mut serial);

@@ -1,4 +1,5 @@
-//! Private keys: made from entropy that is passed in, read as nodes read them, written as PKCS#8 PEM, wiped when dropped, never printed.
+//! Generates, parses and serialises private keys. Keys are generated from entropy that the caller supplies, read in the
+//! formats that nodes accept, and written as PKCS#8 PEM. They are wiped when dropped and never printed.
 
 use std::sync::Arc;
 
@@ -12,7 +13,8 @@ use super::signer::CertificateSigner;
 use crate::plan::{KeyKind, KeyPurpose, PublicKey};
 use crate::suite;
 
-/// Draws of entropy before giving up: a valid draw fails once in 256.
+/// The maximum number of attempts to generate a key. With a working entropy source, about one attempt in 256 is
+/// rejected.
 const DRAWS_MAX: usize = 64;
 
 /// Why a key cannot be made or read. Never holds key material.
@@ -21,13 +23,13 @@ pub enum KeyError {
     /// The entropy source gives no usable scalar.
     #[error("the entropy source gave no usable key in {DRAWS_MAX} draws")]
     Entropy,
-    /// Not a private key, or one whose parts do not belong together.
+    /// The input is not a private key, or its components are inconsistent.
     #[error("no usable private key: {0}")]
     Malformed(String),
-    /// The caller adds where a passphrase belongs.
+    /// The key is encrypted and no passphrase was given. The caller should tell the user where to supply one.
     #[error("the key is encrypted, and no passphrase is given")]
     Locked,
-    /// A key of another purpose, or of no edition.
+    /// The key's algorithm or curve is not accepted for the intended purpose.
     #[error("found {found}; accepted: {accepted}")]
     Curve {
         found: String,
@@ -36,18 +38,18 @@ pub enum KeyError {
     },
 }
 
-/// A private key. Wiped when dropped; its text form leaves only through [`PrivateKey::to_pem`].
+/// A private key, which is wiped from memory when dropped. It can be exported only through [`PrivateKey::to_pem`].
 pub struct PrivateKey {
     kind: KeyKind,
     secret: Zeroizing<[u8; 32]>,
     signing_key: SigningKey,
 }
 
-/// The signer behind a private key.
+/// The signing implementation of a private key, which depends on the key's purpose.
 enum SigningKey {
     Identity(Arc<dyn NodeKey>),
     Account(Arc<dyn AccountKey>),
-    /// Only a node signs with it, so this is its public point.
+    /// A key for FISCO's channel protocol. The operator never signs with it, so the variant holds only the public key.
     Channel(NodeId),
 }
 
@@ -58,8 +60,8 @@ impl std::fmt::Debug for PrivateKey {
 }
 
 impl PrivateKey {
-    /// Makes a key from entropy. A scalar that begins with a zero byte is drawn again, as FISCO's tools do: some clients
-    /// drop leading zeros.
+    /// Generates a key from `entropy`, and fails if the source yields no usable value. Like FISCO's tools, it rejects a
+    /// scalar that begins with a zero byte, because some clients drop leading zeros.
     pub fn generate(kind: KeyKind, entropy: &mut dyn FnMut(&mut [u8])) -> Result<Self, KeyError> {
         for _ in 0..DRAWS_MAX {
             let mut scalar = Zeroizing::new([0; 32]);
@@ -93,12 +95,17 @@ impl PrivateKey {
         })
     }
 
-    /// [`Self::read`] of a text without a passphrase.
+    /// Parses an unencrypted private key from PEM. See [`Self::read`] for the errors.
     pub fn from_pem(purpose: KeyPurpose, text: &str) -> Result<Self, KeyError> {
         Self::read(purpose, text.as_bytes(), None)
     }
 
-    /// Reads a key file of any form, as nodes read it. Its curve says which edition's it is; whether that is the consortium's, a plan asks.
+    /// Parses a key file in any format that nodes accept. The curve determines the key's cryptographic edition, which
+    /// the caller must compare with the consortium's.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the file is malformed or cannot be decrypted, or the curve does not suit `purpose`.
     pub fn read(purpose: KeyPurpose, file: &[u8], passphrase: Option<&[u8]>) -> Result<Self, KeyError> {
         let [standard, sm] = [Cryptography::Standard, Cryptography::Sm].map(|edition| KeyKind::new(purpose, edition));
         let other = |found| KeyError::Curve {
@@ -119,7 +126,8 @@ impl PrivateKey {
         Self::from_scalar(kind, Zeroizing::new(*key.secret())).map_err(|error| KeyError::Malformed(error.to_string()))
     }
 
-    /// [`Self::read`] of the entries of a Secret, with the remedy in its error.
+    /// Parses a key taken from a Kubernetes Secret, like [`Self::read`]. If a passphrase is missing, the error names
+    /// the Secret's entry that should hold it.
     pub fn in_secret(purpose: KeyPurpose, file: &[u8], passphrase: Option<&[u8]>) -> Result<Self, String> {
         Self::read(purpose, file, passphrase).map_err(|error| match error {
             KeyError::Locked => format!("{error}; put it into the Secret's entry {PASSPHRASE}"),
@@ -127,19 +135,19 @@ impl PrivateKey {
         })
     }
 
-    /// The key as PKCS#8 PEM, for a file that only its owner reads.
+    /// Exports the key as unencrypted PKCS#8 PEM. Store the result only where nobody but its owner can read it.
     pub fn to_pem(&self) -> Zeroizing<String> {
-        // The number was checked when this key was made.
+        // This cannot fail: the scalar was validated when the key was created.
         let key = Key::new(curve(self.kind), &*self.secret);
         key.map(|key| key.to_pem()).unwrap_or_default()
     }
 
-    /// Its purpose and curve.
+    /// Returns the key's kind, which gives its purpose and curve.
     pub const fn kind(&self) -> KeyKind {
         self.kind
     }
 
-    /// Its public half.
+    /// Returns the corresponding public key, or the address for an account key.
     pub fn public(&self) -> PublicKey {
         let cryptography = self.kind.cryptography();
         match &self.signing_key {
@@ -149,8 +157,8 @@ impl PrivateKey {
         }
     }
 
-    /// An identity's signature r‖s over a digest, as its edition signs: the same key and digest give the same signature. None for an
-    /// account's key.
+    /// Signs `digest` deterministically with an identity key (P-256 or SM2), and returns `r` followed by `s`. Returns
+    /// `None` for an account or channel key.
     pub fn sign(&self, digest: &B256) -> Option<[u8; 64]> {
         match &self.signing_key {
             SigningKey::Identity(key) => Some(key.sign(digest)),
@@ -158,7 +166,7 @@ impl PrivateKey {
         }
     }
 
-    /// An account's signature over a digest, as its edition signs and as deterministically. None for an identity's key.
+    /// Signs `digest` deterministically with a ledger account key. Returns `None` for any other kind of key.
     pub fn sign_account(&self, digest: &B256) -> Option<AccountSignature> {
         match &self.signing_key {
             SigningKey::Identity(_) | SigningKey::Channel(_) => None,
@@ -166,7 +174,8 @@ impl PrivateKey {
         }
     }
 
-    /// The signer of certificates, requests and lists; none for an account's key.
+    /// Returns a signer for certificates, signing requests and revocation lists, or `None` for an account or channel
+    /// key.
     pub(super) fn signer(&self) -> Option<CertificateSigner> {
         match self.kind {
             KeyKind::P256 => {

@@ -1,5 +1,11 @@
-//! Keys and certificates of both editions: chain → agency → node, sdk, admin, and client authority → listener, sdk, admin. Entropy and
-//! time come in; nothing here reads a clock or a disk, and which edition it is, the keys say.
+//! The consortium's public key infrastructure: keys, certificates, signing requests and revocation lists.
+//!
+//! The chain certificate is the root and signs agency certificates. An agency signs its node, sdk and admin
+//! certificates. An agency's separate client authority, where it has one, signs certificates for RPC listeners,
+//! applications and administrators.
+//!
+//! Both cryptographic editions (standard and SM) are supported, and the keys determine which is used. The caller
+//! supplies entropy and the time; nothing here reads a clock or a disk.
 //!
 //! ```text
 //! entropy ─▶ key ─▶ PrivateKey ──┐            ┌─▶ inspect ─▶ CertificateFacts ─▶ renewal

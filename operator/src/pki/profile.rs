@@ -12,25 +12,25 @@
 use jiff::SignedDuration;
 use serde::{Deserialize, Serialize};
 
-/// The purpose of a certificate, written into its OU.
+/// The purpose of a certificate, which is written into the organisational unit (OU) of its subject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Role {
-    /// The chain certificate.
+    /// The consortium's root certificate, which signs agency certificates.
     Chain,
-    /// An agency certificate.
+    /// An agency's intermediate certificate authority.
     Agency,
     Node,
-    /// An application.
+    /// A client certificate for an application.
     Sdk,
-    /// An administrator of nodes.
+    /// A client certificate for an administrator of nodes.
     Admin,
-    /// An agency's client authority, which signs itself.
+    /// An agency's self-signed certificate authority for RPC listeners and their clients.
     ClientAuthority,
 }
 
 impl Role {
-    /// Every role.
+    /// All certificate roles.
     pub const ALL: [Self; 6] = [
         Self::Chain,
         Self::Agency,
@@ -40,7 +40,7 @@ impl Role {
         Self::ClientAuthority,
     ];
 
-    /// The text of the OU.
+    /// Returns the role's name as written in a certificate's organisational unit (OU).
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Chain => "chain",
@@ -52,18 +52,18 @@ impl Role {
         }
     }
 
-    /// The role an OU names.
+    /// Parses a role from a certificate's organisational unit (OU). Returns `None` for an unknown name.
     pub fn from_unit(unit: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|role| role.as_str() == unit)
     }
 
-    /// Whether certificates of this role sign others.
+    /// Returns whether certificates with this role are certificate authorities.
     pub const fn is_ca(self) -> bool {
         matches!(self, Self::Chain | Self::Agency | Self::ClientAuthority)
     }
 
-    /// How long certificates of this role hold unless a manifest says otherwise: the chain's ten years, other authorities' five, one
-    /// year.
+    /// Returns the default lifetime of a certificate with this role: ten years for the root, five for other authorities
+    /// and one for leaf certificates.
     pub const fn validity(self) -> SignedDuration {
         match self {
             Self::Chain => SignedDuration::from_hours(10 * 365 * 24),
@@ -76,10 +76,11 @@ impl Role {
 /// The contents of a certificate other than its key, serial and dates.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Profile {
-    /// The role: OU, CA or not, usages.
+    /// The certificate's role, which determines its organisational unit, basic constraints and key usages.
     pub role: Role,
-    /// The organisation: the consortium's name.
+    /// The subject's organisation (O), which is the consortium's name.
     pub organization: String,
-    /// Of an agency: its governance account, so that the chain key's signature covers it.
+    /// For an agency's certificate, the account with which the agency votes. It is included so that the root's
+    /// signature covers it.
     pub governance_account: Option<althing_types::Address>,
 }

@@ -1,14 +1,15 @@
-//! When a certificate is renewed: leaves at two thirds of their life, authorities at half, each a little later by a jitter, so
-//! that a consortium's certificates do not all turn over in one minute. Renewal keeps the key.
+//! Decides when a certificate is renewed: a leaf after two thirds of its lifetime, and an authority after half. A
+//! jitter is added so that a consortium's certificates are not all renewed at once. Renewal keeps the key.
 
 use jiff::{SignedDuration, Timestamp};
 
 use super::inspect::CertificateFacts;
 
-/// The jitter is at most this part of the life.
+/// The divisor that bounds the renewal jitter: at most 1/24 of the certificate's lifetime.
 const JITTER_PART: i64 = 24;
 
-/// The moment from which a certificate is to be renewed. `seed` spreads certificates; the same seed gives the same moment.
+/// Returns the time at which a certificate becomes due for renewal. `seed` determines the jitter, so the same seed
+/// gives the same time.
 pub fn moment(facts: &CertificateFacts, seed: u64) -> Timestamp {
     let life = facts
         .not_after
@@ -21,7 +22,8 @@ pub fn moment(facts: &CertificateFacts, seed: u64) -> Timestamp {
     facts.not_before.checked_add(wait).unwrap_or(facts.not_after)
 }
 
-/// The seed of a certificate: its fingerprint, which nobody chooses.
+/// Returns the seed for a certificate's renewal jitter: the first 64 bits of its fingerprint, which are effectively
+/// random.
 pub fn seed(facts: &CertificateFacts) -> u64 {
     facts
         .fingerprint
@@ -30,7 +32,7 @@ pub fn seed(facts: &CertificateFacts) -> u64 {
         .unwrap_or(0)
 }
 
-/// Whether the certificate is due for renewal.
+/// Returns whether the certificate is due for renewal at `now`.
 pub fn is_due(facts: &CertificateFacts, now: Timestamp) -> bool {
     now >= moment(facts, seed(facts))
 }

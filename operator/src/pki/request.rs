@@ -1,7 +1,8 @@
-//! Certificate signing requests: for an agency whose chain key is elsewhere.
+//! Creates and verifies certificate signing requests. An agency needs one when the consortium's root key is held by a
+//! registrar in another namespace.
 //!
-//! The request carries the agency's governance account, so that the registrar's signature covers it and the account in a bundle cannot be
-//! swapped (spec/governance.md 3).
+//! The request carries the agency's governance account, so that the registrar's signature covers it and the account in
+//! a bundle cannot be swapped (spec/governance.md 3).
 
 use althing_crypto::verify_signed;
 use althing_types::genesis::Cryptography;
@@ -19,54 +20,56 @@ use super::signer::DerSignature;
 use super::x509::{Contents, GOVERNANCE_URI, name, to_pem};
 use crate::plan::{PublicKey, RequestOrder};
 
-/// Bytes a request may have in PEM.
+/// The maximum size of a certificate signing request in PEM, in bytes.
 pub const REQUEST_BYTES_MAX: usize = 16 * 1024;
 
-/// Why a request cannot be made or is not accepted.
+/// The reason why a certificate signing request cannot be created or is rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RequestError {
-    /// The key is an account's, or a name cannot be encoded.
+    /// The request cannot be created, because this kind of key cannot sign it or a name cannot be encoded.
     #[error("the request cannot be made: {0}")]
     Make(String),
-    /// Not one PEM block with a request.
+    /// The input is too large or is not a certificate signing request in PEM.
     #[error("not a certificate signing request in PEM: {0}")]
     Malformed(String),
-    /// Its signature is not by its own key.
+    /// The request is not signed by the key that it contains.
     #[error("the request is not signed by the key it names")]
     Signature,
-    /// It lacks or repeats something.
+    /// The request's common name, key or governance account is missing, repeated or unsupported.
     #[error("the request's {field} is {found}; accepted: {accepted}")]
     Content {
-        /// Which part.
+        /// The name of the invalid part of the request.
         field: &'static str,
         found: String,
         accepted: &'static str,
     },
 }
 
-/// A request that was verified.
+/// The contents of an agency's certificate signing request whose signature has been verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
-    /// The agency's name in it.
+    /// The subject's common name, which names the agency.
     pub common_name: String,
-    /// The agency's key.
+    /// The agency's public key.
     pub public_key: NodeId,
-    /// The edition whose identities have such keys.
+    /// The cryptographic edition of the key: standard for P-256, SM for SM2.
     pub cryptography: Cryptography,
-    /// Its account on the chain.
+    /// The account with which the agency votes.
     pub governance_account: Address,
-    /// SHA-256 of its DER, 64 hex digits: what the registrar's `admit` names.
+    /// The SHA-256 hash of the request's DER encoding, as 64 hex digits. The registrar approves the request by listing
+    /// it in `spec.registrar.admit`.
     pub fingerprint: String,
 }
 
 impl Request {
-    /// The agency's key, with its edition.
+    /// Returns the agency's public key, tagged with its cryptographic edition.
     pub const fn key(&self) -> PublicKey {
         PublicKey::Identity(self.cryptography, self.public_key)
     }
 }
 
-/// Makes a request, signed by the agency's key. Returns PEM.
+/// Creates a certificate signing request signed by the agency's `key`, and returns it in PEM. Fails if this kind of key
+/// cannot sign requests or a name cannot be encoded.
 pub fn make(order: &RequestOrder, key: &PrivateKey) -> Result<String, RequestError> {
     let signer = key
         .signer()
@@ -93,7 +96,12 @@ pub fn make(order: &RequestOrder, key: &PrivateKey) -> Result<String, RequestErr
     make().map_err(|error| RequestError::Make(error.to_string()))
 }
 
-/// Reads and verifies a request.
+/// Parses a certificate signing request from PEM and verifies its signature.
+///
+/// # Errors
+///
+/// Fails unless the request is well formed, is signed by its own P-256 or SM2 key, and has exactly one common name and
+/// one governance account.
 pub fn verify(text: &str) -> Result<Request, RequestError> {
     if text.len() > REQUEST_BYTES_MAX {
         return Err(RequestError::Malformed(format!(
@@ -156,7 +164,8 @@ fn governance_account(request: &X509CertificationRequest<'_>) -> Result<Address,
     }
 }
 
-/// The account an alternative name carries.
+/// Extracts the governance account from a subject alternative name of the form `urn:althing:governance:0x…`. Returns
+/// `None` for any other name.
 pub(super) fn account_of(name: &GeneralName<'_>) -> Option<Address> {
     match name {
         GeneralName::URI(uri) => uri.strip_prefix(GOVERNANCE_URI)?.parse().ok(),

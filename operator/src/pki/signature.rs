@@ -1,17 +1,19 @@
-//! Signatures of identities over messages, such as attestations: hashed and signed as the key's edition does it, so that no digest of one
-//! edition is under a signature of the other.
+//! Signs and verifies messages, such as attestations, with identity keys. The key's cryptographic edition selects both
+//! the hash function and the signature scheme, so that the two editions are never mixed.
 
 use super::PrivateKey;
 use crate::plan::PublicKey;
 use crate::suite;
 
-/// An identity's signature r‖s over a message; none by an account, which signs transactions only.
+/// Hashes and signs `message`, and returns `r` followed by `s`. Returns `None` unless `key` is an identity key; account
+/// keys sign only transactions.
 pub fn sign(key: &PrivateKey, message: &[u8]) -> Option<[u8; 64]> {
     let hash = suite::of(key.kind().cryptography()).hash_fn();
     key.sign(&hash(message))
 }
 
-/// Whether an identity signed this message.
+/// Returns whether `signature` is a valid signature of `message` by the identity key `key`. It is false for other kinds
+/// of key.
 pub fn verify(key: &PublicKey, message: &[u8], signature: &[u8]) -> bool {
     let PublicKey::Identity(cryptography, id) = key else {
         return false;

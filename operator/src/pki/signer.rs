@@ -1,4 +1,4 @@
-//! Keys as X.509 sees them, in both editions: what signs, and what is signed over.
+//! Adapts the signing keys and public keys of both cryptographic editions to the traits that the X.509 builders need.
 
 use althing_types::NodeId;
 use althing_types::genesis::Cryptography;
@@ -11,17 +11,18 @@ use x509_cert::spki::{
 
 use crate::plan::PublicKey;
 
-/// A SubjectPublicKeyInfo of secp256k1 has a fixed shape (RFC 5480): this, then X‖Y.
+/// The fixed DER prefix of a secp256k1 `SubjectPublicKeyInfo` (RFC 5480). The key's X and Y coordinates follow it.
 pub(super) const SECP256K1_INFO_HEAD: [u8; 24] =
     alloy_primitives::hex!("3056301006072a8648ce3d020106052b8104000a03420004");
 
-/// An identity's key as certificates are signed with it: deterministic (RFC 6979), so that no randomness is needed here.
+/// A P-256 or SM2 private key that signs certificates. Signing is deterministic (RFC 6979), so it needs no randomness.
 pub(super) enum CertificateSigner {
     P256(p256::ecdsa::SigningKey),
     Sm2(sm2::dsa::SigningKey),
 }
 
-/// A signature as certificates carry it: SEQUENCE { r, s } in DER. The crates' own bit strings differ, that of `sm2` is r‖s.
+/// A signature in the encoding that X.509 requires: `SEQUENCE { r, s }` in DER. This type is needed because the `sm2`
+/// crate would encode it as `r` followed by `s`.
 pub(super) struct DerSignature(Vec<u8>);
 
 impl Signer<DerSignature> for CertificateSigner {
@@ -69,17 +70,18 @@ impl Keypair for CertificateSigner {
     }
 }
 
-/// The public half of an identity, as certificates hold it.
+/// A public key that can be encoded into a certificate.
 #[derive(Clone)]
 pub(super) enum VerifyingKey {
     P256(p256::ecdsa::VerifyingKey),
     Sm2(sm2::PublicKey),
-    /// The point X‖Y of a channel's key.
+    /// The X and Y coordinates of a secp256k1 key for FISCO's channel protocol.
     Secp256k1(NodeId),
 }
 
 impl VerifyingKey {
-    /// None when the point is not on the curve, or the key is an account's.
+    /// Converts `key` for use in a certificate. Returns `None` for an account key, or a P-256 or SM2 point that is not
+    /// on its curve.
     pub(super) fn of(key: &PublicKey) -> Option<Self> {
         let (cryptography, id) = match key {
             PublicKey::Identity(cryptography, id) => (cryptography, id),

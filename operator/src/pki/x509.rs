@@ -1,5 +1,5 @@
-//! Names, extensions and moments of certificates and requests, in the order and with the criticality they always had here: an edition
-//! changes keys and signatures only.
+//! Encodes the names, extensions and dates of certificates and signing requests. Their order and criticality are the
+//! same in both cryptographic editions, which differ only in keys and signatures.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -28,12 +28,13 @@ use x509_cert::time::Time;
 
 use super::profile::{Profile, Role};
 
-/// The URI under which an agency's certificate and request name its governance account, before the `0x…` address.
+/// The prefix of the URI that states an agency's governance account in its certificate and signing request. The `0x…`
+/// address follows it.
 pub(super) const GOVERNANCE_URI: &str = "urn:althing:governance:";
-/// Bytes of a key identifier (RFC 7093, method 1).
+/// The length of an X.509 key identifier, in bytes (RFC 7093, method 1).
 const KEY_IDENTIFIER_BYTES: usize = 20;
 
-/// CN, O and OU, each of its own.
+/// Builds a distinguished name with three separate components: common name, organisation and organisational unit.
 pub(super) fn name(profile: &Profile, common_name: &str) -> der::Result<Name> {
     let parts = [
         (COMMON_NAME, common_name),
@@ -50,7 +51,7 @@ pub(super) fn name(profile: &Profile, common_name: &str) -> der::Result<Name> {
     Name::from_der(&sequence.to_der()?)
 }
 
-/// A moment; none before 1970 or after the year 9999.
+/// Converts a timestamp to an X.509 time. Returns `None` before 1970 or after the year 9999.
 pub(super) fn moment(at: Timestamp) -> Option<Time> {
     let seconds = u64::try_from(at.as_second()).ok()?;
     DateTime::from_unix_duration(Duration::from_secs(seconds))
@@ -58,7 +59,7 @@ pub(super) fn moment(at: Timestamp) -> Option<Time> {
         .map(Time::from)
 }
 
-/// The identifier of a key: the begin of SHA-256 over its SubjectPublicKeyInfo.
+/// Computes a key identifier: the first 20 bytes of the SHA-256 hash of the key's `SubjectPublicKeyInfo`.
 pub(super) fn key_identifier(key: SubjectPublicKeyInfoRef<'_>) -> der::Result<OctetString> {
     let hash = digest(&SHA256, &key.to_der()?);
     OctetString::new(hash.as_ref().get(..KEY_IDENTIFIER_BYTES).unwrap_or_default())
@@ -71,26 +72,28 @@ pub(super) struct Contents<'a> {
 }
 
 impl Contents<'_> {
-    /// DNS names and the governance account, where there are any.
+    /// Returns the subject alternative name extension with the host names and the governance account, or `None` if
+    /// there are none.
     pub(super) fn names(&self) -> der::Result<Option<Extension>> {
         let names = self.alternative_names()?;
         let is_given = !names.is_empty();
         is_given.then(|| extension(false, &SubjectAltName(names))).transpose()
     }
 
-    /// The key usage extension, marked critical.
+    /// Returns the key usage extension, marked critical.
     pub(super) fn usage(&self) -> der::Result<Extension> {
         extension(true, &KeyUsage(self.key_usages()))
     }
 
-    /// The TLS roles of the certificate; an authority has none.
+    /// Returns the extended key usage extension (TLS server, client or both), or `None` for a certificate authority.
     fn side(&self) -> der::Result<Option<Extension>> {
         let sides = self.extended_usages();
         let is_given = !sides.is_empty();
         is_given.then(|| extension(false, &ExtendedKeyUsage(sides))).transpose()
     }
 
-    /// Whether it is an authority's.
+    /// Returns the basic constraints extension, which states whether the subject is a certificate authority and limits
+    /// its path length.
     pub(super) fn constraints(&self) -> der::Result<Extension> {
         let path_len_constraint = match self.profile.role {
             Role::Chain => Some(1),
@@ -138,10 +141,11 @@ impl Contents<'_> {
     }
 }
 
-/// The begin and the end of a certificate's extensions are about keys, which only the builder knows.
+/// Supplies a certificate's names and extensions to the X.509 builder. It adds the key identifier extensions, one of
+/// which needs the key that the builder passes in.
 pub(super) struct CertificateContents<'a> {
     pub(super) subject: Name,
-    /// The issuer's name and the identifier of its key; none when the subject signs itself.
+    /// The issuer's distinguished name and key identifier, or `None` for a self-signed certificate.
     pub(super) issuer: Option<(Name, OctetString)>,
     pub(super) contents: Contents<'a>,
 }
@@ -183,7 +187,7 @@ pub(super) fn extension<E: der::Encode + der::oid::AssociatedOid>(critical: bool
     (critical, value).to_extension(&Name::default(), &[])
 }
 
-/// In PEM.
+/// Encodes a certificate, signing request or revocation list as PEM with Unix line endings.
 pub(super) fn to_pem(object: &impl EncodePem) -> der::Result<String> {
     object.to_pem(LineEnding::LF)
 }

@@ -20,90 +20,90 @@ pub use self::reason::Reason;
 use crate::governance::Change;
 use crate::name::{self, AgencyName, GroupName, NodeName};
 
-/// The types of conditions.
+/// The types of Kubernetes condition that the operator reports on its objects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum ConditionType {
-    /// This namespace's part is done.
+    /// The object is usable as far as this namespace is responsible. It may still be waiting for other namespaces.
     Ready,
-    /// Work is under way or waits for something that is not there yet.
+    /// The operator is working on the object, or is waiting for a dependency that does not exist yet.
     Reconciling,
-    /// This object's own spec must change.
+    /// The operator cannot make progress until a person acts, usually by changing the object's spec.
     Stalled,
-    /// Every certificate of the object is within its dates.
+    /// Every certificate of the object is within its validity period.
     CertificatesValid,
-    /// One more failure stops the group.
+    /// One more failure would cost the group its quorum.
     QuorumAtRisk,
-    /// The chain agrees with the manifests; of a node: in sync and connected.
+    /// For a Group, the chain agrees with the manifests. For a Node, it is in sync and connected.
     InSync,
     /// A node works, and is to be restarted when the disruption rules allow it.
     RestartPending,
-    /// A certificate comes to its end, and only a person can bring the next one.
+    /// A certificate is nearing expiry, and a person must supply its replacement.
     RenewalNeeded,
-    /// A group has removed an own node against its manifest. The condition is absent otherwise.
+    /// A group has removed a local node although the manifest declares it a member. The condition is absent otherwise.
     VotedOut,
-    /// An own node holds two certified blocks of one height. The condition is absent otherwise.
+    /// A local node has two different certified blocks at the same height. The condition is absent otherwise.
     Forked,
     /// An account of a group's genesis has a published private key. The condition is absent otherwise.
     WellKnownKey,
-    /// A bridge's agent reports a fault of others, which does not stop it. The condition is absent otherwise.
+    /// A bridge's agent reports a fault outside itself that does not stop its work. The condition is absent otherwise.
     Disturbed,
     /// The object's nodes are stopped on request; false while one has yet to stop. The condition is absent without such a request.
     Suspended,
-    /// A node's container keeps ending, even if it runs at this moment. The condition is absent otherwise.
+    /// A node's container exits repeatedly, even if it is running at the moment. The condition is absent otherwise.
     CrashLoop,
 }
 
 /// Whether a condition holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum ConditionStatus {
-    /// It does.
+    /// The condition holds.
     True,
-    /// It does not.
+    /// The condition does not hold.
     False,
-    /// It is not known.
+    /// The operator cannot tell whether the condition holds.
     Unknown,
 }
 
-/// One condition of one object.
+/// A Kubernetes-style condition in an object's status.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Condition {
     #[serde(rename = "type")]
     pub kind: ConditionType,
-    /// Whether it holds.
+    /// Whether the condition is true, false or unknown.
     pub status: ConditionStatus,
-    /// Why, for machines.
+    /// The machine-readable reason for the condition's status.
     pub reason: Reason,
-    /// Why, for people; with what would change it.
+    /// A human-readable explanation of the status, including what would change it.
     pub message: String,
-    /// The generation of the spec it was computed from.
+    /// The generation of the spec from which the condition was computed.
     pub observed_generation: Option<i64>,
-    /// When the status last moved.
+    /// The time at which the condition's `status` last changed.
     pub last_transition_time: Timestamp,
 }
 
 /// Whether an object is ready, and the reason if it is not.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub enum Progress {
-    /// This namespace's part is done.
+    /// All work on the object that this namespace is responsible for is done.
     Ready,
-    /// It will go on by itself.
+    /// The object is not ready yet, but reconciliation continues without intervention.
     Reconciling(Obstacle),
-    /// The spec, or a lost key, needs a person.
+    /// Reconciliation cannot continue until a person acts, for example by fixing the spec or restoring a lost key.
     Stalled(Obstacle),
 }
 
-/// One thing in the way.
+/// The reason why an object is not ready, as a code and a message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Obstacle {
-    /// For machines.
+    /// The machine-readable reason why the object is not ready.
     pub reason: Reason,
-    /// For people: where, what was found, what is accepted, what to do.
+    /// A human-readable explanation: where the problem is, what was found, what is accepted and what to do.
     pub message: String,
 }
 
 impl Obstacle {
-    /// A message above 2 KiB loses its middle.
+    /// Creates an obstacle. A message longer than 2 KiB is shortened by cutting out its middle.
     pub fn new(reason: Reason, message: impl Into<String>) -> Self {
         Self {
             reason,
@@ -112,7 +112,8 @@ impl Obstacle {
     }
 }
 
-/// Keeps the first entries of a list for a status. Its length would otherwise be a product of several manifests' lists.
+/// Returns the first eight entries as strings, followed by "and N more" if there are others. This bounds status
+/// messages, whose length could otherwise be the product of several manifests' list lengths.
 pub fn abridge_list(entries: impl ExactSizeIterator<Item = impl ToString>) -> Vec<String> {
     const ENTRIES_MAX: usize = 8;
     let rest = (entries.len() > ENTRIES_MAX).then(|| format!("and {} more", entries.len() - ENTRIES_MAX));
@@ -123,7 +124,8 @@ pub fn abridge_list(entries: impl ExactSizeIterator<Item = impl ToString>) -> Ve
         .collect()
 }
 
-/// Messages quote manifests, and every dependent object repeats them. The beginning names the field, and the end the remedy.
+/// Shortens a message to at most `MESSAGE_BYTES_MAX` by cutting out its middle, since the start names the field and the
+/// end gives the remedy. The limit is needed because messages quote manifests, and every dependent object repeats them.
 pub(crate) fn abridge(mut message: String) -> String {
     const KEPT_BYTES: usize = MESSAGE_BYTES_MAX / 2 - 8;
     if message.len() > MESSAGE_BYTES_MAX {
@@ -134,20 +136,20 @@ pub(crate) fn abridge(mut message: String) -> String {
     message
 }
 
-/// A condition before its transition time is known.
+/// A newly computed condition that does not yet have a transition time or an observed generation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConditionUpdate {
-    /// Which condition.
+    /// The type of the condition to set.
     pub kind: ConditionType,
-    /// Whether it holds.
+    /// Whether the condition is true, false or unknown.
     pub status: ConditionStatus,
     pub reason: Reason,
-    /// Why, in words.
+    /// A human-readable explanation of the condition's status.
     pub message: String,
 }
 
 impl ConditionUpdate {
-    /// A finding.
+    /// Creates a condition update, shortening a message longer than 2 KiB.
     pub fn new(kind: ConditionType, status: ConditionStatus, reason: Reason, message: impl Into<String>) -> Self {
         Self {
             kind,
@@ -158,7 +160,8 @@ impl ConditionUpdate {
     }
 }
 
-/// The three conditions every object has.
+/// Converts an object's progress into its `Ready`, `Reconciling` and `Stalled` conditions, exactly one of which is
+/// true.
 pub fn progress_conditions(progress: &Progress) -> [ConditionUpdate; 3] {
     use ConditionStatus::{False, True};
     use ConditionType::{Ready, Reconciling, Stalled};
@@ -183,7 +186,8 @@ pub fn progress_conditions(progress: &Progress) -> [ConditionUpdate; 3] {
     ]
 }
 
-/// Turns findings into conditions: `lastTransitionTime` moves only when the status does.
+/// Converts `updates` into conditions sorted by type. A condition keeps its `lastTransitionTime` from `before` unless
+/// its status has changed.
 pub fn conditions(
     updates: &[ConditionUpdate],
     before: &[Condition],
@@ -215,17 +219,18 @@ pub fn conditions(
 #[serde(rename_all = "camelCase")]
 pub struct ObjectStatus {
     pub object: ObjectRef,
-    /// Its conditions, in the order of [`ConditionType`].
+    /// The object's conditions, in the order of [`ConditionType`].
     pub conditions: Vec<Condition>,
     /// The status fields other than conditions.
     pub facts: StatusFacts,
 }
 
-/// The longest message of a condition.
+/// The maximum length of a condition's message, in bytes.
 const MESSAGE_BYTES_MAX: usize = 2048;
 
 impl ObjectStatus {
-    /// Adds to `Ready` a note about a part of the manifest that is not in force. The note does not change whether it is true.
+    /// Adds a note to the message of the `Ready` condition about a part of the manifest that is not in force. The
+    /// condition's status does not change.
     pub fn add_note(&mut self, note: &str) {
         match self.conditions.iter_mut().find(|it| it.kind == ConditionType::Ready) {
             Some(ready) if ready.reason == Reason::Done => {
@@ -236,18 +241,19 @@ impl ObjectStatus {
         }
     }
 
-    /// The notes of an object that is ready; those of another are a part of its obstacle.
+    /// Returns the notes about parts of a ready object's manifest that are not in force, if any. For an object that is
+    /// not ready, the notes are part of the `Ready` message and this returns `None`.
     pub fn notes(&self) -> Option<&str> {
         let ready = self.condition(ConditionType::Ready)?;
         (ready.reason == Reason::PartlyApplied).then_some(ready.message.as_str())
     }
 
-    /// The condition of this type.
+    /// Returns the condition of type `kind`, if the object has one.
     pub fn condition(&self, kind: ConditionType) -> Option<&Condition> {
         self.conditions.iter().find(|condition| condition.kind == kind)
     }
 
-    /// Whether the condition of this type holds.
+    /// Returns whether the condition of type `kind` is present and true.
     pub fn is(&self, kind: ConditionType) -> bool {
         self.condition(kind)
             .is_some_and(|condition| condition.status == ConditionStatus::True)
@@ -256,7 +262,7 @@ impl ObjectStatus {
 
 macro_rules! object_ref {
     ($($kind:ident, $status:ident, $name:ident, $field:ident, $role:literal;)*) => {
-        /// One object of one namespace.
+        /// Identifies an object within a namespace by its kind and name.
         #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         #[serde(rename_all = "camelCase")]
         pub enum ObjectRef {
@@ -264,13 +270,14 @@ macro_rules! object_ref {
         }
 
         impl ObjectRef {
-            /// The object of a kind and a name; none if that is no name.
+            /// Creates a reference to an object. Returns `None` if `name` is not a valid name for `kind`.
             pub fn of(kind: Kind, name: &str) -> Option<Self> {
                 match kind {
                     $(Kind::$kind => name::$name::new(name).ok().map(Self::$kind),)*
                 }
             }
 
+            /// Returns the object's name, without its kind.
             pub fn name(&self) -> &str {
                 match self {
                     $(Self::$kind(name) => name.as_str(),)*
@@ -290,138 +297,149 @@ macro_rules! object_ref {
 althing_crds::kinds!(object_ref);
 
 impl ObjectRef {
-    /// The object of a kind, as manifests write it, and a name; none where there is no such kind or it is no name.
+    /// Creates a reference from a kind as spelt in manifests, such as `Node`, and a name. Returns `None` if the kind is
+    /// unknown or the name is invalid.
     pub fn new(kind: &str, name: &str) -> Option<Self> {
         Self::of(Kind::named(kind)?, name)
     }
 
-    /// Its kind, as manifests write it.
+    /// Returns the object's kind as spelt in manifests, such as `Node`.
     pub fn kind(&self) -> &'static str {
         Kind::from(self).as_str()
     }
 }
 
 impl std::fmt::Display for ObjectRef {
-    /// `Kind/name`.
+    /// Formats the reference as `Kind/name`.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{}/{}", self.kind(), self.name())
     }
 }
 
-/// Public facts of an object. No private key is ever among them (spec/safety.md 3).
+/// The status fields of all manifest kinds, other than conditions. Each kind uses a subset. They never include a
+/// private key (spec/safety.md 3).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct StatusFacts {
-    /// Node: its identity. Kept once known: another key under the same name is refused.
+    /// A Node's nodeID. It is kept once known, so that another key under the same name is refused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node_id: Option<NodeId>,
-    /// Node: the image or program that it runs, or ran last.
+    /// The image or program that a Node runs, or last ran.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image: Option<String>,
-    /// Node: the one before its last upgrade.
+    /// The image or program that a Node ran before its last upgrade.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous_image: Option<String>,
-    /// Node: where its ledgers are. Kept while it does not answer.
+    /// Whether a Node's ledgers are in an external database, or moving into or out of one. The value is kept while the
+    /// node does not answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<NodeStoreStatus>,
-    /// Node: the time of its groups' oldest last good backup. Kept while it does not answer.
+    /// The time of a Node's last successful backup, taking the oldest among its groups. The value is kept while the
+    /// node does not answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_backup_time: Option<Timestamp>,
-    /// Agency: its account. Kept once known.
+    /// The account with which an Agency votes. It is kept once known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub governance_account: Option<Address>,
-    /// Consortium, Agency: the certificate that signs now; Node: its certificate, of somebody else's node as it was accepted
-    /// last; in PEM.
+    /// The object's certificate in PEM. For a Consortium or Agency, it is the one that currently signs. For an external
+    /// Node, it is the one last accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<String>,
-    /// Consortium: SHA-256 of that certificate.
+    /// The SHA-256 fingerprint of a Consortium's current chain (root) certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fingerprint: Option<String>,
-    /// Consortium: every trusted chain certificate, in PEM. Output only: trust is never read from a status.
+    /// All chain (root) certificates that a Consortium trusts, in PEM. This is output only: trust is never read from a
+    /// status.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub trusted: Vec<String>,
-    /// Consortium: the registrar's list, signed.
+    /// A Consortium's revocation list, signed by the registrar.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revocations: Option<Revocations>,
-    /// Consortium, Agency, Node: the end of the certificate; of several, the first end.
+    /// The expiry time of the certificate of a Consortium, Agency or Node. With several certificates, it is the
+    /// earliest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_not_after: Option<Timestamp>,
-    /// Agency, Node: own, the signature over its public facts as they are; somebody else's, the newest that was accepted.
+    /// The agency's signature over the public facts of an Agency or Node. For a local object it covers the current
+    /// facts; for an external one it is the newest accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attestation: Option<Attestation>,
-    /// Agency, Node: where the facts in force came from.
+    /// Whether the public facts in use for an Agency or Node came from its manifest or from a bundle gossiped by peers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<FactSource>,
-    /// Agency: the number of its newest travelling bundle.
+    /// The sequence number of an Agency's newest gossiped bundle.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bundle: Option<i64>,
-    /// Agency of a partner: its requests, where its facts came from peers.
+    /// The governance changes that an external Agency requests, if its facts came from a gossiped bundle.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub asks: Vec<SignedWishes>,
-    /// Consortium: the agencies with a stored bundle and no manifest.
+    /// The agencies of a Consortium for which a bundle is stored but no manifest exists.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unknown_agencies: Vec<String>,
-    /// Agency: own, what its running nodes trust and show.
+    /// For a local Agency, hashes of the root certificates that its running nodes trust and of the agency certificate
+    /// that they present.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<AgencyTrust>,
-    /// Agency: own, the certificate of its client authority in PEM, where it has one: what clients trust its nodes' listeners by.
+    /// The certificate of a local Agency's client authority in PEM, if it has one. Clients use it to verify the nodes'
+    /// RPC listeners.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_authority: Option<String>,
-    /// Node: where others dial it; of somebody else's node as it was accepted last.
+    /// The address at which peers connect to a Node. For an external Node, it is the one last accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
-    /// Group: the own agencies' signatures over the genesis hash.
+    /// Each local agency's signature over a Group's genesis hash.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub attestations: BTreeMap<AgencyName, Attestation>,
-    /// The checkpoints that those attestations cover.
+    /// For a Group, the checkpoint that each local agency has signed together with the genesis hash in `attestations`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub checkpoints: BTreeMap<AgencyName, String>,
-    /// Group: what own agencies without a seat ask for, signed.
+    /// For a Group, the signed change requests of local agencies that have no committee seat.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub wishes: BTreeMap<AgencyName, SignedWishes>,
-    /// Agency: what the registrar is to sign, in PEM.
+    /// An Agency's certificate signing request for the registrar, in PEM.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_signing_request: Option<String>,
-    /// Agency: SHA-256 of the request.
+    /// The SHA-256 fingerprint of an Agency's certificate signing request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub csr_fingerprint: Option<String>,
-    /// Group: the hash of the canonical genesis document.
+    /// The hash of a Group's canonical genesis document.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub genesis_hash: Option<B256>,
-    /// Group: the sealers.
+    /// The nodeIDs of a Group's sealers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sealers: Vec<NodeId>,
-    /// Group: the observers this namespace knows of.
+    /// The nodeIDs of a Group's observers, as far as this namespace knows them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub observers: Vec<NodeId>,
-    /// Group: the own nodes that it has removed against the manifest.
+    /// The local nodes that a Group has removed although the manifest declares them members.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub voted_out: Vec<NodeName>,
-    /// Agency of a partner: the newest accepted sequence of each of its Nodes, also of deleted ones.
+    /// For an external Agency, the highest accepted attestation sequence number of each of its Nodes, including deleted
+    /// ones.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub node_sequences: BTreeMap<String, i64>,
-    /// Group: the agencies or accounts that voted for those removals.
+    /// The agencies or accounts that voted to remove the local nodes in `voted_out` from a Group.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub voted_out_by: Vec<String>,
-    /// Group: whether it has had an archive node.
+    /// Whether a Group has ever had an archive node.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub had_archive_node: bool,
-    /// Group: how many sealers may fail.
+    /// The number of a Group's sealers that can fail without stopping it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults_tolerated: Option<u32>,
-    /// Group: the permissions in force.
+    /// The read, send and deploy permissions in force in a Group.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub permissions: Vec<PermissionStatus>,
-    /// Group: the changes that are open on the chain, or declared and not so.
+    /// A Group's governance changes: those open on the chain, and those declared but not open.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<Change>,
-    /// Node: the groups it takes part in.
+    /// The groups in which a Node takes part.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<GroupName>,
-    /// Node: the identifier of the rule that blocks its restart or eviction.
+    /// The identifier of the disruption rule that blocks a Node's restart or eviction.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocked_by: Option<String>,
-    /// Bridge: the accounts of its signers, and the state of the own agents. An own account is kept once known.
+    /// The accounts of a Bridge's signers, and the state of its local agents. A local agent's account is kept once
+    /// known.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub signers: Vec<BridgeSignerStatus>,
 }

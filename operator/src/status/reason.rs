@@ -2,16 +2,17 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Why a condition is what it is: closed, so that it can label a metric.
+/// The machine-readable reason for a condition's status. The set is fixed, so that reasons can be used as metric
+/// labels.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Reason {
-    /// Nothing is left to do.
+    /// The operator has no work left on the object.
     Done,
-    /// Nothing stands in the way.
+    /// Nothing blocks the object's reconciliation.
     NotStalled,
     /// The object is ready, but a part of its manifest is not in force.
     PartlyApplied,
-    /// Steps of the plan are being carried out.
+    /// The operator is applying changes for the object.
     Progressing,
     /// An object this one names does not exist yet.
     ReferenceMissing,
@@ -19,21 +20,21 @@ pub enum Reason {
     DependencyNotReady,
     /// The spec contradicts itself or something immutable.
     InvalidSpec,
-    /// A key that was made once is gone.
+    /// A private key that was generated earlier is missing.
     KeyMissing,
-    /// A key file is not a key.
+    /// A key file cannot be parsed as a usable private key.
     KeyUnreadable,
-    /// A key and what was recorded of it differ.
+    /// A key does not match its certificate or the recorded public key, or another Node already uses it.
     KeyMismatch,
-    /// A certificate is not one of this chain, agency or key.
+    /// A certificate does not belong to the expected root, agency or key.
     CertificateInvalid,
-    /// An attestation is not by its agency's key over these facts.
+    /// The signature over an object's public facts does not verify with its agency's key.
     AttestationInvalid,
-    /// Another agency's facts come without its signature.
+    /// Another agency's public facts lack that agency's signature.
     AttestationMissing,
-    /// A certificate has ended.
+    /// A certificate has expired.
     CertificateExpired,
-    /// All certificates are within their dates.
+    /// All certificates are within their validity periods.
     CertificatesCurrent,
     /// The chain certificate was bought, or its key is elsewhere, so this operator cannot renew it.
     BoughtElsewhere,
@@ -41,118 +42,119 @@ pub enum Reason {
     AwaitingCertificate,
     /// The genesis differs from the pinned hash.
     GenesisHashDiffers,
-    /// Other agencies' copies of the genesis have not been compared yet.
+    /// The genesis has not yet been compared with other agencies' copies.
     GenesisUnconfirmed,
-    /// The partners' signed checkpoints contradict each other, so no own node starts the group.
+    /// Other agencies' signed checkpoints contradict each other, so no local node starts the group.
     CheckpointDisputed,
-    /// The recorded genesis differs from what the manifest says; the record holds.
+    /// The recorded genesis differs from the one that the manifest describes. The recorded genesis stays in force.
     GenesisRecordDiffers,
-    /// The disruption rules make it wait.
+    /// A node needs to be restarted or stopped, but the disruption rules do not allow that yet.
     DisruptionBlocked,
-    /// The new image has ended on a node, so no further node gets it.
+    /// A node has exited while running the new image, so no further node is upgraded.
     UpgradeStopped,
-    /// It is stopped on request, with its data kept.
+    /// The object's nodes are stopped on request, with their data kept.
     Suspended,
-    /// A process does not run.
+    /// A process that should be running is not.
     NotRunning,
-    /// A process runs and is not ready.
+    /// A process is running but is not ready.
     NotInSync,
-    /// In sync and connected.
+    /// The object is in sync with its chain and connected.
     InSync,
-    /// The chain differs from the manifest, which waits for votes or for what a change lacks.
+    /// The chain differs from the manifest, because a declared change is waiting for votes or another precondition.
     ChainDiffers,
     /// The chain has recorded a recovery that `spec.recovery` does not cover.
     RecoveryMissing,
-    /// A sealer is revoked and has not been voted out yet.
+    /// A revocation is delayed because it covers a sealer that has not yet been removed by vote.
     RevocationWaits,
-    /// A new chain certificate does not sign yet, or an old one is still trusted, because nodes have not followed.
+    /// The replacement of the root certificate is waiting for nodes to catch up: the new one does not sign yet, or the
+    /// old one is still trusted.
     RolloverWaits,
-    /// Not asked yet.
+    /// The operator has not yet observed the state that the condition describes.
     NotObserved,
-    /// The group has faults to spare.
+    /// The group can lose at least one more sealer and keep its quorum.
     FaultsTolerated,
-    /// The group has faults to spare, and one machine has more of its sealers than that.
+    /// One machine hosts more of the group's sealers than the group can afford to lose.
     SealersShareMachine,
-    /// All sealers are live, and they are too few to spare one.
+    /// All sealers are live, but the group has too few to tolerate the failure of one.
     NoFaultTolerated,
     /// Some sealers are not live.
     SealersDown,
-    /// No own node runs the group, so that nothing is known of it.
+    /// No local node runs the group, so its state is unknown.
     NotRunHere,
-    /// Fewer sealers are live than must agree: the group makes no block.
+    /// Fewer sealers are live than a quorum needs, so the group makes no blocks.
     NoQuorum,
-    /// Enough sealers are live, transactions wait, and the group makes no block.
+    /// The group is stalled: it makes no blocks although enough sealers are live and transactions are pending.
     Standstill,
     /// Two blocks are certified at one height.
     Forked,
-    /// Anyone can sign for an account of the genesis.
+    /// An account in the genesis has a publicly known private key, so anyone can sign for it.
     WellKnownKey,
-    /// A node runs a group whose ledger does not list it yet.
+    /// A node runs a group whose ledger does not yet list it as a member.
     Joining,
-    /// A vote or a recovery has removed an own node.
+    /// A vote or a recovery has removed a local node from a group.
     VotedOut,
-    /// A node runs a group that no manifest gives it any more.
+    /// A node still runs a group that the manifests no longer assign to it.
     GroupUndeclared,
     /// A group has halted on a node.
     Halted,
-    /// The group has faults to spare, and one store has more of its sealers than that.
+    /// One external database serves more of the group's sealers than the group can afford to lose.
     SealersShareStore,
-    /// A node's ledgers move into a store or out of it.
+    /// A node's ledgers are being moved into or out of an external database.
     Moving,
-    /// A node copies the latest state from its store.
+    /// A node is copying the latest state from its external database.
     TakingOver,
-    /// A node's store does not answer, or is full.
+    /// A node's external database does not answer, or is full.
     StoreUnavailable,
-    /// The credentials, settings or contents of a node's store are not accepted.
+    /// A node cannot use its external database because of the credentials, settings or contents.
     StoreRefused,
-    /// Another process has claimed a node's store.
+    /// Another process has claimed a node's external database.
     Fenced,
     /// A bridge's contracts are not deployed.
     NotDeployed,
-    /// The account of another agency's agent is not known.
+    /// The account of another agency's bridge agent is not yet known.
     AwaitingAccount,
-    /// A group's permissions keep an agent from reading or sending.
+    /// A group's permissions prevent a bridge agent from reading or sending transactions.
     NotPermitted,
-    /// A bridge's locked tokens do not cover their twins.
+    /// A bridge's locked tokens do not cover its wrapped tokens.
     Deficit,
-    /// A chain has taken back final blocks, and the agencies have not compared both sides.
+    /// One of a bridge's chains has lost final blocks, and the agencies have not yet reconciled the two chains.
     Unreconciled,
     /// `spec.contracts` does not lead to this bridge's contracts.
     WrongContracts,
-    /// An agent's endpoints are missing, malformed or of another chain.
+    /// A bridge agent's RPC endpoints are missing or malformed, or serve another chain.
     WrongEndpoints,
-    /// An agent's endpoints do not answer, or contradict each other.
+    /// A bridge agent's RPC endpoints do not answer, or contradict each other.
     EndpointsFail,
-    /// A bridge's contracts do not list an agent.
+    /// A bridge's contracts do not list an agent's account as a validator.
     NotASigner,
-    /// An agent cannot pay for a transaction.
+    /// A bridge agent's account cannot pay for a transaction.
     NoGas,
-    /// A chain refuses an agent's transactions, or a signed transfer.
+    /// A chain refuses a bridge agent's transactions, or a signed transfer.
     TransfersStuck,
     /// A signer of a bridge has published a false signature.
     FalseSignature,
-    /// The image is not there or may not be pulled.
+    /// The container image does not exist or may not be pulled.
     ImageCannotBePulled,
-    /// The volume finds no place.
+    /// The node's volume claim cannot be bound to a volume.
     VolumeCannotBind,
-    /// The volume is being deleted under the node that runs on it.
+    /// The node's volume is being deleted while the node still uses it.
     VolumeDeleted,
-    /// The pod was not admitted.
+    /// Kubernetes refused to admit the pod.
     PodRefused,
     /// A machine cannot start a pod.
     PodCannotStart,
-    /// The container ends again and again.
+    /// The container exits repeatedly.
     ContainerCrashes,
-    /// No machine takes the pod.
+    /// The pod cannot be scheduled on any machine.
     Unschedulable,
-    /// An object of that name is somebody else's.
+    /// A resource that the operator needs to create already exists and has another owner.
     NameTaken,
-    /// An object was not accepted.
+    /// The operator could not write one of the object's Kubernetes resources.
     ApplyRefused,
 }
 
 impl Reason {
-    /// The CamelCase text of the reason, for conditions, events and metric labels.
+    /// Returns the reason's CamelCase name, for conditions, events and metric labels.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Done => "Done",

@@ -20,7 +20,7 @@ pub use read::{read, read_all};
 use crate::manifest::NamespaceManifests;
 use crate::status::{ObjectRef, ObjectStatus};
 
-/// A status to write.
+/// A pending update of one object's status subresource.
 #[derive(Clone, Debug, PartialEq)]
 pub struct StatusWrite {
     pub object: ObjectRef,
@@ -37,7 +37,8 @@ pub fn attach(manifests: &mut NamespaceManifests, statuses: &[ObjectStatus]) {
     }
 }
 
-/// The statuses that say something else than what is written, in the order given. Objects that are gone have none.
+/// Returns an update for each of `statuses` that differs from the stored status, in the given order. Objects that no
+/// longer exist are skipped.
 pub fn outdated(manifests: &NamespaceManifests, statuses: &[ObjectStatus]) -> Vec<StatusWrite> {
     let outdated = statuses.iter().filter(|status| !is_current(manifests, status));
     let write = |status: &ObjectStatus| {
@@ -49,10 +50,11 @@ pub fn outdated(manifests: &NamespaceManifests, statuses: &[ObjectStatus]) -> Ve
     outdated.filter_map(write).collect()
 }
 
-/// Whether the object's status says this already, for the generation it has now.
+/// Returns whether `status` needs no writing: the object already has it for its current generation, or no longer
+/// exists.
 pub fn is_current(manifests: &NamespaceManifests, status: &ObjectStatus) -> bool {
     manifests.get(&status.object).is_none_or(|object| {
-        // Only the conditions that this operator knows, in the order it writes them: others are somebody else's.
+        // Compare only the condition types that this operator writes, in its order. Others belong to other controllers.
         let mut conditions = object.conditions().to_vec();
         conditions.retain(|condition| read::condition_type(&condition.type_).is_some());
         conditions.sort_by_key(|condition| read::condition_type(&condition.type_));
@@ -60,7 +62,7 @@ pub fn is_current(manifests: &NamespaceManifests, status: &ObjectStatus) -> bool
     })
 }
 
-/// The body for server-side apply of an object's status, computed from this generation of its spec.
+/// Builds the server-side apply body that writes `status`, with `generation` as its `observedGeneration`.
 pub fn status_body(status: &ObjectStatus, generation: Option<i64>) -> Value {
     json!({
         "apiVersion": althing_crds::API_VERSION,

@@ -1,4 +1,5 @@
-//! The status of a kind → [`ObjectStatus`]. Invalid values are skipped, because others may have write access to a status.
+//! Converts the stored status of any manifest kind into an [`ObjectStatus`]. Invalid values are skipped, because others
+//! may have write access to a status.
 
 use std::str::FromStr;
 
@@ -108,7 +109,7 @@ impl From<&BridgeStatus> for StatusFacts {
     }
 }
 
-/// The status written last of an object; none when it has none.
+/// Returns the stored status of `object`, or `None` if the object does not exist or has no status.
 pub fn read(manifests: &NamespaceManifests, object: &ObjectRef) -> Option<ObjectStatus> {
     let found = manifests.get(object)?;
     let mut conditions: Vec<Condition> = found.conditions().iter().filter_map(condition).collect();
@@ -121,7 +122,7 @@ pub fn read(manifests: &NamespaceManifests, object: &ObjectRef) -> Option<Object
     })
 }
 
-/// The statuses written last of all objects that have one.
+/// Returns the stored statuses of all objects that have one.
 pub fn read_all(manifests: &NamespaceManifests) -> Vec<ObjectStatus> {
     let objects = manifests.objects();
     objects.filter_map(|(object, _)| read(manifests, &object)).collect()
@@ -139,7 +140,8 @@ fn agency_wishes(live: &AgencyWishes) -> Option<(AgencyName, SignedWishes)> {
     Some((AgencyName::new(live.agency.as_str()).ok()?, live.wishes.clone()))
 }
 
-/// A change at a stage that is known.
+/// Converts a governance change from a Group's stored status. Returns `None` if its stage is unknown or a vote count is
+/// negative.
 fn change(live: &ChangeStatus) -> Option<Change> {
     Some(Change {
         id: live.id.clone(),
@@ -153,8 +155,8 @@ fn change(live: &ChangeStatus) -> Option<Change> {
     })
 }
 
-/// A condition of a type that is known. A reason that is not known is read as [`Reason::NotObserved`]: since when the
-/// condition holds is worth keeping.
+/// Converts a stored condition, or returns `None` if its type or status is unknown. An unknown reason becomes
+/// [`Reason::NotObserved`], so that the transition time is preserved.
 fn condition(live: &LiveCondition) -> Option<Condition> {
     Some(Condition {
         kind: condition_type(&live.type_)?,
@@ -166,7 +168,7 @@ fn condition(live: &LiveCondition) -> Option<Condition> {
     })
 }
 
-/// The type of a condition; none when it is somebody else's.
+/// Parses a condition type. Returns `None` for a type that this operator does not write.
 pub(super) fn condition_type(text: &str) -> Option<ConditionType> {
     variant(text)
 }

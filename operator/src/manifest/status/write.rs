@@ -1,4 +1,4 @@
-//! [`ObjectStatus`] → the status of a kind.
+//! Converts an [`ObjectStatus`] into the status type of its manifest kind, within the size limits of the CRD schemas.
 
 use althing_crds::v1alpha1::{
     AgencyStatus, AgencyWishes, Attestation, BridgeStatus, ChangeStatus, ConsortiumStatus, GenesisAttestation,
@@ -13,13 +13,13 @@ use crate::governance::Change;
 use crate::name::AgencyName;
 use crate::status::{Condition, ConditionStatus, ObjectRef, ObjectStatus, StatusFacts, abridge};
 
-/// Bytes of a text that the schemas of all kinds accept.
+/// The maximum size of a PEM field that the status schemas accept, in bytes.
 const PEM_BYTES_MAX: usize = 8192;
-/// Members of a group that its schema accepts.
+/// The maximum length of a list of nodes or agencies that a Group's status schema accepts.
 const MEMBERS_MAX: usize = 256;
-/// Changes of a group that its schema accepts.
+/// The maximum number of governance changes that a Group's status schema accepts.
 const CHANGES_MAX: usize = 256;
-/// Groups of a node that its schema accepts.
+/// The maximum number of groups that a Node's status schema accepts.
 const GROUPS_MAX: usize = 1024;
 
 /// Renders the status for the object's kind. Values that the schema would refuse are omitted, so that the rest is accepted.
@@ -33,7 +33,7 @@ pub(super) fn status(status: &ObjectStatus, generation: Option<i64>) -> Value {
             }
         };
     }
-    // Texts, numbers and times: writing them has no failure.
+    // Serialising strings, numbers and times cannot fail.
     althing_crds::kinds!(render).unwrap_or_default()
 }
 
@@ -177,7 +177,7 @@ const fn truth(truth: ConditionStatus) -> &'static str {
     }
 }
 
-/// Kubernetes' times have whole seconds.
+/// Truncates `time` to whole seconds, the precision of Kubernetes timestamps.
 fn seconds(time: Timestamp) -> Timestamp {
     Timestamp::from_second(time.as_second()).unwrap_or(time)
 }

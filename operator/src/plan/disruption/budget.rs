@@ -1,4 +1,7 @@
-//! The budget of one operator: the leases of a namespace whose nodes it sees all by itself.
+//! The disruption budget: the rules that an operator checks within its own namespace before it takes a node down.
+//!
+//! The node's groups must keep their quorum, previously disrupted nodes must be back in sync, and a new image must have
+//! passed its canary period. Coordination with other agencies is added by `lease`.
 
 use jiff::Timestamp;
 
@@ -6,13 +9,14 @@ use super::{DisruptionReason, GroupSnapshot, LeaseDecision, Leases, NamespaceSna
 use crate::name::{GroupName, NodeName};
 use crate::plan::ProcessState;
 
-/// One shared budget for every reason.
+/// Decides from a namespace's state alone whether a node may be taken down. Restarts, drains, suspensions and removals
+/// all share this disruption budget.
 #[derive(Clone, Copy, Debug)]
 pub struct Budget<'a> {
     snapshot: &'a NamespaceSnapshot,
 }
 
-/// One question.
+/// A request to take `node` down for `reason` at the time `now`.
 #[derive(Clone, Copy)]
 struct DisruptionRequest<'a> {
     node: &'a NodeName,
@@ -21,19 +25,23 @@ struct DisruptionRequest<'a> {
 }
 
 impl<'a> Budget<'a> {
-    /// A budget over what was seen.
+    /// Creates a disruption budget for the observed state in `snapshot`.
     pub const fn new(snapshot: &'a NamespaceSnapshot) -> Self {
         Self { snapshot }
     }
 
-    /// The groups the node takes part in.
+    /// Returns the groups in which `node` takes part.
     fn groups_of(&self, node: &'a NodeName) -> impl Iterator<Item = (&'a GroupName, &'a GroupSnapshot)> + use<'a> {
         let groups = self.snapshot.groups.iter();
         groups.filter(move |(_, group)| group.involves(node))
     }
 
-    /// The groups that may miss the node. One that has halted on it, or for all, loses nothing by the restart that may end this.
-    /// Nor does one that it cannot open, by a change that may be the remedy.
+    /// Returns the node's groups that the requested disruption could harm. The following are excluded:
+    ///
+    /// - For a restart after a halt, the groups in which the node is not in sync. They lose nothing, and the restart
+    ///   may end the halt.
+    /// - For a suspension, the groups whose sealers are all suspended.
+    /// - For other restarts, the groups that the node has not been able to open. The change may be the fix.
     fn affected_groups(
         &self,
         request: DisruptionRequest<'a>,
@@ -48,7 +56,8 @@ impl<'a> Budget<'a> {
         })
     }
 
-    /// A group that tolerates no fault makes no block while a sealer is down, so it requires an announced pause.
+    /// Refuses to disrupt a sealer of a group that tolerates no fault, unless `spec.local.pauseUntil` allows a pause.
+    /// Such a group makes no blocks while a sealer is down. Returns the violated rule and a message, or `None`.
     fn announced_pause_only(&self, request: DisruptionRequest<'a>) -> Option<(Rule, String)> {
         let DisruptionRequest { node, now, .. } = request;
         let tolerates_nothing = |group: &GroupSnapshot| group.sealers.len() == group.quorum();
@@ -67,8 +76,9 @@ impl<'a> Budget<'a> {
         Some((Rule::AnnouncedPauseOnly, why))
     }
 
-    /// A disrupted or newly started node must be in sync and ready before the next node of its groups is disrupted. Nodes that are both
-    /// stuck and outdated do not wait for each other.
+    /// Refuses the disruption while another local node in the same groups has yet to become in sync and ready. Nodes
+    /// that are both stalled and outdated do not wait for each other. Returns the violated rule and a message, or
+    /// `None`.
     fn in_sync_first(&self, request: DisruptionRequest<'a>) -> Option<(Rule, String)> {
         let DisruptionRequest { node, now, .. } = request;
         self.affected_groups(request).find_map(|(name, group)| {
@@ -96,28 +106,31 @@ impl<'a> Budget<'a> {
         })
     }
 
-    /// Whether the node is in sync in all its groups but not yet ready. It votes, but Services and drains count it as down, so a second
-    /// disruption would be one too many for them. A node that lags in one group blocks only that group.
+    /// Returns whether `node` is in sync in all its groups but not yet marked ready. It votes, but Kubernetes Services
+    /// and drains count it as down, so no second node should be disrupted. A node that lags in one group blocks only
+    /// that group.
     fn awaits_readiness(&self, node: &'a NodeName) -> bool {
         let found = self.snapshot.nodes.get(node);
         let runs = found.is_some_and(|found| found.state == ProcessState::Running);
         runs && self.groups_of(node).all(|(_, group)| group.in_sync.contains(node))
     }
 
-    /// Whether this node, which is not in sync or not ready, makes another of its groups wait.
+    /// Returns whether the node `other`, which is out of sync or not ready, delays the disruption of another node in
+    /// its group.
     fn blocks(&self, other: &NodeName, is_candidate_stalled: bool, reason: DisruptionReason) -> bool {
         let Some(found) = self.snapshot.nodes.get(other) else {
             return reason.is_change() && self.snapshot.missing.contains_key(other);
         };
         match found.state {
-            // It is being brought back, perhaps as what the candidate is about to become.
+            // The stopped node is being restarted, perhaps with the same change that the candidate is about to get.
             ProcessState::Stopped => reason.is_change() && found.wanted.is_some(),
             ProcessState::Running | ProcessState::Ready => !(is_candidate_stalled && found.is_outdated()),
         }
     }
 
-    /// A container with which no node is ready yet goes to one node first, across all groups. A stalled node follows as soon as the first
-    /// one runs, because the first may need it for a quorum.
+    /// Refuses to give a new image or new resources to a second node, in any group, until one node is ready with them.
+    /// A stalled node may follow as soon as the first one runs, because the first may need it for a quorum. Returns the
+    /// violated rule and a message, or `None`.
     fn new_image_proven_first(&self, request: DisruptionRequest<'a>) -> Option<(Rule, String)> {
         let node = request.node;
         let found = self.snapshot.nodes.get(node)?;
@@ -139,8 +152,8 @@ impl<'a> Budget<'a> {
         Some((Rule::NewImageProvenFirst, why))
     }
 
-    /// The remaining live, in-sync sealers must reach quorum in every group of the node. A sealer of unknown liveness counts as down; the
-    /// candidate itself is never counted.
+    /// Refuses the disruption unless the other live, in-sync sealers form a quorum in each affected group that is not
+    /// paused. A sealer of unknown state counts as down. Returns the violated rule and a message, or `None`.
     fn quorum_first(&self, request: DisruptionRequest<'a>) -> Option<(Rule, String)> {
         let DisruptionRequest { node, now, .. } = request;
         let mut groups = self
@@ -184,7 +197,8 @@ impl Leases for Budget<'_> {
 }
 
 impl<'a> Budget<'a> {
-    /// Refusals that need a user's action take precedence over those that resolve by themselves.
+    /// Checks the request against all rules, and returns the first refusal or a grant. Refusals that need a user's
+    /// action take precedence over those that resolve by themselves.
     fn decide(self, request: DisruptionRequest<'a>) -> LeaseDecision {
         let DisruptionRequest { node, now, .. } = request;
         let refusal = trial::stopped(self.snapshot, node, now)

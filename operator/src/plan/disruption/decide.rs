@@ -1,4 +1,5 @@
-//! Selects the next node to disrupt.
+//! Orders the nodes that are waiting for a restart, drain, suspension or removal, and selects the one running node that
+//! may be taken down next.
 
 use jiff::Timestamp;
 
@@ -6,17 +7,19 @@ use super::{Disruption, DisruptionReason, LeaseDecision, Leases, NamespaceSnapsh
 use crate::name::NodeName;
 use crate::plan::{Obstruction, ObstructionKind, ProcessState};
 
-/// A node that has to be disturbed.
+/// A node that needs to be taken down, with the reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Candidate {
     pub node: NodeName,
     pub reason: DisruptionReason,
 }
 
-/// Asks for the candidates in turn. At most one node that runs is allowed; nodes proven stopped are allowed besides.
+/// Decides for each candidate whether it may be taken down now. At most one running node is allowed, in addition to
+/// nodes that are proven stopped.
 ///
-/// Changes go before drains, because a machine may stay cordoned for days without being drained. A change that is blocked only by an
-/// allowed eviction reserves the turn: this plan revokes the eviction, and the next one allows the change.
+/// Restarts and other changes go before drains, because a machine may stay cordoned for days without being drained. A
+/// change that is blocked only by a previously allowed eviction goes next: this plan revokes the eviction, and the next
+/// one allows the change.
 pub fn decide(
     snapshot: &NamespaceSnapshot,
     mut candidates: Vec<Candidate>,
@@ -33,13 +36,13 @@ pub fn decide(
     decided.collect()
 }
 
-/// The state of the disruption turn within one plan.
+/// Tracks which node, if any, gets the single disruption of a running node that one plan allows.
 enum Turn {
-    /// No node has taken the turn yet.
+    /// No node has been selected for disruption yet.
     Free,
-    /// A change of this node waits for something that comes by itself: no drain goes before it.
+    /// This node's disruption is about to become possible, so no drain may go ahead of it.
     Reserved(NodeName),
-    /// This node may be disturbed, for this reason.
+    /// This node has been allowed to go down, for the given reason.
     Granted(NodeName, DisruptionReason),
 }
 
@@ -116,8 +119,9 @@ impl Turn {
     }
 }
 
-/// A drain moves the node to another machine, so only a lost volume or a refused pod prevents it. A removed or suspended node needs no
-/// successor.
+/// Returns whether `obstruction`, which would keep a node from starting again, forbids taking it down for `reason`. A
+/// drain moves the node to another machine, so only a deleted volume or a refused pod prevents it. A suspension is
+/// prevented only by a deleted volume, and a removal by nothing.
 const fn prevents(obstruction: &Obstruction, reason: DisruptionReason) -> bool {
     match reason {
         DisruptionReason::Removed => false,
@@ -130,8 +134,8 @@ const fn prevents(obstruction: &Obstruction, reason: DisruptionReason) -> bool {
     }
 }
 
-/// The sort key: changes before drains; then non-sealers, sealers, leaders; then nodes out of sync first, evictable ones first, and by
-/// name.
+/// Returns the key that orders candidates for disruption. Drains come last. Within that, non-sealers go before sealers
+/// and leaders go last. Ties favour nodes that are out of sync, then evictable nodes, and are finally broken by name.
 fn queue_position(snapshot: &NamespaceSnapshot, candidate: &Candidate) -> (bool, u8, bool, bool, NodeName) {
     let node = &candidate.node;
     let mut groups = snapshot.groups.values().filter(|group| group.involves(node));

@@ -1,4 +1,5 @@
-//! Quorum first (spec/safety.md 4): which node is disturbed next, and what makes the others wait.
+//! Decides which node may be taken down next without costing a group its quorum, and explains why the others must wait
+//! (spec/safety.md 4).
 //!
 //! ```text
 //! observed, manifests ─▶ NamespaceSnapshot ─┐
@@ -6,8 +7,9 @@
 //!          Leases (budget, then the chain) ─┘             for each other candidate, the blocking Rule and the remedy
 //! ```
 //!
-//! One budget covers every reason: changes, drains and removals stand in one queue. Between agencies the same question is
-//! answered on the chain as well (spec/governance.md 2), through the same [`Leases`].
+//! A *disruption* is any deliberate stop of a node. Rolling restarts, upgrades, drains, suspensions and removals share
+//! one queue per namespace. In groups with other agencies' sealers, a disruption also needs a lease on the group's
+//! chain (spec/governance.md 2). Both checks are made through the [`Leases`] trait.
 
 mod budget;
 mod decide;
@@ -29,40 +31,40 @@ pub use trial::{TRIAL_SECONDS, images};
 
 use crate::name::NodeName;
 
-/// A node that has to be disturbed, and whether it may be now.
+/// A node that needs to be taken down, and the decision on whether that may happen now.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Disruption {
     pub node: NodeName,
-    /// Why it must be disturbed.
+    /// The reason for taking the node down.
     pub reason: DisruptionReason,
-    /// Whether it may be.
+    /// Whether the node may be taken down now, or which rule blocks that.
     pub verdict: Verdict,
 }
 
-/// Why a node is disturbed on purpose.
+/// The reason why the operator deliberately restarts or stops a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum DisruptionReason {
-    /// It reads its configuration only at its start, and the configuration changed.
+    /// Configuration that the node reads only at startup has changed.
     ConfigurationChanged,
-    /// The image or the resources of its container changed.
+    /// The image or the resources of the node's container have changed.
     ContainerChanged,
-    /// The settings of a group it runs changed.
+    /// The settings of a group that the node runs have changed.
     SettingsChanged,
-    /// A person asked for it.
+    /// A user has requested a restart.
     RestartRequested,
-    /// A group has halted on it, by a cause that may be gone.
+    /// A group has halted on the node, and a restart may help because the cause may be gone.
     GroupHalted,
-    /// Its machine is drained: the node may be evicted while the plan allows it.
+    /// The node's machine is being drained. Its pod may be evicted while the plan allows it.
     MachineDrained,
-    /// A manifest suspends it.
+    /// A manifest suspends the node, which stops it and keeps its data.
     Suspended,
-    /// No manifest names it any more.
+    /// The node is no longer declared in any manifest.
     Removed,
 }
 
 impl DisruptionReason {
-    /// Every reason.
+    /// All reasons for a disruption.
     pub const ALL: [Self; 8] = [
         Self::ConfigurationChanged,
         Self::ContainerChanged,
@@ -74,7 +76,8 @@ impl DisruptionReason {
         Self::Removed,
     ];
 
-    /// Whether the node comes back as another one than it was, so that it has to prove itself before the next follows.
+    /// Returns whether this is a restart, as opposed to a drain, suspension or removal. A restarted node may behave
+    /// differently, so it must prove healthy before the next one follows.
     pub const fn is_change(self) -> bool {
         matches!(
             self,
@@ -86,7 +89,8 @@ impl DisruptionReason {
         )
     }
 
-    /// The reason of a lease on the chain, by which an operator of any version recognises its own. It never changes.
+    /// Returns the identifier recorded as the reason of an on-chain lease. It must never change, because operators of
+    /// every version recognise their own leases by it.
     pub const fn id(self) -> &'static str {
         match self {
             Self::ConfigurationChanged => "ConfigurationChanged",
@@ -100,7 +104,7 @@ impl DisruptionReason {
         }
     }
 
-    /// In words, as the subject of a sentence.
+    /// Returns a description of the disruption that can be the subject of a sentence, such as "its removal".
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::ConfigurationChanged => "a restart for its configuration",
@@ -115,15 +119,15 @@ impl DisruptionReason {
     }
 }
 
-/// The rules' decision on one disruption.
+/// The decision on whether a node may be taken down now.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Verdict {
     Allowed,
-    /// A rule blocks it.
+    /// The disruption must wait because of `rule`.
     Blocked {
         rule: Rule,
-        /// The finding and its remedy.
+        /// A message for users that explains why the disruption is blocked and how to unblock it.
         why: String,
     },
 }

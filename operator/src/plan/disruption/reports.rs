@@ -1,7 +1,8 @@
-//! Observations → [`NamespaceSnapshot`]: the sealers of each group, their liveness and the leader.
+//! Builds a [`NamespaceSnapshot`] from observed processes and node reports: the sealers of each group, their liveness
+//! and the leader.
 //!
-//! An own node is live by its own report, else by the readiness of its process. Another agency's sealer is live if an own node that is in
-//! sync reports it so. All others count as down.
+//! A local node's liveness comes from its own report or, without one, from the readiness of its process. Another
+//! agency's sealer is live if a local node that is in sync reports it so. All other sealers count as down.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,24 +15,25 @@ use crate::name::{GroupName, NodeName};
 use crate::plan::{GroupReport, GroupRole, Identity, NodeReport, Observed, ProcessState};
 use crate::status::{ConditionStatus, ConditionType, ObjectRef};
 
-/// A group as the manifests have it.
+/// The properties of a group that the disruption rules take from the manifests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeclaredGroup {
     pub name: GroupName,
-    /// Its number.
+    /// The group's numeric id.
     pub id: GroupId,
     pub fault_model: FaultModel,
-    /// The sealers of its genesis.
+    /// The sealers named in the group's genesis.
     pub sealers: Vec<NodeName>,
-    /// The own nodes that take part.
+    /// The local nodes that take part in the group.
     pub members: BTreeSet<NodeName>,
-    /// The hash of its genesis, once known.
+    /// The hash of the group's genesis, once it is known.
     pub genesis_hash: Option<B256>,
-    /// The end of the announced pause.
+    /// The time until which disruptions may stop the group, from `spec.local.pauseUntil`.
     pub pause_until: Option<Timestamp>,
 }
 
-/// `own` are the nodes that this namespace's manifests run, `ids` the identities of all known nodes, `wanted` their desired states.
+/// Combines observations and manifests into the state that the disruption rules read. `own` lists the nodes that this
+/// namespace runs, `ids` has the nodeIDs of all known nodes, and `wanted` has the desired state of local nodes.
 pub fn take_snapshot(
     observed: &Observed,
     own: &BTreeSet<NodeName>,
@@ -88,14 +90,15 @@ pub fn take_snapshot(
 
 struct ReportIndex<'a> {
     observed: &'a Observed,
-    /// Identities whose keys are or were this namespace's, also of nodes whose manifest is gone.
+    /// The name of each node whose key is or was in this namespace, by nodeID. It includes nodes whose manifest has
+    /// been deleted.
     own_ids: BTreeMap<NodeId, NodeName>,
     own: &'a BTreeSet<NodeName>,
     ids: &'a BTreeMap<NodeName, NodeId>,
     names: BTreeMap<NodeId, &'a NodeName>,
 }
 
-/// One own node's report on one group.
+/// The status that one local node reports for one group.
 struct MemberReport<'a> {
     node: &'a NodeName,
     report: &'a GroupReport,
@@ -126,7 +129,7 @@ impl<'a> ReportIndex<'a> {
         }
     }
 
-    /// The report of a running node. That of a stopped node is stale.
+    /// Returns the status report of `node` if it is running. A stopped node's report is stale and is ignored.
     fn report(&self, node: &NodeName) -> Option<&'a NodeReport> {
         let runs = |node| {
             self.observed
@@ -145,7 +148,7 @@ impl<'a> ReportIndex<'a> {
         })
     }
 
-    /// Whether the node runs the chain that is meant.
+    /// Returns whether the reported genesis hash matches the group's. If either is unknown, they are assumed to match.
     fn is_same_chain(group: &DeclaredGroup, report: &GroupReport) -> bool {
         match (group.genesis_hash, report.genesis_hash) {
             (Some(recorded), Some(running)) => recorded == running,
@@ -174,7 +177,8 @@ impl<'a> ReportIndex<'a> {
             || self.observed.opening.contains(&(node.clone(), id))
     }
 
-    /// Whether an own node that does not answer may still vote: own nodes have `live_peers` it, or none takes part and its process is ready.
+    /// Returns whether a local sealer that runs but sends no status report may still be voting. That is assumed if it
+    /// is among the `live_peers` that other local nodes see or, without such reports, if its process is ready.
     fn may_vote_without_report(&self, sealer: &Sealer, live_peers: Option<&BTreeSet<NodeId>>) -> bool {
         let unresponsive = sealer.node.as_ref().filter(|node| self.report(node).is_none());
         let state = unresponsive.and_then(|node| Some(self.observed.processes.get(node)?.state));
@@ -276,7 +280,8 @@ impl<'a> ReportIndex<'a> {
         }
     }
 
-    /// The chain is read after the reports, and a block between the two may have changed the sealers.
+    /// Returns the group's sealers from the node report `newest`, or from the governance state if that is more recent.
+    /// The state is read after the reports, and a block in between may have changed the sealers.
     fn sealers(&self, group: &DeclaredGroup, newest: &MemberReport<'a>) -> Vec<NodeId> {
         let is_one_chain = self
             .reports_of(group.id)
@@ -289,7 +294,8 @@ impl<'a> ReportIndex<'a> {
         }
     }
 
-    /// The sealers in the Group's status. They include those that were voted in, which the genesis lacks.
+    /// Returns the sealers last recorded in the Group's status, if any. Unlike the genesis, this list includes sealers
+    /// that were added by vote.
     fn last_sealers(&self, group: &DeclaredGroup) -> Option<Vec<NodeId>> {
         let object = ObjectRef::Group(group.name.clone());
         let status = self.observed.statuses.iter().find(|status| status.object == object)?;
@@ -311,7 +317,7 @@ impl<'a> ReportIndex<'a> {
         declared.cloned()
     }
 
-    /// Marks the own sealers; the caller fills in liveness.
+    /// Builds a `Sealer` for each pair of name and nodeID, noting whether it is local. The caller fills in liveness.
     fn identify_sealers(&self, sealers: impl Iterator<Item = (Option<NodeName>, Option<NodeId>)>) -> Vec<Sealer> {
         let identify = |(node, id): (Option<NodeName>, Option<NodeId>)| Sealer {
             is_own: id.is_some_and(|id| self.own_ids.contains_key(&id))

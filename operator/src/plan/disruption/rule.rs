@@ -8,32 +8,33 @@ use serde::Serialize;
 use crate::name::NodeName;
 use crate::plan::DisruptionReason;
 
-/// Everything that can make a disruption wait.
+/// A safety rule that can delay taking a node down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Rule {
-    /// A node is taken away when it can come back as it should.
+    /// A node is taken down only if it will be able to start again in its desired state.
     SuccessorFirst,
-    /// At most one node that runs is disturbed at a time.
+    /// At most one running node is taken down at a time.
     OneAtATime,
     /// A disrupted or newly started node must be in sync before the next node of its groups is disrupted.
     InSyncFirst,
-    /// One node runs a new image well before a second gets it.
+    /// One node must run a new image successfully, as a canary, before a second node gets it.
     NewImageProvenFirst,
-    /// An image that has ended on a node reaches no further one.
+    /// A new image is rolled out no further once a node's process has exited while running it.
     UpgradeStopped,
-    /// The sealers that remain reach quorum in every group of the node.
+    /// The remaining sealers must form a quorum in every group of the node.
     QuorumFirst,
-    /// A group that tolerates no fault stands still only in a pause its owner announced.
+    /// A sealer of a group that tolerates no fault is taken down only during a pause announced in
+    /// `spec.local.pauseUntil`.
     AnnouncedPauseOnly,
-    /// A sealer that shares a group with other agencies is disturbed under a lease on that group's chain.
+    /// A sealer that shares a group with other agencies is taken down only under a lease on that group's chain.
     LeaseFirst,
-    /// A missing manifest takes no node out of a group.
+    /// A node is not restarted without one of its groups merely because the Group's manifest is missing.
     GroupUndeclared,
 }
 
 impl Rule {
-    /// Every rule.
+    /// All disruption rules.
     pub const ALL: [Self; 9] = [
         Self::SuccessorFirst,
         Self::OneAtATime,
@@ -46,7 +47,7 @@ impl Rule {
         Self::GroupUndeclared,
     ];
 
-    /// The label `rule` of `althing_disruption_blocked`. It never changes.
+    /// Returns the rule's stable identifier, used as the `rule` label of the metric `althing_disruption_blocked`.
     pub const fn id(self) -> &'static str {
         match self {
             Self::SuccessorFirst => "SuccessorFirst",
@@ -61,7 +62,7 @@ impl Rule {
         }
     }
 
-    /// Its name, as people read it.
+    /// Returns the rule's human-readable name.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::SuccessorFirst => "the node must be able to start again",
@@ -83,26 +84,28 @@ impl fmt::Display for Rule {
     }
 }
 
-/// The answer to a request for a lease.
+/// The answer to a request for permission to take a node down.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LeaseDecision {
-    /// The node may be disturbed now.
+    /// The node may be taken down now.
     Granted,
-    /// It may not.
+    /// The node may not be taken down yet.
     Refused {
-        /// The blocking rule.
+        /// The rule that blocks the disruption.
         rule: Rule,
-        /// The finding and its remedy.
+        /// A message for users that explains the refusal and how to resolve it.
         why: String,
-        /// Whether the grant is on its way: then drains, which may be forgotten, do not take the turn meanwhile.
+        /// Whether permission is expected soon. If so, no drain may go first, because a cordoned machine may never
+        /// actually be drained.
         is_imminent: bool,
     },
 }
 
-/// Grants disruption leases (spec/governance.md 2): from the budget within one operator, and from the chain between agencies.
+/// Grants permission to take a node down (spec/governance.md 2). `Budget` applies one operator's local rules, and
+/// `ChainLeases` also coordinates with other agencies on the chain.
 ///
-/// A node proven stopped needs no lease and is not asked for.
+/// A node that is proven stopped needs no permission.
 pub trait Leases {
-    /// Whether this node may be disturbed for this reason now. A grant holds for the plan that asked.
+    /// Decides whether `node` may be taken down for `reason` now. A grant is valid only for the current plan.
     fn request(&mut self, node: &NodeName, reason: DisruptionReason, now: Timestamp) -> LeaseDecision;
 }

@@ -8,42 +8,45 @@ use jiff::{SignedDuration, Timestamp};
 use crate::name::{GroupName, NodeName};
 use crate::plan::{Container, Obstruction, ProcessState, Run};
 
-/// Everything a verdict depends on, the clock apart.
+/// The state of a namespace's nodes and groups. Together with the time, it is all that the local disruption rules
+/// depend on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NamespaceSnapshot {
-    /// The own nodes that run or ran.
+    /// The local nodes that have a running or stopped process.
     pub nodes: BTreeMap<NodeName, NodeSnapshot>,
-    /// Own nodes that should run and have no process, each with what it is to run in: they are on their way, or refused.
+    /// The local nodes that should run but have no process, each with its desired container. They are being created, or
+    /// their creation was refused.
     pub missing: BTreeMap<NodeName, Option<Container>>,
-    /// Own nodes without a process, each with the image that it ran last and the time since which it is suspended.
+    /// For each local node without a process, the image that it last ran and, if it is suspended, since when.
     pub last_images: BTreeMap<NodeName, (String, Option<Timestamp>)>,
     /// The declared groups, by name.
     pub groups: BTreeMap<GroupName, GroupSnapshot>,
-    /// Nodes that somebody else may disturb at this moment, because an earlier plan allowed it.
+    /// The nodes that may go down at any moment, because an earlier plan allowed their eviction or told them to stop.
     pub evictable: BTreeSet<NodeName>,
-    /// Nodes without a present answer of their own. Statuses overlook one lost answer; a disruption does not.
+    /// The nodes that did not answer the latest status query. Conditions tolerate one missed answer, but the disruption
+    /// rules do not.
     pub unanswered: BTreeSet<NodeName>,
-    /// The own nodes that manifests suspend, whether they have stopped or not.
+    /// The local nodes that manifests suspend, whether or not they have stopped yet.
     pub suspended: BTreeSet<NodeName>,
-    /// How long one node runs a new image before a second gets it.
+    /// The canary period: how long one node must run a new image before a second gets it.
     pub trial: SignedDuration,
-    /// Whether nodes run in pods; the remedies differ.
+    /// Whether the nodes run in Kubernetes pods. This selects the commands that messages suggest.
     pub has_pods: bool,
 }
 
-/// One own node.
+/// The current and desired state of one local node, as the disruption rules see it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeSnapshot {
-    /// Whether it runs.
+    /// Whether the node's process is stopped, running or ready.
     pub state: ProcessState,
     /// The node's current container.
     pub container: Option<Container>,
     pub run: Run,
-    /// Its image before its last upgrade.
+    /// The image that the node ran before its last upgrade.
     pub previous_image: Option<String>,
     /// The desired state; `None` while it cannot be determined, or when the node is no longer desired.
     pub wanted: Option<DesiredNode>,
-    /// Why it could not come back if it were taken away now.
+    /// What would keep the node from starting again if it were taken down now, if anything.
     pub obstruction: Option<Obstruction>,
 }
 
@@ -51,69 +54,74 @@ pub struct NodeSnapshot {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DesiredNode {
     pub container: Option<Container>,
-    /// Whether it runs as wanted already.
+    /// Whether the node already runs in the desired state.
     pub is_met: bool,
 }
 
+/// The membership and health of one group, as the disruption rules see it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupSnapshot {
-    /// Its number.
+    /// The group's numeric id.
     pub id: GroupId,
     pub fault_model: FaultModel,
-    /// As reported by a node, else those of the last status, else those of the genesis.
+    /// The group's sealers as a node reports them. Without a report they come from the Group's last status, or else
+    /// from its genesis.
     pub sealers: Vec<Sealer>,
-    /// The own nodes that report themselves as observers.
+    /// The local nodes that report themselves as observers.
     pub observers: Vec<NodeId>,
     /// Whether `sealers` comes from a node that is in sync.
     pub is_reported: bool,
     /// The current leader, if it is a node of this namespace.
     pub leader: Option<NodeName>,
-    /// The own nodes that take part, sealers or not.
+    /// The local nodes that take part in the group, in any role.
     pub members: BTreeSet<NodeName>,
-    /// Those of them that are in sync.
+    /// The local members that are in sync with the group.
     pub in_sync: BTreeSet<NodeName>,
-    /// Those of them that answer, and do not run the group yet.
+    /// The local members that answer status queries but have not opened the group yet.
     pub opening: BTreeSet<NodeName>,
-    /// Own nodes that run another chain under this number, and its genesis.
+    /// The local nodes that run a different chain under this group id, each with that chain's genesis hash.
     pub genesis_mismatches: BTreeMap<NodeName, B256>,
     /// The reports of local nodes that run the group without participating. Set only while no local node participates.
     pub non_participants: Option<NonParticipants>,
-    /// The end of the announced pause.
+    /// The time until which disruptions may stop the group, from `spec.local.pauseUntil`.
     pub pause_until: Option<Timestamp>,
 }
 
-/// The reports of own nodes that do not take part in a group.
+/// A summary of the reports of local nodes that run a group but do not participate in it, for example because they are
+/// out of sync.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NonParticipants {
-    /// The sealers that they see connected and in sync, themselves included where they are.
+    /// The sealers that the reporting nodes see as connected and in sync, which may include themselves.
     pub live: BTreeSet<NodeId>,
-    /// The first of them, and why it takes no part.
+    /// A message that names the first non-participating node and gives its reason.
     pub why: String,
 }
 
-/// One sealer of a group.
+/// The identity and liveness of one sealer (validator) of a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sealer {
-    /// Its name in this namespace, if it has one.
+    /// The name of the sealer's Node in this namespace, if it has one.
     pub node: Option<NodeName>,
-    /// Its identity, once known.
+    /// The sealer's nodeID, once it is known.
     pub id: Option<NodeId>,
-    /// Whether it is this namespace's.
+    /// Whether this namespace runs the sealer.
     pub is_own: bool,
-    /// Whether it is known to be live and in sync.
+    /// Whether the sealer is known to be live and in sync.
     pub is_live: bool,
-    /// Whether it may be: it is known to be, or it runs without answering and shows another sign of life.
+    /// Whether the sealer might be voting. It is either known to be live, or it does not answer the operator but
+    /// appears live to its peers or by its readiness.
     pub may_be_live: bool,
 }
 
 impl NamespaceSnapshot {
-    /// Whether all sealers of the group are suspended, so that there is no quorum to keep.
+    /// Returns whether all sealers of `group` are suspended, so that there is no quorum to protect.
     pub fn suspends(&self, group: &GroupSnapshot) -> bool {
         let mut nodes = group.sealers.iter().map(|sealer| sealer.node.as_ref());
         nodes.all(|node| node.is_some_and(|node| self.suspended.contains(node)))
     }
 
-    /// Another node that runs this container or is about to; `None` once any node is ready with it.
+    /// Returns a node other than `node` that already runs `container` or is about to, and so acts as its canary.
+    /// Returns `None` if there is none, or once any node is ready with it.
     pub fn first_to_run(&self, container: &Container, node: &NodeName) -> Option<&NodeName> {
         let is_it = |found: &Option<Container>| found.as_ref() == Some(container);
         let running = self.nodes.iter().filter(|(_, found)| is_it(&found.container));
@@ -127,34 +135,35 @@ impl NamespaceSnapshot {
 }
 
 impl NodeSnapshot {
-    /// Whether it should run as something else than it does.
+    /// Returns whether the node's current state differs from its desired state.
     pub fn is_outdated(&self) -> bool {
         self.wanted.as_ref().is_some_and(|wanted| !wanted.is_met)
     }
 }
 
 impl GroupSnapshot {
-    /// Whether the node seals in it.
+    /// Returns whether `node` is a sealer of this group.
     pub fn seals(&self, node: &NodeName) -> bool {
         self.sealers.iter().any(|sealer| sealer.node.as_ref() == Some(node))
     }
 
-    /// Whether the group would miss the node. A group without members runs on no own node, although its manifest may name sealers.
+    /// Returns whether `node` takes part in this group, as a local member or a sealer. A group without local members
+    /// involves no node, even if its manifest names sealers.
     pub fn involves(&self, node: &NodeName) -> bool {
         self.members.contains(node) || (self.seals(node) && !self.members.is_empty())
     }
 
-    /// How many sealers are live.
+    /// Returns the number of sealers known to be live and in sync.
     pub fn live(&self) -> usize {
         self.sealers.iter().filter(|sealer| sealer.is_live).count()
     }
 
-    /// How many sealers must agree.
+    /// Returns the number of sealers that must agree on a block.
     pub const fn quorum(&self) -> usize {
         self.fault_model.quorum(self.sealers.len())
     }
 
-    /// Whether its owner announced a pause that has not ended.
+    /// Returns whether `spec.local.pauseUntil` allows disruptions to stop the group at the time `now`.
     pub fn is_paused(&self, now: Timestamp) -> bool {
         self.pause_until.is_some_and(|until| now < until)
     }

@@ -1,4 +1,5 @@
-//! A new image is on trial on one node before a second gets it, and an upgrade stops where the image ends (ADR 0091).
+//! Canary rules for upgrades (ADR 0091). One node must run a new image for a set period before a second gets it, and
+//! the rollout stops if a node exits while running that image.
 
 use jiff::{SignedDuration, Timestamp};
 
@@ -7,12 +8,15 @@ use crate::name::NodeName;
 use crate::plan::{Container, Observed};
 use crate::status::ObjectRef;
 
-/// The usual length of a trial: twice the minute after which a liveness probe ends a node that hangs.
+/// The default canary period for a new image, in seconds. It is twice the minute after which a liveness probe kills a
+/// hung node.
 pub const TRIAL_SECONDS: u32 = 120;
-/// After so long a run, an earlier end is put down to the machine.
+/// How long a node must run after an exit before that exit is attributed to the machine rather than the image, and no
+/// longer blocks the upgrade.
 const END_FORGOTTEN_AFTER: SignedDuration = SignedDuration::from_hours(1);
 
-/// The image that a node runs or ran last, and the one before its last upgrade. The status remembers both while the node has no process.
+/// Returns the image that `node` runs or last ran, and the image that it had before its last upgrade. The Node's status
+/// preserves both while there is no process.
 pub fn images(observed: &Observed, node: &NodeName) -> (Option<String>, Option<String>) {
     let object = ObjectRef::Node(node.clone());
     let status = observed.statuses.iter().find(|status| status.object == object);
@@ -26,13 +30,13 @@ pub fn images(observed: &Observed, node: &NodeName) -> (Option<String>, Option<S
     let previous = if current == last {
         previous
     } else {
-        // The image that a node has gone back from is tried again like a new one.
+        // After a rollback, the abandoned image needs a canary period again, like a new one.
         last.filter(|_| current != previous)
     };
     (current.cloned(), previous.cloned())
 }
 
-/// A node that is to get another image.
+/// A pending change of one node's image.
 struct Upgrade<'a> {
     from: &'a str,
     to: &'a str,
@@ -43,7 +47,8 @@ fn image(container: Option<&Container>) -> Option<&str> {
 }
 
 impl<'a> Upgrade<'a> {
-    /// None for a node that goes back to its previous image.
+    /// Returns the pending image change of `node` if the canary rules apply to it. Returns `None` if the image is
+    /// unchanged, the change is a rollback, or the canary period is zero.
     fn of(snapshot: &'a NamespaceSnapshot, node: &NodeName) -> Option<Self> {
         let found = snapshot.nodes.get(node).filter(|_| snapshot.trial.is_positive())?;
         let from = image(found.container.as_ref())?;
@@ -51,14 +56,15 @@ impl<'a> Upgrade<'a> {
         (to != from && Some(to) != found.previous_image.as_deref()).then_some(Self { from, to })
     }
 
-    /// The nodes that have the new image.
+    /// Returns the nodes that already have the new image.
     fn upgraded(&self, snapshot: &'a NamespaceSnapshot) -> impl Iterator<Item = (&'a NodeName, &'a NodeSnapshot)> {
         let all = snapshot.nodes.iter();
         all.filter(|(_, found)| image(found.container.as_ref()) == Some(self.to))
     }
 }
 
-/// Refuses an image that has lately ended on any node, also after its trial.
+/// Refuses to upgrade `node` if another node has recently exited or was suspended with the new image, even after the
+/// canary period. Returns the violated rule and a message, or `None`.
 pub(super) fn stopped(snapshot: &NamespaceSnapshot, node: &NodeName, now: Timestamp) -> Option<(Rule, String)> {
     let upgrade = Upgrade::of(snapshot, node)?;
     let is_recent = |since: Timestamp| now.duration_since(since) < END_FORGOTTEN_AFTER;
@@ -68,7 +74,8 @@ pub(super) fn stopped(snapshot: &NamespaceSnapshot, node: &NodeName, now: Timest
     });
     let Upgrade { from, to } = upgrade;
     let Some((other, ended)) = end else {
-        // The record of an end goes with the process, so a suspension counts as one. It is forgotten only if another node has the image.
+        // Suspending a node deletes the record of its exits, so a suspension counts as an exit. It expires only if
+        // another node has the image.
         let is_untried = upgrade.upgraded(snapshot).next().is_none();
         let (other, _) = snapshot.last_images.iter().find(|(name, (last, since))| {
             snapshot.suspended.contains(*name) && last == to && (is_untried || since.is_none_or(is_recent))
@@ -93,9 +100,11 @@ pub(super) fn stopped(snapshot: &NamespaceSnapshot, node: &NodeName, now: Timest
     ))
 }
 
-/// Refuses an image that others have, until one has run it for the whole trial.
+/// Refuses to upgrade `node` while other nodes have the new image but none has run it for the whole canary period.
+/// Returns the violated rule and a message, or `None`.
 ///
-/// The time counts from the start and not from readiness: the first node may need the second for a quorum.
+/// The period counts from the process's start rather than its readiness, because the first node may need the second for
+/// a quorum.
 pub(super) fn under_way(snapshot: &NamespaceSnapshot, node: &NodeName, now: Timestamp) -> Option<(Rule, String)> {
     let upgrade = Upgrade::of(snapshot, node)?;
     let ends = upgrade.upgraded(snapshot).map(|(name, found)| {

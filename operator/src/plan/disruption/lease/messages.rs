@@ -1,5 +1,5 @@
-//! Messages for a pending lease: the finding, a semicolon, and the remedy. They contain no figure that changes over time, so the status is
-//! written only once.
+//! Status messages that explain why a node is waiting for a disruption lease. Each gives the cause, a semicolon and the
+//! remedy. They contain no figure that changes over time, so the status is written only once.
 
 use althing_governance::Lease;
 use althing_types::NodeId;
@@ -8,7 +8,8 @@ use jiff::Timestamp;
 use super::{LeaseContext, SharedGroup};
 use crate::name::{AgencyName, GroupName, NodeName};
 
-/// No own node reports the chain's state.
+/// Returns the message for when the lease's state is unknown, because no local node that is in sync reports the group's
+/// chain.
 pub(super) fn no_chain_view(group: &GroupName, node: &NodeName) -> String {
     format!(
         "other agencies seal in group {group} as well, and no own node that is in sync there reports whether {node} has its lease; \
@@ -16,7 +17,7 @@ pub(super) fn no_chain_view(group: &GroupName, node: &NodeName) -> String {
     )
 }
 
-/// No local agency may request the lease.
+/// Returns the message for when no local agency has the committee seat needed to request a lease.
 pub(super) fn no_seat(group: &GroupName, node: &NodeName, agency: Option<&AgencyName>) -> String {
     let agency = agency.map_or("its agency", AgencyName::as_str);
     format!(
@@ -25,26 +26,27 @@ pub(super) fn no_seat(group: &GroupName, node: &NodeName, agency: Option<&Agency
     )
 }
 
-/// It is asked for now.
+/// Returns the message for when `agency` is just requesting the lease for `node`.
 pub(super) fn requested(group: &GroupName, node: &NodeName, agency: &AgencyName) -> String {
     format!(
         "{agency} asks for the lease of group {group}, in which other agencies seal as well; {node} follows when the chain has granted it"
     )
 }
 
-/// The operator asks for another node's at this moment.
+/// Returns the message for when `node` must wait because the operator is requesting the group's lease for the node
+/// `other`.
 pub(super) fn requested_for_another(group: &GroupName, node: &NodeName, other: &str) -> String {
     format!(
         "group {group} allows one disruption at a time, and its lease is asked for {other}; {node} follows when it is given back"
     )
 }
 
-/// The chain would refuse.
+/// Returns the message for when the chain would reject the lease request, quoting its `refusal`.
 pub(super) fn refused(group: &GroupName, refusal: &str) -> String {
     format!("the chain of group {group} grants no lease at present: {refusal}; it is asked again when that changes")
 }
 
-/// Somebody else's turn.
+/// Returns the message for when `node` must wait because another `lease` is already requested or granted in the group.
 pub(super) fn held(context: &LeaseContext<'_>, group: &GroupName, node: &NodeName, lease: &Lease) -> String {
     let other = name_of(context, &lease.node);
     let holder = context.names.agency(&lease.holder);
@@ -57,7 +59,7 @@ pub(super) fn held(context: &LeaseContext<'_>, group: &GroupName, node: &NodeNam
     )
 }
 
-/// Another agency has the lease, or is the first in line for it.
+/// Returns the message for when another agency holds the group's lease or is first in the queue for it.
 pub(super) fn in_line(context: &LeaseContext<'_>, shared: SharedGroup<'_>, node: &NodeName) -> String {
     let group = shared.name;
     let governance = &shared.chain.view.governance;
@@ -71,7 +73,8 @@ pub(super) fn in_line(context: &LeaseContext<'_>, shared: SharedGroup<'_>, node:
     )
 }
 
-/// The lease is requested and the chain is waiting for liveness proofs. Missing sealers are named only after all have had time to send one.
+/// Returns the message for when a requested lease is waiting for the sealers' liveness attestations. Missing sealers
+/// are named only after all have had time to send one.
 pub(super) fn not_granted(
     context: &LeaseContext<'_>,
     shared: SharedGroup<'_>,

@@ -1,4 +1,8 @@
-//! Leases between agencies (spec/governance.md 2): what each operator's own budget cannot know, the chain decides.
+//! Coordinates disruptions between agencies with leases on a group's chain (spec/governance.md 2).
+//!
+//! Two operators could each restart a sealer at the same moment and cost the group its quorum. A lease is the
+//! permission to take one node down, and a group has at most one. The operator first checks its local rules (`Budget`),
+//! then requests the lease, and returns it when the node is back in sync.
 //!
 //! ```text
 //! Budget ─ refuses ─▶ its rule
@@ -7,10 +11,15 @@
 //! leases that nothing needs any more ─▶ marked ─▶ returned, while their node is in sync
 //! ```
 //!
-//! Invariants. A node that votes in a group with other agencies' sealers is disrupted only under an own lease there. Leases are acquired in
-//! ascending order of the groups, and a node that lacks a lower one keeps no higher one, which prevents deadlock. A lease is marked before
-//! it is returned, and never returned while its node is down, so that a late transaction cannot take it from a disrupted node (ADR 0015).
-//! The same view of the chain gives the same acts.
+//! # Invariants
+//!
+//! - A node that votes in a group with other agencies' sealers is disrupted only while a local agency holds that
+//!   group's lease for it. The exception is a suspension during an announced pause.
+//! - Leases are acquired in ascending order of group id, and a node that lacks a lower one keeps no higher one. This
+//!   prevents deadlock.
+//! - A lease is marked before it is returned, and is never returned while its node is down, so that a delayed
+//!   transaction cannot take it from a disrupted node (ADR 0015).
+//! - The same view of the chain gives the same transactions.
 
 mod messages;
 mod release;
@@ -32,17 +41,17 @@ use crate::transaction::ChainTarget;
 #[derive(Clone, Debug)]
 pub struct LeaseContext<'a> {
     pub snapshot: &'a NamespaceSnapshot,
-    /// The groups with a chain view.
+    /// The on-chain state of each group for which it could be read.
     pub chains: BTreeMap<GroupName, GroupChain<'a>>,
-    /// The own nodes that run or ran.
+    /// The local nodes that are running or have run, by name.
     pub nodes: BTreeMap<NodeName, LeaseNode>,
-    /// The own agencies whose keys are here.
+    /// The local agencies whose keys are available to sign lease transactions.
     pub voters: &'a [Voter],
     /// This namespace's names for nodes and accounts.
     pub names: Names<'a>,
 }
 
-/// One group's chain.
+/// A group's observed governance state, with the parameters for sending transactions to it.
 #[derive(Clone, Copy, Debug)]
 pub struct GroupChain<'a> {
     /// The parameters for building the group's transactions.
@@ -50,54 +59,55 @@ pub struct GroupChain<'a> {
     pub view: &'a ChainView,
 }
 
-/// One own node, as a chain knows it.
+/// The nodeID and agency of a local node, which are needed to request a disruption lease for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeaseNode {
-    /// Its identity.
+    /// The nodeID by which the chain identifies the node.
     pub id: NodeId,
     /// The node's agency, which requests its leases.
     pub agency: AgencyName,
 }
 
-/// A lease that an own agency has, or waits for.
+/// A disruption lease that a local agency holds or has requested.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct HeldLease {
-    /// In which group.
+    /// The group on whose chain the lease is recorded.
     pub group: GroupName,
-    /// For which node.
+    /// The node that the lease allows to be taken down.
     pub node: NodeName,
-    /// Whether it is granted.
+    /// Whether the chain has granted the lease. If false, it is only requested.
     pub granted: bool,
 }
 
-/// The outcome of a plan's lease requests.
+/// The result of planning disruption leases: the transactions to send and the leases currently held.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LeasePlan {
-    /// The acts that local agencies must submit; at most one per group.
+    /// The lease transactions that local agencies must submit, at most one per group.
     pub acts: Vec<Act>,
     /// The leases that local agencies hold or wait for.
     pub held: Vec<HeldLease>,
 }
 
-/// The own budget, and the chains of the groups that are shared.
+/// Allows a disruption only if the local rules permit it and the node has an on-chain lease in each group shared with
+/// other agencies. It collects the transactions that request missing leases.
 #[derive(Debug)]
 pub struct ChainLeases<'a> {
     context: &'a LeaseContext<'a>,
     acts: BTreeMap<GroupName, Act>,
-    /// Leases that nodes of this plan go by, or wait for.
+    /// The leases that this plan uses or waits for, by group and node. They must not be returned.
     needed: BTreeSet<(GroupName, NodeName)>,
 }
 
-/// Why a node has no lease now.
+/// The reason why a node has to wait for a disruption lease.
 struct LeaseWait {
     /// The reason for waiting, for users.
     why: String,
-    /// Whether it comes by itself.
+    /// Whether the lease is expected soon, without anybody's intervention.
     is_imminent: bool,
 }
 
 impl LeaseWait {
-    /// Something or somebody else has to change first.
+    /// Creates a reason to wait for a lease whose grant is not imminent.
     const fn blocked(why: String) -> Self {
         Self {
             why,
@@ -108,17 +118,17 @@ impl LeaseWait {
 
 /// The state of a group's lease relative to one local node.
 enum LeaseState<'a> {
-    /// The lease is not held.
+    /// No lease is requested or granted in the group.
     Free,
-    /// It is the node's, or will be.
+    /// The operator has requested the lease for this node. It may not be granted yet.
     Own(&'a Lease),
-    /// It is the node's, and on its way back.
+    /// The operator holds the lease for this node and has marked it for return.
     Returning(&'a Lease),
-    /// It is another node's, another agency's, or was taken by hand.
+    /// The lease is for another node, belongs to another agency, or was requested by a person.
     Other(&'a Lease),
 }
 
-/// A group the node shares with other agencies and votes in.
+/// A group in which a node needs a disruption lease, because it votes there together with other agencies' sealers.
 #[derive(Clone, Copy)]
 struct SharedGroup<'a> {
     name: &'a GroupName,
@@ -129,13 +139,14 @@ struct SharedGroup<'a> {
 }
 
 impl SharedGroup<'_> {
-    /// Whether every sealer had the time to prove that it lives since the lease was asked for.
+    /// Returns whether every sealer has had time to send a liveness attestation since `lease` was requested.
     const fn proofs_are_due(&self, lease: &Lease) -> bool {
         self.chain.view.now.unix_ms.saturating_sub(lease.asked.unix_ms) >= PROOF_AGE_MS_MAX
     }
 }
 
 impl<'a> ChainLeases<'a> {
+    /// Starts planning leases for `context`, with no transactions planned yet.
     pub const fn new(context: &'a LeaseContext<'a>) -> Self {
         Self {
             context,
@@ -144,12 +155,14 @@ impl<'a> ChainLeases<'a> {
         }
     }
 
-    /// Returns the acts for the chains. Call it after all candidates have been asked for.
+    /// Completes the plan, and returns the transactions that request needed leases and give back unneeded ones. Call it
+    /// after `request` has been called for all candidates.
     pub fn finish(self) -> LeasePlan {
         release::finish(self)
     }
 
-    /// The groups in which the node needs a lease, ascending by number; or in words why it can get none in one of them.
+    /// Returns the groups in which `node` needs a lease, in ascending order of id. Fails with a message for the user if
+    /// a group's state is unknown or no local agency may request its lease.
     fn shared(
         &self,
         node: &NodeName,
@@ -178,7 +191,8 @@ impl<'a> ChainLeases<'a> {
         shared.collect()
     }
 
-    /// The node's agency, when it may ask; else another own one that may.
+    /// Selects the local agency that requests leases for `node`: the node's own if it is entitled to, and otherwise
+    /// another with a committee seat. Returns `None` if there is none.
     fn voter(&self, node: &NodeName, chain: GroupChain<'a>) -> Option<&'a Voter> {
         let agency = &self.context.nodes.get(node)?.agency;
         let seats = chain.view.governance.seats();
@@ -204,7 +218,7 @@ impl<'a> ChainLeases<'a> {
             LeaseState::Own(lease) if !lease.granted => {
                 return Err(LeaseWait {
                     why: messages::not_granted(self.context, shared, node, lease),
-                    // Sealers that have not proved to live by now may be gone for days.
+                    // Sealers that have sent no liveness attestation by now may be down for days.
                     is_imminent: !shared.proofs_are_due(lease),
                 });
             }
@@ -212,7 +226,7 @@ impl<'a> ChainLeases<'a> {
             LeaseState::Other(lease) if self.context.holder(lease).is_some() => {
                 return Err(LeaseWait {
                     why: messages::held(self.context, shared.name, node, lease),
-                    // An own node gives it back when the plan does not go by it any more.
+                    // A lease for a local node is returned as soon as the plan no longer needs it.
                     is_imminent: self.context.nodes.values().any(|own| own.id == lease.node),
                 });
             }
@@ -220,7 +234,7 @@ impl<'a> ChainLeases<'a> {
             LeaseState::Free | LeaseState::Other(_) => (Some(shared.voter), None),
         };
         let requester = requester.unwrap_or(shared.voter);
-        // The request then takes a place in line, and is made again at this agency's turn.
+        // During another agency's turn, a request only joins the queue. It is repeated when this agency's turn comes.
         let must_wait = view.governance.is_turn_of_another(&requester.account);
         let in_line = must_wait.then(|| messages::in_line(self.context, shared, node));
         let has_place = view.governance.line().any(|account| account == requester.account);
@@ -291,7 +305,7 @@ impl Leases for ChainLeases<'_> {
 }
 
 impl<'a> LeaseContext<'a> {
-    /// The own agency that has a lease.
+    /// Returns the local agency that holds `lease`, or `None` if its holder is not local.
     fn holder(&self, lease: &Lease) -> Option<&'a Voter> {
         self.voters.iter().find(|voter| voter.account == lease.holder)
     }
@@ -324,7 +338,8 @@ impl<'a> LeaseContext<'a> {
     }
 }
 
-/// Whether the node may vote in a group that also has sealers of other operators. Disrupting a non-voting node cannot affect the quorum.
+/// Returns whether `node` needs an on-chain lease: it may currently be voting in `group`, and the group has sealers run
+/// by other operators. Disrupting a non-voting node cannot affect the quorum.
 fn needs_lease(group: &GroupSnapshot, node: &NodeName) -> bool {
     let is_it = |sealer: &&super::Sealer| sealer.node.as_ref() == Some(node);
     let votes = group

@@ -1,4 +1,5 @@
-//! Leases that nothing needs any more.
+//! Gives back disruption leases that are no longer needed, once their node has recovered. This takes two transactions:
+//! the first marks the lease for return, and the second returns it (ADR 0015).
 
 use althing_governance::{Lease, LeaseRequest};
 
@@ -7,7 +8,8 @@ use crate::governance::{Act, Call, RETURNING, Voter};
 use crate::name::{GroupName, NodeName};
 use crate::plan::ProcessState;
 
-/// The acts that ask, and those that give back what no candidate of the plan goes by.
+/// Builds the final lease plan: the requests collected so far, plus transactions that give back unneeded leases whose
+/// node has recovered.
 pub(super) fn finish(leases: ChainLeases<'_>) -> LeasePlan {
     let ChainLeases {
         context,
@@ -15,7 +17,7 @@ pub(super) fn finish(leases: ChainLeases<'_>) -> LeasePlan {
         needed,
     } = leases;
     let mut held = vec![];
-    // One lost answer holds a disruption until the next round: its lease is kept for that.
+    // A single missed status report delays a disruption until the next round, so leases are kept meanwhile.
     let has_unanswered_node = context
         .snapshot
         .groups
@@ -48,7 +50,7 @@ struct OwnLease<'a> {
     is_marked: bool,
 }
 
-/// The lease of a group, when an operator took it for an own node.
+/// Returns the group's lease if the operator requested it for a local node.
 fn own_lease<'a>(context: &'a LeaseContext<'a>, chain: GroupChain<'a>) -> Option<OwnLease<'a>> {
     let id = chain.view.governance.lease()?.node;
     let (node, _) = context.nodes.iter().find(|(_, own)| own.id == id)?;
@@ -65,7 +67,7 @@ fn own_lease<'a>(context: &'a LeaseContext<'a>, chain: GroupChain<'a>) -> Option
     })
 }
 
-/// Whether the node is ready, in sync in the group, and not evictable.
+/// Returns whether the disruption of `node` is over: it is ready, in sync in `group`, and no longer evictable.
 fn has_recovered(context: &LeaseContext<'_>, group: &GroupName, node: &NodeName) -> bool {
     let snapshot = context.snapshot;
     let is_ready = snapshot

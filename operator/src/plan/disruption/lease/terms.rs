@@ -1,4 +1,5 @@
-//! For how long a lease is asked, in block time.
+//! Chooses the expiry time of a disruption lease, and decides whether an existing lease lasts long enough. All times
+//! are block times.
 
 use althing_governance::{LEASE_MS_MAX, Lease};
 use jiff::Timestamp;
@@ -7,26 +8,30 @@ use crate::governance::ChainView;
 
 /// The lease time that must remain when a node is stopped: enough to terminate the pod, pull the image, start and catch up.
 const LEFT_MS_MIN: u64 = 20 * 60_000;
-/// A lease ends at a whole one of these, so that the act that asks stays the same transaction while it is on its way.
+/// The granularity of lease expiry times, in milliseconds. Rounding keeps a repeated request the same while the first
+/// is still pending.
 const STEP_MS: u64 = 10 * 60_000;
-/// How many steps after the present one a lease ends: 30 to 40 minutes from now, so that it need not be asked for again for 10.
+/// The length of a requested lease, in units of `STEP_MS` from the start of the current unit. This gives 30 to 40
+/// minutes, so no extension is needed for at least 10.
 const STEPS: u64 = 4;
-/// The same in an announced pause, which may last longer: 50 to 60 minutes, and never longer than the chain allows.
+/// The length of a lease requested during an announced pause of the group, in units of `STEP_MS`. This gives 50 to 60
+/// minutes, within the chain's maximum.
 const STEPS_OF_A_PAUSE: u64 = LEASE_MS_MAX / STEP_MS;
 
-/// The lease to request, and the shortest one that suffices.
+/// The terms on which to request a disruption lease, and the earliest expiry that makes an existing lease usable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct LeaseTerms {
-    /// The end to ask for, milliseconds since 1970.
+    /// The expiry time to request, in milliseconds since the Unix epoch.
     pub(super) until_ms: u64,
-    /// Whether the lease covers an announced pause.
+    /// Whether the lease is requested as a pause, which lets a group that tolerates no fault stop making blocks.
     pub(super) pause: bool,
-    /// The earliest end that is enough.
+    /// The earliest lease expiry that leaves enough time for a disruption, in milliseconds since the Unix epoch.
     enough_ms: u64,
 }
 
 impl LeaseTerms {
-    /// `paused_until` is the end of an announced pause that is not over yet.
+    /// Computes the lease terms at the chain's current block time. `paused_until` is the group's
+    /// `spec.local.pauseUntil`, if that is still in the future.
     pub(super) fn of(view: &ChainView, paused_until: Option<Timestamp>) -> Self {
         // Block time, not this machine's clock: the chain expires leases by it.
         let now = view.now.unix_ms;
@@ -49,7 +54,7 @@ impl LeaseTerms {
         }
     }
 
-    /// Whether a granted lease is long enough and of the right kind.
+    /// Returns whether a granted `lease` lasts long enough for a disruption and has the required `pause` flag.
     pub(super) const fn accept(&self, lease: &Lease) -> bool {
         lease.until_ms >= self.enough_ms && lease.pause == self.pause
     }
