@@ -1,4 +1,5 @@
-//! Real chains for the tests of all crates: anvil, a token, and a bridge between two anvils. `scripts/setup.sh npm bridge` installs them.
+//! Test fixtures for all crates: local chains run by Foundry's `anvil`, a test token, and a bridge deployed between two
+//! such chains. `scripts/setup.sh npm bridge` installs what they need.
 
 use std::io::{BufRead, BufReader};
 use std::path::Path;
@@ -15,20 +16,22 @@ use crate::rpc::{Client, Receipt};
 use crate::{Artifacts, Deployment, Key, Party, artifacts, deploy};
 
 const ANVIL: &str = "../e2e/clients/js/node_modules/@foundry-rs/anvil-linux-amd64/bin/anvil";
-/// The tokens that [`deploy_token`] gives its deployer. The token is `TEST`, with 9 decimals.
+/// The amount that [`deploy_token`] mints for its deployer, in the smallest unit. The token is `TEST`, with 9 decimals.
 pub const SUPPLY: u64 = 1_000_000_000_000_000;
 
 sol! {
-    /// Of `bridge/contracts/TestToken.sol`, beside ERC-20.
+    /// The functions that `bridge/contracts/TestToken.sol` has in addition to ERC-20.
     interface TestToken {
-        /// 0 is plain, 1 takes 1 %, 2 returns false and moves nothing, 3 returns nothing.
+        /// Selects how transfers behave: 0 is normal, 1 takes a fee of 1%, 2 returns false and moves nothing, and 3
+        /// returns no value.
         function adopt(uint8 habit);
         function mint(address to, uint256 amount);
         function twice(address to, bytes data);
     }
 }
 
-/// An anvil on a free port, which ends with this value. It makes a block for each transaction unless its options say otherwise.
+/// A local test chain, run by Foundry's `anvil` on a free port. By default it mines a block for each transaction.
+/// Dropping it kills the process.
 #[derive(Debug)]
 pub struct Anvil {
     pub url: String,
@@ -71,12 +74,12 @@ impl Drop for Anvil {
     }
 }
 
-/// The key that `seed` names. Its secret is the Keccak-256 of `seed`.
+/// Derives a test key whose secret is the Keccak-256 hash of `seed`.
 pub fn key(seed: &str) -> anyhow::Result<Key> {
     Ok(Key::from_secret(&keccak256(seed).0)?)
 }
 
-/// Gives an account 1,000 ether on an anvil.
+/// Sets the balance of `account` to 1,000 ether on an `anvil` chain.
 pub async fn fund(anvil: &Client, account: Address) -> anyhow::Result<()> {
     let params = json!([account, U256::from(10_u128.pow(21))]);
     Ok(anvil.request::<Value>("anvil_setBalance", params).await.map(drop)?)
@@ -95,7 +98,7 @@ pub async fn deploy_token(client: &Client, key: &Key) -> anyhow::Result<Address>
     Ok(token)
 }
 
-/// Settings without limits. The agencies are `agency-a` and so on.
+/// Returns bridge settings with these signers and no limits. The agencies are named `agency-a`, `agency-b` and so on.
 pub fn settings(signers: &[Key], threshold: u8) -> Settings {
     let signer = |(key, letter): (&Key, char)| Signer {
         agency: format!("agency-{letter}"),
@@ -108,24 +111,26 @@ pub fn settings(signers: &[Key], threshold: u8) -> Settings {
     }
 }
 
-/// A deployed bridge between two anvils, without agents.
+/// A bridge deployed between two `anvil` test chains, without agents.
 #[derive(Debug)]
 pub struct TwoAnvils {
     pub anvils: Sides<Anvil>,
     pub clients: Sides<Client>,
     pub deployment: Deployment,
-    /// It has deployed everything, holds all tokens, and has approved the lock for them. Its seed is `user`.
+    /// The key of the account that deployed the bridge and the token, derived from the seed `user`. It starts with all
+    /// tokens and has approved the router to spend them.
     pub user: Key,
 }
 
 impl TwoAnvils {
-    /// The second has more than 32 bits, as a group's may.
+    /// The ids of the two test chains. The home chain's id exceeds 32 bits, as a group's may.
     pub const CHAIN_IDS: Sides<u64> = Sides {
         foreign: 31_337,
         home: 1 << 40,
     };
 
-    /// The signers get ether on both chains. `options` are those of the foreign anvil.
+    /// Starts both chains, funds the signers on each, and deploys the token and the bridge. `options` are passed to the
+    /// foreign chain's `anvil`.
     pub async fn start(settings: &Settings, options: &[&str]) -> anyhow::Result<Self> {
         let anvils = Sides {
             foreign: Anvil::start(Self::CHAIN_IDS.foreign, options)?,

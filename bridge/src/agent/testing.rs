@@ -21,10 +21,10 @@ use crate::deployment::Deployment;
 const PATIENCE: Duration = Duration::from_secs(180);
 const LOG_FILE: &str = "agent.log";
 
-/// An agent with a folder of its own. Its process ends with this value.
+/// A bridge agent that a test runs as a child process in its own folder. Dropping it kills the process.
 #[derive(Debug)]
 pub struct Agent {
-    /// Takes effect with [`Self::write`] or [`Self::start`].
+    /// The agent's configuration. Changes take effect with [`Self::write`] or [`Self::start`].
     pub config: Config,
     program: PathBuf,
     folder: PathBuf,
@@ -32,7 +32,8 @@ pub struct Agent {
 }
 
 impl Agent {
-    /// Has the key that `seed` names, and takes both chains for groups. It does not run yet.
+    /// Prepares an agent without starting it. Its key is derived from `seed`, and both chains are configured as groups,
+    /// whose blocks are final at once.
     pub fn new(
         program: &Path,
         folder: &Path,
@@ -73,7 +74,7 @@ impl Agent {
         })
     }
 
-    /// Gives the foreign chain a file of URLs.
+    /// Configures the agent to read the foreign chain through `urls`, of which a majority must agree.
     pub fn set_urls(&mut self, urls: &[&str]) -> anyhow::Result<()> {
         self.config.chains.foreign.endpoints = Endpoints::File("urls".into());
         self.replace("urls", &urls.join("\n"))?;
@@ -84,14 +85,15 @@ impl Agent {
         self.replace(CONFIG_FILE, &self.config.render())
     }
 
-    /// Replaces one of its files in one step.
+    /// Atomically replaces the file `name` in the agent's folder with `text`.
     pub fn replace(&self, name: &str, text: &str) -> anyhow::Result<()> {
         let draft = self.folder.join("draft");
         std::fs::write(&draft, text)?;
         Ok(std::fs::rename(draft, self.folder.join(name))?)
     }
 
-    /// Kills it first if it runs, so that it starts with nothing.
+    /// Writes the configuration and starts the agent. A running process is killed first, so the agent starts without
+    /// any state.
     pub fn start(&mut self) -> anyhow::Result<()> {
         self.kill();
         self.write()?;
@@ -137,7 +139,8 @@ impl Agent {
         serde_json::from_str(&self.page(STATUS_PATH).await?).ok()
     }
 
-    /// The first status that fits. The error has the last one, and the log.
+    /// Polls the agent until its status satisfies `fits`, and returns that status. On timeout, the error contains the
+    /// last status and the log.
     pub async fn until(&self, fits: impl Fn(&Status) -> bool) -> anyhow::Result<Status> {
         let begun = Instant::now();
         loop {
@@ -149,7 +152,7 @@ impl Agent {
         }
     }
 
-    /// Waits for a problem of this cause whose message has these words.
+    /// Waits until the agent reports a problem with this `cause` whose message contains `words`, and returns it.
     pub async fn reports(&self, cause: Cause, words: &str) -> anyhow::Result<Problem> {
         let find = |status: &Status| {
             let mut problems = status.problems.iter();
@@ -160,7 +163,8 @@ impl Agent {
         find(&self.until(|status| find(status).is_some()).await?).context("the problem")
     }
 
-    /// Waits until it is ready, and has seen so many deposits and withdrawals, all delivered.
+    /// Waits until the agent is ready and has seen exactly the given numbers of deposits and withdrawals, all
+    /// delivered.
     pub async fn completes(&self, deposits: u64, withdrawals: u64) -> anyhow::Result<Status> {
         self.until(|status| {
             let counts = |side| status.chains.as_ref().map(|it| (it[side].sent, it[side].under_way));
