@@ -1,4 +1,7 @@
-//! The checkpoint of a running group: the block that its ledger must contain, and the one that it offers as the next checkpoint.
+//! Checks a group's ledger against its trusted checkpoint, and selects the block to offer as the next checkpoint.
+//!
+//! A *checkpoint* is a block, named in the node's configuration, that the ledger must contain. It protects the node
+//! from a false chain signed by former sealers.
 
 use std::sync::Arc;
 
@@ -14,7 +17,8 @@ use crate::context::Context;
 use crate::halt_reason::HaltReason;
 use crate::recovery::{RecoveryFile, recorded_recoveries};
 
-/// Returns what a node with this checkpoint and this recovery file trusts.
+/// Builds the node's roots of trust for verifying blocks from the genesis, the checkpoint and the installed recovery
+/// file.
 pub(crate) fn trust(
     genesis: &Genesis,
     suite: &Arc<dyn Suite>,
@@ -41,18 +45,21 @@ pub fn is_unconfirmed(ledger: &Ledger, trust: &Trust) -> bool {
     })
 }
 
-/// Returns the height at which the node was seen, or 0 if a recovery that is installed or recorded has abandoned that block.
+/// Returns the height that this node had reached according to its checkpoint file, or 0 if an installed or recorded
+/// recovery has abandoned that block.
 pub(crate) fn seen_height(file: &CheckpointFile, trust: &Trust, ledger: &Ledger) -> Result<u64, HaltReason> {
     Ok(file.seen_height_after(&[trust.recoveries(), &recorded_recoveries(ledger)?].concat()))
 }
 
-/// A group's checkpoint and recovery file, and what follows from them.
+/// A group's trusted checkpoint and installed recovery file, with the data for verifying blocks that are derived from
+/// them.
 #[derive(Clone, Debug)]
 pub(crate) struct Trusted {
     pub(crate) checkpoint: Option<Checkpoint>,
     pub(crate) installed: RecoveryFile,
     pub(crate) trust: Trust,
-    /// Filled by the join task while the ledger is below the checkpoint.
+    /// The verified hashes of the blocks that lead up to the checkpoint. The join task fetches them while the ledger
+    /// ends below the checkpoint.
     pub(crate) ancestors: Ancestors,
 }
 
@@ -79,7 +86,8 @@ impl Trusted {
         })
     }
 
-    /// Requires that the ledger does not contradict the checkpoint, as far as that is known yet.
+    /// Fails if the ledger contradicts the trusted checkpoint. A ledger that ends below the checkpoint passes until the
+    /// checkpoint's ancestor at that height is known.
     pub(crate) fn check_ledger(&self, ledger: &Ledger) -> Result<(), HaltReason> {
         // A recovery that does not suit the ledger has no effect, and raises an alarm of its own.
         let Some(checkpoint) = self
@@ -124,7 +132,8 @@ impl Context {
         trusted.ancestors.hash(head.height) != Some(head.hash) && is_unconfirmed(&self.ledger, &trusted.trust)
     }
 
-    /// Returns a height above the head that this node had reached before its start, unless a recovery has abandoned that block.
+    /// Detects lost blocks: returns the height that this node had reached before it started, if the ledger now ends
+    /// below it and no recovery has abandoned that block.
     pub(crate) fn lost_height(&self) -> Option<u64> {
         let head = self.ledger.head().height;
         let file = self

@@ -1,4 +1,7 @@
-//! Compares this node's settings with the chain's. Only the genesis can keep a group from starting: files that started once always do.
+//! Finds conflicts between this node's local settings and the settings on the chain.
+//!
+//! Only a conflict with the genesis prevents a group from starting. A conflict that arises from a later vote is only
+//! logged, so configuration files that worked once keep working.
 
 use althing_ledger::Ledger;
 use althing_types::NodeId;
@@ -31,7 +34,8 @@ impl LocalSettings {
         checks.into_iter().filter_map(Result::err)
     }
 
-    /// Logs each conflict with the values after the head once.
+    /// Logs a warning for each new conflict between the local settings and the chain's current settings, which votes
+    /// may have changed.
     pub(crate) fn warn_of_votes(&self, ledger: &Ledger, active_config: &ActiveConfig) {
         let voted = ChainSettings {
             timeout_ms: active_config.config().timeout_ms,

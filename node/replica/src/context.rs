@@ -34,11 +34,11 @@ use crate::task::{NextPoll, Task, TaskKind};
 use crate::ticket::Ticket;
 use crate::txpool::TxPool;
 
-/// State that only one task uses belongs to that task, not here.
+/// The state that the tasks of a running group share. State that only one task uses belongs in that task.
 pub(crate) struct Context {
     pub(crate) own: NodeId,
     pub(crate) account: OwnAccount,
-    /// Names this vote log in a recovery.
+    /// The vote log's incarnation: a random value by which a recovery document can refer to this log.
     pub(crate) ticket: Ticket,
     pub(crate) protocol: &'static dyn Protocol,
     pub(crate) suite: Arc<dyn Suite>,
@@ -64,11 +64,11 @@ pub(crate) struct Context {
     /// The newest protocol version that this program supports.
     pub(crate) newest_version: u32,
 
-    /// Written by the consensus task.
+    /// The latest status of the consensus, published by the consensus task.
     pub(crate) consensus: Latest<ConsensusStatus>,
     /// Whether this node ever voted in this group; announced to peers.
     pub(crate) voted: AtomicBool,
-    /// Written by the sync task.
+    /// The latest state of block sync, including the peers' statuses, published by the sync task.
     pub(crate) view: Latest<SyncView>,
     pub(crate) stopping: AtomicBool,
     pub(crate) halt: Halt,

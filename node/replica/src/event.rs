@@ -6,32 +6,33 @@ use althing_types::{B256, CommitCertificate, NodeId, SealerSet};
 
 use crate::recovery::{AdoptedRecovery, RecoveryFile};
 
+/// An event that another task, or the host, sends to the consensus task.
 #[derive(Debug)]
 pub(crate) enum DriverEvent {
     /// A peer of this group connected or disconnected.
     Peer { id: NodeId, up: bool },
     /// The pool changed.
     Pool,
-    /// The executor built a block.
+    /// The executor has finished a request to build a block. `built` is `None` if no block resulted.
     Built { slot: Slot, built: Option<BuiltBlock> },
-    /// The executor executed a candidate.
+    /// The executor has executed a proposed block and found it valid or invalid.
     Executed { hash: B256, outcome: Outcome },
-    /// The executor wrote blocks from sync.
+    /// The executor has written blocks that sync fetched from a peer. `head` is the last of them.
     Imported {
         head: Head,
         certificate: CommitCertificate,
         sealers: SealerSet,
         next_sealers: SealerSet,
-        /// The last recovery up to the last of them.
+        /// The most recent recovery at or below the last imported block, if any.
         recovery: Option<RecoveredHeight>,
-        /// The highest of their certificates that this node signed.
+        /// The greatest height among the imported blocks whose certificate contains this node's signature, if any.
         signed: Option<u64>,
     },
     /// A block is durable in the ledger.
     Written { height: u64, transactions: usize },
-    /// Sync has determined the abstention height.
+    /// The sync task has determined the height through which this node must abstain, because it may have lost votes.
     AbstainThrough(AbstentionEnd),
-    /// Sync has found that the consensus may get work.
+    /// The sync task has found that block production may begin, so pending work can now be reported to the consensus.
     MayBegin,
     /// The recovery file has changed.
     Install(RecoveryFile),
@@ -41,6 +42,6 @@ pub(crate) enum DriverEvent {
     RecoveryOffered { peer: NodeId, offered: RecoveredHeight },
     /// The group has halted.
     Halted,
-    /// The node stops.
+    /// The replica is shutting down, and the task must end.
     Stop,
 }

@@ -1,5 +1,5 @@
-//! The gossip task of a group: takes members' transactions into the pool, and sends those of clients. Its rules are those of
-//! [`althing_replication::gossip`].
+//! The gossip task of a group, which adds the transactions of other members to the pool and forwards those of this
+//! node's clients. The state machine in [`althing_replication::gossip`] decides what to send and request.
 
 use std::sync::Arc;
 
@@ -14,9 +14,11 @@ use crate::queue::Events;
 use crate::task::{NextPoll, Task};
 use crate::txpool::{Origin, PoolError};
 
-/// The number of a peer's signatures, some 2 ms, for which a transaction of this node's clients may wait.
+/// The number of a peer's transactions that are verified in one batch. Local clients' transactions are forwarded
+/// between batches, so they wait for about 2 ms at most.
 const ADMITTED_AT_ONCE: usize = 32;
 
+/// The task that exchanges pending transactions with the group's other members.
 pub(crate) struct GossipTask {
     context: Arc<Context>,
     events: Events<GossipEvent>,
@@ -45,7 +47,7 @@ impl GossipTask {
         }
     }
 
-    /// Transactions that have queued up share their frames.
+    /// Handles all queued events. Newly submitted transactions are combined, so that they share network frames.
     fn handle_events(&mut self) {
         let queued = self.events.try_iter().take(self.events.len());
         let mut submitted = Vec::new();
@@ -103,7 +105,8 @@ impl GossipTask {
         });
     }
 
-    /// Fails only for input that no honest node admits to its pool.
+    /// Submits a batch of a peer's transactions to the pool, and appends the accepted ones to `entered`. Fails only for
+    /// a transaction that no honest node would forward: one that cannot be decoded or has no valid sender.
     fn submit(&mut self, peer: NodeId, mut batch: ClientBatch, entered: &mut Vec<Carried>) -> Result<(), PoolError> {
         let client = batch.client;
         let origin = Origin::of_peer(peer, batch.client);

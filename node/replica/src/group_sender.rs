@@ -1,4 +1,7 @@
-//! Sends a group's messages to its members, by lane and module. Never blocks: full queues drop (spec/ledger.md 6).
+//! Sends a group's messages to its members, and filters incoming messages by sender.
+//!
+//! Each message has a *lane*, which sets its priority on the connection, and a *module*, which selects the task that
+//! receives it. Sending never blocks: messages are dropped when a queue is full (spec/ledger.md 6).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -37,7 +40,7 @@ impl GroupSender {
         &*self.network
     }
 
-    /// The peers that may receive this group's messages.
+    /// Returns the set of peers that may receive this group's messages.
     pub(crate) const fn audience(&self) -> &Members {
         &self.audience
     }
@@ -50,7 +53,8 @@ impl GroupSender {
         self.to_member(peer, Lane::Consensus, Module::Consensus, message);
     }
 
-    /// Opens the inbox of a module.
+    /// Starts to queue the peers' messages for `module`, and returns the queue. The task that reads it is woken when a
+    /// message arrives.
     pub(crate) fn listen(&self, module: Module) -> Box<dyn Inbox> {
         let listener = ModuleListener {
             module,
@@ -61,7 +65,8 @@ impl GroupSender {
         self.network.listen(module, Box::new(listener))
     }
 
-    /// The milliseconds for which no blocks may be sent, because of `outgoing_bandwidth_limit`.
+    /// Returns how many milliseconds the node must wait before it sends more blocks, to stay within
+    /// `outgoing_bandwidth_limit`.
     pub(crate) fn bandwidth_debt_ms(&self) -> u64 {
         let micros = self.network.bandwidth_debt().as_micros();
         u64::try_from(micros.div_ceil(1_000)).unwrap_or(u64::MAX)
@@ -72,20 +77,22 @@ impl GroupSender {
         self.network.reserve_connections(&self.audience.members(), sealers);
     }
 
-    /// Releases the reserved slots.
+    /// Releases the connection slots that were reserved for this group's members.
     pub(crate) fn release_connections(&self) {
         self.network
             .reserve_connections(&BTreeSet::new(), &SealerSet::new(Vec::new()));
     }
 
-    /// Not on the bulk lane: a status that waits behind blocks makes its sender look down, and its clock slow.
+    /// Broadcasts this node's sync status. It uses the high-priority consensus lane, because a status that waited
+    /// behind blocks would make this node appear to be down and its clock to be slow.
     pub(crate) fn status_to_all(&self, message: Bytes) {
         let is_recipient = |peer: &NodeId| self.audience.receives_status(peer);
         self.network
             .broadcast(Lane::Consensus, Module::Sync, message, &is_recipient);
     }
 
-    /// On the lane of [`Self::status_to_all`], so that an older status never overtakes a newer one.
+    /// Sends this node's sync status to one peer. It uses the same lane as [`Self::status_to_all`], so that an older
+    /// status never overtakes a newer one.
     pub(crate) fn status_to(&self, peer: &NodeId, message: Bytes) {
         self.to(peer, Lane::Consensus, Module::Sync, message);
     }
@@ -102,12 +109,14 @@ impl GroupSender {
         self.to_member(peer, Lane::Bulk, Module::Transactions, message);
     }
 
-    /// To any peer. The caller decides what a peer that is no member may learn.
+    /// Sends a fork detection message to a peer, even if it is not a member. The caller decides what a non-member may
+    /// learn.
     pub(crate) fn fork_to(&self, peer: &NodeId, message: Bytes) {
         self.to(peer, Lane::Bulk, Module::Forks, message);
     }
 
-    /// To any peer: a node that joins does not know the members yet.
+    /// Sends a snapshot request to a peer without checking its membership, because a joining node does not know the
+    /// members yet.
     pub(crate) fn snapshot_ask(&self, peer: &NodeId, message: Bytes) {
         self.to(peer, Lane::Bulk, Module::SnapshotRequests, message);
     }
@@ -121,7 +130,8 @@ impl GroupSender {
         self.network.broadcast(lane, module, message, &is_recipient);
     }
 
-    /// The consensus sends its proposal again to every peer that connects, and any node of the consortium can connect.
+    /// Sends a message to a peer only if it is a member. The check is needed because the consensus resends its proposal
+    /// to every peer that connects, and any node of the consortium can connect.
     fn to_member(&self, peer: &NodeId, lane: Lane, module: Module, message: Bytes) {
         if self.audience.receives(peer) {
             self.to(peer, lane, module, message);
@@ -133,7 +143,7 @@ impl GroupSender {
     }
 }
 
-/// Decides who may send to a module, and wakes the task that reads it.
+/// The network callbacks for one inbox. They decide whose messages are queued, and wake the task that reads them.
 struct ModuleListener {
     module: Module,
     audience: Members,

@@ -1,4 +1,5 @@
-//! Fail-stop of one group (spec/ledger.md 3, 6): once, with a reason, without touching the node's other groups.
+//! Halts one group on this node after a fatal fault, and records the reason (spec/ledger.md 3, 6). The node's other
+//! groups keep running.
 
 use std::sync::{Arc, OnceLock};
 
@@ -26,7 +27,7 @@ impl Halt {
         }
     }
 
-    /// Halts the group. The first reason stays.
+    /// Halts the group and raises an alarm. If the group has already halted, the first reason is kept.
     pub(crate) fn halt(&self, reason: HaltReason) {
         if self.reason.set(reason.clone()).is_ok() {
             self.metrics.halted(true);
@@ -37,7 +38,7 @@ impl Halt {
         }
     }
 
-    /// Why the group halted; none while it runs.
+    /// Returns the reason why the group has halted, or `None` while it runs.
     pub(crate) fn reason(&self) -> Option<&HaltReason> {
         self.reason.get()
     }

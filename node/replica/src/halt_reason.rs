@@ -1,4 +1,4 @@
-//! The reason that a group's task ends with, or that keeps a group from starting.
+//! The error that halts a group or prevents it from starting, and the classification of storage errors by cause.
 
 use std::fmt::Display;
 
@@ -9,7 +9,8 @@ use althing_ledger::storage::StorageError;
 use althing_ledger::vote_log::VoteLogError;
 use althing_types::HaltCause;
 
-/// The C library's texts for error numbers. RocksDB passes these on and drops the numbers.
+/// Maps the C library's error messages to halt causes. Messages are matched because RocksDB passes them on without the
+/// error numbers.
 const SYSTEM_ERRORS: [(&str, HaltCause); 6] = [
     ("No space left", HaltCause::DiskFull),
     ("Disk quota exceeded", HaltCause::DiskFull),
@@ -19,7 +20,7 @@ const SYSTEM_ERRORS: [(&str, HaltCause); 6] = [
     ("Operation not permitted", HaltCause::DiskReadOnly),
 ];
 
-/// A cause for programs, and one line for people.
+/// The reason why a group halted or failed to start: a machine-readable cause and a one-line message.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct HaltReason {
@@ -33,11 +34,12 @@ impl HaltReason {
         Self { cause, message }
     }
 
-    /// Takes the cause from the system error inside `error`, if there is one.
+    /// Creates a halt reason from `error`. If its text contains a known local system error, such as a full disk, that
+    /// determines the cause. Otherwise the cause is `fallback`.
     pub fn system_or(fallback: HaltCause, error: impl Display) -> Self {
         let message = error.to_string();
         let system = SYSTEM_ERRORS.iter().find(|(text, _)| message.contains(text));
-        // A server's "No space left" is not about this machine's disk, nor is a key that cannot be read.
+        // A system error from an external database or from the source of the data key is not about the ledger's disk.
         let is_remote = matches!(
             fallback,
             HaltCause::StoreUnavailable | HaltCause::StoreRefused | HaltCause::KeyUnavailable
@@ -46,7 +48,7 @@ impl HaltReason {
         Self { cause, message }
     }
 
-    /// Takes the cause from a storage engine's error, and the message from `error`.
+    /// Creates a halt reason whose cause is derived from the storage error `source`, and whose message is `error`.
     pub fn of_storage(source: &StorageError, error: impl Display) -> Self {
         Self::system_or(cause_of(source), error)
     }

@@ -1,4 +1,5 @@
-//! Requests to the executor, and their cancellation.
+//! The requests that the consensus and sync tasks send to the executor task, and the means to cancel a block's
+//! execution.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -13,32 +14,35 @@ use crate::sync::SyncedBlock;
 /// A request to the executor.
 #[derive(Debug)]
 pub(crate) enum Job {
-    /// Make a block; answered by [`crate::event::DriverEvent::Built`].
+    /// Builds a new block from the pool. The executor answers with [`crate::event::DriverEvent::Built`].
     Build {
         slot: Slot,
         parent: Head,
         may_be_empty: bool,
     },
-    /// Execute a candidate; answered by [`crate::event::DriverEvent::Executed`].
+    /// Executes a proposed block. The executor answers with [`crate::event::DriverEvent::Executed`].
     Execute { parent: B256, candidate: Candidate },
-    /// Drop a candidate's execution result.
+    /// Drops the cached execution result of the proposed block with this hash.
     Discard(B256),
     /// The recovery file has changed.
     Install(RecoveryFile),
-    /// Build and accept only blocks that carry this recovery, at its height; answered by [`crate::event::DriverEvent::Recovering`].
+    /// Makes the executor build and accept, at the recovery's height, only blocks that record this recovery. It answers
+    /// with [`crate::event::DriverEvent::Recovering`].
     Recover(AdoptedRecovery),
-    /// Write a decided block.
+    /// Writes a block that the consensus has decided to the ledger.
     Commit {
         candidate: Candidate,
         certificate: CommitCertificate,
     },
-    /// Verify and write blocks a peer sent; answered by [`crate::event::DriverEvent::Imported`].
+    /// Verifies and writes blocks fetched from a peer. If any is written, the executor sends
+    /// [`crate::event::DriverEvent::Imported`].
     Import { peer: NodeId, blocks: Vec<SyncedBlock> },
-    /// The consensus task has ended. This is its last job, so every decided block is written first.
+    /// Ends the executor. The consensus task sends this as its last job, so every decided block is written first.
     Stop,
 }
 
-/// Lets the consensus task cancel the current execution.
+/// The hash and cancellation flag of the proposed block that is being executed, with which the consensus task can
+/// cancel the execution.
 #[derive(Debug, Default)]
 pub(crate) struct RunningExecution(Mutex<Option<(B256, Arc<AtomicBool>)>>);
 
@@ -53,7 +57,7 @@ impl RunningExecution {
         *self.0.lock() = None;
     }
 
-    /// Has no effect unless this candidate is being executed.
+    /// Cancels the execution of the block with this hash. Does nothing unless that block is being executed now.
     pub(crate) fn cancel(&self, hash: &B256) {
         if let Some((_, cancel)) = self.0.lock().as_ref().filter(|(running, _)| running == hash) {
             cancel.store(true, Ordering::Relaxed);

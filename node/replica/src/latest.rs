@@ -4,8 +4,10 @@ use std::sync::Arc;
 
 use parking_lot::RwLock;
 
-/// Not an `ArcSwap`: each of its stores visits every thread of the process, so the work of idle groups would grow with the square of
-/// their number.
+/// A shared cell that holds the most recently published version of a value.
+///
+/// It uses a lock because each store to an `ArcSwap` visits every thread of the process, so the work of idle groups
+/// would grow with the square of their number.
 #[derive(Debug, Default)]
 pub(crate) struct Latest<T>(RwLock<Arc<T>>);
 

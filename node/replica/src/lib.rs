@@ -1,18 +1,53 @@
-//! One node's part in one group: its ledger, transaction pool and consensus, without I/O of its own.
+//! A *replica* is everything that one node does for one group (one chain of blocks): it keeps the ledger, pools
+//! transactions and takes part in the consensus. This crate implements it without any I/O of its own.
 //!
-//! A replica consists of [tasks](task::Task). Each handles a few events when it is polled, and then returns when it must be polled
-//! again. Time, randomness, the network and the disk come through the traits in [`env`](mod@env). The node runs each task on a thread,
-//! with sockets and files. The simulator runs the same tasks on one thread, in an order that a seed determines.
+//! A replica consists of [tasks](task::Task). Each handles a few events when it is polled, and then returns the time at
+//! which it must be polled again. Time, randomness, the network and the disk come through the traits in
+//! [`env`](mod@env). The node runs each task on a thread, with sockets and files. The simulator runs the same tasks on
+//! one thread, in an order that a seed determines (ADR 0098).
 //!
 //! ```text
 //! consensus (driver) ◀─── jobs, results ───▶ executor (the only writer of blocks)
 //!     ▲     └─ vote log                          ▲ blocks to import
 //!  network                                     sync ◀── statuses, requests, fork search ── network
-//!                                              gossip ◀── transactions ── network, pool
-//!                                              snapshot service, join, pruning
+//!                                              gossip ◀── transactions ── network, txpool
+//!                                              snapshot, join, pruning
 //! ```
 //!
 //! To run a replica, call [`OpenReplica::open`] and then [`OpenReplica::start`], which returns a [`Replica`].
+//!
+//! # Modules
+//!
+//! The interface and start-up:
+//!
+//! - `env`, `task` and `replica` define the traits of the environment, the `Task` trait and the handle to a running
+//!   replica.
+//! - `bootstrap` opens the ledger and the *vote log* (the record of this node's own votes), installs a downloaded or
+//!   restored ledger, and starts the tasks. `conflicts` compares the local settings with the chain's.
+//! - `context` holds the state that the tasks share. They communicate through `queue`, `event`, `job` and `latest`.
+//!
+//! Producing blocks:
+//!
+//! - `txpool` holds pending transactions and schedules them fairly among clients.
+//! - `driver` is the consensus task. It verifies messages, writes the vote log and adopts recoveries.
+//! - `executor` is the task that builds, verifies and commits blocks, using the functions in `block`.
+//! - `liveness` submits this node's liveness attestations from the account in `own_account`.
+//!
+//! Exchanging data with peers:
+//!
+//! - `gossip` and `sync` are the tasks that exchange transactions and blocks. They connect the state machines of
+//!   `althing-replication` to the pool, the ledger and the network.
+//! - `group_sender` and `members` restrict a group's messages to its members.
+//! - `join` builds a ledger from peers, a backup or an external database, and `checkpoint` verifies it against the
+//!   trusted checkpoint (ADR 0099).
+//! - `snapshot` fetches and serves snapshots, and `pruning` deletes old blocks (ADR 0093).
+//!
+//! Handling faults:
+//!
+//! - `fork` compares the ledger with those of peers, and stores the evidence of two certified blocks at one height.
+//! - `recovery` evaluates the document that restarts a group after a permanent loss of quorum. `ticket` stores the vote
+//!   log's incarnation, to which that document can refer.
+//! - `halt` and `halt_reason` stop the group on this node after a fatal fault.
 
 mod block;
 mod bootstrap;

@@ -1,12 +1,14 @@
-//! Proofs of life, which state that this node runs, is in sync and may vote, and which protocol versions it supports. They are sent while a change on the chain requires them
+//! Submits *liveness attestations*: signed transactions which state that this node is running, is in sync and may vote,
+//! and which protocol versions it supports. They are sent while a pending change on the chain requires them
 //! (spec/ledger.md 4).
 //!
-//! An abstaining node (spec/ledger.md 3) sends no proof: a change that relied on it could cost the group its quorum, and the abstention
-//! would then never end. It sends empty transactions instead, because an idle group would not reach the end of the abstention.
+//! A node that abstains from voting (spec/ledger.md 3) sends no attestation. A change that relied on it could cost the
+//! group its quorum, and the abstention would then never end. The node sends empty transactions instead, because an
+//! idle group would not reach the height at which the abstention ends.
 //!
-//! A node also sends no proof if its clock is so far behind that it refuses the other sealers' blocks.
+//! A node also sends no attestation if its clock is so far behind that it refuses the other sealers' blocks.
 //!
-//! An empty transaction also probes a group that seems to stand still (`txpool/standstill.rs`).
+//! An empty transaction is also used to probe a group that appears to be stalled (`txpool/standstill.rs`).
 
 use std::sync::Arc;
 
@@ -20,37 +22,38 @@ use tracing::{debug, warn};
 use crate::context::Context;
 use crate::txpool::Origin;
 
-/// The normal interval between proofs.
+/// The normal interval between two liveness attestations, in milliseconds.
 const PAUSE_MS: u64 = 10_000;
-/// The initial interval while the chain has no valid proof of this node. It doubles after each attempt.
+/// The initial retry interval, in milliseconds, while the chain lacks a valid liveness attestation from this node. It
+/// doubles after each attempt.
 const PAUSE_MS_MIN: u64 = 1_000;
 
-/// Sends this node's liveness proofs to one group.
+/// Submits this node's liveness attestations and empty transactions to one group.
 pub(crate) struct Liveness {
     context: Arc<Context>,
     key: Arc<dyn NodeKey>,
-    /// The last checked height and its result.
+    /// The cached result of `pending_change`, with the ledger height at which it was computed.
     checked_at: Option<(u64, PendingChange)>,
     sent_ms: Option<u64>,
     pause: Pause,
 }
 
-/// Whether something on the chain waits for proofs of this node.
+/// Whether a pending change on the chain requires liveness attestations from this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum PendingChange {
     Nothing,
-    /// Proofs are required, and the newest one is valid.
+    /// Liveness attestations are required, and this node's latest one is still valid.
     Proven,
-    /// Proofs are required, and none is valid.
+    /// Liveness attestations are required, and the chain has no valid one from this node.
     Unproven,
 }
 
-/// The kind of transaction to send.
+/// The kind of transaction that the node submits on its own behalf.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Submission {
-    /// States that the node runs and may vote on the next block.
+    /// A liveness attestation, which states that the node is running and may vote on the next block.
     Proof,
-    /// Only causes a block to be built.
+    /// A transaction without effect, whose only purpose is to make the group produce a block.
     EmptyTransaction,
 }
 
@@ -65,7 +68,8 @@ impl Liveness {
         }
     }
 
-    /// Sends a transaction if one is due. `behind_ms` is the lag of this node's clock behind the sealers' median.
+    /// Submits a liveness attestation or an empty transaction if one is due. `behind_ms` is how far this node's clock
+    /// lags behind the median of the sealers' clocks.
     pub(crate) fn tick(&mut self, consensus: &ConsensusStatus, behind_ms: i64, now_ms: u64) {
         let pending_change = self.pending_change();
         let pause_ms = self.pause.next_ms(pending_change);
@@ -81,10 +85,12 @@ impl Liveness {
         self.send(submission);
     }
 
-    /// Submits a barrier transaction, whose block ends the abstention of a node that has lost its vote log, and returns its hash.
+    /// Submits a *barrier*, an empty transaction with a fresh random number, and returns its hash. A node that has lost
+    /// its vote log abstains through the block that includes the barrier.
     ///
     /// # Errors
-    /// The system provides no random number, or the pool refuses the transaction.
+    ///
+    /// Fails if the system provides no random number or the pool refuses the transaction.
     pub(crate) fn submit_barrier(&self) -> anyhow::Result<B256> {
         let Context {
             account, pool, ledger, ..
@@ -113,7 +119,8 @@ impl Liveness {
             .then_some(Submission::EmptyTransaction)
     }
 
-    /// Whether the chain is waiting for a proof from this node; cached per block.
+    /// Returns whether the chain requires a liveness attestation from this node, and whether it has one. The result is
+    /// cached until the next block.
     fn pending_change(&mut self) -> PendingChange {
         let head = self.context.ledger.head();
         if let Some((checked_at, pending_change)) = self.checked_at
@@ -153,7 +160,7 @@ impl Liveness {
             Submission::Proof => (GOVERNANCE, self.proof(head.height, head.hash)),
             Submission::EmptyTransaction => (address, Bytes::new()),
         };
-        // The proof would be too old for any block above this limit.
+        // The attestation would be too old for any block above this limit.
         let raw = self
             .context
             .account
@@ -184,10 +191,10 @@ impl Liveness {
     }
 }
 
-/// The interval between proofs. It starts short while a first valid proof, or one after a lease, is awaited, and backs off so that a proof
-/// that the chain rejects is not resent every second.
+/// The interval between liveness attestations. It starts short while the chain lacks a valid attestation, at first or
+/// after a restart lease, and backs off so that a rejected attestation is not resent every second.
 struct Pause {
-    /// The interval while no proof is valid.
+    /// The current retry interval, in milliseconds, while the chain has no valid liveness attestation from this node.
     unproven_ms: u64,
 }
 
@@ -217,9 +224,11 @@ impl Pause {
     }
 }
 
-/// The transaction to send in this state, if any. Until its abstention height is determined, a node sends only the barrier transactions
-/// that sync asks for. It sends no proof if its
-/// clock is so far behind that it would reject the others' blocks as being from the future.
+/// Decides whether the node should submit a liveness attestation, an empty transaction or nothing. `is_waited_for` is
+/// true if the chain requires an attestation.
+///
+/// Until the end of its abstention is determined, a node sends only the barrier transactions that sync asks for. It
+/// sends no attestation if its clock is so far behind that it would reject the others' blocks as being from the future.
 fn due(consensus: &ConsensusStatus, is_waited_for: bool, behind_ms: i64) -> Option<Submission> {
     let accepts_timestamps = behind_ms <= i64::try_from(Settings::default().ahead_ms_max).unwrap_or(i64::MAX);
     match consensus

@@ -1,5 +1,8 @@
-//! The peers that may send and receive a group's messages: its sealers and observers, but no free nodes (spec/ledger.md 4). The set follows
-//! from the state after the head. It is read when the group is opened and updated after every block.
+//! Tracks the peers that may send and receive a group's messages: its sealers and observers, but not the consortium's
+//! other nodes (spec/ledger.md 4).
+//!
+//! The set is determined by the state after the latest block. It is read when the group is opened and updated after
+//! every block.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -10,11 +13,11 @@ use althing_ledger::Ledger;
 use althing_types::{NodeId, StateError};
 use arc_swap::ArcSwap;
 
-/// The members of the group after the newest block. Clones share them.
+/// The group's sealers and observers as of the latest block. Clones share the same set.
 #[derive(Clone, Debug)]
 pub(crate) struct Members {
     own: NodeId,
-    /// FISCO's `allow_free_node`: every connected peer receives the group's messages.
+    /// Whether non-members also receive the group's messages. This is FISCO's setting `allow_free_node`.
     allow_free_node: bool,
     members: Arc<ArcSwap<BTreeSet<NodeId>>>,
 }
@@ -36,24 +39,27 @@ impl Members {
         }
     }
 
-    /// Sealers and observers.
+    /// Returns the nodeIDs of the group's current sealers and observers.
     pub(crate) fn members(&self) -> Arc<BTreeSet<NodeId>> {
         self.members.load_full()
     }
 
-    /// Whether a peer is sent blocks, votes and transactions, and may send votes and transactions. A node that is not yet listed makes
-    /// no exception: it would relay an outsider's transactions once it is a member.
+    /// Returns whether a peer may receive the group's blocks, and exchange votes and transactions with this node.
+    ///
+    /// The check applies even while this node is not a member itself, because it would otherwise relay an outsider's
+    /// transactions once it becomes one.
     pub(crate) fn receives(&self, peer: &NodeId) -> bool {
         self.allow_free_node || self.members.load().contains(peer)
     }
 
-    /// Whether this node receives the group's messages, according to its own ledger.
+    /// Returns whether this node is entitled to the group's messages, according to its own ledger.
     pub(crate) fn includes_own(&self) -> bool {
         self.receives(&self.own)
     }
 
-    /// Whether a peer is sent this node's height. A node that its own ledger does not list is new or far behind. Its member list may be
-    /// outdated, so it sends its status to all peers.
+    /// Returns whether this node announces its height to `peer`. Normally only members are told. If this node's ledger
+    /// does not list the node itself, it is new or far behind and its member list may be outdated, so all peers are
+    /// told.
     pub(crate) fn receives_status(&self, peer: &NodeId) -> bool {
         self.receives(peer) || !self.members.load().contains(&self.own)
     }
@@ -64,7 +70,7 @@ impl Members {
     }
 }
 
-/// Sealers and observers.
+/// Returns the nodeIDs of the sealers and observers in a governance state.
 pub(crate) fn members(governance: &Governance) -> BTreeSet<NodeId> {
     governance.members().keys().copied().collect()
 }

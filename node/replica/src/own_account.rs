@@ -1,7 +1,9 @@
-//! The account from which a node submits proofs of life and recoveries. It has no permissions or funds: any account may submit either.
+//! The account from which a node submits liveness attestations and recoveries. It needs no permissions or funds,
+//! because any account may submit either.
 //!
-//! Its transactions use FISCO's format (ADR 0025), which both editions support. The randomid is derived from the newest block and the call,
-//! so repeating a call on the same block yields the same transaction, even after a restart.
+//! Its transactions use FISCO's format (ADR 0025), which both editions support. The randomid, that format's replacement
+//! for a nonce, is derived from the newest block and the call. Repeating a call on the same block therefore yields the
+//! same transaction, even after a restart.
 
 use std::sync::Arc;
 
@@ -10,9 +12,11 @@ use althing_crypto::{AccountKey, KeyError, NodeKey, Suite};
 use althing_execution::fisco_signature;
 use althing_types::{Address, B256, Bytes, FiscoRequest, Genesis, HashFn, U256};
 
-/// The account is derived from the node key's signature over this text, so it is private to the node and stable across restarts.
+/// The text that the node key signs to derive the key of the node's account. The account is therefore private to the
+/// node and stable across restarts.
 const ACCOUNT: &[u8] = b"althing/alive-account/v1";
 
+/// The account with which a node signs its own transactions, such as liveness attestations.
 #[derive(Clone, Debug)]
 pub(crate) struct OwnAccount {
     key: Arc<dyn AccountKey>,
@@ -22,10 +26,11 @@ pub(crate) struct OwnAccount {
 }
 
 impl OwnAccount {
-    /// The account of the node with this key.
+    /// Derives the node's account from its node key.
     ///
     /// # Errors
-    /// The derived secret is not a valid account key, which is very unlikely.
+    ///
+    /// Fails if the derived secret is not a valid account key, which is very unlikely.
     pub(crate) fn new(key: &dyn NodeKey, suite: &dyn Suite, genesis: &Genesis) -> Result<Self, KeyError> {
         let hash = suite.hash_fn();
         let secret = hash(&key.sign(&hash(ACCOUNT)));
@@ -41,8 +46,8 @@ impl OwnAccount {
         self.key.address()
     }
 
-    /// Signs a contract call that expires above `block_limit`. The randomid is derived from `input` and `salt`, which is usually the
-    /// hash of the head.
+    /// Returns a signed FISCO transaction that calls `to` and is valid through block `block_limit`. Its randomid, which
+    /// prevents replays, is derived from `input` and `salt`. The salt is usually the hash of the latest block.
     pub(crate) fn call(&self, to: Address, input: Bytes, salt: &B256, block_limit: u64) -> Bytes {
         let preimage = [salt.as_slice(), &input].concat();
         let request = FiscoRequest {

@@ -1,4 +1,9 @@
-//! The prune task of a group with a retention, and the group's word on its past (spec/ledger.md 9).
+//! Deletes the blocks that are older than the configured retention, and reports which history this node and its peers
+//! hold (spec/ledger.md 9).
+//!
+//! The prune task regularly computes the oldest block to keep, and then *sweeps* the storage to delete older data. It
+//! postpones this while too few other members keep those blocks, a joining node needs them, or the group has halted or
+//! forked.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,17 +24,18 @@ use crate::task::Timer;
 const DAY_MS: u64 = 86_400_000;
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL: Duration = Duration::from_secs(60);
-/// A sweep reads all that is kept. So the next begins when a tenth of that is due, or after a hundred times its duration.
+/// Pruning starts again once the prunable blocks amount to `1 / DUE_SHARE` of those kept, or after `REST_FACTOR` times
+/// the duration of the last pass. Passes are spaced out because each reads all data that are kept.
 const DUE_SHARE: u64 = 10;
 const REST_FACTOR: u32 = 100;
 
-/// The part of a group's context that concerns its past.
+/// A group's settings for keeping old blocks, and the status of pruning.
 pub(crate) struct Pruning {
-    /// Never set with a store, which keeps everything.
+    /// How many blocks or days of history to keep. It is never set with an external database, which keeps everything.
     retention: Retention,
     has_store: bool,
     is_archive: bool,
-    /// Why blocks beyond the retention are still there. Written by the prune task.
+    /// The reason why blocks older than the retention have not been pruned yet, if any. The prune task updates it.
     waits: Latest<Option<String>>,
 }
 
@@ -63,7 +69,8 @@ impl Context {
         }
     }
 
-    /// None for a whole ledger without a retention.
+    /// Returns which old blocks this node lacks and which members keep them, or `None` if the ledger is complete and
+    /// pruning is off.
     pub(crate) fn past(&self) -> Option<PastStatus> {
         let oldest = self.ledger.oldest();
         (self.pruning.is_on() || !oldest.is_whole()).then(|| PastStatus {
@@ -73,7 +80,8 @@ impl Context {
         })
     }
 
-    /// The members that say that they have this part of a block. A node that is still joining does not know the members, and names any peers.
+    /// Returns the members that announce that they hold the given part of the block at `height`. A node that is still
+    /// joining does not know the members, and falls back on any peers that announce it.
     pub(crate) fn holders(&self, part: Part, height: u64) -> Vec<NodeId> {
         let members = self.members_that(|status| has(status, part, height));
         if !members.is_empty() || (self.group_sender.audience().includes_own() && self.awaited_checkpoint().is_none()) {
@@ -112,7 +120,8 @@ impl Context {
         members.filter(|(_, it)| is_meant(it)).map(|(id, _)| id).collect()
     }
 
-    /// Only those that the chain lists: an agency certifies any number of other nodes.
+    /// Returns the recently announced sync status of each member. Other peers are ignored, because an agency can issue
+    /// certificates for any number of nodes.
     fn member_statuses(&self) -> Vec<(NodeId, Status)> {
         let view = self.view.load();
         let now_ms = self.clock.monotonic_ms();
@@ -126,14 +135,17 @@ fn has(status: &Status, part: Part, height: u64) -> bool {
     (status.holdings.oldest.of(part)..=status.height).contains(&height)
 }
 
-/// A member that has block 1 may have stopped long before `first`, and then the blocks between are nowhere.
+/// Returns whether a peer with this status holds all blocks below `first`. Holding block 1 is not enough, because the
+/// peer's ledger may end long before `first`.
 fn has_all_before(status: &Status, first: u64) -> bool {
     has(status, Part::Receipt, 1) && status.height >= first.saturating_sub(1)
 }
 
+/// The task that deletes the blocks and states that are older than the retention.
 pub(crate) struct PruneTask {
     context: Arc<Context>,
-    /// None before the first sweep, which deletes what a crash has left.
+    /// The monotonic time at which the pause after the last pruning pass ends. It is `None` at start-up and after an
+    /// error, which forces a pass that deletes any leftovers.
     rests_until: Option<Duration>,
     timer: Timer,
 }
@@ -147,7 +159,8 @@ impl PruneTask {
         }
     }
 
-    /// Runs until the group stops. A failure halts nothing: a failing disk shows at the next block.
+    /// Prunes periodically until the group stops. An error is retried and does not halt the group, because a failing
+    /// disk is noticed when the next block is written.
     pub(crate) async fn run(mut self) {
         let mut rest = LOOK_INTERVAL;
         while self.pause(rest).await {
@@ -196,7 +209,7 @@ impl PruneTask {
             if !is_more {
                 break;
             }
-            // Blocks get the disk for half of the time.
+            // Pause for as long as the step took, so that new blocks have the disk for half of the time.
             if !self.pause(self.context.clock.elapsed(began)).await {
                 return Ok(());
             }
@@ -210,7 +223,8 @@ impl PruneTask {
         Ok(())
     }
 
-    /// The first block that stays, and the reason if that is older than the retention.
+    /// Returns the height of the oldest block that must be kept, and an explanation if that is older than the retention
+    /// asks for.
     fn first_kept(&self) -> Result<(u64, Option<String>), LedgerError> {
         let context = &*self.context;
         let ledger = &context.ledger;
@@ -218,7 +232,7 @@ impl PruneTask {
         let head = ledger.head();
         let oldest = ledger.oldest();
         let by_blocks = retention.blocks.map(|blocks| (head.height + 1).saturating_sub(blocks));
-        // Neither a clock that has jumped nor a block from the future makes blocks old.
+        // Use the earlier time, so that neither a clock jump nor a block dated in the future makes blocks appear old.
         let now_ms = context.clock.unix_ms().min(head.unix_ms());
         let since = |days| ledger.first_since(now_ms.saturating_sub(u64::from(days) * DAY_MS));
         let by_days = retention.days.map(since).transpose()?;

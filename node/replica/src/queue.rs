@@ -43,21 +43,22 @@ impl<E> Queue<E> {
         (Self::new(sender, host, task), receiver)
     }
 
-    /// Adds an event. It waits while the queue is full.
+    /// Queues an event and wakes the task. Blocks while the queue is full.
     pub(crate) fn send(&self, event: E) {
         let _ = self.sender.send(Box::new(event));
         self.host.wake(self.task);
     }
 
-    /// Adds an event unless the queue is half full. The other half is for [`Self::send`], whose callers must not stall while the task
-    /// waits for its disk.
+    /// Queues an event and wakes the task, or drops the event if the queue is at least half full. The other half is
+    /// reserved for [`Self::send`], whose callers must not stall while the task waits for its disk.
     pub(crate) fn try_send(&self, event: E) {
         if self.sender.len() < EVENTS_MAX / 2 && self.sender.try_send(Box::new(event)).is_ok() {
             self.host.wake(self.task);
         }
     }
 
-    /// Whether a task that sends many events should pause, so that [`Self::send`] does not have to wait.
+    /// Returns whether the queue is more than three quarters full. A task that sends many events should then pause, so
+    /// that [`Self::send`] does not block.
     pub(crate) fn is_nearly_full(&self) -> bool {
         self.sender.len() > EVENTS_MAX * 3 / 4
     }

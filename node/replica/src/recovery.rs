@@ -1,12 +1,15 @@
-//! Recovery of a group that has permanently lost its quorum (ADR 0016): the recovery file, its adoption, and the transaction that records
-//! it.
+//! Recovers a group that has permanently lost its quorum (ADR 0016).
+//!
+//! A *recovery* is a document, signed by the group's committee, that names the last block to keep, H, and a new set of
+//! sealers. An administrator installs it as `group.N.recovery`. A node whose ledger ends at H *adopts* it: the new
+//! sealers decide block H+1 in a new signing domain, and that block records the document as its first transaction.
 //!
 //! ```text
 //! group.N.recovery ─▶ RecoveryFile ─evaluate at H─▶ adopted ─▶ executor: blocks of H+1 carry it
 //!                                                      └────▶ consensus of H+1: new sealers and domain, after the vote log
 //! ```
 //!
-//! H is the last block that the recovery names. Heights above H+1 are decided as usual, in the same domain. The rules are those of [`RecoveryFacts`].
+//! Heights above H+1 are decided as usual, in the same domain. [`RecoveryFacts`] implements the rules.
 
 use std::sync::Arc;
 
@@ -20,10 +23,11 @@ use althing_types::{self as types, B256, Recovery, SealerSet, Transaction};
 use crate::halt_reason::HaltReason;
 use crate::own_account::OwnAccount;
 
-/// The state of a group's recovery file in the node's folder.
+/// The result of reading `group.N.recovery`, the file with the document that restarts a group after a permanent loss of
+/// quorum.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum RecoveryFile {
-    /// There is no such file.
+    /// No recovery file is installed.
     #[default]
     None,
     /// The file cannot be read or parsed.
@@ -32,12 +36,14 @@ pub enum RecoveryFile {
 }
 
 impl RecoveryFile {
-    /// The document, or the reason why it cannot concern this ledger.
+    /// Returns the installed recovery document, if any. Fails with an explanation if the file is unusable or is for a
+    /// different group or genesis than `ledger`.
     pub(crate) fn document(&self, ledger: &Ledger) -> Result<Option<&Arc<Recovery>>, String> {
         self.document_for(ledger.genesis().group_id, ledger.genesis_hash())
     }
 
-    /// The same for the group with this number and genesis hash.
+    /// Returns the installed recovery document, if any. Fails with an explanation if the file is unusable or does not
+    /// match the given group and genesis hash.
     pub(crate) fn document_for(&self, group: types::GroupId, genesis: B256) -> Result<Option<&Arc<Recovery>>, String> {
         match self {
             Self::None => Ok(None),
@@ -55,7 +61,7 @@ impl RecoveryFile {
     }
 }
 
-/// A recovery that decides the height above the newest block.
+/// A recovery document that this node follows for the next block, together with its digest.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct AdoptedRecovery {
     /// The document that the committee signed.
@@ -69,14 +75,14 @@ impl AdoptedRecovery {
         Self { recovery, digest }
     }
 
-    /// The recovery that the vote log records as adopted for the height above `head`.
+    /// Returns the recovery that the vote log records as adopted for the block after `head`, if any.
     pub(crate) fn in_log(log: &[Record], head: &Head, suite: &dyn Suite) -> Option<Self> {
         // A log outlasts a restore, so it may have a recovery of an abandoned branch.
         let found = Record::recovery(log, head.height.saturating_add(1)).filter(|it| it.block == head.hash)?;
         Some(Self::new(Arc::new(found.clone()), suite))
     }
 
-    /// Its height, for the consensus.
+    /// Returns the recovery's digest and the height of the block that records it, in the form that the consensus uses.
     pub(crate) fn recovered(&self) -> RecoveredHeight {
         RecoveredHeight {
             height: self.recovery.recovered_height(),
@@ -84,33 +90,35 @@ impl AdoptedRecovery {
         }
     }
 
-    /// Whether it decides the height above `head`.
+    /// Returns whether the recovery applies to the block directly after height `head`.
     pub(crate) fn is_next(&self, head: u64) -> bool {
         self.recovery.height == head
     }
 }
 
-/// The status of the installed recovery.
+/// How far this node has got in applying the installed recovery document.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) enum RecoveryStatus {
     /// There is no recovery file.
     #[default]
     Absent,
-    /// The node has not reached the recovery's block.
+    /// The ledger has not yet reached the block from which the recovery continues.
     Pending,
-    /// The next height is decided under it.
+    /// The node has adopted the recovery, whose sealers decide the next block.
     Adopted,
-    /// Ready to be adopted.
+    /// The recovery is valid for the ledger's latest block and can be adopted now.
     Due(AdoptedRecovery),
-    /// Recorded on the chain.
+    /// The recovery is complete: a block in the ledger records it.
     Done,
-    /// It has no effect; holds the reason for the log.
+    /// The recovery cannot be applied and has no effect. The text is the reason, for the log.
     Refused(String),
 }
 
-/// The facts at the ledger's newest block. `adopted` is the last recovery that this node has adopted.
+/// Collects the inputs for deciding which recovery, if any, applies to the ledger's next block. `adopted` is the last
+/// recovery that this node has adopted.
 ///
 /// # Errors
+///
 /// Fails if the ledger cannot be read.
 pub(crate) fn facts<'a>(
     installed: &'a RecoveryFile,
@@ -182,30 +190,32 @@ fn evaluate_past(found: &AdoptedRecovery, ledger: &Ledger) -> Result<RecoverySta
     }
 }
 
-/// The last recovery that the ledger has up to a height, which determines the signing domain there. The state lists it, also where its block
-/// is missing.
+/// Returns the most recent recovery at or below `height`, which determines the signing domain of the votes there. It is
+/// read from the latest state, so the block that recorded it need not be available.
 pub(crate) fn recovery_in_force(ledger: &Ledger, height: u64) -> Result<Option<RecoveredHeight>, HaltReason> {
     Ok(recorded_recoveries(ledger)?.into_iter().rfind(|it| it.height <= height))
 }
 
-/// All recoveries that the ledger has recorded, oldest first.
+/// Returns all recoveries that the ledger has recorded, oldest first.
 pub(crate) fn recorded_recoveries(ledger: &Ledger) -> Result<Vec<RecoveredHeight>, HaltReason> {
     let state = governance(&ledger.state_latest()).map_err(HaltReason::storage)?;
     Ok(state.map(|state| state.recoveries().to_vec()).unwrap_or_default())
 }
 
-/// A block's recovery, validated against the parent state.
+/// The recovery that a block records in its first transaction, validated against the parent's state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct BlockRecovery {
     pub(crate) digest: B256,
-    /// The sealers of the block, and of the next one.
+    /// The new sealers, which certify the block that records the recovery and also the block after it.
     pub(crate) sealers: SealerSet,
 }
 
-/// Builds the first transaction of a recovered block. Its authority comes from the document's signatures, not from its sender.
+/// Builds the transaction that records a recovery document at the start of a block. Its authority comes from the
+/// document's signatures, not from its sender.
 ///
 /// # Errors
-/// The transaction cannot be decoded, which indicates a bug.
+///
+/// Fails if the transaction cannot be decoded, which indicates a bug.
 pub(crate) fn recording(
     recovery: &Recovery,
     account: &OwnAccount,

@@ -39,7 +39,8 @@ impl Replica {
         }
     }
 
-    /// Reports the current contents of `group.N.checkpoint` and `group.N.recovery`. The group halts if its ledger contradicts the checkpoint.
+    /// Applies the current contents of `group.N.checkpoint` and `group.N.recovery`. The group halts if its ledger
+    /// contradicts the checkpoint.
     pub fn install(&self, checkpoint: Option<Checkpoint>, installed: RecoveryFile) {
         if self.context.trusted.lock().installed != installed {
             self.context.driver.send(DriverEvent::Install(installed.clone()));
@@ -50,18 +51,20 @@ impl Replica {
         self.context.host.wake(TaskKind::Join);
     }
 
-    /// The height of the checkpoint, while the ledger ends below it. The node then takes no part in the consensus.
+    /// Returns the height of the trusted checkpoint if the ledger has not reached it yet. Until it has, the node takes
+    /// no part in the consensus.
     pub fn awaited_checkpoint(&self) -> Option<u64> {
         self.context.awaited_checkpoint()
     }
 
-    /// A height above the head that this node has had before, as after a restore or with an old copy of its disk.
+    /// Returns the height that this node had reached earlier if its ledger now ends below it, as after a restore or
+    /// with an old copy of its disk.
     pub fn lost_height(&self) -> Option<u64> {
         self.context.lost_height()
     }
 
-    /// Whether the ledger contradicts the checkpoint, or is [unconfirmed](HistoryStatus::unconfirmed). Such a ledger must reach neither
-    /// clients nor backups.
+    /// Returns whether the ledger contradicts the trusted checkpoint or is still
+    /// [unconfirmed](HistoryStatus::unconfirmed) by it. Such a ledger must not be served to clients or backed up.
     pub fn may_be_forged(&self) -> bool {
         self.context.is_unconfirmed()
             || self
@@ -69,17 +72,19 @@ impl Replica {
                 .is_some_and(|why| why.cause == althing_types::HaltCause::Checkpoint)
     }
 
-    /// The newest block that can serve as a checkpoint; see [`HistoryStatus::latest_checkpoint`].
+    /// Returns the newest block that can serve as a trusted checkpoint, if any. See
+    /// [`HistoryStatus::latest_checkpoint`].
     pub fn latest_checkpoint(&self) -> Option<Checkpoint> {
         self.context.latest_checkpoint()
     }
 
-    /// This node's checkpoints, and the members that have all old states.
+    /// Returns this node's trusted and latest checkpoints, and the members that hold all historical states.
     pub fn history(&self) -> HistoryStatus {
         self.context.history()
     }
 
-    /// Whether this node lacks old blocks that it is to keep, and a connected member has the next of them.
+    /// Returns whether old blocks are being backfilled: this node lacks blocks that it should keep, and a connected
+    /// member has the next one.
     pub fn fetches_old_blocks(&self) -> bool {
         let missing = self.ledger().oldest().receipt.saturating_sub(1);
         missing > 0 && !self.context.pruning.is_on() && !self.holders(Part::Receipt, missing).is_empty()
@@ -107,28 +112,30 @@ impl Replica {
             .save(&self.folders.group.join(POOL_FILE), &self.folders.engines);
     }
 
-    /// This node's ID.
+    /// Returns the nodeID of this node.
     pub fn own(&self) -> NodeId {
         self.context.own
     }
 
-    /// Whether this node gets the group's blocks, as a member or because free nodes are allowed.
+    /// Returns whether this node is entitled to the group's blocks, either as a member or because `allow_free_node` is
+    /// set.
     pub fn is_member(&self) -> bool {
         self.context.group_sender.audience().includes_own()
     }
 
-    /// Whether its ledger lists this node as a sealer or an observer.
+    /// Returns whether this node is a sealer or an observer of the group, according to its own ledger.
     pub fn is_listed(&self) -> bool {
         self.context.group_sender.audience().members().contains(&self.own())
     }
 
-    /// Whether a ledger from a snapshot is complete. The host must then stop the replica and open it again.
+    /// Returns whether a new ledger has been completed from a snapshot. The host must then stop the replica and open it
+    /// again.
     pub fn has_joined(&self) -> bool {
         self.context.joining.is_done()
     }
 
-    /// Describes a running download of a snapshot, or the way to the checkpoint, as the rest of a sentence
-    /// that begins with the group's name.
+    /// Describes the progress of downloading a snapshot or of catching up to the trusted checkpoint, or returns `None`
+    /// if neither is under way. The text completes a sentence that begins with the group's name.
     pub fn join_progress(&self) -> Option<String> {
         self.context.joining.unreadiness().or_else(|| {
             let checkpoint = self.awaited_checkpoint()?;
@@ -140,62 +147,65 @@ impl Replica {
         })
     }
 
-    /// Why the last search for a snapshot, or for the headers below the checkpoint, has failed. Any peer can cause such a failure.
+    /// Returns why the last attempt to find a snapshot, or the headers below the checkpoint, failed. Any peer can cause
+    /// such a failure.
     pub fn join_failure(&self) -> Option<String> {
         self.context.joining.failure()
     }
 
-    /// The height at which two blocks are certified, until that fork is settled.
+    /// Returns the height at which two different blocks are certified, or `None` if no unresolved fork is known.
     pub fn forked_at(&self) -> Option<u64> {
         self.context.forks.height()
     }
 
-    /// Which old blocks this node lacks, and who has them. Returns `None` for a whole ledger without a retention.
+    /// Returns which old blocks this node lacks and which members keep them, or `None` if the ledger is complete and
+    /// pruning is off.
     pub fn past(&self) -> Option<PastStatus> {
         self.context.past()
     }
 
-    /// The connected members that say that they have this part of a block.
+    /// Returns the connected members that announce that they hold the given part of the block at `height`.
     pub fn holders(&self, part: Part, height: u64) -> Vec<NodeId> {
         self.context.holders(part, height)
     }
 
-    /// The random number that a recovery must list to end this node's abstention (ADR 0095).
+    /// Returns the vote log's incarnation: the random value that a recovery document must list to end this node's
+    /// abstention from voting (ADR 0095).
     pub fn ticket(&self) -> B256 {
         self.context.ticket.get()
     }
 
-    /// The edition's hash function.
+    /// Returns the hash function of the consortium's edition: Keccak-256 or SM3.
     pub fn hash_fn(&self) -> HashFn {
         self.context.suite.hash_fn()
     }
 
-    /// The group's blocks and state, for reading.
+    /// Returns the group's ledger, for reading blocks and state.
     pub fn ledger(&self) -> &Ledger {
         &self.context.ledger
     }
 
-    /// The transactions that wait for a block.
+    /// Returns the pool of pending transactions.
     pub fn pool(&self) -> &Arc<TxPool> {
         &self.context.pool
     }
 
-    /// The rules and limits in force.
+    /// Returns the block assembler, which provides the current execution rules and block limits.
     pub fn assembler(&self) -> &Arc<Assembler> {
         &self.context.assembler
     }
 
-    /// The state of the consensus after its last step.
+    /// Returns the status of the consensus after its last step.
     pub fn consensus(&self) -> Arc<ConsensusStatus> {
         self.context.consensus.load()
     }
 
-    /// The heights that peers have announced, and whether blocks are being fetched.
+    /// Returns the state of block sync: the heights that peers have announced, and whether blocks are being fetched.
     pub fn sync(&self) -> Arc<SyncView> {
         self.context.view.load()
     }
 
-    /// Why the group has halted on this node; `None` while it runs.
+    /// Returns the reason why the group has halted on this node, or `None` while it runs.
     pub fn halted(&self) -> Option<&HaltReason> {
         self.context.halt.reason()
     }

@@ -17,11 +17,11 @@ pub enum TaskKind {
     Sync,
     /// Exchanges transactions with peers.
     Gossip,
-    /// Deletes the blocks that are older than the retention.
+    /// Deletes the blocks that are older than the configured retention period.
     Prune,
     /// Answers the requests of nodes that join from a snapshot.
     SnapshotService,
-    /// Divides one snapshot into chunks, and ends.
+    /// Scans the state of one snapshot to index its chunks for serving, and then ends.
     SnapshotIndex,
     /// Fetches a snapshot, the headers below the checkpoint, and old blocks.
     Join,
@@ -40,7 +40,7 @@ impl TaskKind {
         Self::Join,
     ];
 
-    /// A short name for threads and messages.
+    /// Returns a short name of the task, for thread names and log messages.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Executor => "execute",
@@ -58,11 +58,11 @@ impl TaskKind {
 /// When a task must be polled again at the latest. A wake-up always ends the wait, and an early poll is harmless.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NextPoll {
-    /// More work is waiting.
+    /// Poll the task again immediately, because more work is waiting.
     Now,
-    /// At this time of the monotonic clock, in milliseconds.
+    /// Poll the task again at this time of the monotonic clock, in milliseconds.
     At(u64),
-    /// Only after a wake-up.
+    /// The task has no deadline, and needs another poll only when it is woken.
     WhenWoken,
     /// The task has ended. The host must drop it, and not poll it again.
     Never,
@@ -80,7 +80,8 @@ impl NextPoll {
 
 /// A state machine that does its work in steps.
 pub trait Task {
-    /// Does the next step. It may wait for the disk, but never for a timer or a peer.
+    /// Performs the next step of work, and returns when to poll again. It may block on the disk, but never on a timer
+    /// or a peer.
     fn poll(&mut self) -> NextPoll;
 }
 

@@ -24,7 +24,7 @@ pub(crate) enum Edition {
 impl Edition {
     pub(crate) const ALL: [Self; 2] = [Self::Standard, Self::Sm];
 
-    /// The edition that the variable `ALTHING_TEST_EDITION` selects.
+    /// Returns the edition that the environment variable `ALTHING_TEST_EDITION` selects.
     pub(crate) fn current() -> Self {
         if althing_test_edition::Edition::current().cryptography().sm_crypto() {
             Self::Sm
@@ -45,7 +45,7 @@ impl Edition {
     }
 }
 
-/// A group of one.
+/// Returns the genesis of a group with a single sealer.
 pub(crate) fn genesis(edition: Edition, sealer: &NodeId) -> Genesis {
     let text = format!(
         "[consensus]\nconsensus_type=pbft\nmax_trans_num=1000\nconsensus_timeout=3\nnode.0={sealer}\n\n[state]\ntype=storage\n\n\
@@ -59,7 +59,7 @@ pub(crate) fn node(number: u8) -> NodeId {
     NodeId::new([number; 64])
 }
 
-/// Node 1 at height 10 among the sealers 1 to 4, connected to 2 and 3.
+/// Returns the consensus status of node 1 at height 10. The sealers are nodes 1 to 4, and it is connected to 2 and 3.
 pub(crate) fn consensus() -> ConsensusStatus {
     ConsensusStatus {
         head: Head {
@@ -111,7 +111,7 @@ impl Clock for TestHost {
         0
     }
 
-    /// Each reading is ten microseconds after the last.
+    /// Returns a fake CPU timer that advances by ten microseconds with each reading.
     fn cpu_timer(&self) -> CpuTimer {
         thread_local!(static MICROS: Cell<u64> = const { Cell::new(0) });
         CpuTimer::start(|| Duration::from_micros(MICROS.replace(MICROS.get() + 10)))

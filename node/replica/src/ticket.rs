@@ -1,7 +1,9 @@
-//! The ticket of a vote log: a random number that a recovery names to let an abstaining sealer vote (ADR 0095).
+//! Stores the *incarnation* of a vote log: a random value that a recovery document can list to let an abstaining sealer
+//! vote again (ADR 0095).
 //!
-//! Invariant: a ticket is not older than its log, and no vote was cast since a status showed it. So a document that names it has no vote
-//! of this node under it.
+//! A new value is drawn for an empty log, and before the first vote after each start or abstention. The value is
+//! therefore never older than its log, and an abstaining node has cast no vote since its status showed that value. If a
+//! document lists the current value, this node cannot have voted under that document yet.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -15,6 +17,7 @@ use crate::env::Host;
 
 const FILE: &str = "votes.ticket";
 
+/// The incarnation of a vote log: a random value, stored beside the log, that changes whenever the node resumes voting.
 #[derive(Debug)]
 pub(crate) struct Ticket {
     files: Arc<dyn FileSystem>,
@@ -23,7 +26,8 @@ pub(crate) struct Ticket {
 }
 
 impl Ticket {
-    /// The ticket in a group's data folder. Call it before the first record is written to an empty log.
+    /// Loads the vote log's incarnation from the group's data folder, or draws a new one if the log is empty or the
+    /// file is unusable. Call this before the first record is written to an empty log.
     pub(crate) fn open(
         files: Arc<dyn FileSystem>,
         host: &dyn Host,
@@ -41,7 +45,8 @@ impl Ticket {
         *self.number.lock()
     }
 
-    /// Call it before the first vote after a start or an abstention.
+    /// Draws and stores a new random incarnation for the vote log. Call this before the first vote after a start or an
+    /// abstention.
     pub(crate) fn renew(&self, host: &dyn Host) -> io::Result<()> {
         let number = draw(&*self.files, host, &self.file)?;
         *self.number.lock() = number;

@@ -1,5 +1,8 @@
-//! The system configuration that applies to the next block, and the readers. Like the sealers, they follow from the state after the head. They are read when the
-//! group is opened and updated after every block.
+//! Caches the settings that the committee can change by vote: the system configuration (block limits, timeouts and
+//! protocol version) and the clients that may read the group.
+//!
+//! Like the sealers, both are determined by the state after the latest block. They are read when the group is opened
+//! and updated after every block.
 
 use std::sync::Arc;
 
@@ -10,7 +13,8 @@ use althing_types::permissions::{Grantees, Permission};
 use althing_types::{StateError, StateReader};
 use arc_swap::ArcSwap;
 
-/// The configuration in force. Clones share it.
+/// The system configuration for the next block, and the clients that may currently read the group. Clones share the
+/// same values.
 #[derive(Clone, Debug)]
 pub struct ActiveConfig {
     genesis: SystemConfig,
@@ -34,12 +38,12 @@ impl ActiveConfig {
         })
     }
 
-    /// The configuration that applies to the next block.
+    /// Returns the configuration that applies to the next block.
     pub fn config(&self) -> SystemConfig {
         **self.next.load()
     }
 
-    /// The grantees of the permission read.
+    /// Returns the clients that currently hold the `read` permission.
     pub fn readers(&self) -> Grantees {
         Grantees::clone(&self.readers.load())
     }
@@ -52,22 +56,27 @@ impl ActiveConfig {
         self.readers.store(Arc::new(readers));
     }
 
-    /// The limits of the next block.
+    /// Returns the limits that the next block must respect.
     pub fn limits(&self) -> BlockLimits {
         self.limits_of(&self.config())
     }
 
-    /// The block limits under `config`.
+    /// Returns the block limits that follow from `config` and the maximum block size in the genesis.
     pub const fn limits_of(&self, config: &SystemConfig) -> BlockLimits {
         BlockLimits::new(config, self.block_bytes)
     }
 
-    /// The configuration that the block after this state was held to.
+    /// Returns the configuration that applies to a block executed on top of `state`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the governance state cannot be read.
     pub fn of_state(&self, state: &dyn StateReader) -> Result<SystemConfig, StateError> {
         Ok(governance(state)?.map_or(self.genesis, |found| found.system_config(&self.genesis)))
     }
 
-    /// The configuration for the block after the next. `changed` is the governance state after the next block, or `None` if unchanged.
+    /// Returns the configuration that will apply once the next block is committed. `changed` is the governance state
+    /// after that block, or `None` if the block does not change it.
     pub(crate) fn after(&self, changed: Option<&Governance>) -> SystemConfig {
         changed.map_or_else(|| self.config(), |changed| changed.system_config(&self.genesis))
     }

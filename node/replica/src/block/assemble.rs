@@ -1,5 +1,8 @@
-//! Builds and verifies blocks. A header is a function of the parent, the section and the execution results. Leader and voters compute it
-//! with the same code, so a proposal is valid if it equals this node's result.
+//! Builds new blocks and verifies proposed ones.
+//!
+//! A header is a function of the parent, the execution results and the block's *section* (the fields beyond the
+//! Ethereum header, such as the proposer). The leader and the voters compute it with the same code, so a proposal is
+//! valid if it equals this node's result.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -31,7 +34,7 @@ use crate::members::members;
 use crate::recovery::BlockRecovery;
 use crate::txpool::Offer;
 
-/// A block with everything that committing it needs.
+/// An executed block, together with everything that is needed to commit it to the ledger.
 #[derive(Debug)]
 pub struct SealedBlock {
     pub block: Arc<Block>,
@@ -42,25 +45,28 @@ pub struct SealedBlock {
     pub executed: ExecutedBlock,
     /// The state root and the data that the ledger needs to write it.
     pub prepared: PreparedState,
-    /// The sealers of the height after it.
+    /// The sealers that will vote on the following block.
     pub next_sealers: SealerSet,
     /// The configuration that applies to the next block.
     pub next_config: SystemConfig,
-    /// The grantees of the permission read, if the block changes the governance state.
+    /// The clients that hold the `read` permission after this block, or `None` if the block does not change the
+    /// governance state.
     pub next_readers: Option<Grantees>,
-    /// The sealers and observers of that height; none when the block changed nothing about them.
+    /// The group's sealers and observers after this block, or `None` if the block does not change the governance state.
     pub next_members: Option<BTreeSet<NodeId>>,
-    /// The recovery it carries.
+    /// The recovery document that the block records as its first transaction, if any.
     pub(crate) carried: Option<BlockRecovery>,
-    /// Processor time of its execution here, without discarded speculation, seconds.
+    /// The CPU time that executing the block took on this node, in seconds, excluding speculative work that was
+    /// discarded.
     pub(crate) seconds: f64,
 }
 
+/// The block on top of which a new block is built or verified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Parent {
     pub height: u64,
     pub hash: B256,
-    /// Its time in milliseconds since 1970.
+    /// The parent block's timestamp, in milliseconds since the Unix epoch.
     pub unix_ms: u64,
 }
 
@@ -78,7 +84,8 @@ pub enum AssembleError {
 }
 
 impl AssembleError {
-    /// A quorum has certified the block, so any failure to execute it halts the group on this node (spec/ledger.md 3).
+    /// Converts a failure to execute a certified block into a reason to halt. A quorum has already accepted the block,
+    /// so this node cannot reject it and must halt the group (spec/ledger.md 3).
     pub(crate) fn of_certified_block(self) -> HaltReason {
         match self {
             Self::Fatal(reason) => reason,
@@ -110,9 +117,9 @@ impl From<ExecutionError> for AssembleError {
 /// CPU time of each stage of a block, in seconds.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct StageTimes {
-    /// The EVM.
+    /// The time spent executing the transactions in the EVM.
     pub execute: f64,
-    /// The roots of transactions and receipts.
+    /// The time spent computing the Merkle roots of the transactions and receipts.
     pub roots: f64,
     pub state_root: f64,
 }
@@ -126,17 +133,18 @@ pub struct Exclusions {
     pub interrupted: Option<InterruptedTransaction>,
 }
 
+/// A transaction that was left out of a block because the leader's time budget ran out during its execution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct InterruptedTransaction {
     pub hash: B256,
     pub sender: Address,
-    /// Its processor time, microseconds.
+    /// The CPU time that the transaction had used when it was interrupted, in microseconds.
     pub micros: u64,
-    /// Whether the block was still empty, so that it had the whole time budget.
+    /// Whether the block was still empty, so that the transaction had the whole time budget to itself.
     pub was_alone: bool,
 }
 
-/// Makes and checks the blocks of one group.
+/// Builds and verifies the blocks of one group by executing their transactions.
 #[derive(Debug)]
 pub struct Assembler {
     suite: Arc<dyn Suite>,
@@ -146,12 +154,17 @@ pub struct Assembler {
     used: UsedIds,
     ids: ChainIds,
     parallelism: Parallelism,
-    /// A field, because work is priced so that no transaction reliably outlasts the real budget in a test.
+    /// Derives the leader's time budget from a block's execution limit in milliseconds. Tests replace this function,
+    /// because execution is metered so that no transaction reliably outlasts the real budget.
     pub(crate) time_budget: fn(u64) -> TimeBudget,
 }
 
 impl Assembler {
-    /// Uses the ledger's genesis and the configuration voted on since.
+    /// Creates an assembler from the ledger's genesis and its current system configuration.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the ledger cannot be read, or if the group needs a protocol version that is not in `versions`.
     pub fn new(ledger: &Ledger, versions: Versions, clock: Arc<dyn Clock>) -> Result<Self, HaltReason> {
         let suite = Arc::clone(ledger.suite());
         let genesis = ledger.genesis();
@@ -173,32 +186,40 @@ impl Assembler {
         Self { parallelism, ..self }
     }
 
-    /// The rules of block 1. [`Rules::at`] gives those of a later protocol version.
+    /// Returns the execution rules that apply to block 1. [`Rules::at`] gives the rules of a later protocol version.
     pub const fn genesis_rules(&self) -> &Rules {
         &self.genesis_rules
     }
 
-    /// The rules of the block after the head, which has this height. The group halts if the program lacks them.
+    /// Returns the execution rules for the next block. `head`, the height of the latest block, is only used in the
+    /// error message.
+    ///
+    /// # Errors
+    ///
+    /// Fails if this program does not support the group's current protocol version. The group must then halt.
     pub fn rules_after(&self, head: u64) -> Result<Rules, HaltReason> {
         let rules = self.genesis_rules.at(self.active_config.config().protocol_version);
         rules.map_err(|error| HaltReason::from(error).context(&format!("this node stops before block {}", head + 1)))
     }
 
+    /// Returns the shared handle to the group's current system configuration.
     pub const fn active_config(&self) -> &ActiveConfig {
         &self.active_config
     }
 
-    /// The randomids that the next block may not use.
+    /// Returns the randomids (FISCO's replacement for nonces) that recent blocks have used, and that the next block may
+    /// not repeat.
     pub const fn used(&self) -> &UsedIds {
         &self.used
     }
 
-    /// The chain and group identifiers that transactions must carry.
+    /// Returns the chain and group identifiers that transactions must carry.
     pub const fn ids(&self) -> &ChainIds {
         &self.ids
     }
 
-    /// The execution environment of a block under `config`.
+    /// Returns the execution environment for a block with the given height, timestamp and proposer, with the limits of
+    /// `config`.
     pub fn context(&self, height: u64, unix_ms: u64, proposer: Option<&NodeId>, config: &SystemConfig) -> BlockContext {
         BlockContext {
             number: height,
@@ -209,7 +230,9 @@ impl Assembler {
         }
     }
 
-    /// The recovery that a block on the ledger's head carries: its sealers are those of the block.
+    /// Validates and returns the recovery document in the first transaction of `block`, or `None` if there is none.
+    /// `parent` must be the ledger's head. A block that records a recovery is certified by the sealers that the
+    /// recovery names.
     pub(crate) fn carried(
         &self,
         ledger: &Ledger,
@@ -240,7 +263,13 @@ impl Assembler {
         }))
     }
 
-    /// Builds a block from `first`, if given, and the offered transactions. `wall_ms` is the leader's clock.
+    /// Builds a block on the ledger's head from `first`, if given, and as many of the offered transactions as fit.
+    /// `wall_ms` is the leader's wall clock. Returns the block, the transactions that had to be left out, and the CPU
+    /// time of each stage.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `first` cannot be included, or with a fatal error such as unreadable state.
     pub fn build(
         &self,
         ledger: &Ledger,
@@ -275,7 +304,13 @@ impl Assembler {
         Ok((sealed, exclusions, StageTimes { execute, ..times }))
     }
 
-    /// Executes a block on the ledger's head and compares it with the result.
+    /// Executes `block` on the ledger's head and checks that its header matches the result. `recovered` holds the
+    /// block's transactions with their senders.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the block is invalid, if `cancel` is set during execution, or with a fatal error such as unreadable
+    /// state.
     pub fn verify(
         &self,
         ledger: &Ledger,
@@ -412,7 +447,8 @@ impl Assembler {
     }
 }
 
-/// Adds transactions until the block is full. Returns the exclusions for the pool.
+/// Adds transactions to the block until it is full, none remain or `deadline` has passed. Returns the transactions that
+/// were unusable or interrupted, so that the pool can deal with them.
 fn fill(
     builder: &mut BlockBuilder<'_>,
     state: &dyn StateReader,
@@ -461,7 +497,7 @@ fn fill(
     Ok(exclusions)
 }
 
-/// Whether the nonce is unused in `state`.
+/// Returns whether `sender` has not yet used `nonce` in `state`.
 fn is_nonce_unused(state: &dyn StateReader, sender: &Address, nonce: u64) -> Result<bool, AssembleError> {
     let account = state
         .account(sender)

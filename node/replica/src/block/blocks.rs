@@ -12,7 +12,7 @@ use althing_types::{B256, Block, Bytes, DecodeError};
 use lru::LruCache;
 use parking_lot::Mutex;
 
-/// Decoded proposals kept: this height's and a few that arrived early.
+/// The number of decoded proposals in the cache: enough for the current height and a few that arrive early.
 const KEPT: NonZeroUsize = NonZeroUsize::new(4).expect("four is not zero");
 
 /// Decodes an untrusted block and checks its transactions root.
@@ -29,7 +29,7 @@ pub(crate) fn read(bytes: &[u8], suite: &dyn Suite) -> Result<Block, DecodeError
     }
 }
 
-/// Recently decoded blocks by hash.
+/// A cache of recently decoded blocks, keyed by hash.
 #[derive(Debug)]
 pub(crate) struct BlockCache {
     suite: Arc<dyn Suite>,

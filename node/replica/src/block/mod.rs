@@ -1,4 +1,8 @@
-//! Decoding, building and verifying blocks.
+//! Decodes, builds and verifies blocks on behalf of the consensus and executor tasks.
+//!
+//! `blocks` decodes the blocks of peers. `assemble` executes transactions and computes the header. The other modules
+//! supply its inputs: the current configuration, the used randomids, the Merkle roots, the timestamp, the time budget
+//! and the worker threads.
 
 pub(crate) mod active_config;
 pub(crate) mod assemble;

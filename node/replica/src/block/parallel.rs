@@ -1,15 +1,19 @@
-//! A group's use of the node's threads for parallel execution (ADR 0066).
+//! Decides when a group may use the node's worker threads to execute transactions speculatively in parallel (ADR 0066).
+//! A group whose speculative results were discarded executes serially for a while.
 
 use std::time::Duration;
 
 use althing_execution::{ParallelReport, Workers};
 use parking_lot::Mutex;
 
-/// A group rests from speculation for so many times the processor time that it has wasted. A block bounds its own waste, but that is in no
-/// client's share, so one client could cause it in every block.
+/// After speculative execution has wasted CPU time, the group executes serially for this multiple of the wasted time.
+///
+/// The waste per block is bounded, but it is charged to no client, so without the pause one client could cause it in
+/// every block.
 const REST_FACTOR: u32 = 20;
 
-/// Serial by default.
+/// A group's access to the worker threads for parallel execution. The default value has no workers, so execution is
+/// serial.
 #[derive(Debug, Default)]
 pub(crate) struct Parallelism {
     workers: Option<&'static Workers>,
@@ -19,7 +23,8 @@ pub(crate) struct Parallelism {
 /// Processor time of a block's execution on all threads, in seconds.
 pub(crate) struct ExecutionTime {
     pub(crate) total: f64,
-    /// Without discarded speculation, which must not be divided among the block's clients.
+    /// The CPU time excluding discarded speculative work. Only this part is charged to the clients whose transactions
+    /// are in the block.
     pub(crate) useful: f64,
 }
 
@@ -31,12 +36,13 @@ impl Parallelism {
         }
     }
 
-    /// Those for a block that begins now.
+    /// Returns the worker threads for a block that starts at `now`, or `None` if the block must be executed serially.
     pub(crate) fn workers(&self, now: Duration) -> Option<&'static Workers> {
         self.workers.filter(|_| *self.rests_until.lock() <= Some(now))
     }
 
-    /// Accounts for a block that has ended, of which `own` seconds were on the calling thread.
+    /// Returns the CPU time of a finished block, and pauses parallel execution if the block wasted work. `own` is the
+    /// time used on the calling thread, in seconds.
     pub(crate) fn record(&self, report: ParallelReport, own: f64, now: Duration) -> ExecutionTime {
         if !report.wasted.is_zero() {
             *self.rests_until.lock() = Some(now + report.wasted * REST_FACTOR);

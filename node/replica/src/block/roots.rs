@@ -1,20 +1,23 @@
-//! The roots over a block's transactions and receipts: Ethereum's for the header, and FISCO's for the section.
+//! Computes the Merkle roots of a block's transactions and receipts: Ethereum's roots for the header, and the roots of
+//! FISCO's proof trees for the block's extra fields (its section).
 
 use althing_crypto::Suite;
 use althing_types::{B256, ProofRoots, ProofTree, Receipt, RecoveredTransaction};
 
 use crate::env::Clock;
 
+/// The Merkle roots of a block's transactions and receipts.
 pub(crate) struct Roots {
     pub(crate) transactions: B256,
     pub(crate) receipts: B256,
     pub(crate) proofs: ProofRoots,
-    /// The processor time of all of them.
+    /// The CPU time spent computing all the roots, in seconds.
     pub(crate) seconds: f64,
 }
 
 impl Roots {
-    /// Computes them side by side; Ethereum's transactions root only unless it is `known`.
+    /// Computes a block's Merkle roots in parallel. If `known` is given, it is used as Ethereum's transactions root
+    /// instead of computing that root again.
     pub(crate) fn of(
         clock: &dyn Clock,
         suite: &dyn Suite,

@@ -1,11 +1,15 @@
-//! The time and the proposer of a block on the ledger's head (spec/ledger.md 2 and 3). `carried` is the recovery in the block.
+//! Chooses and validates the timestamp of the next block, and checks that its proposer may propose at that time
+//! (spec/ledger.md 2 and 3).
+//!
+//! The parameter `carried` is the recovery that the block records, if any. Its sealers replace those of the ledger's
+//! head.
 
 use althing_ledger::Ledger;
 use althing_types::{NodeId, SealerSet};
 
 use crate::recovery::BlockRecovery;
 
-/// The time that a leader gives its block when its clock shows `wall_ms`.
+/// Returns the timestamp, in Unix milliseconds, that a leader gives its block when its wall clock shows `wall_ms`.
 pub(crate) fn block_ms(
     ledger: &Ledger,
     parent_ms: u64,
@@ -18,7 +22,8 @@ pub(crate) fn block_ms(
     in_step.unwrap_or_else(|| wall_ms.max(parent_ms + 1))
 }
 
-/// Requires that `proposer` may make a block with this time. It reads no clock, so that an old block stays valid.
+/// Checks that `unix_ms` is after the parent's timestamp, that `proposer` is a sealer and, in an Aura group, that it is
+/// this sealer's turn. The check reads no clock, so an old block stays valid.
 pub(crate) fn check_turn(
     ledger: &Ledger,
     parent_ms: u64,

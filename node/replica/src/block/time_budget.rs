@@ -5,16 +5,18 @@ use std::time::Duration;
 
 use crate::env::Clock;
 
+/// The time limits for filling one block, measured from the moment at which the leader starts.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct TimeBudget {
-    /// No transaction begins after this long.
+    /// The time after which the leader starts no further transaction in the block.
     pub(crate) start: Duration,
-    /// A running transaction is interrupted after this long.
+    /// The time after which a transaction that is still running is interrupted.
     pub(crate) finish: Duration,
 }
 
 impl TimeBudget {
-    /// The last transaction may take as long again, so that a late start alone does not interrupt it.
+    /// Creates a budget that starts transactions for `ms` milliseconds and interrupts them after twice that time, so
+    /// that a transaction is not interrupted merely because it started late.
     pub(crate) fn from_execution_ms(ms: u64) -> Self {
         let start = Duration::from_millis(ms);
         Self {

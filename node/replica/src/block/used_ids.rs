@@ -1,5 +1,8 @@
-//! The randomids of recent blocks (ADR 0025). They are loaded when the group is opened and updated after every block, decided or imported.
-//! Block building, verification, sync and the pool share one set.
+//! Tracks the randomids of recent blocks, to prevent replays (ADR 0025). A *randomid* is the random number that
+//! replaces the account nonce in a FISCO transaction.
+//!
+//! The set is loaded when the group is opened and updated after every block, whether decided or imported. Block
+//! building, verification, sync and the pool share it.
 
 use crate::halt_reason::HaltReason;
 use std::sync::Arc;
@@ -9,7 +12,7 @@ use althing_ledger::{Ledger, LedgerError};
 use althing_types::{Address, Block, FiscoTransaction, HashFn, RecoveredTransaction};
 use parking_lot::{RwLock, RwLockReadGuard};
 
-/// The randomids in use. Clones share them.
+/// The randomids (FISCO's replacement for nonces) that recent blocks have used. Clones share the same set.
 #[derive(Clone, Debug)]
 pub struct UsedIds {
     hash: HashFn,
@@ -32,7 +35,8 @@ impl UsedIds {
         })
     }
 
-    /// The set for the block after `parent`. The calling thread also updates the set, so a different height is an internal error.
+    /// Locks and returns the used randomids against which the block after height `parent` is checked. The calling
+    /// thread also updates the set, so a set at any other height is an internal error.
     pub(crate) fn after(&self, parent: u64) -> Result<RwLockReadGuard<'_, RandomIds>, HaltReason> {
         let ids = self.ids.read();
         match ids.head() {
@@ -44,7 +48,8 @@ impl UsedIds {
         }
     }
 
-    /// The randomids that a block uses. Pass them to [`Self::follow`] once the block is written.
+    /// Returns the randomids of the FISCO transactions in `block`. Pass them to [`Self::follow`] once the block is
+    /// written.
     pub(crate) fn of_block(&self, block: &Block, senders: &[Address]) -> Vec<RandomId> {
         let rows = block.transactions.iter().zip(senders);
         rows.filter_map(|(transaction, sender)| {
@@ -66,7 +71,12 @@ impl UsedIds {
         *ids = RandomIds::after(ids.head());
     }
 
-    /// Checks the block limit of a transaction that has to wait for at least `before` blocks.
+    /// Checks the block limit (the last block that may include it) of a FISCO transaction that must wait for at least
+    /// `before` blocks.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the limit is too far ahead, or if the transaction would expire before it can be included.
     pub fn check_limit(&self, transaction: &FiscoTransaction, before: u64) -> Result<(), InvalidReason> {
         let next = self.ids.read().head().saturating_add(1);
         check_block_limit(transaction, next)?;
@@ -83,7 +93,11 @@ impl UsedIds {
         }
     }
 
-    /// Fails if the sender has already used the randomid.
+    /// Checks that a FISCO transaction is not a replay. Ethereum transactions always pass.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the sender has used the transaction's randomid in a recent block.
     pub fn check_id(&self, recovered: &RecoveredTransaction) -> Result<(), InvalidReason> {
         let Some(fisco) = recovered.transaction.fisco() else {
             return Ok(());

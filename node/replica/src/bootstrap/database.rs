@@ -1,4 +1,8 @@
-//! Opens a group that has a database: claims it, and joins from it as far as the disk lacks its blocks.
+//! Opens a group whose ledger is kept in an external database.
+//!
+//! The node first claims the database, which fences off other processes. If the local disk is behind, the node then
+//! verifies and copies the data that it lacks. If the group is configured to use RocksDB again, the ledger is moved out
+//! of the database instead.
 
 use std::sync::Arc;
 
@@ -17,6 +21,7 @@ use crate::env::Environment;
 use crate::halt_reason::HaltReason;
 use crate::join::{JoinError, Joiner, Scope, StoredLedger};
 
+/// The inputs for opening a group that has an external database.
 pub(super) struct Database<'a> {
     pub(super) spec: &'a GroupSpec,
     pub(super) env: &'a Environment,
@@ -24,8 +29,10 @@ pub(super) struct Database<'a> {
 }
 
 impl Database<'_> {
-    /// Returns `None` if the group is to run on its disk alone. The ledger's folder must then be opened again, because a new ledger may
-    /// wait beside it.
+    /// Claims the external database and brings the local copy, `local`, up to date.
+    ///
+    /// Returns `None` if the group is to run on its local disk alone. The caller must then reopen the ledger's folder,
+    /// because a new ledger may be waiting to replace the old one.
     pub(super) fn open(&self, local: Arc<dyn Storage>) -> Result<Option<OpenedCopy>, HaltReason> {
         let Self { spec, env, store } = *self;
         let is_leaving = spec.config.storage == StorageEngine::RocksDb;
@@ -52,7 +59,8 @@ impl Database<'_> {
         } else {
             self.fill_disk(claimed).map(Some)
         };
-        // A full disk needs the room, and the next start cleans up in any case.
+        // Free the temporary folders now in case the disk is full. A failure is harmless, because the next start cleans
+        // up too.
         let _ = self.folders().clean();
         opened
     }
@@ -99,7 +107,7 @@ impl Database<'_> {
         Ok(())
     }
 
-    /// Brings `target` to the head of the database's ledger.
+    /// Verifies the external database's ledger, `stored`, and copies it into `target` up to its latest block.
     fn join(&self, stored: Ledger, scope: Scope, target: Arc<dyn Storage>) -> Result<Ledger, HaltReason> {
         let monitor = &self.store.monitor;
         let state = if scope == Scope::Recent {

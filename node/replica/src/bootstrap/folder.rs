@@ -1,6 +1,7 @@
-//! The ledgers in a group's data folder, and the ways in which a new one takes the place of the old.
+//! Defines the layout of a group's data folder, and replaces its ledger with one built from a snapshot or a backup.
 //!
-//! Invariant: a ledger takes that place only whole, so a kill leaves the old one, the new one, or none.
+//! A new ledger is built in a separate folder and renamed into place only when it is complete. A crash therefore leaves
+//! the old ledger, the new one or none, but never a partial one.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -11,29 +12,31 @@ use althing_ledger::storage::{Engine, Storage};
 use althing_ledger::store::inherit_claim;
 use althing_ledger::{Engines, Ledger, OpenError};
 
-/// The folder of the ledger in use.
+/// The name of the subfolder that holds the ledger in use.
 pub const LEDGER: &str = "block";
-/// The vote log.
+/// The file name of the vote log, which records this node's own consensus votes.
 pub const VOTES_FILE: &str = "votes.log";
-/// The pending transactions of a group that is stopped.
+/// The name of the file in which pending transactions are saved while the group is stopped.
 pub(crate) const POOL_FILE: &str = "pool.rlp";
-/// A ledger that is being made of backups.
+/// The name of the subfolder in which a ledger is built during a restore from backups.
 pub const RESTORING: &str = "block.restoring";
-/// A ledger that is being made of a snapshot.
+/// The name of the subfolder in which a ledger is built from a snapshot.
 const JOINING: &str = "block.joining";
-/// That ledger when it is whole. The next opening puts it in place.
+/// The name of the subfolder that holds a completed ledger built from a snapshot. It is moved into place when the group
+/// is next opened.
 const JOINED: &str = "block.joined";
-/// Each opening deletes it. The old ledger goes here first, because deleting takes many steps.
+/// The name of a subfolder for temporary data, which is deleted whenever the group is opened. An obsolete ledger is
+/// renamed to this before it is deleted, because deleting a folder is not atomic.
 pub const SCRATCH: &str = "block.sorting";
 
-/// Whether a group would open at block 0 for lack of a ledger.
+/// Returns whether the data folder `group` holds no ledger, so that the group would start from block 0.
 pub fn lacks_ledger(files: &dyn FileSystem, group: &Path) -> bool {
     let ledger = group.join(LEDGER);
     let is_missing = !files.exists(&ledger) || files.list(&ledger).is_ok_and(|entries| entries.is_empty());
     is_missing && !files.exists(&group.join(JOINED))
 }
 
-/// The folders in which a ledger is made of a snapshot.
+/// Manages the temporary folders in which a new ledger is built from a snapshot or an external database.
 #[derive(Clone, Debug)]
 pub(crate) struct Folders {
     /// The group's data folder.
@@ -50,7 +53,7 @@ impl Folders {
         Ledger::open_folder(&self.group.join(SCRATCH), &self.engines)
     }
 
-    /// The staging storage must be closed.
+    /// Marks the newly built ledger as complete by renaming its folder. The staging storage must be closed first.
     pub(crate) fn finish(&self) -> io::Result<()> {
         rename(
             &*self.engines.files(),
@@ -59,13 +62,14 @@ impl Folders {
         )
     }
 
-    /// Both storages must be closed.
+    /// Deletes the staging and scratch folders. The storages in both must be closed first.
     pub(crate) fn clean(&self) -> io::Result<()> {
         clean(&*self.engines.files(), &self.group.join(LEDGER))
     }
 }
 
-/// Opens the storage of a group: the one from a snapshot, if that was finished and is not behind.
+/// Opens the storage of a group's ledger. If a completed ledger from a snapshot is waiting and is not behind the
+/// current ledger, it replaces the current one first.
 pub(crate) fn open_ledger_folder(folder: &Path, engine: &dyn Engine) -> Result<Arc<dyn Storage>, OpenError> {
     let failed = |error: io::Error| OpenError::Folder {
         folder: folder.into(),
@@ -73,7 +77,7 @@ pub(crate) fn open_ledger_folder(folder: &Path, engine: &dyn Engine) -> Result<A
         advice: "check the disk, and that the node's user may write there",
     };
     let files = &*engine.files();
-    // First, because its lock shows that no other process works in these folders.
+    // Open the ledger first: holding its lock ensures that no other process works in these folders.
     let storage = Ledger::open_folder(folder, engine)?;
     clean(files, folder).map_err(failed)?;
     let finished = folder.with_file_name(JOINED);
@@ -105,9 +109,11 @@ fn height_in(storage: &dyn Storage, folder: &Path) -> Result<Option<u64>, OpenEr
     })
 }
 
-/// Moves the former files aside, and the restored ledger into their place. Returns the folder of the former ones.
+/// Moves the group's old files aside and the restored ledger into their place. Returns the folder that now holds the
+/// old files, or `None` if there were none.
 ///
-/// An outdated vote log goes first, so that it is never beside the new ledger. If a kill leaves no ledger, the node restores by itself.
+/// Unless `keeps_votes` is set, the vote log is moved first, so that an outdated log is never paired with the new
+/// ledger. If a crash leaves no ledger, the node restores one automatically.
 pub(super) fn place_restored(
     files: &dyn FileSystem,
     group: &Path,

@@ -1,4 +1,6 @@
-//! A group before it runs: its files read, its ledger and vote log open. Everything that may fail at a start fails here.
+//! Opens a group's ledger and vote log, and checks them against the configuration and the trusted checkpoint.
+//!
+//! This is the first phase of starting a replica, so invalid settings and data are found before any task runs.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -26,7 +28,7 @@ use crate::conflicts::LocalSettings;
 use crate::env::{Environment, Metrics};
 use crate::halt_reason::{HaltReason, cause_of};
 
-/// Why a group does not start. The node's other groups do.
+/// The reason why a group cannot be opened. The node's other groups are not affected.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenGroupError {
     #[error(transparent)]
@@ -39,11 +41,12 @@ pub enum OpenGroupError {
     #[error("the vote log {file}: record {index}: {why}; move the file away, the node then abstains until it is safe")]
     Record {
         file: PathBuf,
-        /// Zero-based.
+        /// The position of the record in the vote log, counted from zero.
         index: usize,
         why: String,
     },
-    /// The store fails, the ledger contradicts the checkpoint, or the rules of the next block cannot be determined.
+    /// The external database failed, the ledger contradicts the trusted checkpoint, or the execution rules for the next
+    /// block cannot be determined.
     #[error("group {group}: {reason}")]
     Halted { group: GroupId, reason: HaltReason },
     /// The genesis asks for a feature that this program lacks, or does not suit the node's settings.
@@ -56,6 +59,7 @@ pub enum OpenGroupError {
 }
 
 impl OpenGroupError {
+    /// Returns the category of the error, for reporting why the group is halted.
     pub const fn cause(&self) -> HaltCause {
         match self {
             Self::Ledger(OpenError::Storage { source, .. }) => cause_of(source),
@@ -84,11 +88,12 @@ pub struct OpenReplica {
 }
 
 impl OpenReplica {
-    /// Looks for the group's ledger, and returns where it will come from. For [`LedgerSource::Backup`], the host
-    /// [restores](crate::restore) it before it calls [`Self::open`].
+    /// Determines where the group's ledger will come from, given the settings and the data that exist. For
+    /// [`LedgerSource::Backup`], the host [restores](crate::restore) the ledger before it calls [`Self::open`].
     ///
     /// # Errors
-    /// The settings conflict, or the store cannot be read.
+    ///
+    /// Fails if the settings conflict or the external database cannot be read.
     pub fn ledger_source(spec: &GroupSpec, env: &Environment) -> Result<LedgerSource, OpenGroupError> {
         let on_disk = !lacks_ledger(&*env.engines.files(), &spec.folder);
         let mut available = Available {
@@ -115,10 +120,12 @@ impl OpenReplica {
             })
     }
 
-    /// Opens the ledger and the vote log, and creates those that are missing. With a store, this may take as long as a takeover.
+    /// Opens the ledger and the vote log, creating them if they are missing. With an external database this can take a
+    /// long time, because the local copy may have to be rebuilt.
     ///
     /// # Errors
-    /// The data are unreadable or belong to another node, or the settings do not suit the genesis.
+    ///
+    /// Fails if the data are unreadable or belong to another node, or if the settings conflict with the genesis.
     pub fn open(spec: GroupSpec, env: Environment) -> Result<Self, OpenGroupError> {
         supported(&spec, env.versions)?;
         let Environment {
@@ -131,7 +138,7 @@ impl OpenReplica {
         let engine = engines.select(&spec.config);
         info!(group = %spec.genesis.group_id, "the ledger is opened with a shared cache of {} MiB", engine.cache_bytes() >> 20);
         let folder = spec.folder.join(LEDGER);
-        // Before block 0 is written, so that the genesis can still be corrected.
+        // Check before block 0 is written, so that the genesis can still be corrected.
         if !engine.files().exists(&folder) || spec.store.is_some() {
             refuse_conflicts(&spec, &spec.genesis)?;
         }
@@ -181,7 +188,7 @@ impl OpenReplica {
                 (votes.log.into(), votes.records, None)
             }
         };
-        // Block 0 wins over an edited file.
+        // The genesis stored in block 0 takes precedence over an edited genesis file.
         let protocol = protocol_of(ledger.genesis().consensus.kind);
         refuse_conflicts(&spec, ledger.genesis())?;
         let mut records = decode_records(&file, &records, protocol)?;
@@ -210,7 +217,8 @@ impl OpenReplica {
         })
     }
 
-    /// Takes the maintenance work of the group's store, which the host must run. Returns `None` without a store.
+    /// Takes the background maintenance of the group's external database, which the host must run. Returns `None` if
+    /// the group has no external database or the value was already taken.
     pub const fn take_maintenance(&mut self) -> Option<Maintenance> {
         self.maintenance.take()
     }
@@ -219,16 +227,27 @@ impl OpenReplica {
         self.ledger.genesis().group_id
     }
 
+    /// Returns the configuration with which the group was opened.
     pub const fn spec(&self) -> &GroupSpec {
         &self.spec
     }
 
-    /// The format to which its ledger must be migrated before it starts.
+    /// Returns the next storage format to which the ledger must be migrated before the group starts, or `None` if it is
+    /// up to date.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the storage cannot be read.
     pub fn due_format(&self) -> Result<Option<u32>, OpenGroupError> {
         self.ledger.due_format().map_err(|source| self.failed(source))
     }
 
-    /// Runs the due migrations until they end, or `goes_on` says no. That gets the format and the steps so far.
+    /// Runs the ledger's pending format migrations. Before each step, `goes_on` is called with the target format and
+    /// the number of steps done so far, and can return `false` to stop early.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the storage cannot be read or written.
     pub fn migrate(&self, goes_on: impl Fn(u32, u64) -> bool) -> Result<(), OpenGroupError> {
         let group = self.id();
         while let Some(format) = self.due_format()? {
@@ -323,7 +342,8 @@ fn supported(spec: &GroupSpec, versions: Versions) -> Result<(), OpenGroupError>
             what,
         })
     };
-    // Before block 0 is written: an upgraded node must not find one without the version's contracts.
+    // Check before block 0 is written. Otherwise the node would, after its upgrade, find a block 0 that lacks the
+    // contracts of this version.
     let found = genesis.protocol_version;
     let newest = versions.newest();
     if found > newest {

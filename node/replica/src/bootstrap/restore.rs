@@ -14,7 +14,12 @@ use crate::env::Environment;
 use crate::halt_reason::HaltReason;
 use crate::join::{JoinError, Joiner};
 
-/// Builds a ledger up to block `last` in the subfolder [`RESTORING`] of `folder`. After an error, nothing of it is left.
+/// Builds a ledger up to block `last` in the subfolder [`RESTORING`] of `folder`.
+///
+/// # Errors
+///
+/// Fails if the source cannot be read or verified, the disk fails, or the restore is stopped. The partial ledger is
+/// then deleted.
 pub fn build(joiner: &Joiner<'_>, last: u64, folder: &Path) -> Result<Ledger, JoinError> {
     let engine = joiner.env.engines.select(&joiner.spec.config);
     let remove = |name| match folder.join(name) {
@@ -27,12 +32,15 @@ pub fn build(joiner: &Joiner<'_>, last: u64, folder: &Path) -> Result<Ledger, Jo
     built.inspect_err(|_| drop(remove(RESTORING)))
 }
 
-/// Returns whether the disk's vote log may stay beside a restored ledger of this height.
+/// Returns whether the existing vote log can be kept when a ledger of the given height is restored.
 ///
-/// A log that is older than the backup may lack later votes, and the node would fetch no certificate that shows it.
+/// A log that is older than the backup must be discarded: it may lack later votes, and the node would never fetch a
+/// certificate that reveals this.
 ///
 /// # Errors
-/// The log cannot be read. Its votes may be intact, and a small group would stop without them.
+///
+/// Fails if the log cannot be read. It is not discarded then, because its votes may be intact and a small group would
+/// stall without them.
 pub fn keeps_votes(spec: &GroupSpec, env: &Environment, height: u64) -> Result<bool, VoteLogError> {
     let file = spec.folder.join(VOTES_FILE);
     let files = env.engines.files();
@@ -48,8 +56,12 @@ pub fn keeps_votes(spec: &GroupSpec, env: &Environment, height: u64) -> Result<b
     Ok(log.is_ok_and(|log| Abstention::reach(&log) >= height))
 }
 
-/// Puts the ledger that [`build`] has made in the group's data folder into place. It must be closed. Returns the folder to which the former
-/// files have been moved, if there were any.
+/// Replaces the group's ledger with the one that [`build`] has made, which must be closed. Returns the folder to which
+/// the old files were moved, if there were any.
+///
+/// # Errors
+///
+/// Fails if a folder cannot be created, renamed or synced.
 pub fn install(spec: &GroupSpec, env: &Environment, keeps_votes: bool) -> std::io::Result<Option<PathBuf>> {
     place_restored(
         &*env.engines.files(),

@@ -17,23 +17,24 @@ use crate::recovery::RecoveryFile;
 /// The inputs for opening a group.
 #[derive(Clone, Debug)]
 pub struct GroupSpec {
-    /// From the current `group.N.genesis`; block 0 takes precedence if they differ.
+    /// The group's initial configuration, as read from `group.N.genesis`. If the ledger's block 0 differs, block 0
+    /// takes precedence.
     pub genesis: Genesis,
-    /// From `group.N.ini`.
+    /// This node's settings for the group, from `group.N.ini`.
     pub config: GroupConfig,
-    /// Keccak-256 of its text; none where there is no such file.
+    /// The Keccak-256 hash of the text of `group.N.ini`, or `None` if the file does not exist.
     pub settings_digest: Option<B256>,
-    /// From `group.N.recovery`.
+    /// The recovery document that the administrator has installed as `group.N.recovery`, if any.
     pub installed: RecoveryFile,
-    /// From `group.N.checkpoint`; `None` if the group is not known to have had blocks.
+    /// The contents of `group.N.checkpoint`, or `None` if the group is not known to have had any blocks.
     pub checkpoint: Option<CheckpointFile>,
     /// The folder of this group's data.
     pub folder: PathBuf,
-    /// None without `[storage] connection`.
+    /// The group's external database, or `None` if `[storage] connection` is not set.
     pub store: Option<StoreSpec>,
-    /// From `config.ini`.
+    /// The node-wide settings, from `config.ini`.
     pub node: NodeConfig,
-    /// This node.
+    /// The nodeID of this node.
     pub own: NodeId,
 }
 
@@ -43,28 +44,29 @@ impl GroupSpec {
         self.checkpoint.as_ref()?.checkpoint.as_ref()
     }
 
-    /// Returns what the node believes without proof, according to these files.
+    /// Returns the roots of trust for verifying blocks from elsewhere: the configured genesis, checkpoint and recovery
+    /// document.
     pub fn trust(&self, suite: &Arc<dyn Suite>) -> Trust {
         crate::checkpoint::trust(&self.genesis, suite, self.trusted_checkpoint(), &self.installed)
     }
 }
 
-/// A group's store, before it is connected.
+/// The means to connect to a group's external database and to report its state.
 #[derive(Clone, Debug)]
 pub struct StoreSpec {
     pub connector: Arc<dyn Connector>,
     pub monitor: Arc<Monitor>,
-    /// For how long the store may fail before the group halts.
+    /// How long the external database may keep failing before the group halts.
     pub patience: Duration,
 }
 
-/// The way to the database that `[storage] connection` names.
+/// Opens connections to the external database that `[storage] connection` names.
 pub trait Connector: std::fmt::Debug + Send + Sync {
-    /// Connects to the store of one group of one node.
+    /// Connects to the external database that holds this node's data for one group.
     fn connect(&self) -> Result<Arc<dyn Store>, StoreError>;
 }
 
-/// The value of `[storage] type`.
+/// Returns the name by which the setting `[storage] type` selects `engine`.
 pub fn engine_name(engine: StorageEngine) -> &'static str {
     let named = StorageEngine::NAMES.iter().find(|(_, it)| *it == engine);
     named.map_or("", |(name, _)| name)

@@ -50,10 +50,12 @@ struct Queues {
 }
 
 impl OpenReplica {
-    /// Hands the replica's tasks to `host`. `key` is the node's key, which signs its votes.
+    /// Starts the replica's tasks on `host` and returns a handle to the running replica. `key` is the node's key, which
+    /// signs its votes.
     ///
     /// # Errors
-    /// The data folder cannot be read or written, or the host cannot start a task.
+    ///
+    /// Fails if the data folder cannot be read or written, or the host cannot start a task.
     pub fn start(self, key: Arc<dyn NodeKey>, network: Arc<dyn Network>, host: Arc<dyn Host>) -> io::Result<Replica> {
         let (context, queues) = connect(&self, &*key, network, host)?;
         let Self {
@@ -127,7 +129,7 @@ fn connect(
     let (gossip, gossip_rx) = Queue::unbounded(&host, TaskKind::Gossip);
     let group_sender = GroupSender::new(network, audience, Arc::clone(&host), Arc::clone(metrics));
     let forks = group_sender.listen(Module::Forks);
-    // An alarm at the start must name its group, as the lines of the group's tasks do.
+    // An alarm at start-up must name its group, as the log lines of the group's tasks do.
     let span = tracing::error_span!("ledger", chain = spec.node.chain.id, group = %id);
     let may_join =
         ledger.head().height == 0 && spec.config.ledger_source(Available::default()) == Ok(LedgerSource::Snapshot);
@@ -154,7 +156,7 @@ fn connect(
         sync,
         gossip,
         consensus: Latest::new(starting_status(ledger, &spec.own, records)),
-        // A node that says so is no witness that the group is new.
+        // Peers do not count a node that announces this flag as evidence that the group is new.
         voted: AtomicBool::new(
             spec.checkpoint.is_some() || Record::forgotten(records) > 0 || records.iter().any(Record::is_signed),
         ),
@@ -177,7 +179,7 @@ fn connect(
     Ok((Arc::new(context), queues))
 }
 
-/// The pool, with the transactions that were pending when the group last stopped.
+/// Creates the transaction pool and fills it with the transactions that were pending when the group last stopped.
 fn restored_pool(open: &OpenReplica, on_entered: OnEntered) -> Arc<TxPool> {
     let config = &open.spec.config.tx_pool;
     let assembler = &open.assembler;
@@ -206,14 +208,15 @@ fn restored_pool(open: &OpenReplica, on_entered: OnEntered) -> Arc<TxPool> {
         on_entered,
     );
     pool.restore(&open.spec.folder.join(POOL_FILE), &open.env.engines, &open.ledger);
-    // A scrape before the first event must find a value.
+    // Set the gauges now, so that a metrics scrape before the first event finds a value.
     let size = pool.size();
     open.env.metrics.pool(size.executable, size.queued);
     Arc::new(pool)
 }
 
 fn starting_status(ledger: &Ledger, own: &NodeId, log: &[Record]) -> ConsensusStatus {
-    // Otherwise a node that is about to abstain would be ready until its consensus has started.
+    // Report the abstention at once. Otherwise a node that is about to abstain would appear ready until its consensus
+    // has started.
     let abstention = Record::abstention(log).unwrap_or(u64::MAX).max(Record::forgotten(log));
     let head = ledger.head();
     ConsensusStatus {

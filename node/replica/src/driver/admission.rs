@@ -1,4 +1,5 @@
-//! Admission of a member's message to the consensus: the cheap checks first, then its block, then its signatures.
+//! Validates a member's consensus message before the consensus sees it. The cheap checks come first, then the decoding
+//! of any enclosed block, and then the signatures.
 
 use std::cell::Cell;
 
@@ -11,11 +12,13 @@ use super::Driver;
 use super::block_debts::Debtor;
 use crate::halt_reason::HaltReason;
 
-/// Signatures of non-sealers that a message may contain, because a membership change may be in progress.
+/// The maximum number of signatures by non-sealers in one message. A few are allowed because a membership change may be
+/// in progress.
 const FOREIGN_SIGNATURES_MAX: usize = 4;
 
 impl Driver {
-    /// `admitted` is the role under which the message's compact form has passed [`Self::admit_block`].
+    /// Verifies a peer's consensus message and passes it to the consensus. If the message was rebuilt from its compact
+    /// form, `admitted` is the role under which it has already passed [`Self::admit_block`].
     pub(super) fn message(
         &mut self,
         peer: &NodeId,
@@ -31,7 +34,8 @@ impl Driver {
         self.context.metrics.stage("consensus_verify", cpu.seconds());
         match verified {
             Ok((verified, signed)) => {
-                // Before the step: a relayed certificate can lead the consensus to a height at which the lost votes were cast.
+                // Check before the consensus sees the message: a relayed certificate can advance it to a height at
+                // which the lost votes were cast.
                 self.detect_lost_votes(signed)?;
                 self.step(Input::Message(verified))
             }
@@ -55,7 +59,7 @@ impl Driver {
         Limits { block_bytes }
     }
 
-    /// Whether this member may cost the time for another block now.
+    /// Applies the rate limits on decoding blocks, and fails if the sender, `debtor`, has used up its budget.
     pub(super) fn admit_block(&mut self, debtor: Debtor, sealers: &SealerSet) -> Result<(), MessageRefusal> {
         let now_ms = self.context.clock.monotonic_ms();
         // Another member may have become a sealer in a block that this node lacks.
@@ -66,7 +70,8 @@ impl Driver {
         Ok(())
     }
 
-    /// Returns the message, and the greatest height for which it cites a signature of this node.
+    /// Decodes and verifies a peer's message. Returns the message, and the greatest height for which it contains a
+    /// signature by this node, if any.
     fn admit(
         &mut self,
         peer: &NodeId,

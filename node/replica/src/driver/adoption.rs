@@ -1,8 +1,9 @@
-//! Adoption of a recovery: first the executor switches, then the vote log records it, then the consensus restarts with the new sealers and
-//! signing domain.
+//! Switches the consensus task to a recovery, the document with which the committee names new sealers after a group has
+//! lost its quorum.
 //!
-//! The executor answers jobs in order, so all results for the old sealers arrive before its confirmation and none reaches the new
-//! consensus.
+//! Adoption has three steps: the executor switches to the recovery, the vote log records it, and the consensus restarts
+//! with the new sealers and signing domain. The executor answers jobs in order, so all results for the old sealers
+//! arrive before its confirmation, and none reaches the new consensus.
 
 use althing_consensus::{Domains, Record, RecoveredHeight};
 use althing_types::NodeId;
@@ -22,7 +23,8 @@ pub(super) struct RecoveryState {
     /// The recovery adopted for the height above the head, according to the vote log.
     pub(super) adopted: Option<AdoptedRecovery>,
     status: RecoveryStatus,
-    /// A recovery of the next height that a peer has offered, and that is not installed.
+    /// The recovery in a peer's next block, if this node refused the block because its administrator has not installed
+    /// that recovery.
     offered: Option<RecoveredHeight>,
 }
 
@@ -41,7 +43,7 @@ impl Driver {
     /// Handles a change of the recovery file.
     pub(super) fn install(&mut self, installed: RecoveryFile) -> Result<(), HaltReason> {
         self.recovery.installed = installed.clone();
-        // Before the executor can cross the recovery.
+        // Extend the abstention, if necessary, before the executor can import the block that records the recovery.
         let abstains = self.consensus.status().abstaining_through;
         if let Some(through) = abstains.and_then(|through| self.behind(Some(through)))
             && let Some(through) = self.abstention.restart_with(through, self.is_writing())
@@ -56,7 +58,8 @@ impl Driver {
         self.check_recovery()
     }
 
-    /// The longer abstention that a ledger behind the vote log needs, if any.
+    /// Returns the height through which the node must abstain from voting because its ledger is behind its vote log, or
+    /// `None` if the current abstention, `through`, needs no extension.
     pub(super) fn behind(&self, through: Option<u64>) -> Option<u64> {
         let ledger = &self.context.ledger;
         let installed = self.recovery.installed.document(ledger).ok().flatten();
@@ -64,7 +67,8 @@ impl Driver {
         self.abstention.behind(through, ledger.head().height, installed)
     }
 
-    /// Raises the alarm until the node has a block of that height, or another recovery file.
+    /// Raises an alarm because a peer's block records a recovery that is not installed on this node. The alarm lasts
+    /// until the node has a block at that height or its recovery file changes.
     pub(super) fn recovery_offered(&mut self, peer: NodeId, offered: RecoveredHeight) -> Result<(), HaltReason> {
         if self.recovery.offered.replace(offered) != Some(offered) {
             let group = self.context.ledger.genesis().group_id;
@@ -79,13 +83,14 @@ impl Driver {
         self.check_recovery()
     }
 
-    /// The recovery adopted for the current height.
+    /// Returns the recovery that this node has adopted for the next block, if any.
     pub(super) fn adopted(&self) -> Option<&AdoptedRecovery> {
         let head = self.context.ledger.head().height;
         self.recovery.adopted.as_ref().filter(|adopted| adopted.is_next(head))
     }
 
-    /// The last recovery up to the height in flight.
+    /// Returns the most recent recovery: the one adopted for the next block, or else the last one recorded in the
+    /// ledger.
     pub(super) fn recovered(&self) -> Result<Option<RecoveredHeight>, HaltReason> {
         if let Some(adopted) = self.adopted() {
             return Ok(Some(adopted.recovered()));
@@ -93,7 +98,8 @@ impl Driver {
         recovery_in_force(&self.context.ledger, u64::MAX)
     }
 
-    /// Sets the signing domains for the messages of peers, and for this node's marks.
+    /// Sets the signing domains, which change with each recovery, for verifying peers' messages and for signing this
+    /// node's vote sequence numbers.
     pub(super) fn set_domains(&mut self, domains: Domains) -> Result<(), HaltReason> {
         if std::mem::replace(&mut self.domains, domains) != domains
             && let Some(current) = domains.recovered()
@@ -107,9 +113,11 @@ impl Driver {
         Ok(())
     }
 
-    /// Called after each change of the recovery file and after each block.
+    /// Compares the recovery file with the ledger, starts to adopt the recovery if it is due, and updates the alarm
+    /// metric. Call this after each block and each change of the file.
     pub(super) fn check_recovery(&mut self) -> Result<(), HaltReason> {
-        // The file stays for good, and no later block can undo its recovery.
+        // The file stays installed permanently, and no later block can undo a recorded recovery, so it need not be
+        // evaluated again.
         if self.recovery.status != RecoveryStatus::Done {
             self.evaluate_file()?;
         }
@@ -160,7 +168,8 @@ impl Driver {
         }
     }
 
-    /// Called once the executor accepts only this recovery's blocks. Writes the vote log and restarts the consensus with the new sealers.
+    /// Records a recovery in the vote log and restarts the consensus with its sealers. This is called once the executor
+    /// has confirmed that it accepts only this recovery's blocks.
     pub(super) fn adopt(&mut self, adopted: AdoptedRecovery) -> Result<(), HaltReason> {
         let head = self.context.ledger.head();
         if !adopted.is_next(head.height) || self.decided > head.height {
@@ -195,7 +204,8 @@ impl Driver {
         self.begin(abstains)
     }
 
-    /// Ends the abstention if the adopted recovery names this vote log's ticket. Returns the height to restart with.
+    /// Ends the node's abstention from voting if the adopted recovery names the vote log's current incarnation. Returns
+    /// `Some(0)` in that case, as the abstention height with which to restart the consensus.
     pub(super) fn free_votes(&mut self) -> Result<Option<u64>, HaltReason> {
         let ticket = self.context.ticket.get();
         let named = self.adopted().filter(|it| it.recovery.tickets.contains(&ticket));
@@ -207,7 +217,7 @@ impl Driver {
         Ok(Some(0))
     }
 
-    /// The sealers of the height in flight.
+    /// Returns the sealers that vote on the next block, taking an adopted recovery into account.
     pub(super) fn next_sealers(&self) -> althing_types::SealerSet {
         match self.adopted() {
             Some(adopted) => adopted.recovery.sealers.clone(),
@@ -215,7 +225,8 @@ impl Driver {
         }
     }
 
-    /// The digest of the adopted recovery, which counts as pending work until its height is decided.
+    /// Returns the digest of an adopted recovery that no block records yet. It counts as pending work, so that the
+    /// consensus produces that block.
     pub(super) fn recovery_to_record(&self) -> Option<althing_types::B256> {
         self.adopted().map(|adopted| adopted.digest)
     }

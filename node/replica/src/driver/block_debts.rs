@@ -1,23 +1,29 @@
-//! The time that each member's blocks took to decode without being committed. Decoding holds up the consensus task, and a sealer can
-//! sign any number of blocks.
+//! Limits the time that the consensus task spends decoding each member's blocks.
 //!
-//! Invariant: the first proposal and the first round change of each member after this node entered a later view are read, so that debts
-//! cannot keep a group from a block, however long blocks take to decode.
+//! Decoding holds up the task, and a sealer can sign any number of blocks. The decoding time is therefore charged to
+//! the sender as a *debt*, which decays over time and is cleared if the block is committed. The blocks of a member with
+//! too much debt are dropped.
+//!
+//! Invariant: after this node enters a later view, the first proposal and the first round change of each member are
+//! always decoded. Debts therefore cannot stall a group, however long its blocks take to decode.
 
 use std::collections::BTreeMap;
 
 use althing_consensus::BlockRole;
 use althing_types::{B256, NodeId};
 
-/// Above this debt, in microseconds, a member's blocks are not decoded.
+/// The maximum decoding time, in microseconds, that may be charged to a member before its further blocks are dropped
+/// undecoded.
 const DEBT_MAX: u64 = 50_000;
 
+/// A rate limiter that tracks the CPU time spent decoding each member's uncommitted blocks.
 #[derive(Debug, Default)]
 pub(super) struct BlockDebts {
     debts: BTreeMap<Debtor, Debt>,
     view: u64,
 }
 
+/// The key under which decoding time is charged: the sending peer and the kind of message that carried the block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Debtor {
     pub(super) peer: NodeId,
@@ -29,12 +35,13 @@ struct Debt {
     micros: u64,
     /// The monotonic time at which `micros` was updated.
     at_ms: u64,
-    /// The last block that was read.
+    /// The hash of the last block that was decoded for this sender, or `None` if its message was malformed or forged.
     last: Option<B256>,
 }
 
 impl BlockDebts {
-    /// Whether this peer's block may be decoded now. Debts decay at a rate that limits all `sealers` together to two thirds of the time.
+    /// Returns whether a block from `debtor` may be decoded now. The charged time decays at a rate that limits all
+    /// `sealers` together to two thirds of the task's time.
     pub(super) fn admits(&mut self, debtor: Debtor, sealers: usize, now_ms: u64) -> bool {
         let shares = 3 * sealers.max(1) as u64;
         self.debts.retain(|_, debt| {
@@ -45,26 +52,28 @@ impl BlockDebts {
         self.debts.get(&debtor).is_none_or(|debt| debt.micros <= DEBT_MAX)
     }
 
-    /// Adds a block's decoding time; `hash` is `None` for malformed input.
+    /// Charges the time for decoding a block to its sender. `hash` is the block's hash, or `None` for malformed input.
     pub(super) fn charge(&mut self, debtor: Debtor, hash: Option<B256>, micros: u64, now_ms: u64) {
         self.add(debtor, micros, now_ms);
         self.debts.entry(debtor).or_default().last = hash;
     }
 
-    /// Adds the time for rebuilding a compact message, whose block is not known yet.
+    /// Charges CPU time to a sender without naming a block, as when a compact message is still being rebuilt.
     pub(super) fn add(&mut self, debtor: Debtor, micros: u64, now_ms: u64) {
         let debt = self.debts.entry(debtor).or_default();
         (debt.micros, debt.at_ms) = (debt.micros.saturating_add(micros), now_ms);
     }
 
-    /// Clears all debts when the view increases.
+    /// Records the current consensus view, and clears the decoding time charged to all members if the view has
+    /// increased.
     pub(super) fn set_view(&mut self, view: u64) {
         if view > std::mem::replace(&mut self.view, view) {
             self.debts.clear();
         }
     }
 
-    /// Clears the debts of members whose last block was this committed one, so that large valid blocks are not throttled.
+    /// Clears the decoding time charged to the members whose last block was the committed block `hash`, so that large
+    /// valid blocks are not throttled.
     pub(super) fn forgive(&mut self, hash: B256) {
         self.debts.retain(|_, debt| debt.last != Some(hash));
     }

@@ -1,4 +1,8 @@
-//! Connects [`althing_replication::compact`] to the pool, the network and the admission of messages.
+//! Sends and receives *compact messages*: consensus messages in which a block's transactions are replaced by short
+//! identifiers.
+//!
+//! The receiver rebuilds the block from its own pool and requests the transactions that it lacks. The rules are in
+//! [`althing_replication::compact`]; this module connects them to the pool, the network and message validation.
 
 use althing_consensus::{MessageRefusal, Settings, Timer, To, open_envelope};
 use althing_replication::compact::{Answer, Compact, Enclosed, Message, Named, Request, SAVING_MIN, Source, Step};
@@ -11,7 +15,8 @@ use crate::env::CpuTimer;
 use crate::halt_reason::HaltReason;
 
 impl Driver {
-    /// The compact form of a message of this node, if it has a block that gains from one.
+    /// Returns the compact form of an outgoing message, with short identifiers in place of the block's transactions.
+    /// Returns `None` if the message has no block or too little would be saved.
     pub(super) fn compact(&mut self, to: To, message: &Bytes) -> Option<Bytes> {
         if message.len() < SAVING_MIN {
             return None;
@@ -37,7 +42,8 @@ impl Driver {
         compact
     }
 
-    /// Handles any frame of the consensus's module.
+    /// Decodes and dispatches a frame that a peer sent to the consensus task: a consensus message, a message of the
+    /// compact block protocol, or one of the rollback check.
     pub(super) fn receive(&mut self, peer: &NodeId, payload: &Bytes) -> Result<(), HaltReason> {
         let taken = match Message::decode(payload) {
             Ok(None) => match rollback_check::Message::decode(payload) {
@@ -112,8 +118,11 @@ impl Driver {
         Ok(())
     }
 
-    /// Passes on the messages that are complete, and requests what others have waited for long enough. Votes do not wait behind a
-    /// message of their sender: those of other sealers can overtake a proposal anyway.
+    /// Advances the rebuilding of compact messages: passes complete messages to the consensus, and requests
+    /// transactions that have been missing for too long.
+    ///
+    /// A sender's votes are not held back behind its incomplete proposal, because the votes of other sealers can
+    /// overtake a proposal anyway.
     pub(super) fn rebuild(&mut self) -> Result<(), HaltReason> {
         if self.rebuilds.is_empty() {
             return Ok(());
@@ -144,7 +153,7 @@ impl Driver {
         }
     }
 
-    /// The time, and what is left of the round.
+    /// Returns the current monotonic time and the time left in the consensus round, both in milliseconds.
     fn rebuild_times(&self) -> (u64, u64) {
         let now_ms = self.context.clock.monotonic_ms();
         let left_ms = match self.timers.deadline(Timer::Round) {

@@ -1,16 +1,17 @@
 //! Schedules the empty blocks of an idle group (ADR 0038). Each node counts from its last block on its monotonic clock, so nodes need not
 //! agree on the time.
 
-/// Times are milliseconds of the node's monotonic clock.
+/// The timer for the next heartbeat, an empty block that an idle group produces. All times are milliseconds on the
+/// node's monotonic clock.
 #[derive(Debug, Default)]
 pub(super) struct Heartbeat {
     last_block_ms: u64,
-    /// The value last reported to the consensus.
+    /// Whether the consensus was last told that a heartbeat block is due.
     is_due: bool,
 }
 
 impl Heartbeat {
-    /// Counts from `now_ms`, for a newly started consensus.
+    /// Creates a heartbeat timer that starts at `now_ms`, for a newly started consensus.
     pub(super) const fn new(now_ms: u64) -> Self {
         Self {
             last_block_ms: now_ms,
@@ -18,12 +19,13 @@ impl Heartbeat {
         }
     }
 
-    /// Counts from a block that was decided or imported now.
+    /// Restarts the heartbeat timer because a block was decided or imported at `now_ms`.
     pub(super) const fn restart(&mut self, now_ms: u64) {
         self.last_block_ms = now_ms;
     }
 
-    /// The moment at which it is due with this period; none for the period 0.
+    /// Returns the time at which the next heartbeat block is due, or `None` if `period_ms` is 0, which disables
+    /// heartbeats.
     fn due_ms(&self, period_ms: u64) -> Option<u64> {
         (period_ms > 0).then(|| self.last_block_ms.saturating_add(period_ms))
     }
@@ -32,12 +34,13 @@ impl Heartbeat {
         self.due_ms(period_ms).is_some_and(|due| due <= now_ms)
     }
 
-    /// When [`Self::update`] has to be called next.
+    /// Returns the time at which [`Self::update`] must next be called, or `None` if heartbeats are disabled or one is
+    /// already reported as due.
     pub(super) fn wake_ms(&self, period_ms: u64) -> Option<u64> {
         self.due_ms(period_ms).filter(|_| !self.is_due)
     }
 
-    /// Whether it is due, if that has changed since the last call.
+    /// Returns whether a heartbeat block is due, or `None` if the answer has not changed since the last call.
     pub(super) fn update(&mut self, period_ms: u64, now_ms: u64) -> Option<bool> {
         let is_due = self.is_due(period_ms, now_ms);
         (std::mem::replace(&mut self.is_due, is_due) != is_due).then_some(is_due)

@@ -1,4 +1,8 @@
-//! The consensus task of a group: feeds the pure consensus one input at a time and carries its outputs out in order.
+//! The consensus task of a group.
+//!
+//! The consensus protocol is a state machine without I/O. This task feeds it one input at a time and carries out its
+//! outputs in order. A vote is written durably to the vote log before it is sent, so that the node cannot contradict it
+//! after a restart.
 //!
 //! ```text
 //! network, executor, pool, timers ─DriverEvent─▶ step ──▶ vote log (durable) ──▶ network
@@ -47,12 +51,14 @@ const BLOCK_OF_OTHERS_MS: u64 = 1_000;
 /// The minimum interval between two log lines about one equivocating sealer.
 const EVIDENCE_LOG_INTERVAL_MS: u64 = 60_000;
 
+/// The task that runs a group's consensus state machine and performs I/O on its behalf.
 pub(crate) struct Driver {
     context: Arc<Context>,
     events: Events<DriverEvent>,
     inbox: Arc<dyn Inbox>,
     is_started: bool,
-    /// The height through which to abstain at the start, if the vote log does not say it; `u64::MAX` until sync has determined it.
+    /// The height through which the node abstains from voting at start-up, or `None` if the vote log determines it.
+    /// `u64::MAX` means until the sync task has found a safe height.
     first_abstention: Option<u64>,
     /// The timeout of view 0 that was last passed to the consensus.
     timeout_ms: u64,
@@ -72,12 +78,12 @@ pub(crate) struct Driver {
     /// Whether the consensus has voted since its last start.
     has_voted: bool,
     takeover: Takeover,
-    /// Blocks of members that do not seal.
+    /// Limits the rate at which blocks from members that are not sealers are decoded.
     blocks_of_others: Throttle<NodeId>,
     block_debts: BlockDebts,
     offers: Offers,
     rebuilds: Rebuilds,
-    /// Log lines about sealers that sign twice.
+    /// Limits the rate of log lines about each sealer that signs conflicting messages.
     accusations: Throttle<NodeId>,
 }
 
@@ -189,7 +195,7 @@ impl Driver {
         }
     }
 
-    /// The time at which the next timer is due.
+    /// Returns the monotonic time, in milliseconds, at which the task's next timer is due.
     fn deadline_ms(&self) -> Option<u64> {
         let deadlines = [
             self.timers.next(),
@@ -247,7 +253,8 @@ impl Driver {
         self.pool_changed()
     }
 
-    /// The period of the heartbeat; 0 for none.
+    /// Returns the interval between the empty blocks of an idle group, in milliseconds. It is 0 if heartbeats are
+    /// disabled or block production may not begin yet.
     fn heartbeat_ms(&self) -> u64 {
         if self.pool_report.is_released() {
             self.context.active_config.config().heartbeat_ms
@@ -350,13 +357,15 @@ impl Driver {
         self.step(Input::Timeout { timeout_ms })
     }
 
-    /// Whether the executor has yet to write a decided block.
+    /// Returns whether the executor has yet to write a block that the consensus has decided.
     fn is_writing(&self) -> bool {
         self.context.ledger.head().height < self.decided
     }
 
-    /// This node's signature in a certificate or proposal above all logged votes proves that the vote log is outdated, as after restoring a backup. The
-    /// node abstains until sync has determined a safe height (spec/ledger.md 3).
+    /// Checks whether the vote log has lost votes, as after restoring a backup. `signed` is the greatest height at
+    /// which a received certificate or proposal contains this node's signature.
+    ///
+    /// If that is above all logged votes, the node abstains until sync has determined a safe height (spec/ledger.md 3).
     fn detect_lost_votes(&mut self, signed: Option<u64>) -> Result<(), HaltReason> {
         let lost = self.abstention.cited(signed, self.is_writing());
         lost.map_or(Ok(()), |lost| self.abstain(lost))
@@ -372,7 +381,7 @@ impl Driver {
         self.begin(Some(u64::MAX))
     }
 
-    /// Updates the work reasons of the consensus from the pool.
+    /// Tells the consensus whether transactions or a recovery are waiting for a block, and updates the pool's metrics.
     fn pool_changed(&mut self) -> Result<(), HaltReason> {
         let to_record = self.recovery_to_record();
         let (size, first) = self.context.pool.with(|pool| {

@@ -1,4 +1,5 @@
-//! Applies the outputs of the consensus.
+//! Carries out the outputs of the consensus state machine: writes the vote log, sends messages, sets timers and queues
+//! jobs for the executor.
 
 use std::sync::atomic::Ordering;
 
@@ -106,7 +107,8 @@ impl Driver {
                 self.context.metrics.view(self.context.consensus.load().failed_rounds);
                 self.job(Job::Commit { candidate, certificate });
             }
-            // Most of that block is here. If the rest does not come, sync fetches it a moment later unasked.
+            // The block is being rebuilt from a compact message. If the missing transactions do not arrive, sync soon
+            // fetches the block by itself.
             Output::Fetch { hash: Some(hash), .. } if self.rebuilds.awaits(&hash) => {}
             Output::Fetch { height, hash: _, from } => {
                 debug!(height, peers = from.len(), "consensus asks for blocks");

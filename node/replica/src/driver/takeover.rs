@@ -1,4 +1,7 @@
-//! Connects [`althing_replication::rollback_check`] to the network and to the abstention.
+//! Runs the rollback check of [`althing_replication::rollback_check`] in the consensus task.
+//!
+//! Before a sealer with an external database votes, it compares its vote log with the signed vote counts that its peers
+//! hold. If the database has lost votes, the node abstains.
 
 use althing_consensus::{MessageRefusal, Output};
 use althing_replication::rollback_check::{Message, Reaction};

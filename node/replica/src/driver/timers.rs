@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use althing_consensus::Timer;
 
-/// The deadlines by timer, monotonic milliseconds.
+/// The deadline of each running consensus timer, in milliseconds on the monotonic clock.
 #[derive(Debug, Default)]
 pub(super) struct Timers(BTreeMap<Timer, u64>);
 
@@ -26,12 +26,12 @@ impl Timers {
         self.0.get(&timer).copied()
     }
 
-    /// The next deadline.
+    /// Returns the earliest deadline, or `None` if no timer is set.
     pub(super) fn next(&self) -> Option<u64> {
         self.0.values().min().copied()
     }
 
-    /// Takes one timer that is due.
+    /// Removes and returns the earliest timer that has expired by `now_ms`, if any.
     pub(super) fn due(&mut self, now_ms: u64) -> Option<Timer> {
         let timer = self
             .0

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 /// The clocks of a node.
 pub trait Clock: Debug + Send + Sync {
-    /// The time since a fixed moment, such as the start of the process. It never decreases.
+    /// Returns the time since a fixed moment, such as the start of the process. It never decreases.
     fn monotonic(&self) -> Duration;
 
-    /// The wall clock, in milliseconds since 1970. It may jump in both directions.
+    /// Returns the wall-clock time in milliseconds since the Unix epoch. It may jump in both directions.
     fn unix_ms(&self) -> u64;
 
     /// Starts to measure the processor time of the calling thread.
@@ -18,12 +18,12 @@ pub trait Clock: Debug + Send + Sync {
     /// Runs `work` on the calling thread, and sets `is_over` if it is still running after `timeout`.
     fn run_with_timeout(&self, timeout: Duration, is_over: &AtomicBool, work: Box<dyn FnOnce() + '_>);
 
-    /// [`Clock::monotonic`] in milliseconds.
+    /// Returns [`Clock::monotonic`] in milliseconds.
     fn monotonic_ms(&self) -> u64 {
         u64::try_from(self.monotonic().as_millis()).unwrap_or(u64::MAX)
     }
 
-    /// The time since an earlier value of [`Clock::monotonic`].
+    /// Returns the time that has passed since an earlier value of [`Clock::monotonic`].
     fn elapsed(&self, since: Duration) -> Duration {
         self.monotonic().saturating_sub(since)
     }
@@ -45,7 +45,7 @@ impl CpuTimer {
         }
     }
 
-    /// The seconds of processor time since the start.
+    /// Returns the CPU time that the thread has used since the timer started, in seconds.
     pub fn seconds(&self) -> f64 {
         (self.thread_time)().saturating_sub(self.start).as_secs_f64()
     }

@@ -8,60 +8,63 @@ use althing_types::NodeId;
 /// Receives a replica's measurements. The node exports them to Prometheus, and the simulator checks some against its invariants.
 #[expect(unused_variables, reason = "each method does nothing by default")]
 pub trait Metrics: Debug + Send + Sync {
-    /// Whether the group has halted on this node.
+    /// Reports whether the group has halted on this node.
     fn halted(&self, halted: bool) {}
 
-    /// Whether the genesis file differs from block 0.
+    /// Reports whether the genesis file differs from the genesis stored in block 0.
     fn genesis_differs(&self, differs: bool) {}
 
-    /// Whether `group.N.recovery`, or the recovery in a peer's next block, is refused.
+    /// Reports whether the node is refusing a recovery document, either in `group.N.recovery` or in a peer's next
+    /// block.
     fn recovery_refused(&self, refused: bool) {}
 
-    /// The height of a fork that is not settled.
+    /// Reports the height of a detected fork that no administrator has resolved yet, or `None` if there is none.
     fn fork(&self, height: Option<u64>) {}
 
-    /// The height at which the group starts.
+    /// Reports the ledger's height when the group is opened.
     fn height(&self, height: u64) {}
 
-    /// A block was written, which took this long.
+    /// Records a committed block, with its number of transactions and the seconds that writing it took.
     fn committed(&self, height: u64, transactions: usize, seconds: f64) {}
 
-    /// A height was decided after this many failed rounds.
+    /// Records the number of consensus rounds that failed before the latest block was decided.
     fn view(&self, view: u64) {}
 
-    /// The transactions that could be included now, and those that wait for an earlier nonce.
+    /// Reports the pool's size: `executable` transactions could be included now, and `queued` ones wait for an earlier
+    /// nonce.
     fn pool(&self, executable: usize, queued: usize) {}
 
-    /// Transactions have expired in the pool.
+    /// Counts transactions that have expired in the pool.
     fn pool_expired(&self, count: usize) {}
 
-    /// The pool has refused a transaction.
+    /// Counts a transaction that the pool has refused.
     fn pool_refused(&self, reason: &'static str) {}
 
-    /// A peer's message was refused before it reached the consensus.
+    /// Counts a peer's message that was refused before it reached the consensus.
     fn message_refused(&self, reason: &'static str) {}
 
-    /// The consensus has refused a correctly signed message.
+    /// Counts a correctly signed message that the consensus has refused.
     fn consensus_refused(&self, sender: &NodeId, reason: Refusal) {}
 
-    /// A compact message named transactions that this node had, and others that it had to request.
+    /// Counts the transactions of a compact block that this node already had (`hits`) and that it had to request
+    /// (`misses`).
     fn compact(&self, hits: usize, misses: usize) {}
 
-    /// A sealer has signed two conflicting messages.
+    /// Records that a sealer has signed two conflicting messages.
     fn evidence(&self, evidence: &Evidence) {}
 
-    /// A peer holds a vote of this node, for this height, that the vote log lacks.
+    /// Records that a peer holds a vote by this node at `height` that is missing from this node's vote log.
     fn votes_lost(&self, height: u64) {}
 
-    /// Whether blocks are being fetched, and the greatest known height.
+    /// Reports whether the node is fetching blocks from peers, and the greatest height that it knows of.
     fn sync(&self, syncing: bool, highest: u64) {}
 
-    /// How far the sealers' median clock is ahead of this node's.
+    /// Reports how far the median of the sealers' clocks is ahead of this node's clock.
     fn clock_offset(&self, milliseconds: i64) {}
 
-    /// The vote log was made durable, which took this long.
+    /// Records the seconds that one sync of the vote log to durable storage took.
     fn votes_synced(&self, seconds: f64) {}
 
-    /// The processor time that a stage of a block's processing has taken.
+    /// Records the CPU time that one stage of processing a block took.
     fn stage(&self, stage: &'static str, seconds: f64) {}
 }

@@ -24,9 +24,9 @@ use crate::task::{TaskFactory, TaskKind};
 /// The parts of the environment that a replica needs from the moment it is opened.
 #[derive(Clone, Debug)]
 pub struct Environment {
-    /// The cryptographic edition.
+    /// The hash and signature algorithms of the consortium's edition (standard or SM).
     pub suite: Arc<dyn Suite>,
-    /// The disk, and the cipher if the node encrypts it.
+    /// The storage engines and file system, with the cipher if the node encrypts its data.
     pub engines: Engines,
     pub ledger_options: OpenOptions,
     /// The protocol versions that this program can execute.
@@ -42,18 +42,20 @@ pub trait Host: Debug + Send + Sync {
     /// Creates a task, and polls it until it ends. The first poll needs no wake-up.
     ///
     /// # Errors
-    /// The system cannot start another thread.
+    ///
+    /// Fails if the system cannot start another thread.
     fn spawn(&self, kind: TaskKind, create: TaskFactory) -> io::Result<()>;
 
-    /// Makes sure that this task, if it runs, begins another poll soon. It must not block.
+    /// Schedules another poll of the given task, if it is running. This method must not block.
     fn wake(&self, kind: TaskKind);
 
     /// Passes events to the group's clients. It must not block.
     fn publish(&self, events: &mut dyn Iterator<Item = GroupEvent>);
 
-    /// Returns a number that no process has drawn before.
+    /// Returns a fresh random 256-bit value, which no process has drawn before.
     ///
     /// # Errors
-    /// The system provides no random numbers.
+    ///
+    /// Fails if the system provides no random numbers.
     fn random(&self) -> io::Result<B256>;
 }

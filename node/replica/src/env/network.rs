@@ -10,17 +10,17 @@ use althing_types::{Bytes, Lane, NodeId, SealerSet};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u16)]
 pub enum Module {
-    /// Proposals and votes.
+    /// Consensus messages, such as proposals and votes.
     Consensus = 8,
-    /// Statuses and blocks.
+    /// Block sync: announcements of a node's status, requests for blocks, and the blocks themselves.
     Sync = 9,
-    /// Transactions that wait for a block.
+    /// Gossip of pending transactions.
     Transactions = 10,
-    /// The search for the height at which two ledgers differ.
+    /// Fork detection: the search for the height at which two ledgers differ.
     Forks = 11,
     /// The requests of a node that joins from a snapshot.
     SnapshotRequests = 12,
-    /// The answers to those requests.
+    /// The responses to the requests of a node that joins from a snapshot.
     SnapshotPages = 13,
 }
 
@@ -29,7 +29,7 @@ pub trait Network: Debug + Send + Sync {
     /// Starts to queue the messages for a module, until the returned inbox is dropped.
     fn listen(&self, module: Module, listener: Box<dyn Listener>) -> Box<dyn Inbox>;
 
-    /// Sends a message to a peer, if that is connected.
+    /// Sends a message to a peer, or drops it if the peer is not connected.
     fn send(&self, peer: &NodeId, lane: Lane, module: Module, message: Bytes);
 
     /// Sends a message to those of [`Network::peers`] that `is_recipient` selects.
@@ -41,37 +41,37 @@ pub trait Network: Debug + Send + Sync {
     /// Reserves connection slots for these members, among which the sealers have precedence. It replaces the earlier reservation.
     fn reserve_connections(&self, members: &BTreeSet<NodeId>, sealers: &SealerSet);
 
-    /// The connected peers that announce this group, whether or not they are members.
+    /// Returns the connected peers that announce this group, whether or not they are members.
     fn peers(&self) -> Vec<NodeId>;
 
-    /// Whether the key of this node's agency has certified the peer.
+    /// Returns whether the peer's certificate was issued with the key of this node's own agency.
     fn is_of_own_agency(&self, peer: &NodeId) -> bool;
 
     /// Names a peer for a log message.
     fn describe(&self, peer: &NodeId) -> String;
 
-    /// A running count of the bytes that have arrived from a peer on the bulk lane, for all groups.
+    /// Returns the total number of bytes received from a peer on the bulk (low-priority) lane, for all groups.
     fn received_bytes(&self, peer: &NodeId) -> u64;
 
-    /// The bytes, of all groups, that wait to be sent to a peer on the bulk lane.
+    /// Returns the number of bytes that wait to be sent to a peer on the bulk (low-priority) lane, for all groups.
     fn queued_bytes(&self, peer: &NodeId) -> usize;
 
-    /// The time for which no blocks may be sent, because of `outgoing_bandwidth_limit`.
+    /// Returns how long the node must wait before it sends more blocks, to stay within `outgoing_bandwidth_limit`.
     fn bandwidth_debt(&self) -> Duration;
 }
 
 /// The callbacks with which the network fills an [`Inbox`].
 pub trait Listener: Send + Sync {
-    /// Whether to queue a message from this peer.
+    /// Returns whether a message from this peer should be queued.
     fn accepts(&self, peer: &NodeId) -> bool;
 
     /// Called when a message arrives in an empty inbox.
     fn wake(&self);
 }
 
-/// The messages that wait for one module.
+/// The queue of incoming peer messages for one module of a replica.
 pub trait Inbox: Send + Sync {
-    /// Whether no message waits.
+    /// Returns whether the inbox is empty.
     fn is_empty(&self) -> bool;
 
     /// Passes the next message and its sender to `handle`, and charges the time to that sender. Returns false if none waits.

@@ -62,7 +62,8 @@ impl Executor {
         self.context.sync.send(SyncEvent::ImportDone);
     }
 
-    /// Requires that a block below the checkpoint is its ancestor. Returns the trust under which that was decided.
+    /// Checks that a block at or below the trusted checkpoint lies on the chain that leads to it. Returns the roots of
+    /// trust that were used, so that the caller can verify the certificate against the same ones.
     fn check_ancestry(&self, height: u64, hash: B256) -> Result<Trust, ImportError> {
         let trusted = self.context.trusted.lock();
         match trusted.ancestors.hash(height) {
@@ -143,19 +144,22 @@ impl Executor {
     }
 }
 
-/// Why a peer's block is not written.
+/// The reason why a block fetched from a peer was not imported.
 pub(super) enum ImportError {
     /// The peer sent an invalid block or certificate.
     Peer(String),
-    /// The peer does not follow this node's recovery; both may be honest.
+    /// The block lacks the recovery that this node follows at that height. Both nodes may be honest.
     OtherRecovery(String),
     /// The block carries a valid recovery that this node has not been told to follow.
     NotInstalled(RecoveredHeight),
-    /// The peer may be honest and on another branch. It must stay connected, or a fork could not be proved.
+    /// The block at this height does not extend this node's latest block. The peer may be honest and on another branch,
+    /// and must stay connected so that a fork can be proved.
     OtherParent(u64),
-    /// The block is no ancestor of the checkpoint at this height. The peer may be honest, and on an abandoned branch.
+    /// The block is not an ancestor of the trusted checkpoint, whose height is given. The peer may be honest and on an
+    /// abandoned branch.
     MissesCheckpoint(u64),
-    /// The block is below the checkpoint, and its hash is not proved yet.
+    /// The block cannot be verified yet: it is below the trusted checkpoint, and the headers that link it to the
+    /// checkpoint have not been fetched.
     Early,
     /// The group must halt on this node.
     Fatal(HaltReason),

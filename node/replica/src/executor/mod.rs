@@ -1,4 +1,7 @@
-//! The executor of a group: one task that builds, executes, commits and imports blocks in request order. Only it writes the ledger.
+//! The executor task of a group, which builds, executes, commits and imports blocks.
+//!
+//! It takes jobs from the consensus and sync tasks in the order of their arrival. The result of executing a proposal is
+//! cached, so that committing it needs no second execution. No other task appends blocks to the ledger.
 
 mod import;
 mod progress;
@@ -26,13 +29,16 @@ use crate::sync::SyncEvent;
 use crate::task::{NextPoll, Task};
 use crate::txpool::{Cost, costs_of, taken_by};
 
-/// Candidates kept at once; consensus discards what it no longer needs.
+/// The maximum number of executed but uncommitted blocks in the cache. The consensus discards those that it no longer
+/// needs.
 const CANDIDATES_MAX: usize = 16;
-/// The pause while other tasks have a backlog of this task's results.
+/// How long the executor pauses, in milliseconds, when the queue of the consensus or sync task is nearly full.
 const BACKPRESSURE_MS: u64 = 10;
-/// The flag for certified blocks: cancelling their execution would halt the group.
+/// A cancellation flag that is never set. It is used for certified blocks, because cancelling their execution would
+/// halt the group.
 static NOT_CANCELLED: AtomicBool = AtomicBool::new(false);
 
+/// The task that builds, executes, commits and imports a group's blocks.
 pub(crate) struct Executor {
     context: Arc<Context>,
     jobs: Events<Job>,
@@ -239,7 +245,8 @@ impl Executor {
         Ok(sealed)
     }
 
-    /// Takes the senders from the pool where possible, and recovers the others in parallel.
+    /// Returns the block's transactions with their senders. Senders are taken from the pool where possible, and
+    /// otherwise recovered from the signatures in parallel.
     fn senders(&self, block: &Block) -> Result<Vec<RecoveredTransaction>, AssembleError> {
         let context = &self.context;
         let known = context
@@ -298,7 +305,8 @@ impl Executor {
         self.candidates.retain(|_, kept| kept.block.height() > candidate.height);
     }
 
-    /// Writes a block: durable when this returns true.
+    /// Commits a block to the ledger, updates the pool and the configuration, and notifies the other tasks. Returns
+    /// `true` once the block is durable, or halts the group and returns `false` if the write fails.
     fn write(&mut self, sealed: SealedBlock, certificate: CommitCertificate) -> bool {
         let started = self.context.clock.monotonic();
         let cpu = self.context.clock.cpu_timer();
@@ -368,7 +376,8 @@ impl Executor {
             .publish(&mut std::iter::once(GroupEvent::Committed { height, hash }));
         context.sync.send(SyncEvent::Committed);
         self.notify(DriverEvent::Written { height, transactions });
-        // At once, and not at the next block: in an idle group the node would look healthy until then.
+        // Halt on an unsupported version now, not at the next block: in an idle group the node would look healthy until
+        // then.
         if let Err(why) = context.assembler.rules_after(height) {
             self.fatal("the committee has raised the protocol version", why);
         }

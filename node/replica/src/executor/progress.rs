@@ -5,13 +5,14 @@ use std::time::Duration;
 
 const PAUSE: Duration = Duration::from_secs(60);
 
-/// The commits since the last summary.
+/// Counts committed blocks for the summary that is logged once a minute.
 #[derive(Debug, Default)]
 pub(super) struct Progress {
     logged_at: Option<Duration>,
     since: CommitCounts,
 }
 
+/// The numbers of blocks and transactions committed since the last summary was logged.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct CommitCounts {
     pub(super) blocks: u64,

@@ -1,4 +1,5 @@
-//! The executor's part of a recovery: the blocks that it builds, votes for and accepts from peers at the recovered height.
+//! Enforces a recovery in the executor. At the height where the committee restarts the group with new sealers, every
+//! block that this node builds, votes for or imports must record the recovery document that the node follows.
 
 use althing_consensus::{OtherBranch, RecoveredHeight, Slot};
 use althing_types::{B256, Block, RecoveredTransaction};
@@ -11,13 +12,13 @@ use crate::halt_reason::HaltReason;
 use crate::recovery::{AdoptedRecovery, BlockRecovery, facts, recording};
 
 impl Executor {
-    /// The recovery that the next block must contain, if any.
+    /// Returns the recovery that the next block must record, if any.
     pub(super) fn required_recovery(&self) -> Option<&AdoptedRecovery> {
         let head = self.context.ledger.head().height;
         self.adopted.as_ref().filter(|adopted| adopted.is_next(head))
     }
 
-    /// The transaction that records the recovery, if the next block requires one.
+    /// Returns the transaction that records the adopted recovery, if the next block must begin with one.
     pub(super) fn first(&self, slot: Slot) -> Option<RecoveredTransaction> {
         let context = &self.context;
         let made = recording(
@@ -29,7 +30,8 @@ impl Executor {
             .ok()
     }
 
-    /// A proposal must carry the recovery that this node has adopted, and none otherwise.
+    /// Checks that a proposed block records the recovery that this node has adopted, or no recovery if it has adopted
+    /// none.
     pub(super) fn check_recovery(&self, sealed: &SealedBlock) -> Result<(), AssembleError> {
         let found = sealed.carried.as_ref().map(|carried| carried.digest);
         let wanted = self.required_recovery().map(|adopted| adopted.digest);
@@ -45,7 +47,8 @@ impl Executor {
         }
     }
 
-    /// The recovery in a peer's block. It must be the one that this node follows at that height, and absent if it follows none.
+    /// Returns the recovery that a peer's block records, if any. Fails unless this agrees with the recovery, or the
+    /// lack of one, that this node follows at that height.
     pub(super) fn recovery_of(&self, block: &Block) -> Result<Option<BlockRecovery>, ImportError> {
         let context = &self.context;
         let carried = context.assembler.carried(&context.ledger, &self.head(), block);

@@ -1,5 +1,7 @@
-//! The files about forks in a group's data folder (docs/operations/fork.md). `fork-H.json` is the evidence of one at height H, and keeps
-//! the alarm up across restarts. `fork-H.settled` is made by a person and ends it.
+//! Stores the evidence of forks in a group's data folder (docs/operations/fork.md).
+//!
+//! `fork-H.json` holds the evidence of a fork at height H, and keeps the alarm raised across restarts. An administrator
+//! ends the alarm by creating `fork-H.settled`.
 
 use std::io;
 use std::path::PathBuf;
@@ -12,6 +14,7 @@ use serde_json::{Value, json};
 use super::message::Certified;
 use super::rules::Decided;
 
+/// The folder that holds the evidence files of forks.
 #[derive(Debug)]
 pub(super) struct EvidenceFolder {
     pub(super) files: Arc<dyn FileSystem>,
@@ -23,12 +26,14 @@ impl EvidenceFolder {
         self.path.join(format!("fork-{height}.json"))
     }
 
-    /// Deleting the evidence would not do: any member that has kept the other block could raise the alarm again.
+    /// Returns whether an administrator has marked the fork at `height` as resolved with a `.settled` file. Deleting
+    /// the evidence would not be enough, because any member that has kept the other block could raise the alarm again.
     pub(super) fn is_settled(&self, height: u64) -> bool {
         self.files.exists(&self.file(height).with_extension("settled"))
     }
 
-    /// The lowest height with evidence that is not settled. The names suffice, so a damaged file still raises the alarm.
+    /// Returns the lowest height of a fork that has an evidence file and is not marked as resolved. Only file names are
+    /// read, so a damaged file still raises the alarm.
     pub(super) fn unsettled(&self) -> io::Result<Option<u64>> {
         Ok(self.heights(".json")?.filter(|height| !self.is_settled(*height)).min())
     }
@@ -38,7 +43,7 @@ impl EvidenceFolder {
             .is_ok_and(|mut settled| settled.next().is_some())
     }
 
-    /// The heights in the names of the files with this extension.
+    /// Returns the height H of each file named `fork-H` with the given extension.
     fn heights(&self, extension: &str) -> io::Result<impl Iterator<Item = u64>> {
         Ok(self.files.list(&self.path)?.into_iter().filter_map(move |entry| {
             let name = entry.file_name()?.to_str()?;
@@ -46,7 +51,7 @@ impl EvidenceFolder {
         }))
     }
 
-    /// The first evidence of a height stays.
+    /// Writes two conflicting certified blocks to an evidence file, unless there already is one for their height.
     pub(super) fn keep(&self, own: &Decided, other: &Certified, peer: &NodeId) -> io::Result<()> {
         let file = self.file(own.height());
         if self.files.exists(&file) {

@@ -4,12 +4,13 @@ use alloy_rlp::{RlpDecodable, RlpEncodable};
 use althing_types::codec::bounded;
 use althing_types::{B256, Bytes, CommitCertificate, DecodeError, Header};
 
-/// The parts into which one message divides a range of heights. Six messages search sixteen million blocks.
+/// The number of parts into which each message of the fork search divides a range of heights. Six messages are enough
+/// to search sixteen million blocks.
 pub(super) const PARTS: u64 = 16;
-/// A header beside the signatures of 256 sealers.
+/// The maximum size of a fork message in bytes, which is enough for a header and the signatures of 256 sealers.
 const MESSAGE_BYTES_MAX: usize = 32 * 1024;
 
-/// The hash that a ledger has at a height.
+/// A reference to a block by its height and hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct BlockRef {
     pub(super) height: u64,
@@ -23,7 +24,8 @@ pub struct HeightRange {
     pub(super) last: u64,
 }
 
-/// A block without its transactions: the header binds the certified hash to a parent.
+/// A block's header and commit certificate, without the transactions. The header links the certified hash to the
+/// block's parent.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Certified {
     pub(super) header: Header,
@@ -33,19 +35,20 @@ pub struct Certified {
 /// A message of the search for a fork (spec/ledger.md 3).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ForkMessage {
-    /// Ascending, from a height at which the ledgers agree to one at which they differ.
+    /// A sample of the sender's block hashes in ascending order, from a height at which the two ledgers agree to one at
+    /// which they differ.
     Marks(Vec<BlockRef>),
-    /// The sender's block at the first height that differs.
+    /// The sender's certified block at the first height at which the two ledgers differ, offered as proof of a fork.
     Claim(Box<Certified>),
-    /// The same, after a claim that was true. It ends the exchange.
+    /// The sender's own conflicting block, in reply to a valid `Claim`. It ends the exchange.
     Answer(Box<Certified>),
-    /// Asks for the marks of a range, or for the claim if the range is short. It shows nothing of the sender's blocks, so a node sends it
-    /// to peers that its own branch does not list as members.
+    /// Asks for a sample of the block hashes in a range, or for a `Claim` if the range is short. It reveals nothing
+    /// about the sender's blocks, so a node sends it to peers that are not members on its own branch.
     Request(HeightRange),
 }
 
 impl ForkMessage {
-    /// A kind, then RLP.
+    /// Encodes the message as one byte for its kind, followed by the RLP of its contents.
     pub(super) fn encode(&self) -> Bytes {
         let (kind, body) = match self {
             Self::Marks(marks) => (0, alloy_rlp::encode(marks)),
@@ -67,7 +70,7 @@ impl ForkMessage {
             Some((3, body)) => alloy_rlp::decode_exact(body).map(Self::Request),
             _ => Err(alloy_rlp::Error::Custom("its kind is unknown")),
         };
-        // Each mark costs a read of the ledger.
+        // Limit the number of hashes, because each costs a read of the ledger.
         let are_usable =
             |marks: &[BlockRef]| marks.len() as u64 <= PARTS + 1 && marks.is_sorted_by(|a, b| a.height < b.height);
         match message.map_err(|error| DecodeError::malformed(WHAT, error))? {

@@ -1,14 +1,17 @@
-//! Detects a fork: two certified blocks at one height (ADR 0055).
+//! Detects a fork: two different certified blocks at one height (ADR 0055).
+//!
+//! Two nodes exchange samples of their block hashes (`Marks`) to find the first height at which their ledgers differ.
+//! They then send each other their certified blocks at that height, so that both have the proof.
 //!
 //! ```text
 //! a member announces a hash that this ledger does not have at that height
 //!   ─▶ Marks ◀─▶ Marks … ─▶ Claim ─▶ verified: evidence, alarm ─▶ Answer ─▶ verified: evidence, alarm
 //! ```
 //!
-//! The node that is not lower begins, because only it can compare. The exchange ends with both knowing.
+//! The node whose ledger is at least as long begins, because only it can compare the announced hash.
 //!
-//! On a false branch, the real members may be strangers. A node shows a stranger no block before that has proved a fork, so it sends
-//! requests instead of its own marks and claims.
+//! A node on a false branch may regard the real members as non-members. It shows a non-member no block until that peer
+//! has proved a fork, so it sends such a peer a `Request` instead of its own hashes and blocks.
 
 mod evidence;
 mod message;
@@ -28,10 +31,11 @@ use crate::context::Context;
 use crate::halt_reason::HaltReason;
 use crate::recovery::recovery_in_force;
 
-/// The time of one tick after which messages wait for the next.
+/// The maximum time spent on incoming fork messages in one tick. Remaining messages wait for the next tick.
 const TICK_BUDGET: Duration = Duration::from_millis(20);
 
-/// Begins searches, answers those of peers, and ends an alarm that is settled. Each member gets one answer per call.
+/// Performs the periodic work of fork detection: clears the alarm of a resolved fork, answers at most one message per
+/// peer, and starts a search with each peer whose ledger appears to differ.
 pub(crate) fn tick(context: &Context) {
     let forks = &context.forks;
     if let Some(height) = forks.height().filter(|height| forks.folder.is_settled(*height)) {
@@ -41,7 +45,8 @@ pub(crate) fn tick(context: &Context) {
     let began = context.clock.monotonic();
     let mut answered = BTreeSet::new();
     let mut take = |peer: &NodeId, payload: &Bytes| {
-        // Two nodes that are level both begin. One of the two searches is dropped here, and the other serves both.
+        // Two nodes at the same height both start a search. One of the searches is dropped here, and the other serves
+        // both.
         if answered.insert(*peer) {
             receive(context, peer, payload);
         }
@@ -55,7 +60,8 @@ pub(crate) fn tick(context: &Context) {
         // A ledger that began with a snapshot lacks the headers before it.
         let first = context.ledger.oldest().header.max(status.holdings.oldest.header);
         let last = status.height.min(head.height);
-        // A member that is ahead compares by itself. A stranger cannot, because it is not sent this node's status.
+        // A member that is ahead makes the comparison itself. A non-member cannot, because it is not sent this node's
+        // status.
         let is_ahead = status.height > head.height;
         let may_differ = status.hash != head.hash && last > 0 && !(is_member && is_ahead);
         let is_due = may_differ && forks.compared.lock().admits(*peer, now_ms);
@@ -104,8 +110,8 @@ fn advance(context: &Context, peer: &NodeId, step: Option<Step>) {
     }
 }
 
-/// Records a fork if the peer's block proves one, and then returns this node's block. A block that proves none is no offence: its
-/// holder may be on the other side of a recovery.
+/// Records a fork if the peer's block proves one, and returns this node's conflicting block if it should be sent in
+/// reply. A peer is not punished for a block that proves nothing, because it may be on the other side of a recovery.
 fn judge(context: &Context, peer: &NodeId, other: &Certified) -> Option<Certified> {
     let ledger = &context.ledger;
     let height = other.certificate.height;
@@ -129,7 +135,8 @@ fn judge(context: &Context, peer: &NodeId, other: &Certified) -> Option<Certifie
         // A member that was led onto that chain needs this block to notice it.
         return context.group_sender.audience().receives(peer).then_some(own.block);
     }
-    // Otherwise each block of a settled fork would raise the alarm anew, and so would each block that an expelled sealer goes on to sign.
+    // Once a fork has been resolved, only a member's block with the same parent counts. Otherwise each later block of
+    // that fork would raise the alarm again, as would each block that an expelled sealer still signs.
     let is_direct =
         other.header.parent_hash == own.block.header.parent_hash && context.group_sender.audience().receives(peer);
     if !is_direct && context.forks.folder.has_settled_any() {

@@ -1,7 +1,8 @@
-//! Finds the height at which two ledgers part, and decides whether two blocks prove a fork. Pure.
+//! Pure functions that find the height at which two ledgers diverge, and decide whether two blocks prove a fork.
 //!
-//! The best place to judge is the first height that differs: there both blocks have one parent, which determines their sealers. Above it,
-//! each branch may have sealers of its own. A ledger that began with a snapshot may lack that height, and its oldest one is judged instead.
+//! Blocks are best compared at the first height that differs, because there both have the same parent, which determines
+//! their sealers. Above it, each branch may have its own sealers. A ledger that began with a snapshot may lack that
+//! height, and its oldest block is compared instead.
 
 use althing_consensus::{Domains, Protocol, RecoveredHeight};
 use althing_crypto::Suite;
@@ -10,16 +11,18 @@ use althing_types::{B256, SealerSet};
 
 use super::message::{BlockRef, Certified, PARTS};
 
-/// The next step of a search. It follows from the last message alone, so a peer can make a node keep nothing.
+/// The next step in the search for the height at which two ledgers diverge. It follows from the last message alone, so
+/// a peer cannot make this node hold any state.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Step {
-    /// The ledgers part within these marks.
+    /// The ledgers diverge within the range that these sampled block hashes span, and the search continues there.
     Narrow(Vec<BlockRef>),
-    /// This is the lowest height at which both have a block, and the blocks differ.
+    /// The search has ended: this is the lowest height at which both ledgers have a block and the blocks differ.
     Parted(u64),
 }
 
-/// The step for ledgers that agree at `agreed` and differ at `differs`. `hash_at` reads this node's ledger.
+/// Returns the next search step for two ledgers that agree at height `agreed` and differ at height `differs`. `hash_at`
+/// reads this node's ledger. Returns `None` if the range is invalid or a hash is unavailable.
 pub(super) fn step(agreed: u64, differs: u64, hash_at: impl Fn(u64) -> Option<B256>) -> Option<Step> {
     let stride = match differs.checked_sub(agreed)? {
         0 | 1 => return (differs > 0).then_some(Step::Parted(differs)),
@@ -30,7 +33,8 @@ pub(super) fn step(agreed: u64, differs: u64, hash_at: impl Fn(u64) -> Option<B2
     marks.collect::<Option<_>>().map(Step::Narrow)
 }
 
-/// The step after a peer's marks; none unless one of them differs.
+/// Compares a peer's sampled block hashes with this node's, and returns the next search step. Returns `None` if all
+/// match or a local hash is unavailable.
 pub(super) fn compare(marks: &[BlockRef], hash_at: impl Fn(u64) -> Option<B256>) -> Option<Step> {
     let mut agreed = None;
     for mark in marks {
@@ -42,13 +46,14 @@ pub(super) fn compare(marks: &[BlockRef], hash_at: impl Fn(u64) -> Option<B256>)
     None
 }
 
-/// A block of this node's ledger, and the terms under which it was decided.
+/// A certified block of this node's ledger, with the genesis hash, sealers and recovery needed to verify a certificate
+/// at its height.
 #[derive(Debug)]
 pub(super) struct Decided {
     pub(super) block: Certified,
     pub(super) genesis: B256,
     pub(super) sealers: SealerSet,
-    /// The digest of the last recovery up to it.
+    /// The digest of the most recent recovery at or below the block's height, if any.
     pub(super) recovery: Option<B256>,
 }
 
@@ -57,8 +62,8 @@ impl Decided {
         self.block.header.number
     }
 
-    /// Whether the same sealers have certified another block at this height. The two sides of a recovery sign in different domains,
-    /// so a block of one is no proof on the other.
+    /// Returns whether `other` is a different block that the same sealers have validly certified at this height. The
+    /// two sides of a recovery sign in different domains, so a block from one side proves nothing on the other.
     pub(super) fn conflicts_with(&self, other: &Certified, protocol: &dyn Protocol, suite: &dyn Suite) -> bool {
         let Certified { header, certificate } = other;
         let height = self.height();

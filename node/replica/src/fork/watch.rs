@@ -1,4 +1,4 @@
-//! The state of a group's watch for forks, and its alarm.
+//! Holds the state of a group's fork detection, and raises and clears the fork alarm.
 
 use std::io;
 use std::path::PathBuf;
@@ -18,18 +18,20 @@ use crate::env::{Inbox, Metrics};
 /// The minimum interval between two comparisons with one member. A search whose message was lost begins again after it.
 const COMPARE_PAUSE_MS: u64 = 5_000;
 
-/// It has no task: the sync task calls [`tick`](super::tick).
+/// The state of a group's fork detection. It has no task of its own: the sync task calls [`tick`](super::tick).
 pub(crate) struct Forks {
     pub(super) inbox: Box<dyn Inbox>,
     pub(super) folder: EvidenceFolder,
     pub(super) compared: Mutex<Throttle<NodeId>>,
-    /// The height of the fork that is not settled. One at a time, which bounds the files.
+    /// The height of the unresolved fork, if any. Only one fork is tracked at a time, which bounds the number of
+    /// evidence files.
     alarm: Mutex<Option<u64>>,
     metrics: Arc<dyn Metrics>,
 }
 
 impl Forks {
-    /// Raises the alarm again if the group's data folder holds evidence.
+    /// Sets up fork detection, and raises the alarm again if the data folder `path` holds evidence of an unresolved
+    /// fork.
     pub(crate) fn open(
         files: Arc<dyn FileSystem>,
         path: PathBuf,
@@ -47,7 +49,7 @@ impl Forks {
         forks
     }
 
-    /// The height at which the group has forked.
+    /// Returns the height of the group's unresolved fork, if any.
     pub(crate) fn height(&self) -> Option<u64> {
         *self.alarm.lock()
     }

@@ -11,8 +11,8 @@ use rayon::prelude::*;
 use super::JoinError;
 use crate::block::blocks::read;
 
-/// Decodes the block of this height, and requires that its transactions, receipts and certificate belong to its header. It has no senders
-/// yet, because those are expensive and the header is not proved.
+/// Decodes the block at `height`, and checks that its transactions, receipts and certificate belong to its header. The
+/// senders are left empty, because recovering them is expensive and the header is not yet verified.
 pub(super) fn decode(ledger: &Ledger, whole: WholeBlock, height: u64) -> Result<OldBlock, JoinError> {
     let suite = &**ledger.suite();
     let block = read(&whole.block, suite).map_err(|error| wrong(height, error))?;
@@ -53,15 +53,17 @@ pub(super) fn wrong(height: u64, why: impl std::fmt::Display) -> JoinError {
     JoinError::refused(format!("block {height}: {why}"))
 }
 
-/// Follows parent hashes from a proved block downwards.
+/// A cursor that verifies old blocks from newest to oldest, by following parent hashes from a block that is already
+/// verified.
 pub(crate) struct Descent {
-    /// The height of the block that is due.
+    /// The height of the next block to verify.
     pub(crate) height: u64,
-    /// Its hash.
+    /// The hash that the next block to verify must have.
     pub(crate) hash: B256,
-    /// The lowest height that is wanted; at least 1.
+    /// The height of the oldest block to verify, which is at least 1.
     pub(crate) first: u64,
-    /// False for a running group, which needs the cores for its new blocks.
+    /// Whether transaction senders are recovered on all CPU cores. This is `false` in a running group, which needs the
+    /// cores for new blocks.
     pub(crate) uses_all_cores: bool,
 }
 
@@ -70,9 +72,11 @@ impl Descent {
         self.height < self.first
     }
 
-    /// Checks the next blocks, which descend. After an error, none of them is taken.
+    /// Verifies a batch of blocks in descending order, advances the cursor and returns the decoded blocks. After an
+    /// error, the cursor is unchanged.
     ///
-    /// The hashes alone prove the blocks. `certified` checks their certificates too, because peers would blame this node for a false one.
+    /// The hashes alone prove the blocks. The callback `certified` checks their certificates too, because peers would
+    /// blame this node if it served an invalid one.
     pub(crate) fn take(
         &mut self,
         ledger: &Ledger,

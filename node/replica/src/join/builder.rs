@@ -1,4 +1,5 @@
-//! Checks the parts of one snapshot against its mark, and makes a ledger of them.
+//! Builds a ledger from the parts of a snapshot: state chunks, contract code, table rows and recent blocks. Every part
+//! is verified against the snapshot's *commitment*, the hashes that the sealers certified in a later block.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -14,7 +15,8 @@ use super::JoinError;
 use super::blocks::Descent;
 use crate::halt_reason::HaltReason;
 
-/// A ledger that is being made of a snapshot. Its storage holds a ledger only after [`Builder::finish`].
+/// Builds a ledger from the parts of a snapshot. The target storage holds a usable ledger only after
+/// [`Builder::finish`].
 pub(crate) struct Builder<'a> {
     origin: &'a Ledger,
     staging: Staging,
@@ -22,15 +24,17 @@ pub(crate) struct Builder<'a> {
     mark: SnapshotCommitment,
     /// The height of the snapshot.
     pub(crate) height: u64,
-    /// The blocks that are still missing.
+    /// The cursor over the blocks that still have to be verified and stored, newest first.
     pub(crate) descent: Descent,
-    /// The hash of the next sealers in the snapshot's block.
+    /// The hash of the sealer set that follows the snapshot, as stated in the snapshot's block. It is `None` until that
+    /// block has arrived.
     next_sealers: Option<B256>,
 }
 
 impl<'a> Builder<'a> {
-    /// `origin` is a ledger of this node and group, and provides block 0. `mark` must be proved. The new ledger gets the blocks `heights`,
-    /// which end with that of the snapshot.
+    /// Starts to build a ledger in `storage`. `origin` is an existing ledger of this node and group, which provides
+    /// block 0. The caller must have verified the commitment `mark`. The new ledger gets the blocks in `heights`, the
+    /// last of which is the snapshot's block.
     pub(crate) fn new(
         origin: &'a Ledger,
         storage: Arc<dyn Storage>,
@@ -55,7 +59,7 @@ impl<'a> Builder<'a> {
         }
     }
 
-    /// Requires that these are the hashes of the snapshot's chunks, joined.
+    /// Checks the concatenated hashes of all state chunks, `joined`, against the snapshot's certified state hash.
     pub(crate) fn check_chunk_hashes(&self, joined: &[u8]) -> Result<(), JoinError> {
         if self.origin.suite().hash_fn()(joined) == self.mark.state {
             return Ok(());
@@ -66,7 +70,8 @@ impl<'a> Builder<'a> {
         )))
     }
 
-    /// Stores chunks. The caller passes their hashes to [`Self::check_chunk_hashes`], before or afterwards.
+    /// Stores chunks of the snapshot's state without verifying them. The caller must pass their hashes to
+    /// [`Self::check_chunk_hashes`], before or afterwards.
     pub(crate) fn put_chunks(&self, chunks: &[Bytes]) -> Result<(), LedgerError> {
         self.staging.put_chunks(chunks)
     }
@@ -85,7 +90,8 @@ impl<'a> Builder<'a> {
         Ok(self.staging.put_values(hashes, values)?)
     }
 
-    /// Returns the hashes that the chunks name and whose values are not stored, with repeats.
+    /// Returns the hashes of the contract code and table rows that the state refers to and that are not stored yet. A
+    /// hash may appear more than once.
     pub(crate) fn missing_values(&self) -> impl Iterator<Item = Result<B256, LedgerError>> {
         let if_missing = |hash| Ok((!self.staging.has_value(&hash)?).then_some(hash));
         self.staging
@@ -93,7 +99,7 @@ impl<'a> Builder<'a> {
             .filter_map(move |named| named.and_then(if_missing).transpose())
     }
 
-    /// Checks and stores the next blocks of [`Self::descent`].
+    /// Verifies and stores the next batch of old blocks, newest first, and advances [`Self::descent`].
     pub(crate) fn put_blocks(&mut self, sent: Vec<WholeBlock>) -> Result<(), JoinError> {
         let blocks = self.descent.take(self.origin, sent, |certificate| {
             Ok(self.sealer_history.check_certificate(certificate)?)
@@ -104,7 +110,8 @@ impl<'a> Builder<'a> {
         Ok(self.staging.put_blocks(blocks)?)
     }
 
-    /// Builds the trie if the group has one, and makes the snapshot's block the head. `scratch` is used for sorting.
+    /// Completes the ledger: builds the state trie if the group uses one, and makes the snapshot's block the head.
+    /// `scratch` is temporary space for sorting.
     pub(crate) fn finish(self, scratch: &dyn Storage, stopped: &AtomicBool) -> Result<(), JoinError> {
         let sets = self.sealer_sets()?;
         if self.staging.needs_trie() && !self.staging.build_trie(scratch, stopped)? {
@@ -113,7 +120,8 @@ impl<'a> Builder<'a> {
         Ok(self.staging.finish(self.mark.state, &sets, self.descent.first)?)
     }
 
-    /// Returns the sets of sealers that the new ledger lists.
+    /// Returns the history of sealer sets to store in the new ledger, ending with the set for the block after the
+    /// snapshot.
     fn sealer_sets(&self) -> Result<Vec<ProvenSealers>, JoinError> {
         let height = self.height;
         let initial = &self.origin.genesis().sealers;
@@ -129,7 +137,8 @@ impl<'a> Builder<'a> {
         if is_named(sets.last().map_or(initial, |set| &set.sealers)) {
             return Ok(sets);
         }
-        // The mark covers only the sets that have decided a block. A recovery may even have replaced the next one, but the state has it.
+        // The commitment covers only the sets that have decided a block. A recovery may even have replaced the next
+        // set, so read it from the state.
         let governance = governance_from_slots(|address, slot| Ok(self.staging.slot(address, slot)?))
             .map_err(HaltReason::storage)?;
         let sealers = governance.map(|governance| governance.sealers()).filter(is_named);

@@ -1,4 +1,5 @@
-//! Builds a ledger from a [`Source`].
+//! Builds a verified ledger from a backup or an external database (a [`Source`]). It loads a certified snapshot or
+//! starts from the genesis, and then executes the later blocks.
 
 use std::fmt;
 use std::sync::Arc;
@@ -23,24 +24,27 @@ use crate::bootstrap::spec::GroupSpec;
 use crate::env::Environment;
 use crate::halt_reason::HaltReason;
 
-/// The approximate size of one write.
+/// The approximate number of bytes that are written to the new ledger in one batch.
 const BATCH_BYTES: usize = 4 << 20;
 
-/// How much of a source's past the new ledger gets.
+/// How much history a ledger gets when it is built from a backup or an external database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scope {
-    /// The newest snapshot, and only the blocks that a node needs with it.
+    /// Loads the newest snapshot, and only those earlier blocks that a node needs in order to run.
     Recent,
-    /// The newest snapshot, and all blocks.
+    /// Loads the newest snapshot, and all blocks that the source has.
     AllBlocks,
-    /// All states, for which every block is executed. If the source lacks block 1, this is the same as `AllBlocks`.
+    /// Executes every block from the genesis to obtain all historical states. If the source lacks block 1, this is the
+    /// same as `AllBlocks`.
     AllStates,
-    /// All blocks and states that the source has, but they are pruned again soon after they are written.
+    /// Rebuilds all blocks and states that the source has in order to verify them, and prunes them soon after they are
+    /// written.
     Audit,
 }
 
 impl Scope {
-    /// Returns the scope of a ledger that a node with these settings keeps on its disk.
+    /// Returns how much history a node with these settings keeps on its disk: all states for an archive node, and
+    /// otherwise all blocks.
     pub const fn of(config: &althing_types::config::GroupConfig) -> Self {
         if config.archive {
             Self::AllStates
@@ -50,16 +54,17 @@ impl Scope {
     }
 }
 
-/// How far a join has come.
+/// The progress of building a ledger from a backup or an external database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Progress {
-    /// Parent hashes are followed down from the checkpoint, and have reached this height.
+    /// The source's blocks are being linked to the trusted checkpoint by their parent hashes, and the check has
+    /// descended to `height`.
     Ancestors { height: u64 },
-    /// This many bytes of the snapshot's state are stored.
+    /// The snapshot's state is being loaded, and `bytes` of it have been read.
     State { bytes: u64 },
     /// The blocks up to the snapshot are being checked.
     Checked { done: u64, total: u64 },
-    /// The later blocks are being executed.
+    /// The blocks after the snapshot, or after the existing head, are being executed.
     Executed { done: u64, total: u64 },
 }
 
@@ -86,22 +91,27 @@ impl fmt::Display for Progress {
     }
 }
 
-/// The inputs of a join from a backup or a database.
+/// Builds a verified ledger from an untrusted backup or external database.
 pub struct Joiner<'a> {
-    /// Provides the genesis, the checkpoint and the installed recovery, which are all that is trusted.
+    /// The group's configuration. Its genesis, checkpoint and installed recovery are the only inputs that are trusted.
     pub spec: &'a GroupSpec,
     pub env: &'a Environment,
     pub source: &'a dyn Source,
     pub scope: Scope,
-    /// The salt of the index of logs, if the new ledger's rows must equal those of a database.
+    /// The salt for the index of event topics. Set it if the new ledger's rows must equal those of an existing external
+    /// database.
     pub topic_salt: Option<[u8; 16]>,
     pub progress: &'a dyn Fn(Progress),
-    /// Ends the work early once it is set.
+    /// A cancellation flag. Once it is set, the work ends with `JoinError::Stopped`.
     pub stopped: &'a AtomicBool,
 }
 
 impl Joiner<'_> {
     /// Returns the height of the source's last block that no installed recovery has abandoned.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the source's block at a recovery's height cannot be read or decoded.
     pub fn last_height(&self) -> Result<u64, JoinError> {
         let heights = self.source.heights();
         for installed in self
@@ -120,7 +130,12 @@ impl Joiner<'_> {
         Ok(*heights.end())
     }
 
-    /// Returns the height of the snapshot from which a join up to block `last` begins, or 0 for the genesis.
+    /// Returns the height of the snapshot from which to build a ledger that ends at block `last`, or 0 to start from
+    /// the genesis.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the source has neither a suitable snapshot nor block 1.
     pub fn first_state(&self, last: u64) -> Result<u64, JoinError> {
         let genesis = &self.spec.genesis;
         let first_block = *self.source.heights().start();
@@ -149,13 +164,16 @@ impl Joiner<'_> {
         }
     }
 
-    /// Builds a ledger that ends at block `last` in the empty storage `target`. `scratch` is of no use afterwards.
+    /// Builds a ledger that ends at block `last` in the empty storage `target`. `scratch` is temporary space that can
+    /// be deleted afterwards.
     ///
-    /// If the source ends below the checkpoint, only its certificates can be checked. The node then neither votes nor is ready until its
-    /// peers have connected the ledger to the checkpoint, or a recovery has replaced the checkpoint.
+    /// If the source ends below the checkpoint, only its certificates can be checked. The node then neither votes nor
+    /// is ready until its peers have linked the ledger to the checkpoint, or a recovery has replaced the checkpoint.
     ///
     /// # Errors
-    /// After any error, `target` may hold false data and must be discarded.
+    ///
+    /// Fails if the source is unreadable or invalid, the disk fails, or the work is cancelled. `target` may then hold
+    /// unverified data and must be discarded.
     pub fn build(&self, last: u64, target: Arc<dyn Storage>, scratch: &dyn Storage) -> Result<Ledger, JoinError> {
         let base = self.first_state(last)?;
         let ancestor = self.ancestor_of_checkpoint(last)?;
@@ -169,7 +187,12 @@ impl Joiner<'_> {
         Ok(ledger)
     }
 
-    /// Executes the source's blocks up to `last` on the ledger in `target`. Each block is verified before it is written.
+    /// Extends the existing ledger in `target` by executing the source's blocks up to `last`. Each block is verified
+    /// before it is written.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the source is unreadable or invalid, the disk fails, or the work is cancelled.
     pub fn extend(&self, last: u64, target: Arc<dyn Storage>) -> Result<Ledger, JoinError> {
         let ledger = self.open(target)?;
         // This ledger is not discarded after an error, so a false chain must be noticed before its first block is written.
@@ -231,8 +254,8 @@ impl Joiner<'_> {
         read(&self.source.block(height)?.block, &*self.env.suite).map_err(|error| wrong(height, error))
     }
 
-    /// Requires that the source has the checkpoint's block if it has that height. Returns the hash that block `last` must have, if that
-    /// follows from the checkpoint.
+    /// Checks that the source's block at the checkpoint's height, if it has one, is the trusted checkpoint. If so, and
+    /// `last` is below it, returns the hash that block `last` must have.
     fn ancestor_of_checkpoint(&self, last: u64) -> Result<Option<B256>, JoinError> {
         let trust = self.trust();
         let usable = *self.source.heights().start()..=self.last_height()?.max(last);
@@ -298,7 +321,8 @@ impl Joiner<'_> {
         builder.finish(scratch, self.stopped)
     }
 
-    /// Returns the number of bytes that it has read.
+    /// Copies the snapshot's state chunks from the source into `builder` and verifies their hashes. Returns the number
+    /// of bytes read.
     fn load_chunks(&self, builder: &Builder<'_>) -> Result<u64, JoinError> {
         let mut hashes = Vec::new();
         let mut chunks = Vec::new();

@@ -1,12 +1,15 @@
-//! Builds a ledger from a source that is not trusted: peers, a backup or a database (spec/ledger.md 10, ADR 0099).
+//! Builds a ledger from an untrusted source: peers, a backup or an external database (spec/ledger.md 10, ADR 0099).
+//!
+//! The node first verifies the history of sealer changes, which tells it who may certify a snapshot. It then loads a
+//! certified snapshot and executes the blocks after it.
 //!
 //! ```text
 //! changes of sealers ─▶ a certified snapshot ─▶ its chunks, code and last blocks ─▶ later blocks are executed
 //! ```
 //!
-//! No row of a source is copied. The node derives its own rows from parts that it has checked against its checkpoint. Peers deliver the
-//! parts in any order while the group runs (module `snapshot`). The other sources implement [`Source`], and are read before the group
-//! starts. Both use the checks in `blocks` and `builder`.
+//! No database row of a source is copied. The node derives its own rows from parts that it has checked against its
+//! trusted checkpoint. Peers deliver the parts in any order while the group runs (module `snapshot`). The other sources
+//! implement [`Source`], and are read before the group starts. Both paths use the checks in `blocks` and `builder`.
 
 pub(crate) mod blocks;
 pub(crate) mod builder;
@@ -21,10 +24,11 @@ pub use self::joiner::{Joiner, Progress, Scope};
 pub use self::source::{Source, StoredLedger};
 use crate::halt_reason::HaltReason;
 
-/// Why no ledger was built. The texts call the source "it", and the caller names it.
+/// The reason why a ledger could not be built from a source. The messages refer to the source as "it", so the caller
+/// should name the source first.
 #[derive(Debug, thiserror::Error)]
 pub enum JoinError {
-    /// The source has false or incomplete data, or another chain.
+    /// The source's data are invalid or incomplete, or belong to another chain.
     #[error(transparent)]
     Refused(#[from] Unproven),
     /// The source cannot be read.
@@ -38,7 +42,7 @@ pub enum JoinError {
 }
 
 impl JoinError {
-    /// Creates the error for a source whose data are false.
+    /// Creates the error for a source whose data fail verification.
     pub fn refused(why: impl ToString) -> Self {
         Self::Refused(Unproven::False(why.to_string()))
     }

@@ -1,4 +1,4 @@
-//! Executes the blocks of a source on a ledger that no group runs.
+//! Verifies, executes and commits blocks from a backup or an external database, on a ledger whose group is not running.
 
 use std::sync::atomic::AtomicBool;
 

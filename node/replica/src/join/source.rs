@@ -1,4 +1,4 @@
-//! The parts of a ledger from which another can be built, and how they are read from a ledger.
+//! Defines the interface for reading the data from which a ledger is built, and implements it for an existing ledger.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -11,18 +11,19 @@ use althing_types::{B256, Bytes};
 
 use super::JoinError;
 
-/// A backup or a database. Nothing that it returns is trusted.
+/// A backup or an external database from which a ledger can be built. Nothing that it returns is trusted.
 pub trait Source {
-    /// Returns the heights of the blocks that it has, which begin at 1 or above.
+    /// Returns the range of block heights that the source holds. The range begins at 1 or above.
     fn heights(&self) -> RangeInclusive<u64>;
 
-    /// Returns the heights whose states it has.
+    /// Returns the range of heights for which the source holds the state.
     fn states(&self) -> RangeInclusive<u64>;
 
-    /// Reads a block. Consecutive calls are mostly for neighbouring heights.
+    /// Reads a block with its certificate and receipts. Consecutive calls are mostly for neighbouring heights.
     fn block(&self, height: u64) -> Result<WholeBlock, JoinError>;
 
-    /// Reads the encoded [`Change`]s of sealers in ascending order, at least up to the block that marks its newest snapshot.
+    /// Reads the encoded [`Change`]s of the sealer set in ascending order, at least up to the block that certifies the
+    /// source's newest snapshot.
     fn changes(&self) -> Result<Vec<Bytes>, JoinError>;
 
     /// Passes the chunks of the snapshot at this height to `visit`, in order.
@@ -32,11 +33,12 @@ pub trait Source {
     fn values(&self, visit: &mut dyn FnMut(B256, Bytes) -> Result<(), JoinError>) -> Result<(), JoinError>;
 }
 
-/// A ledger as a [`Source`]: the one in a database, or the one of which a backup is made.
+/// Exposes an existing ledger as a [`Source`], to read it from an external database or to back it up.
 #[derive(Debug)]
 pub struct StoredLedger {
     pub ledger: Ledger,
-    /// See [`Ledger::visit_chunks`].
+    /// Optional temporary storage that is used while the state is divided into snapshot chunks. See
+    /// [`Ledger::visit_chunks`].
     pub scratch: Option<Arc<dyn Storage>>,
 }
 
@@ -100,7 +102,8 @@ pub(crate) fn whole_block(ledger: &Ledger, height: u64) -> Result<Option<WholeBl
         }))
 }
 
-/// Reads the proof of the sealers that begin at this height: from its block, or as it came with a snapshot.
+/// Returns the encoded proof of the sealer set that takes effect at height `first`, or `None` for the genesis sealers.
+/// If the block is pruned, the separately stored proof is used, such as one that came with a snapshot.
 pub(crate) fn encoded_change(ledger: &Ledger, first: u64) -> Result<Option<Vec<u8>>, LedgerError> {
     match change(ledger, first) {
         Err(pruned @ LedgerError::Pruned { .. }) => match ledger.sealer_proof(first)? {
@@ -111,7 +114,8 @@ pub(crate) fn encoded_change(ledger: &Ledger, first: u64) -> Result<Option<Vec<u
     }
 }
 
-/// None for the sealers of the genesis.
+/// Builds, from the ledger's blocks, the proof of the sealer set that takes effect at height `first`. Returns `None`
+/// for the genesis sealers, which need no proof.
 fn change(ledger: &Ledger, first: u64) -> Result<Option<Change>, LedgerError> {
     let opening = ledger.transaction(first, 0)?.map(|it| it.transaction);
     let (height, sealers, recovery) = match carried_recovery(opening.as_ref()).ok().flatten() {

@@ -1,4 +1,7 @@
-//! Connects the downloads to the network, for a task that waits for one item after another.
+//! Downloads snapshot data from peers for the join task.
+//!
+//! The task requests *items*, such as a range of chunks or blocks, and awaits them one by one. The `Downloads` state
+//! machine chooses the peers and reassembles each item from its pages; this module connects it to the network.
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
@@ -17,18 +20,19 @@ use crate::join::JoinError;
 use crate::sync::Status;
 use crate::task::Timer;
 
-/// The time without a whole item after which the peers count as unable to serve it.
+/// The download timeout in milliseconds. If no requested item arrives completely within this time, the attempt is
+/// abandoned.
 const PATIENCE_MS: u64 = 180_000;
 const POLL_MS: u64 = 50;
 
-/// Why the work ends early.
+/// The reason why a download by the join task ended early.
 #[derive(Debug)]
 pub(super) enum Break {
-    /// The group stops.
+    /// The group is stopping or has halted.
     Stopped,
-    /// The peers have not delivered; the text says what. It is tried again.
+    /// The peers did not deliver usable data, for the given reason. The download will be retried.
     Stalled(String),
-    /// This node's disk has failed.
+    /// A local fault occurred, such as a disk failure or a ledger that contradicts the checkpoint.
     Fatal(HaltReason),
 }
 
@@ -54,16 +58,18 @@ impl From<JoinError> for Break {
     }
 }
 
+/// A completely downloaded, unverified item, and the peer that sent it.
 pub(super) struct Delivery {
     pub(super) peer: NodeId,
     pub(super) item: Item,
     pub(super) bytes: Vec<u8>,
 }
 
+/// Downloads snapshot data, headers and old blocks from peers for the join task.
 pub(super) struct Fetch {
     pub(super) context: Arc<Context>,
     pub(super) downloads: Downloads,
-    /// The peers whose items were taken.
+    /// The peers that have delivered at least one valid item.
     pub(super) senders: BTreeSet<NodeId>,
     inbox: Box<dyn Inbox>,
     timer: Timer,
@@ -80,7 +86,8 @@ impl Fetch {
         }
     }
 
-    /// The connected peers whose status `suits`, without the refused ones.
+    /// Returns the connected peers whose announced status satisfies `suits`, except those that were excluded for
+    /// sending invalid data.
     pub(super) fn peers(&self, suits: impl Fn(&Status) -> bool) -> Vec<NodeId> {
         let view = self.context.view.load();
         let suited = view.peers.iter().filter(|(_, status)| suits(status));
@@ -95,7 +102,7 @@ impl Fetch {
         Ok(())
     }
 
-    /// Names the first few of these peers, for a message.
+    /// Lists, for an error message, the names of up to four peers whose status satisfies `suits`.
     pub(super) fn describe_peers(&self, suits: impl Fn(&Status) -> bool) -> String {
         let names: Vec<_> = self
             .peers(suits)
@@ -116,7 +123,7 @@ impl Fetch {
         self.go_on()
     }
 
-    /// Waits, unless the group stops.
+    /// Sleeps for the given time. Returns `Break::Stopped` early if the group stops or halts.
     pub(super) async fn pause(&self, milliseconds: u64) -> Result<(), Break> {
         let clock = &self.context.clock;
         let end_ms = clock.monotonic_ms() + milliseconds;
@@ -127,7 +134,8 @@ impl Fetch {
         self.go_on()
     }
 
-    /// Passes each wanted item to `take`, until none is left. An item that `take` finds false goes to another peer.
+    /// Downloads all requested items from peers whose status satisfies `suits`, and passes each to `take`. An item that
+    /// `take` rejects as invalid is requested again from another peer.
     pub(super) async fn all(
         &mut self,
         suits: impl Fn(&Status) -> bool,
@@ -158,7 +166,8 @@ impl Fetch {
         }
     }
 
-    /// The next whole item; none if no more are wanted.
+    /// Waits for the next completely downloaded item, or returns `None` if no request is outstanding. Fails with
+    /// `Break::Stalled` at `deadline_ms`.
     pub(super) async fn next(
         &mut self,
         suits: impl Fn(&Status) -> bool,
@@ -199,7 +208,7 @@ impl Fetch {
         }
     }
 
-    /// Names a peer that has sent what no honest node sends.
+    /// Raises an alarm about a peer that sent invalid data, disconnects it, and excludes it from further downloads.
     pub(super) fn refuse(&mut self, peer: NodeId, why: impl Display) {
         let context = &self.context;
         error!(

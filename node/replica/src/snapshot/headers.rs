@@ -1,4 +1,5 @@
-//! Fetches the headers that lead from the checkpoint down to the blocks that this node needs.
+//! Fetches headers backwards from the trusted checkpoint. Their parent hashes prove which blocks lead to the
+//! checkpoint, so a node whose ledger ends below it can verify each block before importing it.
 
 use std::sync::Arc;
 
@@ -9,10 +10,11 @@ use tracing::error;
 use super::fetch::{Break, Delivery, Fetch};
 use crate::sync::Status;
 
-/// The time without an answer after which the peers count as unable to give one. The request is then repeated.
+/// The timeout of a request for headers, in milliseconds. The request is repeated afterwards.
 const PATIENCE_MS: u64 = 15_000;
 
-/// Proves the hashes of the blocks that sync imports next, as far as the peers help, and compares the ledger with them.
+/// Fetches the headers that link the next blocks to the trusted checkpoint, so that sync can import those blocks, and
+/// checks the ledger against them. If the peers do not deliver, the reason is only recorded for the status.
 pub(super) async fn prove_next_blocks(fetch: &mut Fetch) -> Result<(), Break> {
     let context = Arc::clone(&fetch.context);
     let obstacle = match ancestor(fetch, context.ledger.head().height).await {
@@ -24,7 +26,8 @@ pub(super) async fn prove_next_blocks(fetch: &mut Fetch) -> Result<(), Break> {
     Ok(context.trusted.lock().check_ledger(&context.ledger)?)
 }
 
-/// Returns the hash of the checkpoint's ancestor at this height, or `None` above the checkpoint.
+/// Returns the hash of the trusted checkpoint's ancestor at `height`, fetching headers as needed. Returns `None` above
+/// the checkpoint.
 pub(super) async fn ancestor(fetch: &mut Fetch, height: u64) -> Result<Option<B256>, Break> {
     let context = Arc::clone(&fetch.context);
     loop {

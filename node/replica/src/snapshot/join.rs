@@ -1,4 +1,7 @@
-//! Makes a ledger of a snapshot, for a node that has no block yet.
+//! Builds a ledger from the peers' snapshot, for a node that has only block 0.
+//!
+//! Each attempt selects a certified snapshot, and then downloads its chunk hashes, state chunks, contract code, table
+//! rows and recent blocks. A failed attempt is repeated.
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
@@ -20,18 +23,25 @@ use crate::join::builder::Builder;
 use crate::sync::Status;
 
 const LOOK_MS: u64 = 500;
-/// The wait for further peers after the first. One that connects alone may be a former member.
+/// How long to wait for more peers after the first one with a snapshot appears, in milliseconds. A single peer may be a
+/// former member.
 const SETTLE_MS: u64 = 2_000;
-/// Attempts before sync may fetch block 1, if some peer's chain is too short for a snapshot: any peer can claim a height, and must not keep
-/// a new group's blocks away. Without such a peer the node waits, because block 1 commits it to executing all others.
+/// The number of failed attempts to find a snapshot after which sync may fetch block 1 instead, provided that some
+/// peer's chain is too short to have a snapshot.
+///
+/// Any peer can claim a great height, and that must not keep a node from a new group's blocks. Without a peer with a
+/// short chain the node keeps trying, because importing block 1 commits it to executing all later blocks.
 const FAILURES_MAX: u64 = 3;
-/// Hashes of code and byte values that are held in memory.
+/// The maximum number of hashes of missing contract code and table rows that are collected in memory before they are
+/// fetched.
 const VALUES_AT_ONCE: usize = 32 * VALUES_MAX;
 
-/// Returns true when a new ledger is complete, and false when this node has got a block otherwise.
+/// Tries repeatedly to join from a snapshot. Returns `true` when a new ledger is complete, or `false` if the node has
+/// obtained block 1 in the meantime and so needs no snapshot.
 pub(super) async fn run(fetch: &mut Fetch, folders: &Folders) -> Result<bool, Break> {
     let outcome = attempts(fetch, folders).await;
-    // A full disk needs the room, and the next start cleans up in any case.
+    // Free the temporary folders now in case the disk is full. A failure is harmless, because the next start cleans up
+    // too.
     let _ = folders.clean();
     fetch.context.joining.set(outcome?);
     Ok(fetch.context.joining.is_done())
@@ -59,7 +69,8 @@ async fn attempts(fetch: &mut Fetch, folders: &Folders) -> Result<Stage, Break> 
                 Ok(choice) => {
                     is_proven = true;
                     folders.clean().map_err(on_disk)?;
-                    // A change of sealers that the survey has missed makes honest members look false.
+                    // If the survey missed a change of sealers, honest members' data appear invalid. Excluded peers are
+                    // therefore readmitted after a failure.
                     join(fetch, folders, &choice)
                         .await
                         .inspect_err(|_| fetch.downloads.forgive())
@@ -76,7 +87,8 @@ async fn attempts(fetch: &mut Fetch, folders: &Folders) -> Result<Stage, Break> 
             }
             failure = Some(why);
         }
-        // Also without a survey: a peer that was refused is not asked again, and may still claim its height.
+        // Count a failure even if no survey ran: an excluded peer is not asked again, but may still announce its
+        // height.
         let Some(why) = &failure else { continue };
         failures += 1;
         let why = format!("{why}; to execute all blocks instead, make this node an archive node");

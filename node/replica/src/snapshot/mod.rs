@@ -1,4 +1,10 @@
-//! Joining from a snapshot, and serving the nodes that do (spec/ledger.md 10, ADR 0093).
+//! Lets a new node start from a snapshot of the state instead of executing every block, and serves snapshots to such
+//! nodes (spec/ledger.md 10, ADR 0093).
+//!
+//! The join task asks its peers for a certified snapshot (`survey`), and downloads it into a separate folder (`join`).
+//! After the group has been reopened with the new ledger, the task backfills the earlier blocks (`older`). Each member
+//! answers the requests in its snapshot task (`serve`). Requests travel as network module 12, and responses as module
+//! 13.
 //!
 //! ```text
 //! join task:  survey ─▶ chunks ─▶ code ─▶ last blocks ─▶ trie ─▶ block.joined/ ─▶ the group is opened again ─▶ older blocks
@@ -6,7 +12,7 @@
 //! snapshot task of each member ◀─ module 12
 //! ```
 //!
-//! The group runs at block 0 meanwhile, so its peers and its status need nothing special.
+//! During the download the group runs at block 0, so peer connections and status reports work as usual.
 
 mod fetch;
 mod headers;
@@ -28,7 +34,7 @@ use crate::event::DriverEvent;
 use crate::snapshot::fetch::{Break, Fetch};
 use crate::task::{AsyncTask, TaskKind};
 
-/// The pause of the join task while it waits for peers or for sync.
+/// The polling interval of the join task while it waits for peers or for sync, in milliseconds.
 const IDLE_MS: u64 = 250;
 
 /// Starts the task that serves snapshots, and the join task.
@@ -46,8 +52,9 @@ pub(crate) fn start(context: &Arc<Context>, folders: Folders) -> io::Result<()> 
     context.spawn(TaskKind::Join, || AsyncTask::new(run))
 }
 
-/// Fetches what the ledger lacks, apart from the blocks above its head. It ends only with a snapshot or with the group, because a new
-/// checkpoint can be above the head at any time.
+/// Runs the join task, which fetches a snapshot, the headers below the checkpoint, and old blocks as needed. It ends
+/// only when a snapshot is complete or the group stops, because a checkpoint above the ledger's head can be installed
+/// at any time.
 async fn run(fetch: &mut Fetch, folders: &Folders) -> Result<(), Break> {
     let context = Arc::clone(&fetch.context);
     if context.joining.may_join() && join::run(fetch, folders).await? {

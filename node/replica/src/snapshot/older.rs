@@ -12,14 +12,16 @@ use crate::join::blocks::Descent;
 use crate::recovery::recovery_in_force;
 use crate::sync::Status;
 
-/// The pause while this node catches up, or no member has the blocks.
+/// How long the backfill of old blocks pauses, in milliseconds, while this node is catching up or no member has the
+/// blocks.
 const IDLE_MS: u64 = 1_000;
 
-/// Fetches one batch of blocks or waits a moment, and returns whether to go on.
+/// Fetches one batch of missing old blocks, or pauses if that is not possible now. Returns whether the caller should
+/// call it again.
 pub(super) async fn fetch_some(fetch: &mut Fetch) -> Result<bool, Break> {
     match descend(fetch).await {
         Err(Break::Stalled(_)) => fetch.pause(IDLE_MS).await.map(|()| true),
-        // The blocks that the group needs are all there, so it goes on.
+        // The group does not need these blocks in order to run, so the error does not halt it.
         Err(Break::Fatal(why)) => {
             warn!("older blocks are not fetched until the group starts again: {why}");
             Ok(false)
@@ -68,6 +70,6 @@ async fn descend(fetch: &mut Fetch) -> Result<bool, Break> {
             Ok(())
         })
         .await?;
-    // So this takes half a core at most.
+    // Pause for as long as the work took, so that the backfill uses at most half a core.
     fetch.pause(worked_ms).await.map(|()| true)
 }

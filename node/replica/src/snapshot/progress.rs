@@ -1,27 +1,31 @@
-//! How far a node is with joining, for the group's other tasks.
+//! Shares the progress of joining from a snapshot with the group's other tasks and with status reports.
 
 use althing_types::Snapshots;
 use parking_lot::Mutex;
 
+/// The stage that a node has reached in joining from a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Stage {
-    /// This node executes all blocks.
+    /// The node is not joining from a snapshot, and obtains its blocks in the normal way.
     Off,
-    /// It joins from a snapshot as soon as a peer is high enough to have one.
+    /// The node is waiting for a peer whose chain is long enough to have a snapshot.
     Looking,
-    /// No peer has proved a snapshot, for this reason. If it yields, sync may fetch blocks, and the first ends the search.
+    /// No peer has offered a verifiable snapshot, for the reason `why`. If `yields` is set, sync may fetch blocks
+    /// instead, and the first imported block ends the search.
     Failing { why: String, yields: bool },
-    /// A snapshot is certified, so there is no way back to executing all blocks. The text is the present step.
+    /// A certified snapshot has been found and is being downloaded, so the node no longer falls back on executing all
+    /// blocks. The text describes the current step.
     Fetching(String),
-    /// The new ledger waits for the group to be opened again.
+    /// The ledger built from the snapshot is complete, and takes effect when the group is reopened.
     Done,
 }
 
+/// The progress of joining from a snapshot, which the join task updates and other tasks read.
 #[derive(Debug)]
 pub(crate) struct Joining {
     snapshots: Snapshots,
     stage: Mutex<Stage>,
-    /// Why the headers below the checkpoint have not come.
+    /// The reason why the headers below the trusted checkpoint could not be fetched, if the last attempt failed.
     obstacle: Mutex<Option<String>>,
 }
 
@@ -34,7 +38,8 @@ impl Joining {
         }
     }
 
-    /// Whether sync must fetch no blocks, if the highest peer is at this height.
+    /// Returns whether block sync must wait because the node is going to use a snapshot. `highest` is the greatest
+    /// known height of the chain.
     pub(crate) fn holds_sync(&self, highest: u64) -> bool {
         match *self.stage.lock() {
             Stage::Off | Stage::Failing { yields: true, .. } => false,
@@ -43,7 +48,8 @@ impl Joining {
         }
     }
 
-    /// Why the group serves no clients, as the rest of a sentence that begins with its name.
+    /// Describes the snapshot download that keeps the group from serving clients, if there is one. The text completes a
+    /// sentence that begins with the group's name.
     pub(crate) fn unreadiness(&self) -> Option<String> {
         match &*self.stage.lock() {
             Stage::Off | Stage::Looking | Stage::Failing { .. } => None,
@@ -52,7 +58,8 @@ impl Joining {
         }
     }
 
-    /// Why the join does not advance. Any peer can cause this, so it only explains an unreadiness that has another reason.
+    /// Returns why the search for a snapshot or for the checkpoint's headers is failing, if it is. Any peer can cause
+    /// such a failure, so it is only an explanation and must not by itself make the node unready.
     pub(crate) fn failure(&self) -> Option<String> {
         match &*self.stage.lock() {
             Stage::Failing { why, .. } => Some(why.clone()),

@@ -1,4 +1,8 @@
-//! The task that answers joining members. Each has one request at a time and a pause after it, as in sync.
+//! The task that serves snapshots, headers and old blocks to joining members.
+//!
+//! As in block sync, each member has one request at a time, followed by a pause that leaves capacity for others. Before
+//! a snapshot can be served, a background task scans its state to index the chunks. The data that a joining member
+//! needs are protected from pruning until it has caught up.
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -16,29 +20,34 @@ use crate::context::Context;
 use crate::env::{Inbox, Module};
 use crate::task::{AsyncTask, NextPoll, Task, TaskKind};
 
-/// A joining node may be away for so long, which covers the opening of its new ledger.
+/// How long a joining member may be disconnected before its snapshot is no longer kept for it, in milliseconds. This
+/// covers the time that it needs to open its new ledger.
 const ABSENCE_MS: u64 = 60_000;
-/// The time for which a snapshot is served, and keeps pruning back, after the next is marked. No request prolongs it.
+/// How long a snapshot is still served, and can delay pruning, after the next snapshot has been certified, in
+/// milliseconds. Requests do not extend this time.
 const OUTDATED_MS: u64 = 24 * 3_600_000;
 const REVIEW_MS: u64 = 1_000;
 
-/// A member that was offered a snapshot, and has not caught up yet.
+/// The record of a joining member that was offered a snapshot and has not caught up yet. It protects that snapshot from
+/// pruning.
 struct Visit {
-    /// The height of its snapshot.
+    /// The height of the snapshot that the member is downloading.
     base: u64,
     _hold: Hold,
     seen_ms: u64,
 }
 
+/// The task that answers the requests of members that join from a snapshot.
 pub(super) struct Server {
     context: Arc<Context>,
     inbox: Arc<dyn Inbox>,
     requests: Requests<Ask>,
     visits: BTreeMap<NodeId, Visit>,
-    /// By the height of their snapshots; none if the walk has failed.
+    /// The chunk index of each snapshot, keyed by the snapshot's height. `None` means that building the index failed.
     indexes: BTreeMap<u64, Option<SnapshotIndex>>,
     walk: Option<Walk>,
-    /// Before this time only the newest snapshot is walked, so that older ones take a fifth of a core at most.
+    /// The monotonic time before which only the newest snapshot may be indexed, so that indexing older ones uses at
+    /// most a fifth of a core.
     rests_until_ms: u64,
 }
 
@@ -99,7 +108,8 @@ impl Server {
         ledger.genesis().snapshots().newest(ledger.head().height)
     }
 
-    /// Ends the visits of members that have caught up or are gone, and drops the indexes that none of the others uses.
+    /// Forgets the joining members that have caught up, have left or use an outdated snapshot. Also collects a newly
+    /// built chunk index, and drops the indexes that are no longer needed.
     fn review(&mut self, now_ms: u64) {
         let view = self.context.view.load();
         let newest = self.newest().unwrap_or(0);
@@ -155,7 +165,8 @@ impl Server {
             return Ok(None);
         }
         match item {
-            // A former member's snapshot is true but old, and the blocks after it may be pruned.
+            // A former member offers nothing: its snapshot is valid but old, and the blocks after it may have been
+            // pruned.
             Item::Offer { .. } if !self.context.group_sender.audience().includes_own() => Ok(None),
             Item::Offer { .. } => match self.newest() {
                 Some(base) => {
@@ -188,7 +199,8 @@ impl Server {
         self.visits.insert(peer, visit);
     }
 
-    /// None until the state is walked, which this begins.
+    /// Returns the chunk index of the snapshot at height `base`, or `None` if that snapshot is not served or not
+    /// indexed yet. Starts to build a missing index in the background when possible.
     fn index(&mut self, peer: NodeId, base: u64, now_ms: u64) -> Option<&SnapshotIndex> {
         let newest = self.newest()?;
         let known = self.visits.get(&peer).map(|visit| visit.base);
@@ -229,7 +241,8 @@ fn is_served(ledger: &Ledger, base: u64, unix_ms: u64) -> bool {
     is_recent(ledger.genesis().snapshot_interval, base, unix_ms, time_of)
 }
 
-/// `time_of` gives the time of a block, and none above the head.
+/// Returns whether the snapshot at height `base` is recent enough to serve: its successor is not certified yet, or was
+/// certified less than `OUTDATED_MS` ago. `time_of` returns a block's timestamp, or `None` above the head.
 fn is_recent(interval: u64, base: u64, unix_ms: u64, time_of: impl Fn(u64) -> Option<u64>) -> bool {
     let next_mark = base + interval + Snapshots::every(interval).delay();
     time_of(next_mark).is_none_or(|marked_ms| unix_ms.saturating_sub(marked_ms) < OUTDATED_MS)

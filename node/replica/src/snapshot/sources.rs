@@ -7,7 +7,8 @@ use althing_types::{B256, StateReader};
 
 use crate::join::source::{certified, encoded_change, whole_block};
 
-/// The bytes of an item; none if this ledger does not have it.
+/// The result of reading the data that a joining node requested: the encoded bytes, or `None` if this ledger does not
+/// have them.
 pub(super) type Read = Result<Option<Vec<u8>>, LedgerError>;
 
 pub(super) fn offer(ledger: &Ledger, base: u64) -> Read {
@@ -55,8 +56,10 @@ pub(super) fn headers(ledger: &Ledger, first: u64, last: u64) -> Read {
         .map(alloy_rlp::encode))
 }
 
-/// The list of the first encoded element, and of as many more as fit a page. An item of several pages is read once for each, and must
-/// come out the same, so only a single element may exceed one.
+/// Builds an RLP list of the first encoded element and as many more as fit into one response page.
+///
+/// A response of several pages is read again for each page and must come out the same each time. Only a list with a
+/// single element may therefore exceed a page.
 fn fitting(elements: impl Iterator<Item = Result<Vec<u8>, LedgerError>>) -> Result<Vec<u8>, LedgerError> {
     let mut payload = Vec::new();
     for element in elements {

@@ -1,4 +1,5 @@
-//! Asks every peer that has a block for its snapshot and for its changes of sealers.
+//! Selects the snapshot from which to join. Every peer that has blocks is asked for its newest snapshot, and for the
+//! history of sealer changes against which the snapshot's certificate is verified.
 
 use std::collections::BTreeMap;
 
@@ -11,10 +12,11 @@ use super::fetch::{Break, Delivery, Fetch};
 use super::headers::ancestor;
 use crate::sync::Status;
 
-/// A peer that is slower than this is left out.
+/// The time that peers have to offer a snapshot and prove it, in milliseconds. Slower peers are left out.
 const SURVEY_MS: u64 = 30_000;
 
-/// The newest snapshot that the peers prove.
+/// Asks the peers for their snapshots, and returns the newest one that is validly certified and consistent with the
+/// trusted checkpoint.
 pub(super) async fn survey(fetch: &mut Fetch) -> Result<Choice, Break> {
     let (candidates, mut failed) = collect(fetch).await?;
     let (choices, more) = choose(&candidates, fetch.context.ledger.genesis().snapshots()).map_err(|peers| {
@@ -47,7 +49,8 @@ pub(super) async fn survey(fetch: &mut Fetch) -> Result<Choice, Break> {
             }
         }
     }
-    // Any peer can claim a recovery, so that stops no join. If it is true, the choice may be of the lost sealers' branch.
+    // Any peer can claim a recovery, so such a claim does not stop the join. If it is true, however, the chosen
+    // snapshot may be on the abandoned branch.
     if let (Some(_), Some(why)) = (&choice, &why) {
         warn!("the snapshot of another peer is taken, and {why}");
     }
@@ -95,7 +98,8 @@ async fn collect(fetch: &mut Fetch) -> Result<Answers, Break> {
             }
             continue;
         }
-        // The changes that a peer has proved count, however it goes on. Its offer counts only after the last.
+        // The sealer changes that a peer has proved count, whatever it sends later. Its offer counts only once it has
+        // sent all its changes.
         let candidate = candidates.entry(peer).or_insert_with(|| Candidate {
             peer,
             sealer_history: start.clone(),
@@ -112,7 +116,8 @@ async fn collect(fetch: &mut Fetch) -> Result<Answers, Break> {
     }
 }
 
-/// Returns whether the peer has no more changes.
+/// Verifies a peer's encoded list of sealer changes and appends them to `sealer_history`. Returns `true` if the list is
+/// empty, which means that the peer has no more.
 fn follow(sealer_history: &mut SealerHistory, bytes: &[u8]) -> Result<bool, Unproven> {
     let changes: Vec<Change> = list(bytes, CHANGES_MAX).map_err(|error| Unproven::False(error.to_string()))?;
     changes.iter().try_for_each(|change| sealer_history.follow(change))?;

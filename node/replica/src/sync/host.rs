@@ -1,4 +1,5 @@
-//! Answers the questions of sync from ledger and network.
+//! Implements `SyncHost`, through which the block sync state machine reads the ledger, the pool and the state of the
+//! network.
 
 use std::ops::RangeInclusive;
 use std::sync::atomic::Ordering;

@@ -1,4 +1,6 @@
-//! The sync task of a group. Its rules are those of [`althing_replication::sync`].
+//! Block sync, which lets a node that is behind fetch committed blocks from its peers. The state machine in
+//! [`althing_replication::sync`] makes the decisions; `task` runs it, and `host` gives it access to the ledger and the
+//! network.
 
 mod host;
 mod task;

@@ -1,4 +1,8 @@
-//! The sync task of a group: announces the head, and requests and serves blocks. Serving them here keeps disk reads from delaying votes.
+//! The sync task of a group, which announces the node's latest block, and requests and serves blocks. Serving them here
+//! keeps disk reads from delaying votes.
+//!
+//! The task's periodic tick also drives fork detection, liveness attestations, the check of the clock, and the expiry
+//! of pooled transactions.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,11 +22,14 @@ use crate::liveness::Liveness;
 use crate::queue::Events;
 use crate::task::{NextPoll, Task};
 
-/// Ticks between two expiry passes over the pool. Each also samples the standstill, which is therefore reported up to 10 s late (ADR 0055).
+/// The number of sync ticks between two passes that expire pooled transactions. Each pass also checks whether the group
+/// is stalled, so a stall is reported up to 10 s late (ADR 0055).
 const EXPIRE_TICKS: u64 = 20;
-/// How far this node's clock may be from the sealers' median, milliseconds (spec/ledger.md 2).
+/// The difference between this node's clock and the median of the sealers' clocks above which an alarm is raised, in
+/// milliseconds (spec/ledger.md 2).
 const CLOCK_OFF_MS: u64 = 5_000;
 
+/// The task that exchanges statuses and committed blocks with peers.
 pub(crate) struct SyncTask {
     context: Arc<Context>,
     events: Events<SyncEvent>,
@@ -32,7 +39,7 @@ pub(crate) struct SyncTask {
     sync: BlockSync,
     ticks: u64,
     clock_off: bool,
-    /// The members for which the network keeps places.
+    /// The members for which connection slots were last reserved.
     reserved: Option<Arc<BTreeSet<NodeId>>>,
 }
 
@@ -91,7 +98,8 @@ impl SyncTask {
         }
     }
 
-    /// Each block that changes the governance state stores a new set.
+    /// Reserves connection slots for the group's members if they may have changed. Comparing pointers is enough,
+    /// because each block that changes the governance state stores a new member set.
     fn reserve_connections(&mut self) {
         let members = self.context.group_sender.audience().members();
         if !self.reserved.as_ref().is_some_and(|it| Arc::ptr_eq(it, &members)) {
@@ -116,12 +124,13 @@ impl SyncTask {
         self.context.pool.expire(height, live.len() >= consensus.quorum());
     }
 
-    /// The sealers of the next block, according to this node's ledger.
+    /// Returns the sealers of the next block, according to this node's ledger.
     fn sealers(&self) -> SealerSet {
         self.context.ledger.head().next_sealers.clone()
     }
 
-    /// A clock far from the sealers' median raises an alarm: its blocks would be refused.
+    /// Reports this node's clock offset from the sealers' median, in milliseconds. A large offset raises an alarm,
+    /// because it can cause blocks to be refused.
     fn check_clocks(&mut self, offset: i64) {
         self.context.metrics.clock_offset(offset);
         let off = offset.unsigned_abs() > CLOCK_OFF_MS;

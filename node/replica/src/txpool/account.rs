@@ -8,16 +8,18 @@ use althing_types::{RecoveredTransaction, Transaction, U256};
 
 use super::scheduler::Origin;
 
-/// Identifies a transaction among its sender's; a slot holds at most one.
+/// The nonce or randomid that identifies a transaction among those of its sender. The pool holds at most one
+/// transaction per sender and slot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Slot {
-    /// An account nonce.
+    /// The account nonce of an Ethereum transaction.
     Nonce(u64),
-    /// A randomid (FISCO's format).
+    /// The random number that a FISCO transaction carries in place of a nonce.
     RandomId(U256),
 }
 
 impl Slot {
+    /// Returns the nonce or randomid of `transaction`.
     pub fn of(transaction: &Transaction) -> Self {
         match transaction.envelope() {
             Envelope::Ethereum(envelope) => Self::Nonce(envelope.nonce()),
@@ -26,33 +28,37 @@ impl Slot {
     }
 }
 
+/// A transaction in the pool, with the data needed to schedule and expire it.
 #[derive(Clone, Debug)]
 pub(super) struct PooledTransaction {
     pub(super) recovered: RecoveredTransaction,
-    /// The arrival time on the monotonic clock.
+    /// The time at which the transaction entered the pool, in milliseconds on the monotonic clock.
     pub(super) since_ms: u64,
-    /// Its position among the executable transactions; `None` while an earlier nonce is missing.
+    /// The sequence number that the transaction received on becoming executable, or `None` while an earlier nonce is
+    /// missing.
     pub(super) sequence: Option<u64>,
-    /// Its position among all transactions.
+    /// The transaction's position in the order of arrival in the pool.
     pub(super) arrival: u64,
-    /// The client that delivered it. It is scheduled under the origin of its account's first transaction.
+    /// The client that delivered this transaction. Scheduling instead uses the client that delivered the account's
+    /// first pooled transaction.
     pub(super) carrier: Origin,
 }
 
 /// One sender's account nonce and pending transactions.
 #[derive(Debug)]
 pub(super) struct SenderQueue {
-    /// The origin of the sender's first transaction.
+    /// The client that delivered the sender's first pooled transaction. All the sender's transactions are scheduled
+    /// under this client.
     pub(super) origin: Origin,
-    /// The arrival number of that transaction.
+    /// The position of the sender's first pooled transaction in the order of arrival.
     pub(super) arrival: u64,
     /// The account's next nonce on chain.
     pub(super) next: u64,
     /// The first missing nonce at or above `next`. Cached to avoid a search under the pool's lock for each transaction.
     pub(super) first_missing: u64,
-    /// Waiting transactions by nonce; none is below `next`.
+    /// The sender's pending Ethereum transactions, keyed by nonce. No nonce is below `next`.
     pub(super) waiting: BTreeMap<u64, PooledTransaction>,
-    /// Waiting transactions by randomid; all are executable.
+    /// The sender's pending FISCO transactions, keyed by randomid. They have no order, so all are executable.
     pub(super) unordered: BTreeMap<U256, PooledTransaction>,
 }
 
@@ -79,7 +85,7 @@ impl SenderQueue {
         self.waiting.is_empty() && self.unordered.is_empty()
     }
 
-    /// Takes out the transactions from this nonce on.
+    /// Removes and returns the transactions whose nonce is `nonce` or higher.
     pub(super) fn truncate(&mut self, nonce: u64) -> BTreeMap<u64, PooledTransaction> {
         self.first_missing = self.first_missing.min(nonce).max(self.next);
         self.waiting.split_off(&nonce)

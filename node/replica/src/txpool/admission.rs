@@ -1,4 +1,5 @@
-//! The checks before a transaction enters the pool: all that need neither the lock nor chain state.
+//! Validates a transaction before it enters the pool, as far as that is possible without the pool's lock and the
+//! account state.
 
 use std::sync::Arc;
 
@@ -15,8 +16,10 @@ use super::senders::Senders;
 use crate::block::active_config::ActiveConfig;
 use crate::block::used_ids::UsedIds;
 
-/// Bytes that a transaction needs for each of its authorisations. A signed one has about 92. One without a signature has 27, and would take
-/// five times that in memory, which the pool does not count.
+/// The minimum number of encoded bytes that a transaction must have per EIP-7702 authorisation.
+///
+/// A signed authorisation has about 92 bytes. An unsigned one has 27 but takes five times that in memory, which the
+/// pool does not count.
 const AUTHORIZATION_BYTES_MIN: usize = 64;
 
 /// The reason why the pool refuses a transaction. Ethereum tools match the beginnings of these texts.
@@ -30,7 +33,7 @@ pub enum PoolError {
         /// The account's next nonce.
         next: u64,
         found: u64,
-        /// The maximum distance.
+        /// How far a transaction's nonce may be ahead of the account's next nonce.
         ahead: u64,
     },
     /// A pending transaction with this nonce offers at least the same tip.
@@ -39,7 +42,8 @@ pub enum PoolError {
     /// The sender has another pending transaction with this randomid.
     #[error("randomid already used: another transaction of the account with randomid {0} waits here")]
     RandomIdWaits(U256),
-    /// Signed for any chain (before EIP-155, or an authorisation for chain id 0), so that it could be replayed in another group.
+    /// The transaction is valid on any chain (it lacks EIP-155 protection, or has an authorisation for chain id 0), so
+    /// it could be replayed in another group.
     #[error(
         "only replay-protected (EIP-155) transactions are accepted; sign the transaction and its authorisations for chain id {accepted}, or set [tx_pool] allow_unprotected_txs on this node"
     )]
@@ -47,21 +51,22 @@ pub enum PoolError {
         /// The group's chain id.
         accepted: u64,
     },
-    /// A tip above the fee cap: no client may sign that (EIP-1559).
+    /// The transaction's priority fee exceeds its maximum fee, which EIP-1559 forbids.
     #[error("max priority fee per gas higher than max fee per gas")]
     TipAboveCap,
-    /// Its execution repeatedly exceeded a block's time budget.
+    /// Executing the transaction has repeatedly exceeded a block's time budget.
     #[error("transaction takes longer than a block may; divide its work")]
     TooLong,
-    /// Only a leader makes this call, from its recovery file.
+    /// The transaction calls the governance contract's `recover()`. Only a block's leader may make that call, from its
+    /// installed recovery file.
     #[error("recover() is not called by a transaction; install the recovery on the nodes (althing recover)")]
     Recovery,
     #[error("txpool is full")]
     Full,
-    /// The group takes no transactions now.
+    /// The group is not accepting transactions at the moment, for the given reason.
     #[error("{0}")]
     NotReady(String),
-    /// No block could include it now.
+    /// The transaction breaks a validity rule, so no block could include it now.
     #[error(transparent)]
     Invalid(#[from] InvalidReason),
     #[error(transparent)]
@@ -75,7 +80,7 @@ pub enum PoolError {
 }
 
 impl PoolError {
-    /// A stable identifier for metric labels.
+    /// Returns a stable name of the error for use as a metric label.
     pub const fn reason(&self) -> &'static str {
         match self {
             Self::AlreadyKnown => "already_known",
@@ -99,26 +104,32 @@ impl PoolError {
     }
 }
 
-/// A group's requirements for every transaction.
+/// Validates transactions against a group's rules before they enter the pool.
 #[derive(Debug)]
 pub struct Admission {
-    /// The edition.
+    /// The hash and signature algorithms of the consortium's edition (standard or SM).
     pub suite: Arc<dyn Suite>,
     pub rules: Rules,
-    /// The limits of the next block.
+    /// The group's current configuration, which provides the limits of the next block.
     pub active_config: ActiveConfig,
-    /// The randomids of the last blocks.
+    /// The randomids (FISCO's replacement for nonces) used in recent blocks, for rejecting replays.
     pub used: UsedIds,
     /// The chain and group identifiers that transactions must carry.
     pub ids: ChainIds,
-    /// A cache of recovered senders.
+    /// A cache of the sender addresses that were recovered from signatures.
     pub senders: Senders,
-    /// Whether this node's clients may send transactions without a chain id. Gossiped ones are accepted: the first node's setting applies.
+    /// Whether this node's clients may submit transactions without a chain id. Such transactions are always accepted
+    /// from peers, because the setting of the node that first received them applies.
     pub allow_unprotected: bool,
 }
 
 impl Admission {
-    /// Decodes, checks and recovers the sender. This is the costly part, free of locks.
+    /// Decodes a transaction, validates it and recovers its sender. This is the expensive part of admission, and does
+    /// not need the pool's lock.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the transaction is malformed, has an invalid signature, or breaks a rule of the group or the pool.
     pub fn admit(&self, raw: Bytes, origin: Origin) -> Result<RecoveredTransaction, PoolError> {
         let transaction = Transaction::decode(raw, self.suite.hash_fn())?;
         let config = self.active_config.config();
@@ -149,17 +160,19 @@ impl Admission {
         Ok(self.sender(Arc::new(transaction))?)
     }
 
-    /// The sender of a transaction, whose signature is verified once.
+    /// Returns the transaction with its sender, recovering the sender from the signature unless it is cached.
     ///
     /// # Errors
-    /// The signature is invalid or is for another chain.
+    ///
+    /// Fails if the signature is invalid or is for another chain.
     pub fn sender(&self, transaction: Arc<Transaction>) -> Result<RecoveredTransaction, SenderError> {
         let recover = |transaction| recover(self.suite.as_ref(), self.ids.evm, transaction);
         self.senders.find(transaction, recover)
     }
 
-    /// Checks that the block limit can be met with `before` transactions ahead. A client that is refused now can sign again, whereas it
-    /// would keep waiting for a transaction that is dropped later.
+    /// Checks that a FISCO transaction can be included before its block limit passes, given `before` transactions ahead
+    /// of it. A client that is refused now can sign again, whereas it would keep waiting for a transaction that is
+    /// dropped later.
     pub fn check_room(&self, transaction: &Transaction, before: impl FnOnce() -> usize) -> Result<(), PoolError> {
         let Some(fisco) = transaction.fisco() else {
             return Ok(());

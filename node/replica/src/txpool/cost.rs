@@ -1,4 +1,5 @@
-//! The cost of a transaction to other clients.
+//! Measures how much CPU time and block capacity a transaction uses, so that the scheduler can share both fairly among
+//! clients.
 
 use althing_execution::{BlockLimits, ExecutedBlock};
 use althing_types::{Address, Block};
@@ -6,7 +7,8 @@ use althing_types::{Address, Block};
 /// The capacity of a whole block, in the unit of `Cost::room`.
 pub(super) const BLOCK: u64 = 1_000_000;
 
-/// Two measures, because a transaction can use much of a block's capacity in very little time.
+/// The resources that a transaction used: CPU time and block capacity. Both are tracked because a transaction can use
+/// much of a block's capacity in very little time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cost {
     /// CPU time in microseconds, which determines when a client is throttled.
@@ -16,7 +18,8 @@ pub struct Cost {
 }
 
 impl Cost {
-    /// `time` is in microseconds. Any limit ends a block, so the largest fraction counts: much work can take little time.
+    /// Computes a transaction's cost from its CPU `time` in microseconds, its metered `work` and its size. Reaching any
+    /// one limit fills a block, so the capacity used is the largest fraction of any limit.
     pub fn new(time: u64, work: u64, bytes: usize, limits: &BlockLimits) -> Self {
         let parts = [
             (time, limits.execution_ms().saturating_mul(1000)),
@@ -30,7 +33,8 @@ impl Cost {
     }
 }
 
-/// The cost of each transaction of a block whose execution took `seconds`, with its sender. That time is divided by work, and loaded code counts as work.
+/// Returns the sender and cost of each transaction in a block whose execution took `seconds`. The time is divided among
+/// the transactions in proportion to their metered work, and loaded code counts as work.
 pub fn costs_of(
     block: &Block,
     senders: &[Address],

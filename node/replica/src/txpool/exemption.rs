@@ -1,5 +1,9 @@
-//! The exemption of nodes' own transactions from the permission send. They come from accounts that no list knows, so a member without the
-//! permission could pass off its data as such. They therefore have one form, and observers a rate (ADR 0076).
+//! Limits the exemption of nodes' own transactions, such as liveness attestations, from the `send` permission (ADR
+//! 0076).
+//!
+//! These transactions come from accounts that are on no permission list, so a member without the permission could
+//! disguise its data as one. Exempt transactions must therefore have a fixed form, and those from observers are
+//! rate-limited.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -11,13 +15,15 @@ use althing_types::{B256, NodeId, SealerSet, Transaction};
 
 use super::scheduler::Origin;
 
-/// No node sends its own more often (`liveness`). One that is refused is announced again.
+/// The rate at which an observer may deliver transactions that are exempt from the `send` permission. No honest node
+/// submits its own more often (see `liveness`), and a refused transaction is announced again later.
 const PER_SECOND: u64 = 1;
 
 static PROOF_BYTES: LazyLock<usize> =
     LazyLock::new(|| alive_call(&NodeId::new([0; 64]), 0, B256::ZERO, 1, &[0; 64]).len());
 
-/// Whether a transaction has no more in it than `OwnAccount` puts into a proof of life or an empty one.
+/// Returns whether a transaction has the form of a node's liveness attestation or empty transaction, with no additional
+/// data.
 pub(super) fn has_form_of_a_node(transaction: &Transaction) -> bool {
     transaction.fisco().is_some_and(|fisco| {
         let request = &fisco.request;
@@ -26,17 +32,20 @@ pub(super) fn has_form_of_a_node(transaction: &Transaction) -> bool {
     })
 }
 
-/// For each observer, the allowances of its own transactions and of those that it passes on. Others can use up only the second.
+/// Rate limiters for transactions that are exempt from the `send` permission. Each observer has one for its own
+/// transactions and one for those that it relays, so other nodes cannot use up the first.
 #[derive(Debug, Default)]
 pub(super) struct Allowances(HashMap<(NodeId, bool), Bucket>);
 
 impl Allowances {
-    /// Charges one exempt transaction to its origin; false if that has no allowance left.
+    /// Counts one transaction that is exempt from the `send` permission against the rate limit of its origin. Returns
+    /// `false` if the transaction must be refused.
     pub(super) fn take(&mut self, origin: Origin, sealers: &SealerSet, now_ms: u64) -> bool {
         let Some(peer) = origin.peer() else {
             return origin == Origin::OWN;
         };
-        // A sealer fills its own blocks as it likes, and passes on the proofs of any number of observers.
+        // Sealers are not limited: they choose the contents of their own blocks anyway, and relay the attestations of
+        // any number of observers.
         if sealers.contains(&peer) {
             return true;
         }

@@ -1,4 +1,4 @@
-//! The size of a pool, and the shares of it.
+//! The capacity limits of the transaction pool, and the share of them that each peer and client may use.
 
 use althing_replication::gossip::CLIENTS_OF_PEER;
 
@@ -6,20 +6,21 @@ use althing_replication::gossip::CLIENTS_OF_PEER;
 pub(crate) const SENDER_BYTES: usize = 2048;
 /// The minimum capacity for transactions that arrive out of nonce order.
 pub(super) const QUEUED_MIN: usize = 64;
-/// The minimum share of a peer's client, regardless of the pool's size.
+/// The lower bound on the number of pool entries allotted to one client of a peer, however small the pool is.
 const SHARE_MIN: usize = 1024;
 
-/// How much a pool holds (`group.N.ini` `[tx_pool]`).
+/// The capacity limits of a transaction pool, derived from the section `[tx_pool]` of `group.N.ini`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PoolLimits {
     pub transactions: usize,
-    /// Bytes of raw transactions.
+    /// The maximum total size of the encoded transactions, in bytes.
     pub bytes: usize,
-    /// Accounts with waiting transactions; each takes memory of its own.
+    /// The maximum number of accounts with pending transactions. It is limited separately because each account takes
+    /// additional memory.
     pub senders: usize,
     /// The maximum time that a transaction stays in the pool.
     pub expiration_ms: u64,
-    /// The maximum distance from the account's next nonce.
+    /// How far a transaction's nonce may be ahead of its account's next nonce.
     pub nonces_ahead: u64,
 }
 
@@ -36,15 +37,17 @@ impl Default for PoolLimits {
 }
 
 impl PoolLimits {
-    /// The capacity for transactions that wait for an earlier nonce.
+    /// Returns the maximum number of transactions that may wait for an earlier nonce.
     pub(super) fn queued(&self) -> usize {
         (self.transactions / 8).max(QUEUED_MIN)
     }
 }
 
-/// The number of further transactions or accounts that a peer's client may add, given the pool's `limit` and the current counts. A client's
-/// share is an eighth, and a node has two shares. Beyond those, each client keeps an equal part of two more, so that a flood blocks neither
-/// the node's other clients nor proofs of life.
+/// Returns how many more transactions or accounts a peer's client may add, given the pool's `limit` and the current
+/// counts of that client and of its whole node.
+///
+/// A client's share is an eighth of the limit, and a node has two shares. Two further shares are reserved in equal
+/// parts for the node's clients, so that a flood blocks neither its other clients nor its liveness attestations.
 pub(super) fn left_for_gossip(limit: usize, (of_client, of_node): (usize, usize)) -> usize {
     let share = (limit / 8).max(SHARE_MIN);
     let left = share.saturating_sub(of_client).min((2 * share).saturating_sub(of_node));

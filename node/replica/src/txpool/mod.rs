@@ -1,13 +1,17 @@
-//! Pending transactions, decoded and with recovered senders, ordered by client, arrival and nonce. A transaction without an account nonce
-//! (FISCO's format) is executable at once, until a block uses its randomid or its block limit passes.
+//! The transaction pool, which holds validated transactions until a block includes them.
+//!
+//! A transaction is *executable* if the next block could include it, and *queued* while an earlier nonce of its sender
+//! is missing. A FISCO transaction has a random number (its *randomid*) in place of a nonce. It is executable at once,
+//! and stays so until a block uses that number or its block limit passes. Executable transactions are scheduled fairly
+//! among clients, and then by arrival.
 //!
 //! ```text
 //! raw bytes ──admission (without the lock)───▶ validated ──Pool::insert──▶ executable ──sealer──▶ block
 //!                                                              └─────────▶ queued (an earlier nonce is missing)
 //! ```
 //!
-//! Invariant: of one sender only consecutive nonces from the account's next one on are executable, and they take their turns in the order
-//! of their nonces.
+//! Invariant: a sender's executable Ethereum transactions have consecutive nonces that start at the account's next
+//! nonce, and are scheduled in that order.
 
 mod account;
 mod admission;

@@ -9,23 +9,30 @@ use althing_types::{NodeId, RecoveredTransaction};
 
 use super::scheduler::{BURST, Origin, SLOW};
 
-/// Microseconds that the clients of one node may take after the shared allowance. A peer can invent a client for each transaction.
+/// The execution time, in microseconds, that all clients of one node may still use in a block after its shared time
+/// budget is exhausted. The limit is per node because a peer can invent a new client for each transaction.
 const EXCESS_MAX: u64 = BURST / 4;
 
-/// Transactions in scheduling order.
+/// The candidate transactions for one block in scheduling order, with the execution time that each client may use in
+/// it.
 #[derive(Debug, Default)]
 pub struct Offer {
     waiting: std::vec::IntoIter<(Origin, RecoveredTransaction)>,
-    /// Microseconds that each client has left.
+    /// The execution time that each client has left in this block, in microseconds.
     left: BTreeMap<Origin, u64>,
-    /// Microseconds that each client has taken. One with slow transactions begins at [`SLOW`].
+    /// The execution time that each client has used in this block, in microseconds. A client whose last transaction was
+    /// slow starts at [`SLOW`].
     taken: BTreeMap<Origin, u64>,
-    /// Microseconds that all clients together have left. After them only clients below [`SLOW`] go on: a program that sends to every node is a client of
-    /// each, and would have an allowance at each.
+    /// The execution time that all clients together have left in this block, in microseconds. Once it is exhausted,
+    /// only clients that have used less than [`SLOW`] continue.
+    ///
+    /// Without this limit, a program that sends to every node would get a separate allowance as a client of each.
     shared: u64,
-    /// Microseconds of the longest transaction so far. `shared` counts as used when no other one of that length fits.
+    /// The execution time of the block's longest transaction so far, in microseconds. The `shared` budget counts as
+    /// exhausted when less than this remains.
     longest: u64,
-    /// Microseconds that the clients of each node have taken since `shared` was used.
+    /// The execution time that each node's clients have used since the `shared` budget was exhausted, in microseconds.
+    /// The key `None` is this node.
     excess: BTreeMap<Option<NodeId>, u64>,
 }
 
@@ -44,12 +51,13 @@ impl Offer {
         Self { taken, ..self }
     }
 
+    /// Returns whether no candidate transaction remains.
     pub fn is_empty(&self) -> bool {
         self.waiting.as_slice().is_empty()
     }
 
-    /// The next transaction of a client that has time left. It may overrun; if other clients are active, the excess throttles the client
-    /// afterwards.
+    /// Removes and returns the next transaction whose client has execution time left. The transaction may overrun that
+    /// time; if other clients are active, its client is throttled afterwards.
     pub(crate) fn take(&mut self) -> Option<(Origin, RecoveredTransaction)> {
         let mut waiting = std::mem::take(&mut self.waiting);
         let next = waiting.find(|(origin, _)| self.has_time(origin));
@@ -57,7 +65,8 @@ impl Offer {
         next
     }
 
-    /// The transactions that [`Self::take`] will give unless their clients run out of time.
+    /// Returns the transactions that [`Self::take`] will yield unless their clients run out of time, without removing
+    /// them.
     pub(crate) fn upcoming(&self) -> impl Iterator<Item = &RecoveredTransaction> {
         let waiting = self.waiting.as_slice().iter();
         waiting
@@ -70,7 +79,8 @@ impl Offer {
         self.left.get(origin) > Some(&0) && (self.shared >= self.longest || is_modest)
     }
 
-    /// Counts the microseconds that a client's transaction took.
+    /// Deducts a transaction's execution time, in microseconds, from its client's allowance and from the block's shared
+    /// budget.
     pub(crate) fn charge(&mut self, origin: Origin, micros: u64) {
         if let Some(left) = self.left.get_mut(&origin) {
             *left = left.saturating_sub(micros);
@@ -85,7 +95,7 @@ impl Offer {
     }
 }
 
-/// Transactions of one client without a limit.
+/// Creates an offer in which all transactions belong to one client with unlimited time, for tests.
 #[cfg(test)]
 impl From<&[RecoveredTransaction]> for Offer {
     fn from(transactions: &[RecoveredTransaction]) -> Self {

@@ -1,4 +1,5 @@
-//! The pool as a plain value: no lock, no clock, no signature.
+//! The data structure of the transaction pool: insertion, replacement, eviction and expiry. It takes no lock, reads no
+//! clock and verifies no signature; `TxPool` adds those.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::num::NonZeroUsize;
@@ -18,18 +19,19 @@ use super::quotas::ClientQuotas;
 use super::scheduler::{Origin, Scheduler};
 use super::standstill::Standstill;
 
-/// Execution timeouts after which a transaction is banned.
+/// The number of times that a transaction may exceed a whole block's time budget before it is dropped and banned.
 const TRIES: u8 = 3;
 /// The capacity of each cache of dropped transactions.
 const DROPPED_KEPT: NonZeroUsize = NonZeroUsize::new(4096).expect("not zero");
 
+/// The number and total size of the transactions in a pool.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PoolSize {
-    /// Transactions that could be included now.
+    /// The number of transactions that could be included in a block now.
     pub executable: usize,
-    /// Transactions that wait for an earlier nonce.
+    /// The number of transactions that wait for an earlier nonce.
     pub queued: usize,
-    /// Bytes of both.
+    /// The total encoded size of all transactions in the pool, in bytes.
     pub bytes: usize,
 }
 
@@ -38,18 +40,20 @@ pub struct PoolSize {
 pub struct Pool {
     limits: PoolLimits,
     senders: HashMap<Address, SenderQueue>,
-    /// Ordered, so that the first bytes of a hash find a transaction.
+    /// The sender and the nonce or randomid of each transaction, keyed by hash. The map is ordered to allow lookups by
+    /// hash prefix.
     by_hash: BTreeMap<B256, (Address, Slot)>,
-    /// The executable transactions.
+    /// The executable transactions, in a fair order among their clients.
     scheduler: Scheduler,
     /// Transactions that wait for an earlier nonce. They have a limited share and are evicted first.
     queued: ClientQuotas<(Address, u64)>,
-    /// The keys of `senders`, by the client that brought each.
+    /// The accounts with pending transactions, grouped by the client that delivered each account's first transaction.
     accounts: ClientQuotas<Address>,
-    /// Executable transactions, by the client that delivered each. Queued ones are left out: they would use up the share of gossip that
-    /// their missing nonce needs.
+    /// Counts the executable transactions that each client delivered. Transactions behind a nonce gap are not counted,
+    /// because they would use up the gossip quota that the missing transaction needs.
     carried: ClientQuotas<()>,
-    /// The block limits of FISCO-format transactions.
+    /// The block limit, sender and randomid of each FISCO transaction, ordered so that expired transactions are found
+    /// quickly.
     block_limits: BTreeSet<(u64, Address, U256)>,
     /// The number of times that a transaction timed out alone in a block. Kept after it is dropped, because peers gossip it again.
     too_long: LruCache<B256, u8>,
@@ -62,6 +66,7 @@ pub struct Pool {
 }
 
 impl Pool {
+    /// Creates an empty pool.
     pub fn new(limits: PoolLimits) -> Self {
         Self {
             limits,
@@ -81,20 +86,22 @@ impl Pool {
         }
     }
 
-    /// `now_ms` is monotonic.
+    /// Sets the current monotonic time, in milliseconds, which the scheduler uses to throttle clients.
     pub const fn set_now(&mut self, now_ms: u64) {
         self.scheduler.now_ms = now_ms;
     }
 
+    /// Returns whether the pool holds the transaction with this hash.
     pub fn contains(&self, hash: &B256) -> bool {
         self.by_hash.contains_key(hash)
     }
 
+    /// Returns the pending transaction with this hash, if any.
     pub fn get(&self, hash: &B256) -> Option<&RecoveredTransaction> {
         self.waiting(self.by_hash.get(hash)?).map(|waiting| &waiting.recovered)
     }
 
-    /// The transaction whose hash begins with `prefix`, unless there are several.
+    /// Returns the transaction whose hash begins with `prefix`, or `None` unless exactly one matches.
     pub fn only_with_prefix(&self, prefix: &[u8; 8]) -> Option<&Transaction> {
         let from = self.by_hash.range(B256::right_padding_from(prefix)..);
         let mut found = from.take_while(|(hash, _)| hash.starts_with(prefix));
@@ -106,21 +113,24 @@ impl Pool {
         self.senders.get(sender)?.get(slot)
     }
 
-    /// Whether this sender has any transaction in the pool.
+    /// Returns whether this sender has any transaction in the pool.
     pub fn has_of(&self, sender: &Address) -> bool {
         self.senders.contains_key(sender)
     }
 
-    /// The cached account nonce; `None` for a sender without pending transactions.
+    /// Returns the sender's next on-chain nonce as cached by the pool, or `None` if the sender has no pending
+    /// transactions.
     pub fn known_nonce(&self, sender: &Address) -> Option<u64> {
         self.senders.get(sender).map(|queue| queue.next)
     }
 
-    /// The nonce after a sender's executable transactions; none for a sender without waiting transactions.
+    /// Returns the first nonce after the sender's executable transactions, or `None` if the sender has no pending
+    /// transactions.
     pub fn pending_nonce(&self, sender: &Address) -> Option<u64> {
         self.senders.get(sender).map(|queue| queue.first_missing)
     }
 
+    /// Returns the number and total size of the pending transactions.
     pub fn size(&self) -> PoolSize {
         let executable = self.scheduler.len();
         PoolSize {
@@ -130,19 +140,27 @@ impl Pool {
         }
     }
 
-    /// The number of further transactions to accept from a peer's client. The peer keeps the rest and gossips them again.
+    /// Returns how many more transactions the pool accepts from this client of a peer. The peer keeps the rest and
+    /// gossips them again.
     pub fn room_for_gossip(&self, origin: Origin) -> usize {
-        // Accounts run out long before transactions do. Without a share of them a flood would be verified only to displace its own.
+        // The limit on accounts is reached long before that on transactions. Without a quota for accounts, a flood's
+        // transactions would be verified only to evict each other.
         let accounts = left_for_gossip(self.limits.senders, self.accounts.count(origin));
         left_for_gossip(self.limits.transactions, self.carried.count(origin)).min(accounts)
     }
 
-    /// The number of transactions ahead of this client's next one under round-robin scheduling.
+    /// Estimates the number of transactions ahead of this client's next one, assuming round-robin scheduling.
     pub fn before(&self, origin: Origin) -> usize {
         self.carried.before(origin)
     }
 
-    /// `account_nonce` is the sender's next nonce on chain, used unless the pool has cached it.
+    /// Adds a validated transaction, replacing or evicting others if necessary. `account_nonce` is the sender's next
+    /// on-chain nonce, which is used unless the pool has cached it.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the transaction is already known or banned, its nonce is out of range, it cannot replace a pending
+    /// transaction with the same nonce or randomid, or the pool is full.
     pub fn insert(
         &mut self,
         recovered: RecoveredTransaction,
@@ -216,7 +234,8 @@ impl Pool {
         Ok(())
     }
 
-    /// Drops the newest account of the client with the most, unless that is the client that needs the room.
+    /// Makes room for a new account by evicting the newest account of the client that has the most. Fails if that
+    /// client is `origin` itself.
     fn drop_account_for(&mut self, origin: Origin) -> Result<(), PoolError> {
         let others = self.accounts.heaviest().filter(|(heaviest, _)| *heaviest != origin);
         let newest = others.and_then(|(_, mut accounts)| accounts.next_back());
@@ -228,13 +247,14 @@ impl Pool {
         Ok(())
     }
 
-    /// Evicts a queued transaction of the heaviest client's oldest account, and returns whether there was one. Fails if the new transaction
-    /// would itself be evicted.
+    /// Evicts one transaction that waits for an earlier nonce, from the oldest account of the client that uses the most
+    /// space for such transactions. Returns whether there was one. Fails if the new transaction, given by `for_sender`
+    /// and `for_slot`, would itself be the one to evict.
     fn drop_queued(&mut self, for_sender: Address, for_slot: Slot) -> Result<bool, PoolError> {
         let Some((sender, _)) = self.queued.heaviest().and_then(|(_, mut places)| places.next()) else {
             return Ok(false);
         };
-        // Only the account's highest nonce: the lower ones can run without it.
+        // Evict only the account's highest nonce, because the lower ones can run without it.
         let Some((last, _)) = self
             .senders
             .get(&sender)
@@ -341,13 +361,14 @@ impl Pool {
         }
     }
 
-    /// The executable transactions, including those of throttled clients.
+    /// Returns all executable transactions, including those of throttled clients.
     pub fn pending(&self) -> impl Iterator<Item = &RecoveredTransaction> {
         let places = self.scheduler.all();
         places.filter_map(|place| self.waiting(&place).map(|waiting| &waiting.recovered))
     }
 
-    /// The transactions for the next block, in order.
+    /// Returns the transactions that are eligible for the next block, in scheduling order. Those of throttled clients
+    /// are left out.
     pub fn executable(&self) -> impl Iterator<Item = &RecoveredTransaction> {
         self.in_schedule_order(usize::MAX)
     }
@@ -357,7 +378,8 @@ impl Pool {
         places.filter_map(|place| self.waiting(&place).map(|waiting| &waiting.recovered))
     }
 
-    /// The first `limit` transactions in scheduling order, with their clients' allowances.
+    /// Returns up to `limit` candidate transactions for the next block in scheduling order, with the execution time
+    /// that each client may use.
     pub fn offer(&self, limit: usize) -> Offer {
         let with_client =
             |recovered: &RecoveredTransaction| Some((self.senders.get(&recovered.sender)?.origin, recovered.clone()));
@@ -368,7 +390,7 @@ impl Pool {
         Offer::new(waiting.collect(), self.scheduler.allowances()).with_slow(self.scheduler.slow_clients())
     }
 
-    /// Transactions that wait for an earlier nonce.
+    /// Returns the transactions that wait for an earlier nonce.
     pub fn queued(&self) -> impl Iterator<Item = &RecoveredTransaction> {
         self.senders
             .values()
@@ -377,7 +399,8 @@ impl Pool {
             .map(|waiting| &waiting.recovered)
     }
 
-    /// Removes the transactions whose slot the block at `height` used, and those whose nonce or block limit has passed.
+    /// Updates the pool after the block at `height` is committed. Removes the transactions whose nonce or randomid the
+    /// block used (`taken`), and those whose nonce or block limit has passed.
     pub fn included(&mut self, height: u64, taken: impl Iterator<Item = (Address, Slot)>) {
         for (sender, slot) in taken {
             match slot {
@@ -392,8 +415,11 @@ impl Pool {
         }
     }
 
-    /// Follows an account that a block has changed; to be called after [`Self::included`]. Only its next transaction is held to the balance,
-    /// since that one may bring what the others spend.
+    /// Applies an account's new nonce and balance after a block, and drops the transactions that have become invalid.
+    /// Call this after [`Self::included`].
+    ///
+    /// Only the account's next transaction is checked against the balance, because it may bring in the funds that later
+    /// ones spend.
     pub fn follow(&mut self, sender: Address, nonce: u64, balance: U256) {
         self.advance(sender, nonce, None);
         let next = self
@@ -404,8 +430,10 @@ impl Pool {
         }
     }
 
-    /// Sets the account nonce to `next`, drops lower nonces and schedules the transactions that have become executable. `signed` is the
-    /// nonce that a transaction used. Its loser gets no error, because clients look for their replacements while there is no receipt.
+    /// Sets the account nonce to `next`, drops lower nonces and schedules the transactions that have become executable.
+    ///
+    /// `signed` is the nonce that a committed transaction used. A pooled transaction with that nonce is not reported as
+    /// dropped, because clients look for its replacement as long as they get neither a receipt nor an error.
     fn advance(&mut self, sender: Address, next: u64, signed: Option<u64>) {
         let Some(queue) = self.senders.get_mut(&sender) else {
             return;
@@ -470,7 +498,8 @@ impl Pool {
         }
     }
 
-    /// The same, and remembers them for their clients.
+    /// Drops a transaction that can never be included, along with its sender's higher nonces, and records the reason so
+    /// that clients can query it.
     pub fn drop_unusable(&mut self, hash: &B256) {
         let Some((sender, slot)) = self.by_hash.get(hash).copied() else {
             return;
@@ -503,8 +532,8 @@ impl Pool {
         }
     }
 
-    /// Drops expired transactions and their senders' higher nonces, and returns the count. The expiry time restarts during a
-    /// [`Standstill`], so that an outage of the sealers loses no transaction.
+    /// Drops expired transactions and their senders' higher nonces, and returns how many were dropped. The expiry time
+    /// restarts while the group is stalled (see [`Standstill`]), so that an outage of the sealers loses no transaction.
     pub fn expire(&mut self, now_ms: u64, height: u64, has_quorum: bool) -> usize {
         self.standstill
             .update(now_ms, height, self.scheduler.len() > 0, has_quorum);
@@ -522,12 +551,12 @@ impl Pool {
         expired.len()
     }
 
-    /// As of the last call of [`Self::expire`].
+    /// Returns the state of stall detection as of the last call of [`Self::expire`].
     pub const fn standstill(&self) -> Standstill {
         self.standstill
     }
 
-    /// The reason, if a transaction was dropped recently and has not been resubmitted.
+    /// Returns why a transaction was recently dropped, or `None` if it was not dropped or is in the pool again.
     pub fn dropped(&self, hash: &B256) -> Option<Dropped> {
         self.dropped.peek(hash).copied().filter(|_| !self.contains(hash))
     }
@@ -557,7 +586,8 @@ impl Pool {
         }
     }
 
-    /// The executable transactions, including those of throttled clients. `is_wanted` filters by origin and arrival time.
+    /// Returns the hashes of the executable transactions that `is_wanted` selects by origin and arrival time, including
+    /// those of throttled clients.
     pub fn to_gossip(&self, is_wanted: impl Fn(Origin, u64) -> bool) -> impl Iterator<Item = B256> {
         self.scheduler.all().filter_map(move |(sender, slot)| {
             let queue = self.senders.get(&sender)?;
@@ -566,8 +596,10 @@ impl Pool {
         })
     }
 
-    /// All transactions by the arrival of their accounts, each with the client that delivered it. Each account's are in the order of their nonces, because only a
-    /// share of the pool may wait for an earlier nonce.
+    /// Returns all transactions, each with the client that delivered it, grouped by account in order of arrival.
+    ///
+    /// An account's transactions are in nonce order so that they can be reinserted: only a share of the pool may wait
+    /// for an earlier nonce.
     pub(super) fn by_arrival(&self) -> Vec<(Origin, &RecoveredTransaction)> {
         let mut queues: Vec<&SenderQueue> = self.senders.values().collect();
         queues.sort_unstable_by_key(|queue| queue.arrival);
@@ -577,7 +609,7 @@ impl Pool {
         all.map(|waiting| (waiting.carrier, &waiting.recovered)).collect()
     }
 
-    /// Those of these transactions that wait here, up to `bytes`.
+    /// Returns the pooled transactions among `hashes` with their origins, up to a total encoded size of `bytes`.
     pub fn requested(&self, hashes: &[B256], bytes: usize) -> Vec<(Origin, RecoveredTransaction)> {
         let found = hashes.iter().filter_map(|hash| {
             let recovered = self.get(hash)?;
@@ -592,7 +624,8 @@ impl Pool {
             .collect()
     }
 
-    /// Charges costs to the senders' clients. Must be called before [`Self::included`] removes the senders.
+    /// Charges the cost of each executed transaction to the client under which its sender is scheduled. Call this
+    /// before [`Self::included`] removes the senders.
     pub fn charge(&mut self, taken: impl Iterator<Item = (Address, Cost)>) {
         for (sender, cost) in taken {
             if let Some(queue) = self.senders.get(&sender) {
@@ -602,12 +635,14 @@ impl Pool {
     }
 }
 
-/// A transaction's weight for comparing clients. Even the smallest takes about a KiB of memory.
+/// Returns the approximate memory use of a transaction with this encoded size, for comparing clients during eviction.
+/// Even the smallest takes about 1 KiB.
 const fn weight(bytes: usize) -> usize {
     bytes + 1024
 }
 
-/// The offer above the base fee of 0. It is never charged, but a higher offer replaces a lower one (spec/ledger.md 5).
+/// Returns the priority fee per gas of an Ethereum transaction, or `None` for a FISCO transaction. The base fee is 0
+/// and the tip is never charged, but a transaction with a higher tip replaces one with a lower tip (spec/ledger.md 5).
 fn tip(recovered: &RecoveredTransaction) -> Option<u128> {
     recovered.transaction.ethereum().map(|envelope| {
         envelope

@@ -1,4 +1,5 @@
-//! Pool entries of one kind, by client. Any client can add any number, so eviction starts with the client that has the most.
+//! Tracks how much of the pool each client uses. Any client can add any number of entries, so eviction starts with the
+//! client that has the most.
 
 use std::collections::BTreeMap;
 
@@ -6,6 +7,7 @@ use althing_types::NodeId;
 
 use super::scheduler::Origin;
 
+/// Pool entries of one kind, such as accounts or queued transactions, grouped by the client that added them.
 #[derive(Debug)]
 pub(super) struct ClientQuotas<T> {
     clients: BTreeMap<Origin, ClientEntries<T>>,
@@ -14,7 +16,7 @@ pub(super) struct ClientQuotas<T> {
 
 #[derive(Debug)]
 struct ClientEntries<T> {
-    /// By arrival, each with its weight.
+    /// The client's entries, keyed by arrival number. Each has a weight, which measures its use of the pool.
     entries: BTreeMap<u64, (T, usize)>,
     weight: usize,
 }
@@ -31,7 +33,7 @@ impl<T: Copy> ClientQuotas<T> {
         self.len
     }
 
-    /// The number of entries ahead of a client's next one under round-robin scheduling.
+    /// Estimates the number of entries ahead of a client's next one, assuming round-robin scheduling.
     pub(super) fn before(&self, origin: Origin) -> usize {
         let rounds = self.count_of_client(origin) + 1;
         self.clients
@@ -44,7 +46,7 @@ impl<T: Copy> ClientQuotas<T> {
         self.clients.get(&origin).map_or(0, |client| client.entries.len())
     }
 
-    /// The entry counts of a client and of all clients of its node.
+    /// Returns the number of entries of the client `origin`, and the total for all clients of the same node.
     pub(super) fn count(&self, origin: Origin) -> (usize, usize) {
         let clients = self.clients.range(origin.first_of_node()..);
         let of_node = clients.take_while(|(it, _)| it.peer() == origin.peer());
@@ -54,7 +56,7 @@ impl<T: Copy> ClientQuotas<T> {
         )
     }
 
-    /// `arrival` must be unique.
+    /// Adds an entry with the given weight for the client `origin`. `arrival` identifies the entry and must be unique.
     pub(super) fn insert(&mut self, origin: Origin, arrival: u64, value: T, weight: usize) {
         let client = self.clients.entry(origin).or_insert_with(|| ClientEntries {
             entries: BTreeMap::new(),
@@ -78,7 +80,9 @@ impl<T: Copy> ClientQuotas<T> {
         }
     }
 
-    /// The heaviest client of the heaviest node, and its entries by arrival. A peer gains nothing by inventing clients.
+    /// Returns the client to evict from, with its entries in order of arrival: the client with the greatest total
+    /// weight on the node with the greatest total weight. Nodes are compared first, so a peer gains nothing by
+    /// inventing clients.
     pub(super) fn heaviest(&self) -> Option<(Origin, impl DoubleEndedIterator<Item = T>)> {
         let mut nodes: BTreeMap<Option<NodeId>, usize> = BTreeMap::new();
         for (origin, client) in &self.clients {

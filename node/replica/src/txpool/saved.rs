@@ -1,4 +1,5 @@
-//! The pool's file. An orderly stop writes it and the next start reads it, so that a restart loses no accepted transaction.
+//! Saves the pool to a file on an orderly stop and reloads it at the next start, so that a restart loses no accepted
+//! transaction.
 
 use std::io;
 use std::path::Path;
@@ -13,7 +14,8 @@ use super::{Origin, TxPool};
 
 const CONTEXT: &[u8] = b"pool.rlp";
 
-/// A transaction with its origin, so that each client keeps its own share of pool and blocks.
+/// A transaction as saved in the pool's file. Its origin is saved too, so that it counts against the same client's
+/// quotas after a restart.
 #[derive(RlpEncodable, RlpDecodable)]
 #[rlp(trailing)]
 struct Saved {
@@ -32,7 +34,8 @@ impl Saved {
 }
 
 impl TxPool {
-    /// Writes every waiting transaction. A failure is only logged: it must not keep the node from stopping.
+    /// Writes all pending transactions to `file`. A failure is only logged, because it must not keep the node from
+    /// stopping.
     pub(crate) fn save(&self, file: &Path, engines: &Engines) {
         let saved = self.with(|pool| {
             let saved = pool.by_arrival().into_iter().map(|(origin, recovered)| Saved {

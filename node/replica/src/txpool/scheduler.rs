@@ -16,23 +16,25 @@ use althing_types::{Address, NodeId};
 use super::account::Slot;
 use super::cost::{BLOCK, Cost};
 
-/// The maximum credit of one client or node over another: the cost of the largest transaction. More credit could be saved up and spent on
-/// blocks that exclude all others.
+/// The maximum scheduling credit that one client or node can build up over another, in millionths of a block. It equals
+/// the cost of the largest transaction. More credit could be saved up and spent on blocks that exclude everyone else.
 const AHEAD_MAX: u64 = BLOCK / 5;
-/// The estimated cost of a transaction from a client without history.
+/// The estimated cost of a transaction from a client without history, in millionths of a block's capacity.
 const DEFAULT_ESTIMATE: u64 = BLOCK / 1000;
-/// A client gets 1/`PARTS` of the time while others are active.
+/// The divisor of a client's share of execution time: while other clients are active, each may use 1/`PARTS` of the
+/// elapsed time.
 const PARTS: u64 = 4;
 /// Execution time that a client may use in one burst, in microseconds.
 pub(super) const BURST: u64 = 100_000;
-/// The threshold for a slow transaction in microseconds, and the time that other clients may use in every block. A token transfer takes
-/// about ten.
+/// The execution time from which a transaction counts as slow, in microseconds. It is also the time that a client
+/// without slow transactions may use in every block. A token transfer takes about 10 microseconds.
 pub(super) const SLOW: u64 = 10_000;
-/// The longest throttling: half of the default round. Each node measures on its own, and the others' round timers run while a leader waits.
+/// The longest time for which a client is throttled, in milliseconds. It is half of the default consensus round,
+/// because each node measures on its own and the others' round timers keep running while a leader waits.
 const THROTTLE_MS_MAX: u64 = 1_500;
-/// A client counts as active for this long after its last charge.
+/// How long a client counts as active after one of its transactions was executed, in milliseconds.
 const ACTIVE_MS: u64 = 2_000;
-/// The number of clients without transactions whose history is kept.
+/// The maximum number of clients without pending transactions whose usage history is kept.
 const IDLE_MAX: usize = 1_024;
 
 /// The node and client that a transaction came from.
@@ -43,10 +45,10 @@ pub struct Origin {
 }
 
 impl Origin {
-    /// This node itself.
+    /// The origin of the transactions that this node creates itself, such as liveness attestations.
     pub const OWN: Self = Self::client(0);
 
-    /// A client of this node.
+    /// Returns the origin for the client of this node with the given number.
     pub const fn client(number: u64) -> Self {
         Self {
             peer: None,
@@ -54,7 +56,7 @@ impl Origin {
         }
     }
 
-    /// A client of a peer, by the number that the peer gave it.
+    /// Returns the origin for a client of `peer`, identified by the number that the peer gave it.
     pub const fn of_peer(peer: NodeId, number: u64) -> Self {
         Self {
             peer: Some(peer),
@@ -62,32 +64,34 @@ impl Origin {
         }
     }
 
-    /// The peer that gossiped it; `None` for this node and its clients.
+    /// Returns the peer that gossiped the transaction, or `None` if it came from this node or one of its clients.
     pub(super) const fn peer(&self) -> Option<NodeId> {
         self.peer
     }
 
-    /// The client's number in this node, which [`Self::number`] shortens for gossip.
+    /// Returns the client's full number on this node. [`Self::number`] maps it to the smaller range that gossip uses.
     pub(super) const fn own_number(&self) -> u64 {
         self.client
     }
 
-    /// The lowest origin of the same node, for range queries.
+    /// Returns the lowest origin of the same node, as the start of a range query over that node's clients.
     pub(super) const fn first_of_node(self) -> Self {
         Self { client: 0, ..self }
     }
 
-    /// Whether it was submitted to this node, which must gossip it.
+    /// Returns whether the transaction came from this node or one of its clients, in which case this node must gossip
+    /// it.
     pub const fn is_ours(&self) -> bool {
         self.peer.is_none()
     }
 
-    /// Whether the peer relayed it from another peer.
+    /// Returns whether the transaction came from a peer that had itself received it from another peer.
     pub(super) const fn is_relayed(&self) -> bool {
         self.peer.is_some() && self.client == 1
     }
 
-    /// The client's number in gossip. 0 is reserved for the node itself and 1 for relayed transactions.
+    /// Returns the number that identifies the client in gossip messages. 0 is reserved for the node itself and 1 for
+    /// relayed transactions.
     pub const fn number(&self) -> u64 {
         match (self.peer, self.client) {
             (None, 0) => 0,
@@ -105,22 +109,25 @@ pub(super) struct Scheduler {
     taken_by_nodes: BTreeMap<Option<NodeId>, u64>,
     len: usize,
     idle: usize,
-    /// For each node, the most that one of its clients has taken. Nodes advance at different speeds, so their clients are not compared.
+    /// For each node, the most block capacity that any one of its clients has used. Nodes accumulate usage at different
+    /// rates, so clients of different nodes are not compared.
     most_taken: BTreeMap<Option<NodeId>, u64>,
-    /// The time, on the node's monotonic clock.
+    /// The current time, in milliseconds on the node's monotonic clock.
     pub(super) now_ms: u64,
 }
 
-/// `taken` and `estimate` are block capacity; `excess` is time ([`Cost`]).
+/// One client's executable transactions and its usage history. `taken` and `estimate` measure block capacity, and
+/// `excess` measures time (see [`Cost`]).
 #[derive(Debug, Default)]
 struct ClientQueue {
     entries: BTreeMap<u64, QueueEntry>,
     bytes: usize,
-    /// Used capacity, which counts as at least [`Scheduler::least_taken`].
+    /// The block capacity that the client has used so far, in millionths of a block. For scheduling it counts as at
+    /// least [`Scheduler::least_taken`].
     taken: u64,
     /// Estimated cost of the client's next transaction: the larger of the last cost and the moving average.
     estimate: u64,
-    /// The time of the last charge.
+    /// The monotonic time at which the client was last charged for an executed transaction, or `None` if it never was.
     taken_ms: Option<u64>,
     /// Time used beyond the client's share, in microseconds.
     excess: u64,
@@ -135,7 +142,8 @@ struct QueueEntry {
 }
 
 impl ClientQueue {
-    /// The excess that remains at `now_ms`.
+    /// Returns the execution time by which the client still exceeds its fair share at `now_ms`, in microseconds. The
+    /// excess decays as time passes.
     fn excess_at(&self, now_ms: u64) -> u64 {
         let since_ms = now_ms.saturating_sub(self.taken_ms.unwrap_or(now_ms));
         self.excess.saturating_sub(since_ms.saturating_mul(1000 / PARTS))
@@ -213,7 +221,8 @@ impl Scheduler {
         self.taken_by_nodes.insert(origin.peer, of_node);
     }
 
-    /// The lower bound on the used capacity of a node's clients.
+    /// Returns the minimum block capacity that any client of `node` is treated as having used. This limits the
+    /// advantage of a new or idle client.
     fn least_taken(&self, node: Option<NodeId>) -> u64 {
         self.most_taken
             .get(&node)
@@ -226,7 +235,7 @@ impl Scheduler {
         taken.max(most.saturating_sub(AHEAD_MAX))
     }
 
-    /// All transactions, starting with the clients that have the fewest bytes.
+    /// Returns all executable transactions, starting with the clients that have the fewest bytes in the pool.
     pub(super) fn all(&self) -> impl Iterator<Item = (Address, Slot)> {
         let mut queues: Vec<&ClientQueue> = self.queues.values().collect();
         queues.sort_by_key(|queue| queue.bytes);
@@ -234,14 +243,17 @@ impl Scheduler {
         entries.map(|item| (item.sender, item.slot))
     }
 
-    /// The clients that have transactions waiting, or had some in a block lately.
+    /// Returns the clients that have pending transactions or recently had some in a block.
     fn present(&self) -> impl Iterator<Item = (&Origin, &ClientQueue)> {
         let queues = self.queues.iter();
         queues.filter(|(_, queue)| !queue.entries.is_empty() || queue.was_active(self.now_ms))
     }
 
-    /// How many of a block's `limit` transactions the clients of one node may have: half while another node has clients too. Those wait
-    /// for the block under way and for their own, and a node can keep every block full without any one of its clients taking much time.
+    /// Returns how many of a block's `limit` transactions may come from one node: half if another node also has active
+    /// clients, and otherwise all.
+    ///
+    /// The other nodes' clients wait for the block in progress and then for their own. Without this limit, a node could
+    /// keep every block full although none of its clients uses much time.
     pub(super) fn limit_of_node(&self, limit: usize) -> usize {
         let mut nodes = self.present().map(|(origin, _)| origin.peer);
         let first = nodes.next();
@@ -252,7 +264,8 @@ impl Scheduler {
         }
     }
 
-    /// Microseconds that each client may use in the next block. A sole client gets no more, because a new client would wait for that block.
+    /// Returns the execution time that each client may use in the next block, in microseconds. A sole client gets no
+    /// extra time, because a new client would have to wait for that block.
     pub(super) fn allowances(&self) -> BTreeMap<Origin, u64> {
         // An unthrottled client can start at least one transaction.
         let allowance = |queue: &ClientQueue| BURST.saturating_sub(queue.excess_at(self.now_ms)).max(1);
@@ -261,7 +274,8 @@ impl Scheduler {
             .collect()
     }
 
-    /// The clients whose last transaction was slow. The mark expires, or other clients could keep them out of every block.
+    /// Returns the clients whose last transaction was slow and recent. The classification expires, because other
+    /// clients could otherwise keep them out of every block.
     pub(super) fn slow_clients(&self) -> BTreeSet<Origin> {
         let is_recent = |at: u64| self.now_ms.saturating_sub(at) < THROTTLE_MS_MAX;
         let slow = self
@@ -270,8 +284,8 @@ impl Scheduler {
         slow.map(|(origin, _)| *origin).collect()
     }
 
-    /// The transactions of unthrottled clients, interleaved by estimated cost, with at most `of_node` per node. Each client's order is
-    /// kept.
+    /// Returns the transactions of unthrottled clients, interleaved fairly by estimated cost, with at most `of_node`
+    /// per node. Each client's order is kept.
     pub(super) fn in_order(&self, of_node: usize) -> impl Iterator<Item = (Address, Slot)> {
         let mut rounds: BTreeMap<Option<NodeId>, Round<'_>> = BTreeMap::new();
         let unthrottled = self.queues.iter().filter(|(_, queue)| !queue.is_throttled(self.now_ms));
@@ -303,8 +317,9 @@ impl Scheduler {
         })
     }
 
-    /// The transaction to evict for `more` bytes of client `than`: the last in the longest queue of the node with the most bytes. `None` if
-    /// that is the client's own node and the queue would not be longer than the client's.
+    /// Selects a transaction to evict so that the client `than` can add `more` bytes: the last one in the longest
+    /// client queue of the node with the most bytes. Returns `None` if that is the client's own node and the queue
+    /// would not be longer than the client's.
     pub(super) fn last_of_longest(&self, than: Origin, more: usize) -> Option<(Address, Slot)> {
         let mut nodes = BTreeMap::from([(than.peer, more)]);
         for (origin, queue) in &self.queues {
@@ -327,7 +342,7 @@ struct Turn<'a> {
     estimate: u64,
 }
 
-/// The turns among the clients of one node.
+/// The iteration state for fairly interleaving the transaction queues of one node's clients.
 #[derive(Default)]
 struct Round<'a> {
     queues: Vec<Turn<'a>>,
@@ -336,7 +351,8 @@ struct Round<'a> {
 }
 
 impl Round<'_> {
-    /// The next transaction and its estimated cost; `None` after `most` transactions.
+    /// Returns the node's next transaction and its estimated cost, or `None` when none is left or `most` have been
+    /// returned.
     fn take(&mut self, most: usize) -> Option<(QueueEntry, u64)> {
         if self.count == most {
             return None;

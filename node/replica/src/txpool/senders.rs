@@ -7,10 +7,12 @@ use std::sync::Arc;
 use althing_types::{Address, B256, RecoveredTransaction, Transaction};
 use parking_lot::Mutex;
 
-/// Entries per generation; two generations are kept. Sized to cover the pending transactions and a few seconds of blocks.
+/// The number of entries in each of the sender cache's two generations. It is sized to cover the pending transactions
+/// and a few seconds of blocks.
 const GENERATION: usize = 32 * 1024;
 
-/// Keyed by transaction hash, which covers the signature. Failed recoveries are not cached.
+/// A cache of the sender addresses recovered from transaction signatures. It is keyed by transaction hash, which covers
+/// the signature. Failures are not cached.
 #[derive(Debug, Default)]
 pub struct Senders(Mutex<Generations>);
 
@@ -21,10 +23,11 @@ struct Generations {
 }
 
 impl Senders {
-    /// The sender of a transaction, found with `recover` unless it is known.
+    /// Returns the transaction with its sender, calling `recover` and caching the result if the sender is not cached.
     ///
     /// # Errors
-    /// Those of `recover`.
+    ///
+    /// Returns any error from `recover`.
     pub fn find<E>(
         &self,
         transaction: Arc<Transaction>,

@@ -18,14 +18,15 @@ use super::scheduler::Origin;
 use super::taken::Taken;
 use crate::env::{Clock, Metrics};
 
-/// Called with newly inserted transactions, outside the pool's lock.
+/// A callback that receives the transactions that have just entered the pool. It runs outside the pool's lock.
 pub type OnEntered = Box<dyn Fn(&[RecoveredTransaction], Origin) + Send + Sync>;
 
-/// The pool of one group, shared by RPC, gossip, sealer and executor.
+/// The thread-safe transaction pool of one group, shared by the RPC server and the replica's tasks.
 pub struct TxPool {
     admission: Admission,
     pool: Mutex<Pool>,
-    /// Locked only under the lock of `pool`.
+    /// The rate limiters for transactions that are exempt from the `send` permission. Lock this only while holding the
+    /// lock of `pool`.
     allowances: Mutex<Allowances>,
     clock: Arc<dyn Clock>,
     metrics: Arc<dyn Metrics>,
@@ -41,7 +42,7 @@ impl std::fmt::Debug for TxPool {
 }
 
 impl TxPool {
-    /// `on_entered` is called for all inserted transactions.
+    /// Creates an empty pool that calls `on_entered` whenever transactions are inserted.
     pub fn new(
         admission: Admission,
         limits: PoolLimits,
@@ -59,15 +60,20 @@ impl TxPool {
         }
     }
 
-    /// Admits raw transactions and returns the results in input order. It blocks, so it must not run on an async thread. It avoids the
-    /// rayon pool, where a flood would delay block verification.
+    /// Validates encoded transactions and adds them to the pool. Returns the hash or the error of each, in input order.
+    ///
+    /// This method blocks, so it must not run on an async thread. It avoids the rayon pool, where a flood would delay
+    /// block verification.
     pub fn submit(&self, raw: Vec<Bytes>, origin: Origin, ledger: &Ledger) -> Vec<Result<B256, PoolError>> {
         let admitted = raw.into_iter().map(|bytes| self.admit(bytes, origin)).collect();
         self.insert(admitted, origin, ledger)
     }
 
-    /// Inserts admitted transactions. Nonces and randomids are read under the lock, so that a block is either in them or still to be
-    /// reported by [`Self::included`]. The pool never corrects a nonce that was read before such a report.
+    /// Checks validated transactions against the chain state and inserts them. Returns the hash or the error of each.
+    ///
+    /// Nonces and randomids are read under the pool's lock, so that each block is either reflected in them or still to
+    /// be reported by [`Self::included`]. The pool would never correct a stale nonce that was inserted after that
+    /// report.
     pub(crate) fn insert(
         &self,
         admitted: Vec<Result<RecoveredTransaction, PoolError>>,
@@ -88,7 +94,7 @@ impl TxPool {
                     let denied = permission.clone().and_then(|it| it.check(&recovered, from_node));
                     denied.map_err(|error| PoolError::State(error.to_string()))
                 };
-                // A copy of one that waits already costs no allowance.
+                // A duplicate of a pooled transaction does not count against the rate limit for exempt transactions.
                 if let Some(reason) = denied(false)? {
                     let is_of_a_node = has_form_of_a_node(&recovered.transaction) && denied(true)?.is_none();
                     let is_allowed = || self.allowances.lock().take(origin, &ledger.head().next_sealers, now_ms);
@@ -145,15 +151,18 @@ impl TxPool {
         Ok(account.map_or(0, |account| account.nonce))
     }
 
-    /// Runs `read` on the pool under its lock: short work only.
+    /// Runs `read` while holding the pool's lock. The closure must be quick, because it blocks all other users of the
+    /// pool.
     pub fn with<T>(&self, read: impl FnOnce(&mut Pool) -> T) -> T {
         read(&mut self.lock())
     }
 
+    /// Returns the number and total size of the pending transactions.
     pub fn size(&self) -> PoolSize {
         self.lock().size()
     }
 
+    /// Returns the pending transaction with this hash, if any.
     pub fn get(&self, hash: &B256) -> Option<RecoveredTransaction> {
         self.lock().get(hash).cloned()
     }
@@ -166,14 +175,15 @@ impl TxPool {
             .collect()
     }
 
-    /// The senders of transactions, found in parallel where they are not known, in the order given.
+    /// Returns each transaction with its sender, in input order. Senders that are not cached are recovered from the
+    /// signatures in parallel.
     pub fn senders(&self, transactions: &[Arc<Transaction>]) -> Vec<Result<RecoveredTransaction, SenderError>> {
         let transactions = transactions.par_iter().with_min_len(4);
         let senders = transactions.map(|transaction| self.admission.sender(Arc::clone(transaction)));
         senders.collect()
     }
 
-    /// The next executable transactions, for the sealer.
+    /// Returns up to `limit` executable transactions from which the leader builds the next block.
     pub fn offer(&self, limit: usize) -> Offer {
         self.lock().offer(limit)
     }
@@ -188,6 +198,8 @@ impl TxPool {
         }
     }
 
+    /// Drops the transactions that have been pending for too long, and updates stall detection. `height` is the
+    /// ledger's height, and `has_quorum` is whether a quorum of sealers is live.
     pub fn expire(&self, height: u64, has_quorum: bool) {
         let now_ms = self.clock.monotonic_ms();
         let count = self.lock().expire(now_ms, height, has_quorum);
@@ -200,7 +212,8 @@ impl TxPool {
         }
     }
 
-    /// The first `limit` executable transactions that `is_due` selects by origin and by age in milliseconds.
+    /// Returns the hashes of up to `limit` executable transactions that `is_due` selects by origin and by age in
+    /// milliseconds.
     pub fn waiting_hashes(&self, limit: usize, is_due: impl Fn(Origin, u64) -> bool) -> Vec<B256> {
         let now_ms = self.clock.monotonic_ms();
         let pool = self.lock();

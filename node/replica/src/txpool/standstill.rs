@@ -1,18 +1,22 @@
-//! Detects a standstill: executable transactions wait, and the height is unchanged.
+//! Detects that a group is stalled: executable transactions are pending, but the height does not change.
 //!
-//! While a quorum is live, that alone proves little: a client can send a transaction that no block includes, which would then raise an
-//! alarm and never expire. So the node first *probes* the group with an empty transaction of its own (`liveness`). A group that works
-//! answers with a block.
+//! While a quorum is live, that alone proves little. A client can send a transaction that no block includes, which
+//! would then raise an alarm and never expire. The node therefore first *probes* the group with an empty transaction of
+//! its own (see `liveness`). A healthy group responds with a block.
 
-/// The wait that counts as a standstill whatever the sealers report: ten rounds of the usual length.
+/// How long transactions may wait without a new block before the group counts as stalled even though a quorum appears
+/// live, in milliseconds. This is ten consensus rounds of the usual length.
 pub const STANDSTILL_MS: u64 = 30_000;
-/// The wait after which the group is probed.
+/// How long transactions may wait without a new block before the node tests the group with an empty transaction, in
+/// milliseconds.
 const PROBE_MS: u64 = 10_000;
 
-/// Compares consecutive samples. Times are monotonic, in milliseconds.
+/// Detects a stalled group from periodic samples of the pool and the ledger's height. Times are milliseconds on the
+/// monotonic clock.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Standstill {
-    /// The height at which the last sample found work, and the first sample that found it there.
+    /// The ledger height at which executable transactions are waiting, and the time at which they were first seen at
+    /// that height. It is `None` if the last sample found none.
     waiting: Option<(u64, u64)>,
     sampled_ms: u64,
     has_quorum: bool,
@@ -29,12 +33,13 @@ impl Standstill {
         }
     }
 
-    /// The time of the last sample that showed a standstill.
+    /// Returns the time of the last sample at which the group was stalled, or 0 if there was none.
     pub(super) const fn last_seen_ms(&self) -> u64 {
         self.stood_ms
     }
 
-    /// The duration of the standstill at the last sample; 0 as soon as the ledger has another `height`.
+    /// Returns how long the group had been stalled at the last sample, in milliseconds. Returns 0 if it was not stalled
+    /// or the ledger's `height` has changed since.
     pub fn duration_ms(&self, height: u64) -> u64 {
         match self.waited_ms(height) {
             ..STANDSTILL_MS if self.has_quorum => 0,
@@ -42,7 +47,8 @@ impl Standstill {
         }
     }
 
-    /// Without a quorum there is nothing to find out.
+    /// Returns whether the node should submit an empty transaction to test whether the group is stalled. Without a live
+    /// quorum no test is needed, because the group cannot produce blocks.
     pub fn needs_probe(&self, height: u64) -> bool {
         self.has_quorum && self.waited_ms(height) >= PROBE_MS
     }
