@@ -1,4 +1,5 @@
-//! Verifies the certificate of an agency that no connection presents: it comes with the agency's bundle.
+//! Verifies an agency's certificate outside a TLS handshake. Such a certificate arrives in the agency's *bundle*, the
+//! signed file with its public data.
 
 use althing_crypto::{CertifiedKey, verify_signed};
 use althing_types::NodeId;
@@ -9,7 +10,10 @@ use crate::lists::{Blacklist, Serial};
 use crate::trust::TrustSet;
 use crate::verify::{MAX_CERTIFICATE_BYTES, common_name, parse};
 
-/// The key of an authority that a chain certificate has signed itself. No agency can make a second one, so their number is the registrar's.
+/// Verifies an agency's CA certificate at Unix time `now`, and returns its public key or the reason for refusing it.
+///
+/// A trusted root must have signed the certificate directly. An agency therefore cannot create further valid ones; only
+/// the holder of the root key can.
 pub(crate) fn verify_agency(pem: &str, trust: &TrustSet, blacklist: &Blacklist, now: u64) -> Result<NodeId, String> {
     if pem.len() > MAX_CERTIFICATE_BYTES {
         return Err(format!("it has more than {MAX_CERTIFICATE_BYTES} bytes"));

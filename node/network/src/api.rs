@@ -8,37 +8,43 @@ use bytes::Bytes;
 
 use crate::lists::Serial;
 
-/// The longest software version sent to or accepted from a peer, bytes.
+/// The maximum length, in bytes, of the software version string that nodes exchange.
 pub const MAX_SOFTWARE_BYTES: usize = 64;
 
-/// The most groups a node may announce.
+/// The maximum number of groups that a node may announce to its peers.
 pub const MAX_GROUPS: usize = 1_024;
 
 /// A peer's identity, taken from its verified certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PeerIdentity {
-    /// The key.
+    /// The peer's nodeID, which is the public key in its certificate.
     pub node_id: NodeId,
-    /// The common name of the certificate right under the chain certificate; of the chain certificate if there is none.
+    /// The name of the peer's agency: the common name of the intermediate certificate directly below the root, or of
+    /// the root if there is no intermediate.
     pub agency: String,
     /// The common name of the node's own certificate; not unique, and chosen freely by the agency.
     pub name: String,
     /// The serial of the node's certificate.
     pub serial: Serial,
-    /// The last second (since 1970) of the certificate's validity.
+    /// The expiry time of the peer's certificate, in seconds since the Unix epoch.
     pub not_after: u64,
-    /// SHA-256 of the certificate that issued it (DER), as it was shown; none when a chain certificate did.
+    /// The SHA-256 hash of the issuer's DER certificate as the peer presented it, or `None` if a root certificate is
+    /// the issuer.
     pub issuer: Option<[u8; 32]>,
-    /// SHA-256 of the key that the chain certificate vouches for. Quotas are keyed by it, since an agency can vary its certificates without the registrar.
+    /// The SHA-256 hash of the agency's public key, which the root certificate has signed, or `None` if the root issued
+    /// the peer's certificate directly.
+    ///
+    /// Quotas are keyed by this value, because an agency can vary its certificates but needs the root's signature for a
+    /// new key.
     pub agency_key: Option<[u8; 32]>,
 }
 
-/// A group a node serves: its number and the hash of its genesis block.
+/// A group that a node runs, identified by its number and its genesis hash.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ServedGroup {
     /// The group's number.
     pub group: GroupId,
-    /// The hash of its block 0: two ledgers under one number are not one group.
+    /// The hash of the group's genesis. It distinguishes unrelated ledgers that use the same group number.
     pub genesis_hash: B256,
 }
 
@@ -47,9 +53,10 @@ pub struct ServedGroup {
 pub struct Inbound {
     /// The authenticated sender.
     pub peer: NodeId,
-    /// On which lane.
+    /// The connection, consensus or bulk, on which the frame arrived.
     pub lane: Lane,
-    /// Counts the frames its sender meant for us on this lane; a gap is what the sender's full queue dropped.
+    /// The frame's sequence number on its connection. A gap means that the sender dropped frames because its queue was
+    /// full.
     pub sequence: u32,
     pub payload: Bytes,
 }
@@ -58,79 +65,85 @@ pub struct Inbound {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[must_use]
 pub enum SendOutcome {
-    /// It waits to be written.
+    /// The frame was queued for sending.
     Queued,
-    /// It waits to be written; older frames of the full consensus queue were dropped for it.
+    /// The frame was queued, and older frames were dropped from the full consensus queue to make room.
     QueuedDroppingOldest,
-    /// The bulk queue is full: it was dropped.
+    /// The frame was dropped because the send queue has no room for it.
     Full,
-    /// There is no live connection of this lane to that peer.
+    /// The frame was dropped because there is no connection to the peer on the requested lane.
     NotConnected,
-    /// It is longer than the module's limit: it was not sent.
+    /// The frame was dropped because its payload exceeds the size limit of its module.
     TooLong,
-    /// It is a message of applications, and the node is above its `outgoing_bandwidth_limit`: it was not sent.
+    /// The application (AMOP) message was dropped because the node is over its `outgoing_bandwidth_limit`.
     OverBandwidth,
 }
 
 impl SendOutcome {
-    /// Whether the frame is on its way.
+    /// Returns whether the frame was queued for sending.
     pub const fn is_queued(self) -> bool {
         matches!(self, Self::Queued | Self::QueuedDroppingOldest)
     }
 }
 
-/// A connected peer.
+/// Information about a connected peer, for status reports.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PeerInfo {
     pub node_id: NodeId,
-    /// Its agency's name.
+    /// The name of the agency that issued the peer's certificate.
     pub agency: String,
-    /// Its certificate's name.
+    /// The common name in the peer's certificate.
     pub name: String,
-    /// The last second (since 1970) of its certificate's validity.
+    /// The expiry time of the peer's certificate, in seconds since the Unix epoch.
     pub not_after: u64,
-    /// SHA-256 of the certificate that issued its certificate (DER), as it was shown last; none when a chain certificate did.
+    /// The SHA-256 hash of the issuer's DER certificate as the peer last presented it, or `None` if a root certificate
+    /// is the issuer.
     pub issuer: Option<[u8; 32]>,
-    /// The far end of its oldest live connection; the port is ephemeral when the peer dialled.
+    /// The remote address of the oldest open connection to the peer. The port is ephemeral if the peer dialled.
     pub address: SocketAddr,
-    /// Which lanes are up.
+    /// The lanes (consensus, bulk or both) on which the peer is connected.
     pub lanes: Vec<Lane>,
-    /// The groups that it announced.
+    /// The groups that the peer has announced that it runs.
     pub groups: Vec<ServedGroup>,
-    /// The software version it gave.
+    /// The software version that the peer reported in its handshake.
     pub software: String,
-    /// The peer protocol of its connections. A message of a later one must not be sent to it.
+    /// The version of the peer protocol that was negotiated with this peer. Messages from later versions must not be
+    /// sent to it.
     pub protocol: u16,
-    /// SHA-256 of its set of chain certificates: a difference is expected only while a chain certificate rolls over.
+    /// The SHA-256 hash of the root certificates that the peer trusts. It should differ from this node's only while a
+    /// root is being rotated.
     pub trust_hash: [u8; 32],
-    /// Milliseconds since 1970 when its first live connection came up.
+    /// The time since which the peer has been connected, in milliseconds since the Unix epoch.
     pub since_unix_ms: u64,
 }
 
 /// A change in a peer's state. A lagging receiver resynchronises with [`NetworkHandle::peers`](crate::NetworkHandle::peers).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NetworkEvent {
-    /// Both lanes are up. Frames sent before this event may be lost; the peer's frames may arrive before it.
+    /// Both connections to the peer (consensus and bulk) are established. Frames sent before this event may be lost,
+    /// and the peer's frames may arrive before it.
     PeerUp {
         node_id: NodeId,
-        /// The groups that it announced.
+        /// The groups that the peer has announced that it runs.
         groups: Vec<ServedGroup>,
     },
-    /// A lane of a peer that was up is gone or was replaced (then an up follows at once).
+    /// One of the two connections to a fully connected peer was lost or replaced. After a replacement, `PeerUp` follows
+    /// at once.
     PeerDown { node_id: NodeId },
-    /// A peer that is up serves other groups than before.
+    /// A connected peer has announced a different list of groups.
     GroupsChanged {
         node_id: NodeId,
-        /// The complete new list.
+        /// The complete list of groups that the peer now runs.
         groups: Vec<ServedGroup>,
     },
 }
 
-/// How many peers a broadcast went to.
+/// The numbers of peers for which a broadcast frame was queued or dropped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct BroadcastOutcome {
-    /// Peers it waits to be written to.
+    /// The number of peers for which the frame was queued.
     pub queued: usize,
-    /// Peers whose full queue or missing lane lost it.
+    /// The number of peers for which the frame was dropped, because of a full queue, a missing connection or an
+    /// oversized payload.
     pub dropped: usize,
 }

@@ -4,13 +4,15 @@ use std::time::Duration;
 
 use althing_types::bucket::Bucket;
 
-/// The longest single pause in reading a peer: pings have to get through.
+/// The longest single pause in reading from a peer that exceeds its rate limit. Pauses are short so that pings still
+/// get through.
 const MAX_PAUSE: Duration = Duration::from_millis(500);
 
-/// How often a penalty doubles.
+/// The maximum number of times that a peer's ban duration doubles with repeated offences.
 const MAX_DOUBLINGS: u32 = 6;
 
-/// A token bucket holding two seconds' worth, for bytes and for frames. Times are durations since any fixed moment.
+/// A rate limiter for incoming traffic, with token buckets for bytes and for frames that each allow a burst of two
+/// seconds. Times are durations since any fixed moment.
 #[derive(Debug)]
 pub(crate) struct Budget {
     bytes: Bucket,
@@ -25,7 +27,8 @@ impl Budget {
         }
     }
 
-    /// Charges what was read; the answer is how long to leave the peer's further bytes unread.
+    /// Counts received bytes and frames. Returns how long to pause before reading more from the peer, or `None` if it
+    /// is within its limits.
     pub(crate) fn charge(&mut self, bytes: usize, frames: usize, now: Duration) -> Option<Duration> {
         let pause = self.bytes.take(bytes, now).max(self.frames.take(frames, now));
         if pause.is_zero() {
@@ -36,7 +39,7 @@ impl Budget {
     }
 }
 
-/// The offences of one identity.
+/// The number of protocol violations by one peer, and the time until which it is banned.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Offences {
     count: u32,
@@ -44,18 +47,19 @@ pub(crate) struct Offences {
 }
 
 impl Offences {
-    /// Counts an offence at `now`; the first costs `penalty`, each further one twice the last.
+    /// Records a protocol violation and bans the peer from `now` on. The first ban lasts for `penalty`, and the
+    /// duration doubles with each further one, up to `MAX_DOUBLINGS` times.
     pub(crate) fn add(&mut self, penalty: Duration, now: Duration) {
         self.banned_until = now + penalty * 2_u32.pow(self.count.min(MAX_DOUBLINGS));
         self.count = self.count.saturating_add(1);
     }
 
-    /// How long it stays out from `now` on.
+    /// Returns the remaining duration of the peer's ban, which is zero if the ban has ended.
     pub(crate) const fn remaining(&self, now: Duration) -> Duration {
         self.banned_until.saturating_sub(now)
     }
 
-    /// Whether it behaved for long enough to be forgotten.
+    /// Returns whether the peer's last ban ended more than ten minutes ago, so that this record can be discarded.
     pub(crate) fn has_expired(&self, now: Duration) -> bool {
         now.saturating_sub(self.banned_until) > Duration::from_secs(600)
     }

@@ -17,11 +17,11 @@ use crate::frame::CONTROL_PAYLOAD_BYTES;
 use crate::refusal::{Refusal, RefusalReason};
 use crate::tls::Credentials;
 
-/// The trust hash and certificates that a node presents.
+/// A message with a node's current certificate chain and the hash of the root certificates that it trusts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct CertificateUpdate {
     pub(crate) trust_hash: [u8; 32],
-    /// Leaf first, as in TLS.
+    /// The sender's certificate chain, leaf first as in TLS.
     pub(crate) chain: Vec<CertificateDer<'static>>,
 }
 
@@ -33,7 +33,8 @@ impl CertificateUpdate {
         }
     }
 
-    /// The payload; none when the certificates are too long for a frame of the network's own: new handshakes show them.
+    /// Encodes the update, or returns `None` if the certificates do not fit into a control frame. Peers then see them
+    /// only at the next handshake.
     pub(crate) fn encode(&self) -> Option<Bytes> {
         let mut out = BytesMut::new();
         out.put_slice(&self.trust_hash);
@@ -45,7 +46,7 @@ impl CertificateUpdate {
         (out.len() <= CONTROL_PAYLOAD_BYTES).then(|| out.freeze())
     }
 
-    /// Reads one; what the certificates say is for [`crate::verify_peer`].
+    /// Decodes an update without verifying its certificates. The caller must pass them to [`crate::verify_peer`].
     pub(crate) fn decode(mut bytes: Bytes) -> Result<Self, Refusal> {
         let truncated = || malformed("it ends within its fields");
         let mut trust_hash = [0; 32];

@@ -11,22 +11,24 @@ use crate::hello::PEER_PROTOCOLS;
 /// The fixed configuration of a node's network. Reloadable values are in [`Settings`](crate::Settings).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Config {
-    /// Must be the same on all peers.
+    /// The set of TLS algorithms, standard or SM. All nodes of a consortium must use the same one.
     pub edition: TlsEdition,
-    /// Where to accept peers; port 0 takes any free port ([`local_address`](crate::NetworkHandle::local_address)).
+    /// The address on which to listen for peers. Port 0 selects any free port, which
+    /// [`local_address`](crate::NetworkHandle::local_address) then reports.
     pub listen: SocketAddr,
     /// The software version sent to peers, at most [`MAX_SOFTWARE_BYTES`](crate::MAX_SOFTWARE_BYTES) bytes.
     pub software: String,
-    /// The peer protocols that the program speaks.
+    /// The range of peer protocol versions that this program supports.
     pub protocols: RangeInclusive<u16>,
-    /// Limits; the defaults suit a node with some hundred peers.
+    /// The limits on connections, queues and traffic. The defaults suit a node with a few hundred peers.
     pub limits: Limits,
-    /// Intervals and timeouts.
+    /// The timeouts and intervals for handshakes, heartbeats, redialling and bans.
     pub timing: Timing,
 }
 
 impl Config {
-    /// The default limits and timing, in this edition, listening at `listen` and calling itself `software`.
+    /// Creates a configuration with the default limits and timeouts. `software` is the version string that is sent to
+    /// peers.
     pub fn new(edition: TlsEdition, listen: SocketAddr, software: impl Into<String>) -> Self {
         Self {
             edition,
@@ -39,31 +41,35 @@ impl Config {
     }
 }
 
-/// A bound on everything a peer or a caller can make grow.
+/// Upper bounds on the connections, memory and bandwidth that peers and local callers can use.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Limits {
-    /// Distinct peers with at least one connection.
+    /// The maximum number of connected peers.
     pub peers: usize,
-    /// Inbound connections whose handshake is not finished.
+    /// The maximum number of inbound handshakes in progress at once.
     pub handshakes: usize,
-    /// The same from a single IP address, so that one host cannot take all of them.
+    /// The maximum number of inbound handshakes in progress from one IP address, so that a single host cannot use them
+    /// all.
     pub handshakes_per_address: usize,
-    /// The longest payload of a frame, bytes, for modules without an own entry. Above a block of 4 MiB with its proof.
+    /// The maximum payload of a frame in bytes, for modules that have no entry in `module_payload_bytes`. The default
+    /// has room for a block of 4 MiB with its proof.
     pub payload_bytes: usize,
-    /// The longest payload by module, bytes.
+    /// Overrides of the maximum payload size in bytes, keyed by the number of the receiving module.
     pub module_payload_bytes: BTreeMap<u16, usize>,
-    /// Frames waiting to be sent, per peer and lane.
+    /// The maximum number of frames in the send queue of one connection.
     pub queue_frames: usize,
-    /// Bytes waiting to be sent, per peer and lane.
+    /// The maximum number of bytes in the send queue of one connection.
     pub queue_bytes: usize,
-    /// Received bytes waiting for a module of a group; above it the peer with the most loses its oldest frames.
+    /// The maximum number of received bytes in one inbox. Above it, the oldest frames of the peer with the most bytes
+    /// are dropped.
     pub inbound_bytes: usize,
     /// The byte rate limit per peer and lane; reads are throttled above it.
     pub bytes_per_second: u64,
     /// The frame rate limit per peer and lane; reads are throttled above it. It is far above the rate of votes, so only a flood is
     /// throttled on the consensus lane.
     pub frames_per_second: u64,
-    /// The bytes a second to all peers, above which [`SendOutcome::OverBandwidth`](crate::SendOutcome::OverBandwidth) begins.
+    /// The limit on the total outgoing bandwidth in bytes per second, or `None` for no limit. Above it, application
+    /// messages fail with [`SendOutcome::OverBandwidth`](crate::SendOutcome::OverBandwidth).
     pub outgoing_bytes_per_second: Option<u64>,
 }
 
@@ -86,7 +92,7 @@ impl Default for Limits {
 }
 
 impl Limits {
-    /// The longest payload of a frame for `module`, bytes.
+    /// Returns the maximum payload size of a frame for `module`, in bytes.
     pub fn payload_bytes_of(&self, module: u16) -> usize {
         self.module_payload_bytes
             .get(&module)
@@ -95,22 +101,25 @@ impl Limits {
     }
 }
 
-/// Intervals and timeouts.
+/// The network's timeouts and intervals for handshakes, heartbeats, redialling and bans.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Timing {
-    /// TCP connect, and TLS with hello, each.
+    /// The timeout for each phase of connecting: resolving the name, opening the TCP connection, and the TLS handshake
+    /// with the exchange of hello messages.
     pub handshake: Duration,
-    /// A connection silent for this long is pinged.
+    /// The time without traffic in one direction after which the peer is sent a ping.
     pub heartbeat: Duration,
-    /// A connection silent, or not taking what we write, for this long is closed.
+    /// The time after which a connection is closed if the peer sends nothing or a write makes no progress.
     pub idle: Duration,
-    /// How long a connection has to answer when a second one arrives under its identity.
+    /// How long an existing connection has to answer a ping when a second one arrives with the same nodeID. Without an
+    /// answer, the new connection replaces it.
     pub probe: Duration,
     /// The first pause before dialling an address again; it doubles with jitter.
     pub redial_min: Duration,
     /// The longest pause before dialling an address again.
     pub redial_max: Duration,
-    /// How long a peer stays out after its first malformed frame; it doubles up to 64 times with each further one.
+    /// How long a peer is banned after its first malformed frame. The duration doubles with each further offence, up to
+    /// 64 times this value.
     pub penalty: Duration,
 }
 

@@ -1,4 +1,7 @@
-//! One live connection: a reader that waits only for its peer and the quota of that peer's agency, and a writer that sends queued frames in batches.
+//! Runs one established connection to a peer.
+//!
+//! The reader splits incoming bytes into frames, handles control frames and routes the others to their inboxes. It
+//! waits only for the peer and for rate limits, never for an inbox. The writer sends queued frames in batches.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -28,31 +31,33 @@ use crate::verify::verify_peer;
 /// The size of one read. The buffer grows by this as bytes arrive, never by the length that a header declares.
 const READ_BYTES: usize = 16 << 10;
 
-/// Payloads from this length on are written from where they are instead of being copied into the batch.
+/// The payload size from which a frame is written directly to the stream instead of being copied into the batch buffer.
 const WRITE_DIRECT_BYTES: usize = 16 << 10;
 
-/// A long payload is written in pieces of this size. Each counts as progress, so that a slow line is not taken for a stalled one.
+/// The size of the pieces in which a large payload is written. Each piece counts as progress, so that a slow link is
+/// not mistaken for a stalled one.
 const WRITE_PIECE_BYTES: usize = 64 << 10;
 
-/// The rate limit charge for re-presented certificates: verifying a chain costs as much as reading this many frames.
+/// The number of frames that a certificate update is charged against the peer's rate limit, to reflect the cost of
+/// verifying a certificate chain.
 const UPDATE_COST_FRAMES: usize = 500;
 
 /// The time allowed for sending TLS `close_notify`.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The stream under a connection.
+/// The asynchronous byte stream over which a connection runs.
 pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 
-/// Which process made a connection, from which side.
+/// Identifies the remote process of a connection and the side that dialled, for choosing between duplicate connections.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Origin {
-    /// The peer's instance: another one after each restart of its process.
+    /// A random number that identifies the peer's process, and changes with each restart.
     pub(crate) instance: u64,
     pub(crate) dialled_by_us: bool,
 }
 
-/// A live connection, as the table of peers holds it.
+/// The shared state of one established connection to a peer.
 #[derive(Debug)]
 pub(crate) struct Connection {
     pub(crate) id: u64,
@@ -64,17 +69,18 @@ pub(crate) struct Connection {
     pub(crate) origin: Origin,
     pub(crate) address: SocketAddr,
     pub(crate) queue: OutQueue,
-    /// Ends reader and writer.
+    /// Cancelling this token stops the connection's reader and writer.
     pub(crate) stop: CancellationToken,
-    /// Notified for each pong.
+    /// Notified whenever the peer answers a ping.
     pub(crate) pong: Notify,
-    /// Milliseconds of the network's clock when bytes last came in.
+    /// The time at which data were last received, in milliseconds since the network started.
     last_received: AtomicU64,
-    /// The bytes that came in, whole frames or not.
+    /// The total number of bytes received on this connection, including incomplete frames.
     pub(crate) received_bytes: AtomicU64,
-    /// Milliseconds of the network's clock when a write last ended.
+    /// The time at which the last write finished, in milliseconds since the network started.
     last_written: AtomicU64,
-    /// Milliseconds of the network's clock when the running write began or last made progress; 0 when none runs.
+    /// The time at which the current write began or last made progress, in milliseconds since the network started. It
+    /// is 0 while nothing is being written.
     writing_since: AtomicU64,
 }
 
@@ -104,12 +110,12 @@ impl Connection {
         }
     }
 
-    /// The certificates that the peer showed last.
+    /// Returns the peer's most recently accepted certificates and the identity in them.
     pub(crate) fn peer(&self) -> Arc<VerifiedPeer> {
         self.peer.load_full()
     }
 
-    /// Ends it; `why` is for the log.
+    /// Closes the connection and logs `why`, unless it is already closed.
     pub(crate) fn close(&self, why: &str) {
         if !self.stop.is_cancelled() {
             let node_id = self.node_id.short();
@@ -132,7 +138,8 @@ impl Connection {
             0 => Duration::ZERO,
             since => Duration::from_millis(now.saturating_sub(since)),
         };
-        // The ping of a peer that sends a long frame waits behind that frame, so the receiver must show life unasked.
+        // A peer that is sending a large frame cannot get a ping through, so this node also pings whenever it has not
+        // written for a while.
         let unwritten = Duration::from_millis(now.saturating_sub(self.last_written.load(Ordering::Relaxed)));
         if silent > idle {
             self.close("the peer is silent");
@@ -143,7 +150,7 @@ impl Connection {
         }
     }
 
-    /// Whether the peer answers within `timeout`. A connection that does not is closed.
+    /// Pings the peer and returns whether it answers within `timeout`. The connection is closed if it does not.
     pub(crate) async fn probe(&self, timeout: Duration) -> bool {
         let answered = self.pong.notified();
         tokio::pin!(answered);
@@ -159,7 +166,8 @@ impl Connection {
         }
     }
 
-    /// Reads and writes until either side ends it. `buffer` holds what came in behind the hello.
+    /// Reads and writes frames until either side closes the connection. `buffer` holds any bytes that were already read
+    /// after the peer's hello message.
     pub(crate) async fn run<S: Stream>(&self, context: &NetworkContext, stream: S, buffer: BytesMut) {
         let (from_peer, to_peer) = tokio::io::split(stream);
         let reading = async {
@@ -209,7 +217,7 @@ impl Connection {
             }
             if buffer.len() < LONG_BYTES {
                 if permit.take().is_some() {
-                    // The rest would keep the allocation of the long frame.
+                    // Copy the remaining bytes, which would otherwise keep the large frame's allocation alive.
                     buffer = BytesMut::from(&buffer[..]);
                 }
             } else if permit.is_none() && !is_member {
@@ -227,7 +235,7 @@ impl Connection {
         }
     }
 
-    /// Takes the whole frames of the buffer, and pauses when they went over the budget.
+    /// Dispatches all complete frames in `buffer`, and then sleeps if the peer has exceeded its rate limit.
     async fn take_frames_throttled(
         &self,
         budget: &mut Budget,
@@ -306,8 +314,8 @@ impl Connection {
         Ok(())
     }
 
-    /// Adopts the peer's new certificates if they verify. Otherwise the previous ones stay in force, so that a chain
-    /// certificate that we do not trust yet closes no connection.
+    /// Adopts the peer's new certificates if they verify. Otherwise the previous ones remain in use, so that a root
+    /// certificate that this node does not trust yet does not close the connection.
     fn receive_certificates(&self, context: &NetworkContext, update: CertificateUpdate) -> Result<(), Refusal> {
         let credentials = context.credentials.load();
         let direction = context.direction(self.origin);
@@ -345,7 +353,7 @@ impl Connection {
         }
     }
 
-    /// Writes what waits, as one run of TLS records and one flush for each wake.
+    /// Writes queued frames in batches, with one flush per batch. Returns only when a write fails.
     async fn write<S: Stream>(&self, context: &NetworkContext, to_peer: &mut WriteHalf<S>) -> std::io::Error {
         let mut batch: Vec<Frame> = Vec::new();
         let mut bytes = BytesMut::new();
@@ -391,7 +399,7 @@ async fn write_batch<W: AsyncWrite + Unpin>(
     to_peer.flush().await
 }
 
-/// How a connection ends that we did not end.
+/// The reason why reading from a peer ended: the connection was lost, or the peer violated the protocol.
 enum ReadError {
     Lost(String),
     Offence(Refusal),
@@ -401,6 +409,6 @@ enum ReadError {
 struct ReadCost {
     frames: usize,
     bytes: usize,
-    /// Frames' worth of work beyond reading.
+    /// An additional charge against the rate limit for expensive messages, expressed as a number of frames.
     surcharge: usize,
 }

@@ -28,16 +28,17 @@ use crate::settings::PeerAddress;
 use crate::table::{PeerTable, find_group};
 use crate::tls::Credentials;
 
-/// Refusals remembered for `doctor`, at most.
+/// The maximum number of distinct connection refusals that are kept for `althing doctor`.
 const MAX_RECORDS: usize = 128;
 
-/// Identities whose offences are remembered, at most; only holders of a good certificate get there.
+/// The maximum number of peers whose protocol violations are remembered. Only peers with a valid certificate are
+/// recorded.
 const MAX_OFFENDERS: usize = 4_096;
 
-/// A refusal that repeats is logged again after this long.
+/// The interval at which a repeated connection refusal or genesis mismatch is logged again, in milliseconds.
 const LOG_AGAIN_MS: u64 = 60_000;
 
-/// The common state.
+/// The state that the network's listener, dialers, connections and handle share.
 #[derive(Debug)]
 pub(crate) struct NetworkContext {
     pub(crate) config: Config,
@@ -89,12 +90,12 @@ impl NetworkContext {
         }
     }
 
-    /// Time since the network began; never goes back.
+    /// Returns the monotonic time since the network started.
     pub(crate) fn now(&self) -> Duration {
         self.started.elapsed()
     }
 
-    /// The same in milliseconds.
+    /// Returns the monotonic time since the network started, in milliseconds.
     pub(crate) fn now_ms(&self) -> u64 {
         u64::try_from(self.now().as_millis()).unwrap_or(u64::MAX)
     }
@@ -103,7 +104,7 @@ impl NetworkContext {
         self.connections.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// Our hello on a lane, saying that we serve `groups`.
+    /// Builds this node's hello message for a new connection on `lane`, announcing `groups`.
     pub(crate) fn hello(&self, lane: Lane, credentials: &Credentials, groups: &[ServedGroup]) -> Hello {
         Hello {
             protocols: self.config.protocols.clone(),
@@ -116,14 +117,15 @@ impl NetworkContext {
         }
     }
 
-    /// Sends our certificates and trust hash to every peer, after a reload.
+    /// Sends this node's certificates and the hash of its trusted roots to every peer, after a reload.
     pub(crate) fn broadcast_certificates(&self, credentials: &Credentials) {
         for connection in self.table.connections() {
             self.send_certificates(&connection, credentials);
         }
     }
 
-    /// Uses both lanes: each connection keeps its own copy of the certificates.
+    /// Sends this node's current certificates to one peer. Both connections are used, because each keeps its own copy
+    /// of the certificates.
     pub(crate) fn send_certificates_to_peer(&self, node_id: &NodeId, credentials: &Credentials) {
         for connection in Lane::ALL
             .into_iter()
@@ -133,7 +135,8 @@ impl NetworkContext {
         }
     }
 
-    /// Only logs a warning if they exceed a control frame.
+    /// Sends this node's current certificates over one connection. If they do not fit into a control frame, a warning
+    /// is logged instead.
     pub(crate) fn send_certificates(&self, connection: &Connection, credentials: &Credentials) {
         match CertificateUpdate::of(credentials).encode() {
             Some(payload) => connection.queue.push_control(control::CERTIFICATE_UPDATE, payload),
@@ -145,7 +148,7 @@ impl NetworkContext {
         }
     }
 
-    /// Announces our groups, on the consensus lane only.
+    /// Sends the list of this node's groups if `connection` is a consensus connection, and otherwise does nothing.
     pub(crate) fn announce(&self, connection: &Connection) {
         if connection.lane == Lane::Consensus {
             connection
@@ -154,7 +157,8 @@ impl NetworkContext {
         }
     }
 
-    /// Counts and logs announced groups that are ours by number and not by genesis.
+    /// Counts and logs each group that a peer announces with the same number as a local group but a different genesis
+    /// hash.
     pub(crate) fn report_genesis_mismatch(&self, node_id: &NodeId, announced: &[ServedGroup]) {
         for own in self.groups.load().iter() {
             match find_group(announced, own.group) {
@@ -173,7 +177,8 @@ impl NetworkContext {
         }
     }
 
-    /// Once a minute: a peer announces as often as it likes.
+    /// Returns whether to log a genesis mismatch now. Each peer and group is logged once a minute, because a peer can
+    /// repeat its announcement at will.
     fn should_log_mismatch(&self, peer: NodeId, group: GroupId) -> bool {
         let minute = unix_ms() / LOG_AGAIN_MS;
         let mut logged = self.logged_mismatches.lock();
@@ -189,7 +194,8 @@ impl NetworkContext {
         }
     }
 
-    /// Counts, remembers and (at times) logs that a peer is refused.
+    /// Records that this node refused a peer: in the metrics, in the list of recent refusals and, with a rate limit, in
+    /// the log.
     pub(crate) fn refuse(&self, refusal: &Refusal, address: IpAddr, direction: Direction) {
         self.metrics.refused(refusal.reason);
         if self.record_refusal(refusal, address, direction, false) {
@@ -198,14 +204,15 @@ impl NetworkContext {
         }
     }
 
-    /// Remembers and (at times) logs that a peer does not let us in.
+    /// Records that a peer refused this node: in the list of recent refusals and, with a rate limit, in the log.
     pub(crate) fn refused_by_peer(&self, refusal: &Refusal, address: IpAddr) {
         if self.record_refusal(refusal, address, Direction::Outbound, true) {
             tracing::warn!(%address, reason = %refusal.reason, detail = refusal.detail, event = "refused_by_peer", "refused by a peer");
         }
     }
 
-    /// Returns whether the refusal is new or has not been logged for long.
+    /// Adds a connection refusal to the list of recent ones. Returns whether to log it, which is the case if it is new
+    /// or the first repetition in this minute.
     fn record_refusal(&self, refusal: &Refusal, address: IpAddr, direction: Direction, by_peer: bool) -> bool {
         let now = unix_ms();
         let same = |record: &&mut RefusalRecord| {
@@ -215,7 +222,7 @@ impl NetworkContext {
         };
         let mut records = self.records.lock();
         if let Some(record) = records.iter_mut().find(same) {
-            // Logged at the first, and then whenever a repetition falls into another minute.
+            // A repetition is logged only if it falls into a different minute than the previous one.
             let again = now / LOG_AGAIN_MS != record.last_unix_ms / LOG_AGAIN_MS;
             record.count += 1;
             record.last_unix_ms = now;
@@ -250,7 +257,7 @@ impl NetworkContext {
         records
     }
 
-    /// Counts a malformed frame against its sender, which stays out for a while.
+    /// Records a protocol violation by a peer, which bans it temporarily.
     pub(crate) fn record_offence(&self, node_id: NodeId) {
         let now = self.now();
         let mut offenders = self.offenders.lock();
@@ -263,7 +270,7 @@ impl NetworkContext {
         }
     }
 
-    /// How long an identity stays out for what it sent.
+    /// Returns the remaining duration of a peer's ban, or zero if it is not banned.
     pub(crate) fn penalty(&self, node_id: &NodeId) -> Duration {
         let offenders = self.offenders.lock();
         offenders
@@ -271,7 +278,7 @@ impl NetworkContext {
             .map_or(Duration::ZERO, |offences| offences.remaining(self.now()))
     }
 
-    /// Gives every live connection to `keep`, and closes those it refuses.
+    /// Closes every connection for which `keep` returns an error, and returns the affected peers.
     pub(crate) fn close_refused(&self, keep: impl Fn(&Connection) -> Result<(), Refusal>) -> Vec<NodeId> {
         let mut closed = Vec::new();
         for connection in self.table.connections() {
@@ -292,7 +299,7 @@ impl NetworkContext {
     }
 }
 
-/// Milliseconds since 1970.
+/// Returns the wall-clock time in milliseconds since the Unix epoch.
 pub(crate) fn unix_ms() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)

@@ -1,4 +1,7 @@
-//! Keeps both lanes to one configured address up: resolves its name on every dial, tries every address, backs off.
+//! Keeps both connections (consensus and bulk) to one configured peer open.
+//!
+//! Each attempt resolves the peer's host name again and tries its addresses in turn. Failures are retried with
+//! exponential back-off.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -15,17 +18,18 @@ use crate::refusal::{Direction, Refusal, RefusalReason};
 use crate::settings::PeerAddress;
 use crate::tls::HandshakeFailure;
 
-/// Addresses tried of one name, at most.
+/// The maximum number of resolved IP addresses that are tried for one host name.
 const MAX_ADDRESSES: usize = 16;
 
-/// A connection that lived this long ends the back-off; one that is lost sooner goes on with it.
+/// How long a peer must have stayed connected for the redial back-off to be reset.
 const STABLE: Duration = Duration::from_secs(5);
 
-/// How long an address that is our own is left alone: names may move.
+/// How long to wait before redialling an address that turned out to be this node's own. It is retried because the host
+/// name may later point elsewhere.
 const OWN_ADDRESS_PAUSE: Duration = Duration::from_secs(300);
 
-/// The pauses between dials: doubling from `min` to `max`, each at random between half and all of it, so that nodes
-/// that lost each other at once do not meet again at once.
+/// Exponential back-off between dials, doubling from `min` to `max`. Each pause is randomly shortened by up to half, so
+/// that two nodes that lose their connection do not redial simultaneously.
 #[derive(Debug)]
 struct Backoff {
     min: Duration,
@@ -49,7 +53,7 @@ impl Backoff {
     }
 }
 
-/// A peer that cannot be reached is logged after a grace period, and then once a minute.
+/// Limits the logging of failed dials: an unreachable peer is logged after a grace period, and then once a minute.
 #[derive(Debug, Default)]
 struct DialFailures {
     since: Option<Instant>,
@@ -57,11 +61,11 @@ struct DialFailures {
 }
 
 impl DialFailures {
-    /// Peers that start together do not answer each other at first.
+    /// How long dials may fail before the first warning. Nodes that start together cannot reach each other at first.
     const GRACE_PERIOD: Duration = Duration::from_secs(10);
     const PAUSE: Duration = Duration::from_secs(60);
 
-    /// Whether a dial that failed now is logged.
+    /// Records a failed dial, and returns whether it should be logged.
     fn is_due(&mut self, now: Instant) -> bool {
         let since = *self.since.get_or_insert(now);
         let is_due = match self.logged_at {
@@ -75,14 +79,14 @@ impl DialFailures {
     }
 }
 
-/// The result of one round of dialling.
+/// The result of trying the addresses of one configured peer.
 enum DialRound {
     Known(NodeId),
     OwnAddress,
     Failed(String),
 }
 
-/// Dials until `stop`.
+/// Connects to `peer`, and reconnects whenever necessary, until `stop` is cancelled.
 pub(crate) async fn run(context: Arc<NetworkContext>, peer: PeerAddress, stop: CancellationToken) {
     tokio::select! {
         () = stop.cancelled() => {}
@@ -96,7 +100,8 @@ async fn keep_connected(context: &Arc<NetworkContext>, peer: &PeerAddress) {
     let mut backoff = Backoff::new(timing.redial_min, timing.redial_max);
     let mut known = peer.node_id;
     let mut up_since: Option<Instant> = None;
-    // Dials since the last pause: one for each lane, so that a peer that hangs up at once is not dialled in a circle.
+    // Dials since the last pause. Only one per lane is allowed, so that a peer that hangs up at once does not cause a
+    // busy loop.
     let mut dials = 0;
     let mut unreached = DialFailures::default();
     let mut changes = context.table.changes();
@@ -117,7 +122,7 @@ async fn keep_connected(context: &Arc<NetworkContext>, peer: &PeerAddress) {
                 backoff.reset();
             }
             dials = 0;
-            // Both ends lose a connection at the same moment; apart in time they seldom dial at the same moment.
+            // Both ends lose a connection at the same moment. The random pause makes simultaneous dials unlikely.
             tokio::time::sleep(backoff.pause()).await;
             continue;
         }
@@ -141,7 +146,8 @@ async fn keep_connected(context: &Arc<NetworkContext>, peer: &PeerAddress) {
     }
 }
 
-/// The first lane to this peer that is down; to an unknown one the first of all.
+/// Returns the next lane to dial, or `None` if both are connected. If the peer's nodeID is not known yet, this is the
+/// consensus lane.
 fn missing_lane(context: &NetworkContext, known: Option<NodeId>) -> Option<Lane> {
     let Some(node_id) = known else {
         return Some(Lane::Consensus);
@@ -183,7 +189,8 @@ async fn resolve(name: &str, timeout: Duration) -> std::io::Result<Vec<SocketAdd
     resolved.take(MAX_ADDRESSES).map(check_address).collect()
 }
 
-/// A partner chooses its address, and clouds serve the credentials of a machine at link-local ones.
+/// Rejects link-local and cloud metadata addresses. Other agencies choose their nodes' addresses, and cloud providers
+/// serve a machine's credentials at such addresses.
 fn check_address(address: SocketAddr) -> std::io::Result<SocketAddr> {
     match address.ip().to_canonical() {
         std::net::IpAddr::V4(ip) if ip.is_link_local() => Err(std::io::Error::other(format!(
@@ -200,7 +207,7 @@ fn is_own_address(context: &NetworkContext, refusal: &Refusal) -> bool {
     refusal.reason == RefusalReason::IdentityMismatch && refusal.node_id == Some(context.own)
 }
 
-/// Counts a failure, and returns its reason.
+/// Records a failed dial in the metrics and returns a description of the failure.
 fn report(context: &NetworkContext, address: SocketAddr, failure: HandshakeFailure) -> String {
     match failure {
         HandshakeFailure::Refused(refusal) => {

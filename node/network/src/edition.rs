@@ -1,4 +1,5 @@
-//! The edition-specific parts of the network, as values, so that no other module branches on the edition.
+//! The TLS algorithms of each cryptographic *edition*: standard, or the Chinese SM algorithms. They are passed around
+//! as a value, so that no other module branches on the edition.
 
 use std::fmt;
 use std::sync::Arc;
@@ -17,18 +18,19 @@ type VerifyHandshake = fn(
     &WebPkiSupportedAlgorithms,
 ) -> Result<HandshakeSignatureValid, Error>;
 
-/// The TLS parameters and certificate algorithms of an edition.
+/// The TLS parameters and certificate algorithms of one cryptographic edition, standard or SM.
 #[derive(Clone)]
 pub struct TlsEdition {
-    /// Suites, groups, signatures and private keys of TLS; which signatures of certificates count.
+    /// The rustls provider, which supplies the cipher suites, key exchange groups, signature algorithms and loading of
+    /// private keys.
     pub(crate) provider: Arc<CryptoProvider>,
-    /// The curve of keys that are nodeIDs.
+    /// The elliptic curve that node keys must use.
     pub(crate) curve: Curve,
     pub(crate) verify_handshake: VerifyHandshake,
 }
 
 impl TlsEdition {
-    /// The standard edition: ordinary TLS 1.3, P-256 nodes.
+    /// Returns the standard edition: ordinary TLS 1.3, with P-256 node keys.
     #[expect(deprecated, reason = "ring stays the provider of our connections")]
     pub fn standard() -> Self {
         Self {
@@ -38,24 +40,25 @@ impl TlsEdition {
         }
     }
 
-    /// The SM edition: TLS 1.3 of RFC 8998, SM2 nodes.
+    /// Returns the SM edition: TLS 1.3 with the Chinese algorithms of RFC 8998, with SM2 node keys.
     pub fn sm() -> Self {
         Self {
             provider: Arc::new(althing_sm_tls::provider()),
             curve: Curve::Sm2,
-            // It accepts both names that certificates of the field have for a key, of which the provider's algorithms have one.
+            // Certificates use two different algorithm identifiers for SM2 keys. This function accepts both, whereas
+            // the provider accepts only one.
             verify_handshake: |message, certificate, signature, _| {
                 althing_sm_tls::verify_tls13_signature(message, certificate, signature)
             },
         }
     }
 
-    /// The curve of keys that are nodeIDs.
+    /// Returns the elliptic curve that node keys must use.
     pub const fn curve(&self) -> Curve {
         self.curve
     }
 
-    /// The signatures that count in certificates and handshakes.
+    /// Returns the signature algorithms that are accepted in certificates and handshakes.
     pub(crate) fn algorithms(&self) -> &WebPkiSupportedAlgorithms {
         &self.provider.signature_verification_algorithms
     }

@@ -1,54 +1,58 @@
-//! Frames on a connection.
+//! Encodes and decodes *frames*, the length-prefixed messages on a peer connection. Each has this layout:
 //!
 //! | bytes | field |
 //! | --- | --- |
 //! | 4 | length of what follows, big-endian |
 //! | 1 | version of this layout, [`VERSION`] |
-//! | 4 | group, 0 for the network's own frames |
-//! | 2 | module |
-//! | 4 | sequence |
+//! | 4 | group, or 0 for frames that belong to no group |
+//! | 2 | module: the receiving component, or the message type in group 0 |
+//! | 4 | sequence number |
 //! | … | payload |
 
 use bytes::{Buf as _, Bytes, BytesMut};
 
-/// The version of the layout.
+/// The version of the frame format, which every frame header carries.
 pub(crate) const VERSION: u8 = 1;
 
-/// The bytes before a payload, length included.
+/// The size of a frame header in bytes, including the length field.
 pub(crate) const HEADER_BYTES: usize = 15;
 
-/// The group number of the network's own frames.
+/// The group number that marks control frames and other frames that belong to no group.
 pub(crate) const CONTROL_GROUP: u32 = 0;
 
-/// The longest payload of the network's own frames, bytes: a hello with every group fits.
+/// The maximum payload of a control frame in bytes. It is enough for a hello message with the maximum number of groups.
 pub(crate) const CONTROL_PAYLOAD_BYTES: usize = 64 << 10;
 
-/// The longest payload about bundles: one of 128 KiB, with its number and signature.
+/// The maximum payload of a frame that carries an agency's bundle (its signed public data): 128 KiB, plus room for the
+/// sequence number and signature.
 pub(crate) const BUNDLE_PAYLOAD_BYTES: usize = 129 << 10;
 
 /// Payloads shorter than this are copied out of the read buffer: a slice of it would keep the whole buffer alive.
 const COPY_BELOW_BYTES: usize = 4 << 10;
 
-/// The modules of the network's own frames.
+/// The message types of frames that belong to no group, which are sent in the header's module field.
 pub(crate) mod control {
     /// The first frame in each direction: the sender's identity, lane and groups.
     pub(crate) const HELLO: u16 = 1;
-    /// Instead of the answering hello: the reason why not.
+    /// A frame that is sent in place of the answering hello to refuse a connection. It carries the reason.
     pub(crate) const REFUSE: u16 = 2;
     /// Requests a pong.
     pub(crate) const PING: u16 = 3;
     /// The reply to a ping.
     pub(crate) const PONG: u16 = 4;
-    /// The groups that the sender serves from now on.
+    /// A frame that announces the new list of groups that the sender runs.
     pub(crate) const GROUPS: u16 = 5;
-    /// The sender's current certificates and trust hash.
+    /// A frame with the sender's current certificates and the hash of its trusted roots.
     pub(crate) const CERTIFICATE_UPDATE: u16 = 6;
-    /// Messages between applications, which belong to no group. The network only carries them, on the bulk lane.
+    /// A message between client applications (FISCO's AMOP), which belongs to no group. The network carries it on the
+    /// bulk lane without interpreting it.
     pub(crate) const AMOP: u16 = 7;
-    /// The agencies' bundles, which the network carries in the same way.
+    /// A message for exchanging the agencies' bundles (their signed public data). The network carries it on the bulk
+    /// lane without interpreting it.
     pub(crate) const BUNDLES: u16 = 8;
 }
 
+/// One message on a peer connection, addressed to a module of a group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Frame {
     pub(crate) group: u32,
@@ -58,7 +62,7 @@ pub(crate) struct Frame {
 }
 
 impl Frame {
-    /// One of the network's own frames.
+    /// Creates a control frame, which belongs to no group. `module` is one of the message types in `control`.
     pub(crate) const fn control(module: u16, payload: Bytes) -> Self {
         Self {
             group: CONTROL_GROUP,
@@ -68,12 +72,13 @@ impl Frame {
         }
     }
 
-    /// Its length on the wire.
+    /// Returns the frame's encoded size in bytes, including its header.
     pub(crate) const fn wire_bytes(&self) -> usize {
         HEADER_BYTES + self.payload.len()
     }
 
-    /// The bytes before the payload. Payloads are bounded far below 4 GiB when they are queued.
+    /// Encodes the frame's header. The length fits into 32 bits, because payloads are limited to far less than 4 GiB
+    /// when they are queued.
     pub(crate) fn header(&self) -> [u8; HEADER_BYTES] {
         let mut header = [0; HEADER_BYTES];
         let length = u32::try_from(self.wire_bytes() - 4).unwrap_or(u32::MAX);
@@ -90,7 +95,7 @@ impl Frame {
     }
 }
 
-/// Bytes that are no frame of this protocol: the connection cannot be read any further.
+/// An invalid frame header. The connection cannot be read any further after it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum FrameError {
     #[error("a frame of {found} bytes after its length, at least {} are a header", HEADER_BYTES - 4)]
@@ -106,8 +111,10 @@ pub(crate) enum FrameError {
     },
 }
 
-/// Takes the first frame off `buffer` when it is there as a whole. The limit of its module is checked as soon as its
-/// header is there, before anything is set aside for it.
+/// Removes and returns the first frame in `buffer`, or returns `None` if it is still incomplete.
+///
+/// `payload_limit` gives the maximum payload for a group and module. It is checked as soon as the header has arrived,
+/// before any memory is allocated for the payload.
 pub(crate) fn take_frame(
     buffer: &mut BytesMut,
     payload_limit: impl FnOnce(u32, u16) -> usize,

@@ -1,4 +1,4 @@
-//! The decoders of bytes from peers, for the fuzzer (`fuzz/`) alone.
+//! Entry points through which the fuzz targets in `fuzz/` reach the private decoders of peer messages.
 
 use bytes::{Bytes, BytesMut};
 
@@ -6,7 +6,7 @@ use crate::certificate_update::CertificateUpdate;
 use crate::frame::take_frame;
 use crate::hello::{Hello, decode_groups, decode_refusal};
 
-/// Frames, one after the other.
+/// Fuzzes the frame decoder by reading consecutive frames from `data`.
 pub fn frame(data: &[u8]) {
     let mut buffer = BytesMut::from(data);
     while let Ok(Some(_)) = take_frame(&mut buffer, |_, _| 1 << 16) {}

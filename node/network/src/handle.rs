@@ -1,4 +1,5 @@
-//! The network as its caller holds it.
+//! The public interface of the network: starting and stopping it, sending and receiving frames, inspecting peers and
+//! reloading the settings.
 
 use std::collections::{BTreeSet, HashMap};
 use std::net::SocketAddr;
@@ -35,13 +36,13 @@ use crate::{dialer, listener};
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum StartError {
-    /// A certificate, key or chain certificate cannot be used.
+    /// The node's certificate, its private key or a root certificate is unusable.
     #[error(transparent)]
     Settings(#[from] SettingsError),
-    /// The address to listen at cannot be had.
+    /// The listen address cannot be bound.
     #[error("cannot listen for peers at {address}: {source}; {advice}")]
     Listen {
-        /// The configured address.
+        /// The configured listen address that could not be bound.
         address: SocketAddr,
         source: std::io::Error,
         /// A suggested remedy.
@@ -50,27 +51,32 @@ pub enum StartError {
     /// The software version is too long to be sent to peers.
     #[error("the software version {found:?} is longer than {MAX_SOFTWARE_BYTES} bytes")]
     Software {
-        /// The version.
+        /// The software version string that is too long.
         found: String,
     },
 }
 
-/// The immediate effects of a reload.
+/// The immediate effects of reloading the network's settings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReloadOutcome {
-    /// Our certificate now.
+    /// This node's identity according to the newly loaded certificate.
     pub identity: PeerIdentity,
-    /// Peers whose live connections were closed because they are refused now.
+    /// The peers that were disconnected because the new settings refuse them.
     pub closed: Vec<NodeId>,
 }
 
-/// The start of the network.
+/// The entry point for starting the peer-to-peer network, with `Network::start`.
 #[derive(Debug)]
 pub struct Network;
 
 impl Network {
-    /// Checks the settings, listens, and begins to dial. Has to be called within a Tokio runtime; metrics go into
-    /// `registry` with names that begin with `althing_network_`.
+    /// Validates the settings, starts to listen for peers and begins to dial the configured ones. It must be called
+    /// within a Tokio runtime. Metrics are added to `registry` with the prefix `althing_network_`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the certificates or the key are unusable, the listen address cannot be bound, or the software version
+    /// is too long.
     pub async fn start(
         config: Config,
         settings: Settings,
@@ -119,7 +125,7 @@ const fn advice(kind: std::io::ErrorKind) -> &'static str {
     }
 }
 
-/// Checks the liveness of all connections: one task, however many peers.
+/// Periodically pings quiet connections and closes unresponsive ones. A single task does this for all peers.
 async fn monitor_connections(context: Arc<NetworkContext>) {
     let timing = &context.config.timing;
     // Leave a peer enough time to answer a heartbeat.
@@ -138,8 +144,8 @@ async fn monitor_connections(context: Arc<NetworkContext>) {
     }
 }
 
-/// A running network. Clones are the same network. Every method but [`shutdown`](Self::shutdown) returns at once and
-/// may be called from any thread.
+/// A handle to a running network. Clones refer to the same network. Every method except [`shutdown`](Self::shutdown)
+/// returns without waiting for a peer, and may be called from any thread.
 #[derive(Debug, Clone)]
 pub struct NetworkHandle {
     context: Arc<NetworkContext>,
@@ -149,28 +155,28 @@ pub struct NetworkHandle {
 }
 
 impl NetworkHandle {
-    /// Our nodeID; it stays for as long as the network runs.
+    /// Returns this node's nodeID, which never changes while the network runs.
     pub fn node_id(&self) -> NodeId {
         self.context.own
     }
 
-    /// The identity in this node's certificate.
+    /// Returns the identity in this node's current certificate.
     pub fn identity(&self) -> PeerIdentity {
         self.context.credentials.load().identity.clone()
     }
 
-    /// SHA-256 of the chain certificates we trust.
+    /// Returns the SHA-256 hash of the root certificates that this node trusts.
     pub fn trust_hash(&self) -> [u8; 32] {
         *self.context.credentials.load().trust.hash()
     }
 
-    /// The address peers are accepted at, with the port that was taken if 0 was configured.
+    /// Returns the address on which the node listens for peers, with the actual port if port 0 was configured.
     pub fn local_address(&self) -> SocketAddr {
         self.context.local
     }
 
-    /// Opens the inbox of a module of a group. Frames that the module is too slow for are dropped and counted; registering again
-    /// replaces the inbox.
+    /// Returns an inbox that receives the frames addressed to `module` of `group`, replacing any earlier one. If the
+    /// inbox is read too slowly, frames are dropped and counted.
     pub fn register(&self, group: GroupId, module: u16, listener: impl Listener) -> Inbox {
         self.context.routes.register(group, module, Arc::new(listener))
     }
@@ -182,7 +188,8 @@ impl NetworkHandle {
             .open(CONTROL_GROUP, control::AMOP, Arc::new(listener))
     }
 
-    /// Queues such a message to one peer. It is written to the bulk lane when no frame of a group waits there.
+    /// Queues a message between applications (AMOP) for one peer. It is sent on the bulk lane when no frame of a group
+    /// is waiting there.
     pub fn send_amop(&self, peer: &NodeId, payload: Bytes) -> SendOutcome {
         if payload.len() > self.context.config.limits.payload_bytes_of(control::AMOP) {
             return SendOutcome::TooLong;
@@ -197,14 +204,15 @@ impl NetworkHandle {
         })
     }
 
-    /// Opens the inbox for the agencies' bundles.
+    /// Opens the inbox for the messages with which nodes exchange the agencies' bundles (their signed public data).
     pub fn register_bundles(&self, listener: impl Listener) -> Inbox {
         self.context
             .routes
             .open(CONTROL_GROUP, control::BUNDLES, Arc::new(listener))
     }
 
-    /// Queues a message about bundles like one of applications, but under no bandwidth limit: the sender paces them itself.
+    /// Queues a message about the agencies' bundles (their signed public data) for one peer, with the lowest priority.
+    /// No bandwidth limit applies, because the caller paces these messages itself.
     pub fn send_bundles(&self, peer: &NodeId, payload: Bytes) -> SendOutcome {
         let frame = crate::frame::Frame::control(control::BUNDLES, payload);
         let connection = self.context.table.connection(peer, Lane::Bulk);
@@ -213,20 +221,26 @@ impl NetworkHandle {
         })
     }
 
-    /// The key of an agency certificate in PEM that this node's trust and blacklist accept now, or the reason why they do not.
+    /// Verifies an agency's PEM certificate against the current root certificates and blacklist, and returns its public
+    /// key.
+    ///
+    /// # Errors
+    ///
+    /// Returns the reason if the certificate is not a valid CA certificate directly below a trusted root, or is
+    /// blacklisted.
     pub fn verify_agency(&self, pem: &str) -> Result<NodeId, String> {
         let credentials = self.context.credentials.load();
         crate::agency::verify_agency(pem, &credentials.trust, &credentials.lists.blacklist, unix_ms() / 1_000)
     }
 
-    /// The identity of a peer whose bulk lane is up.
+    /// Returns the verified identity of a peer, or `None` if it is not connected on the bulk lane.
     pub fn identity_of(&self, peer: &NodeId) -> Option<PeerIdentity> {
         let connection = self.context.table.connection(peer, Lane::Bulk)?;
         Some(connection.peer().identity.clone())
     }
 
-    /// Sets the members of a group, and which of them seal; no members when this node leaves it. In a full table, sealers evict observers,
-    /// and both evict other peers.
+    /// Sets the members and sealers of a group, which have priority when the peer limit is reached: sealers evict
+    /// observers, and both evict other peers. Pass no members when this node leaves the group.
     pub fn set_members(&self, group: GroupId, members: &BTreeSet<NodeId>, sealers: &SealerSet) {
         self.context.table.set_members(group, members, sealers);
     }
@@ -261,8 +275,10 @@ impl NetworkHandle {
         }
     }
 
-    /// Queues a frame to every peer that serves `group` with our genesis hash and is a recipient; the payload is shared, not copied. A
-    /// group we do not serve ourselves, or a payload over its module's limit, is not sent.
+    /// Queues a frame for every peer that `is_recipient` selects and that runs `group` with the same genesis hash as
+    /// this node. The payload is shared, not copied.
+    ///
+    /// Nothing is sent if this node does not run the group or the payload exceeds its module's limit.
     pub fn broadcast(
         &self,
         group: GroupId,
@@ -291,7 +307,8 @@ impl NetworkHandle {
         outcome
     }
 
-    /// A payload over the limit is a fault of its module. No retry mends it, so it must not pass in silence.
+    /// Returns whether an outgoing payload exceeds its module's size limit. That is a bug in the caller which no retry
+    /// can fix, so it is counted, and logged the first time.
     fn refuses_length(&self, group: GroupId, module: u16, payload: &Bytes) -> bool {
         let bytes = payload.len();
         let accepted = self.context.config.limits.payload_bytes_of(module);
@@ -315,19 +332,20 @@ impl NetworkHandle {
         pushed.outcome
     }
 
-    /// The bytes that have come from a peer over its present connection of this lane, including those of an unfinished frame.
+    /// Returns the number of bytes received over the current connection to `peer` on `lane`, including an incomplete
+    /// frame, or 0 without a connection.
     pub fn received_bytes(&self, peer: &NodeId, lane: Lane) -> u64 {
         let connection = self.context.table.connection(peer, lane);
         connection.map_or(0, |connection| connection.received_bytes.load(Ordering::Relaxed))
     }
 
-    /// The bytes that wait in the queue to a peer.
+    /// Returns the size in bytes of the groups' frames that wait to be sent to `peer` on `lane`.
     pub fn queued_bytes(&self, peer: &NodeId, lane: Lane) -> usize {
         let connection = self.context.table.connection(peer, lane);
         connection.map_or(0, |connection| connection.queue.bytes())
     }
 
-    /// Sets the outgoing bandwidth of a group that starts.
+    /// Sets a group's limit on outgoing bandwidth when the group starts. `None` means no limit.
     pub fn set_bandwidth(&self, group: GroupId, bytes_per_second: Option<u64>) {
         let context = &self.context;
         context
@@ -336,17 +354,18 @@ impl NetworkHandle {
             .set_group(group.get(), bytes_per_second, context.now());
     }
 
-    /// How long until the node and this group are within their outgoing bandwidth again. AMOP does not count.
+    /// Returns how long it will take until both the node and this group are within their outgoing bandwidth limits
+    /// again. Application (AMOP) messages are not counted.
     pub fn bandwidth_debt(&self, group: GroupId) -> Duration {
         self.context.outgoing.lock().debt(group.get(), self.context.now())
     }
 
-    /// Every peer with a live connection, by nodeID.
+    /// Returns all peers with at least one open connection, sorted by nodeID.
     pub fn peers(&self) -> Vec<PeerInfo> {
         self.context.table.infos()
     }
 
-    /// The peers with both lanes up that serve `group` with our genesis hash, by nodeID.
+    /// Returns the fully connected peers that run `group` with the same genesis hash as this node, sorted by nodeID.
     pub fn peers_of(&self, group: GroupId) -> Vec<NodeId> {
         let groups = self.context.groups.load();
         find_group(&groups, group)
@@ -359,30 +378,31 @@ impl NetworkHandle {
         self.context.table.events()
     }
 
-    /// The latest refusals of either side, newest first.
+    /// Returns the recent connection refusals, both by this node and by its peers, newest first.
     pub fn refusals(&self) -> Vec<RefusalRecord> {
         self.context.records()
     }
 
-    /// The addresses of the configured peers, connected or not, ascending.
+    /// Returns the addresses of all configured peers, whether or not they are connected.
     pub fn configured_peers(&self) -> BTreeSet<String> {
         self.dialers.lock().keys().map(|peer| peer.address.clone()).collect()
     }
 
-    /// The configured peers whose dials have failed for ten seconds or more, by address, each with the last reason.
+    /// Returns the configured peers that have been unreachable for at least ten seconds, each with the latest error,
+    /// sorted by address.
     pub fn unreached(&self) -> Vec<(PeerAddress, String)> {
         let mut peers: Vec<_> = self.context.unreached.lock().clone().into_iter().collect();
         peers.sort_by(|(one, _), (other, _)| one.address.cmp(&other.address));
         peers
     }
 
-    /// How many peers were refused for a reason.
+    /// Returns how many times this node has refused a peer for `reason`.
     pub fn refused(&self, reason: RefusalReason) -> u64 {
         self.context.metrics.refused_count(reason)
     }
 
-    /// Cuts off a peer whose frames a module found to be what no honest node sends; it stays out for a while, longer
-    /// each time.
+    /// Disconnects and temporarily bans a peer that sent a message which no honest node sends. Repeated offences
+    /// lengthen the ban.
     pub fn punish(&self, peer: &NodeId) {
         self.context.record_offence(*peer);
         for lane in Lane::ALL {
@@ -392,12 +412,16 @@ impl NetworkHandle {
         }
     }
 
-    /// Uses other settings from now on: new handshakes and live peers are shown the new certificate, live connections of
-    /// peers that the new lists or chain certificates refuse are closed at once, peers no longer listed are not dialled
-    /// again. Settings that cannot be used change nothing.
+    /// Applies new settings without a restart. Connected peers are sent the new certificate, peers that the new lists
+    /// or root certificates refuse are disconnected at once, and peers that are no longer configured are not dialled
+    /// again.
     ///
-    /// A live peer whose certificate has merely run out since it was shown stays until it reconnects: cutting it here would
-    /// make a reload cost a quorum that a forgotten renewal has not yet cost.
+    /// A peer whose certificate has merely expired since it was presented stays connected. Otherwise a reload could
+    /// turn a forgotten renewal into a loss of quorum.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the settings are unusable, in which case nothing changes.
     pub fn reload(&self, settings: Settings) -> Result<ReloadOutcome, SettingsError> {
         let reloading = self.reloading.lock();
         let time = unix_ms() / 1_000;
@@ -417,7 +441,8 @@ impl NetworkHandle {
         })
     }
 
-    /// Dials exactly `peers`: dialers of the same address go on, others end.
+    /// Starts and stops dialer tasks so that exactly `peers` are dialled. The dialers of unchanged entries keep
+    /// running.
     fn dial(&self, peers: Vec<PeerAddress>) {
         let mut dialers = self.dialers.lock();
         dialers.retain(|peer, stop| {

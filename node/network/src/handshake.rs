@@ -1,4 +1,9 @@
-//! From a TCP connection to an entry in the peer table: TLS, hello, admission.
+//! Turns a TCP connection into an authenticated peer connection, in three steps:
+//!
+//! 1. A mutual TLS handshake verifies both nodes' certificates.
+//! 2. The nodes exchange hello messages with their protocol versions, lane and groups. The dialling side sends first.
+//! 3. Each side admits the connection to its peer table, unless the table is full or already has such a connection. The
+//!    accepting side does this before it answers, so that it can send a refusal instead of its hello.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -22,13 +27,14 @@ use crate::tls::{self, Credentials, HandshakeFailure, VerifiedPeer, Verifier};
 /// The result of a successful dial.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum DialOutcome {
-    /// The lane to this peer is up.
+    /// A new connection to this peer was established on the requested lane.
     Connected(NodeId),
-    /// This peer answered, and its lane was up already.
+    /// This peer answered, but a connection to it on the requested lane already existed.
     AlreadyConnected(NodeId),
 }
 
-/// Our half of one handshake, as of its beginning: what changes meanwhile is applied after admission.
+/// The local state of one handshake, with the credentials and groups that applied when it began. Later changes are
+/// applied once the connection is admitted.
 struct HandshakeAttempt {
     context: Arc<NetworkContext>,
     credentials: Arc<Credentials>,
@@ -72,7 +78,9 @@ impl HandshakeAttempt {
         Ok(())
     }
 
-    /// Adds the connection to the table, probing one that occupies its slot. False if that one is alive and of the same process.
+    /// Adds the connection to the peer table. An existing connection with the same nodeID and lane may be pinged first,
+    /// and is replaced if it does not answer. If it answers, the result is `false` when it leads to the same remote
+    /// process, and an error otherwise.
     async fn admit(&self, connection: &Arc<Connection>, hello: &Hello) -> Result<bool, Refusal> {
         let node_id = connection.node_id;
         let protocol = hello.negotiate(&self.context.config.protocols)?;
@@ -101,7 +109,7 @@ impl HandshakeAttempt {
         }
     }
 
-    /// After admission: settings or groups may have changed while the handshake ran.
+    /// Applies to a newly admitted connection any change of the settings or groups that happened during its handshake.
     fn apply_reloads(&self, connection: &Connection) {
         let current = self.context.credentials.load();
         if !Arc::ptr_eq(&current, &self.credentials) {
@@ -125,7 +133,7 @@ impl HandshakeAttempt {
         Arc::new(Connection::new(&self.context, lane, peer, origin, self.address))
     }
 
-    /// Runs an admitted connection until it ends.
+    /// Spawns a task that runs an admitted connection until it ends, and then removes it from the peer table.
     fn run(&self, connection: Arc<Connection>, stream: impl Stream + 'static, buffer: BytesMut) {
         let context = Arc::clone(&self.context);
         self.context.spawn(async move {
@@ -135,7 +143,7 @@ impl HandshakeAttempt {
     }
 }
 
-/// Answers a peer that dialled us. Every refusal is counted here, on the serving side.
+/// Performs the handshake for an inbound connection, and records the refusal if this node rejects the peer.
 pub(crate) async fn accept(context: Arc<NetworkContext>, tcp: TcpStream, address: SocketAddr) {
     let attempt = HandshakeAttempt::new(&context, address, Direction::Inbound);
     let failure = match tokio::time::timeout(context.config.timing.handshake, handshake_inbound(&attempt, tcp)).await {
@@ -187,7 +195,7 @@ async fn admit_inbound<S: Stream + 'static>(
         }
         Err(refusal) => return Err(send_refusal(&mut stream, refusal).await),
     }
-    // From here on it is in the table, and only `run` removes it: do not return early.
+    // The connection is now in the table, and only `run` removes it, so do not return early.
     let sent = write_frame(&mut stream, &attempt.hello(hello.lane)).await;
     attempt.apply_reloads(&connection);
     if let Err(error) = sent {
@@ -197,7 +205,8 @@ async fn admit_inbound<S: Stream + 'static>(
     Ok(())
 }
 
-/// Dials one address of a peer for one lane. `expected` is who has to answer there, if that is known.
+/// Connects to `address` and performs the handshake for one lane. If `expected` is given, the peer must have that
+/// nodeID.
 pub(crate) async fn dial(
     context: &Arc<NetworkContext>,
     address: SocketAddr,
@@ -222,7 +231,8 @@ async fn handshake_outbound(
 ) -> Result<DialOutcome, HandshakeFailure> {
     tcp.set_nodelay(true).map_err(lost)?;
     let (config, verifier) = tls::client(&attempt.credentials, expected).map_err(lost)?;
-    // Never sent and never compared: identities are keys, and a peer may be dialled by address.
+    // rustls requires a server name, but it is never sent or compared: peers are identified by their keys, and may be
+    // dialled by IP address.
     let name = ServerName::try_from("peer.althing.dev").map_err(lost)?;
     let mut stream = TlsConnector::from(config)
         .connect(name, tcp)
@@ -277,7 +287,7 @@ fn lost(error: impl std::fmt::Display) -> HandshakeFailure {
     HandshakeFailure::Lost(error.to_string())
 }
 
-/// Reads the peer's first frame: its hello, or why it refuses us.
+/// Reads the peer's first frame, which is either its hello message or its reason for refusing the connection.
 async fn read_hello<S: Stream>(
     stream: &mut S,
     buffer: &mut BytesMut,
@@ -312,7 +322,8 @@ async fn read_hello<S: Stream>(
     }
 }
 
-/// Best effort: a failed write is ignored.
+/// Tells the peer why it is refused, shuts the stream down and returns the corresponding failure. A failed write is
+/// ignored.
 async fn send_refusal<S: Stream>(stream: &mut S, refusal: Refusal) -> HandshakeFailure {
     let frame = Frame::control(control::REFUSE, encode_refusal(&refusal));
     if write_frame(stream, &frame).await.is_ok() {

@@ -5,7 +5,7 @@
 //! | 2, 2 | the oldest and the newest peer protocol of the sender |
 //! | 1 | lane: 0 consensus, 1 bulk |
 //! | 64 | nodeID of the sender |
-//! | 8 | instance: drawn at start, so that a restarted process is told from a second connection of the same |
+//! | 8 | instance: a random number drawn at start-up, which distinguishes processes with the same nodeID |
 //! | 32 | SHA-256 of its set of chain certificates |
 //! | 1, … | software version, UTF-8 |
 //! | 2, (4 + 32)… | groups in ascending order with their genesis hashes |
@@ -18,13 +18,14 @@ use bytes::{Buf, BufMut as _, Bytes, BytesMut};
 use crate::api::{Lane, MAX_GROUPS, MAX_SOFTWARE_BYTES, ServedGroup};
 use crate::refusal::{Refusal, RefusalReason};
 
-/// The versions of everything after the hello that this release speaks (docs/operations/upgrade.md).
+/// The peer protocol versions that this release supports. A version defines all messages after the initial hello
+/// (docs/operations/upgrade.md).
 pub const PEER_PROTOCOLS: RangeInclusive<u16> = 14..=14;
 
-/// The longest text of a refusal on the wire, bytes.
+/// The maximum length, in bytes, of the explanation that is sent with a connection refusal.
 const MAX_REFUSAL_BYTES: usize = 400;
 
-/// The first frame of either side.
+/// The first message that each side sends after the TLS handshake, with its identity, protocol versions and groups.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Hello {
     pub(crate) protocols: RangeInclusive<u16>,
@@ -37,7 +38,8 @@ pub(crate) struct Hello {
 }
 
 impl Hello {
-    /// The newest peer protocol that both sides speak. Each side computes the same.
+    /// Returns the newest peer protocol version that both the sender of this hello and this node (`own`) support, or
+    /// fails if there is none. Both sides reach the same result.
     pub(crate) fn negotiate(&self, own: &RangeInclusive<u16>) -> Result<u16, Refusal> {
         let newest = *self.protocols.end().min(own.end());
         if self.protocols.contains(&newest) && own.contains(&newest) {
@@ -102,19 +104,19 @@ impl Hello {
     }
 }
 
-/// The payload of an announcement of groups.
+/// Encodes the payload of a frame that announces the groups that this node runs.
 pub(crate) fn encode_groups(groups: &[ServedGroup]) -> Bytes {
     let mut out = BytesMut::with_capacity(2 + 36 * groups.len());
     put_groups(&mut out, groups);
     out.freeze()
 }
 
-/// Reads an announcement of groups.
+/// Decodes a peer's announcement of the groups that it runs.
 pub(crate) fn decode_groups(mut bytes: Bytes) -> Result<Vec<ServedGroup>, Refusal> {
     take_groups(&mut bytes)
 }
 
-/// The payload of a refusal.
+/// Encodes a connection refusal as its reason code, followed by its explanation, which may be truncated.
 pub(crate) fn encode_refusal(refusal: &Refusal) -> Bytes {
     let mut out = BytesMut::new();
     out.put_u8(refusal.reason.code());
@@ -123,7 +125,8 @@ pub(crate) fn encode_refusal(refusal: &Refusal) -> Bytes {
     out.freeze()
 }
 
-/// Reads a refusal; whatever it holds, it is one.
+/// Decodes a peer's refusal of a connection. This never fails: an unknown reason becomes `Malformed`, and the text is
+/// sanitised.
 pub(crate) fn decode_refusal(mut bytes: Bytes) -> Refusal {
     let reason = RefusalReason::from_code(bytes.try_get_u8().unwrap_or(u8::MAX));
     let text = String::from_utf8_lossy(bytes.get(..bytes.len().min(MAX_REFUSAL_BYTES)).unwrap_or_default());

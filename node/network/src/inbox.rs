@@ -1,8 +1,10 @@
-//! Frames that wait for one module of a group, by sender. The sender that cost the module least is served next, and when there is
-//! no more room, the longest queue loses frames: a peer that sends too much delays and displaces itself.
+//! Queues received frames for one module of a group, fairly among their senders.
 //!
-//! The order is that of start-time fair queueing (Goyal, Vin and Cheng, 1996), with measured time for costs; what is dropped is
-//! that of the longest queue (Suter and others, 1998).
+//! The sender whose frames have taken the least processing time is served next. When the inbox is full, frames are
+//! dropped from the longest queue. A peer that sends too much therefore delays and loses only its own frames.
+//!
+//! The algorithms are start-time fair queueing (Goyal, Vin and Cheng, 1996), with measured time as the cost, and
+//! longest queue drop (Suter and others, 1998).
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
@@ -15,20 +17,22 @@ use crate::api::Inbound;
 
 /// The memory overhead of a queued frame.
 const FRAME_BYTES: usize = 128;
-/// How far ahead of the others a sender's costs count: a pause of the machine during its turn is not its fault.
+/// The maximum processing time that is charged to one sender beyond the other senders' level. The cap avoids penalising
+/// a sender when the machine pauses while its frame is handled.
 const AHEAD_MAX: Duration = Duration::from_millis(100);
 
-/// The frames of one module of a group. Dropping it ends the registration.
+/// The queue of received frames for one module of a group. Dropping it unregisters the module.
 #[derive(Debug)]
 pub struct Inbox(pub(crate) Arc<Mutex<FairQueue<NodeId, Inbound>>>);
 
 impl Inbox {
-    /// Whether no frame waits.
+    /// Returns whether no frame is waiting.
     pub fn is_empty(&self) -> bool {
         self.0.lock().is_empty()
     }
 
-    /// Gives the next frame to `work`, whose time is charged to the sender. False when none waits.
+    /// Passes the next frame to `work`, and charges the time that it takes to the frame's sender. Returns `false` if
+    /// the inbox is empty.
     pub fn serve(&self, work: impl FnOnce(Inbound)) -> bool {
         let Some((sender, inbound)) = self.0.lock().take() else {
             return false;
@@ -40,14 +44,15 @@ impl Inbox {
     }
 }
 
-/// One queue for each sender, with one bound on their total bytes.
+/// A fair queue that consists of one FIFO queue per sender, with a common limit on their total size.
 #[derive(Debug)]
 pub(crate) struct FairQueue<K, T> {
     queues: HashMap<K, SenderQueue<T>>,
     max_bytes: usize,
     bytes: usize,
     waiting: usize,
-    /// The cost of the last sender served, at the start of its turn.
+    /// The virtual clock of fair queueing: the processing time that had been charged to the last served sender when its
+    /// turn began. New and idle senders start from this value.
     virtual_time: Duration,
 }
 
@@ -74,8 +79,8 @@ impl<K: Copy + Eq + std::hash::Hash + Ord, T> FairQueue<K, T> {
         self.waiting == 0
     }
 
-    /// Adds an item of so many bytes and says how many were dropped for it: the oldest of the longest queue,
-    /// which may be its own.
+    /// Adds an item of size `bytes`, and returns the number of items dropped to make room. The oldest items of the
+    /// longest queue are dropped, which may be the sender's own.
     pub(crate) fn push(&mut self, sender: K, item: T, bytes: usize) -> usize {
         if !self.queues.contains_key(&sender) {
             let virtual_time = self.virtual_time;
@@ -104,7 +109,7 @@ impl<K: Copy + Eq + std::hash::Hash + Ord, T> FairQueue<K, T> {
         before - self.waiting
     }
 
-    /// The next item: the oldest of the sender with the lowest cost.
+    /// Removes the oldest item of the sender that has used the least processing time, and returns it with that sender.
     pub(crate) fn take(&mut self) -> Option<(K, T)> {
         let waiting = self.queues.iter().filter(|(_, queue)| !queue.items.is_empty());
         let (next, spent) = waiting
@@ -114,7 +119,7 @@ impl<K: Copy + Eq + std::hash::Hash + Ord, T> FairQueue<K, T> {
         self.remove_first(&next).map(|item| (next, item))
     }
 
-    /// Adds to what a sender has cost.
+    /// Charges processing time to a sender, which moves its next items back in the order.
     pub(crate) fn charge(&mut self, sender: &K, cost: Duration) {
         let most = self.virtual_time + AHEAD_MAX;
         if let Some(queue) = self.queues.get_mut(sender) {

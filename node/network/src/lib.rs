@@ -1,15 +1,40 @@
-//! The peer-to-peer network of one node. It handles certificates, lanes, groups as numbers and frames as bytes, and contains
-//! nothing of ledgers or consensus.
+//! The peer-to-peer network of a node. It keeps mutually authenticated TLS 1.3 connections to other nodes and carries
+//! messages over them, without any knowledge of ledgers or consensus.
+//!
+//! Two nodes share two connections, called *lanes*: one for consensus messages and one for bulk data, so that large
+//! transfers do not delay votes. A message travels as a *frame*, which is addressed to a *group* (one ledger) and a
+//! *module* (the receiving component, such as block sync). Every node's certificate must lead to a *chain certificate*,
+//! a root certificate of the consortium.
 //!
 //! ```text
-//! shell ──send, broadcast──▶ OutQueue (bounded) ──writer──▶ TLS 1.3 ──▶ peer      two lanes per peer,
-//! shell ◀──Inbox (fair)──── routes by group, module ◀──reader── TLS 1.3 ◀── peer  consensus and bulk
-//!              ▲ dialer (resolve, back-off), listener ── TLS ── verify_peer ── hello ── peer table
+//! connecting:  dialer, listener ──▶ handshake (tls, verify, hello) ──▶ table
+//! sending:     handle ──▶ queue ──▶ connection ──TLS──▶ peer
+//! receiving:   inbox ◀── routes ◀── connection ◀──TLS── peer
 //! ```
 //!
-//! Invariants: a peer is its key; every peer passes [`verify_peer`], and every client with a certificate
-//! [`verify_client`]; a reader never waits for a module, nor a
-//! caller for a peer; everything that grows by what a peer sends has a limit in [`Limits`].
+//! Start with `Network::start`, which returns a `NetworkHandle`.
+//!
+//! # Invariants
+//!
+//! - A peer is identified by its public key, the *nodeID*, and never by a name or an address.
+//! - Every peer passes [`verify_peer`], and every client with a certificate passes [`verify_client`].
+//! - Reading from a peer never waits for a module, and sending never waits for a peer. Full queues drop frames.
+//! - Everything that a peer can cause to grow is bounded; see [`Limits`].
+//!
+//! # Modules
+//!
+//! - `handle` and `api` are the public interface. `config` holds the fixed configuration, and `settings` the reloadable
+//!   part.
+//! - `dialer` and `listener` open TCP connections, and `handshake` authenticates them with `tls` and `hello`. `edition`
+//!   selects the standard or the SM algorithms.
+//! - `verify` and `agency` check certificates against the roots in `trust` and the blacklist and whitelist in `lists`.
+//!   `refusal` has the reasons for rejecting a peer, and `certificate_update` renews certificates on an open
+//!   connection.
+//! - `table` tracks the connected peers. `connection` reads and writes their messages in the format of `frame`.
+//! - `queue` holds outgoing frames, and `routes` delivers each incoming frame to an `inbox`.
+//! - `budget` and `non_members` limit incoming traffic, and `outgoing` limits outgoing bandwidth.
+//! - `context` holds the shared state, `metrics` the Prometheus metrics, and `fuzzing` the entry points of the fuzz
+//!   targets.
 
 mod handle;
 

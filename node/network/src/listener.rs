@@ -1,4 +1,4 @@
-//! Accepts peers, so many at once and no more, in all and from one address.
+//! Accepts inbound TCP connections, and limits the number of concurrent handshakes in total and per IP address.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
@@ -13,22 +13,25 @@ use crate::context::NetworkContext;
 use crate::handshake;
 use crate::refusal::{Direction, Refusal, RefusalReason};
 
-/// The pause after the system refuses us a connection (no file handles left, for one), so that it can recover.
+/// The pause after `accept` fails, for example for lack of file descriptors, so that the system can recover.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Handshakes that run, the oldest first, each with its address and the token that ends it.
+/// The inbound handshakes in progress, oldest first, each with its remote address and a token that cancels it.
 #[derive(Debug, Default)]
 struct PendingHandshakes(Mutex<Vec<(IpAddr, Arc<CancellationToken>)>>);
 
-/// One running handshake; dropping it makes room for another.
+/// A permit for one inbound handshake. Dropping it makes room for another.
 struct Slot {
     pending: Arc<PendingHandshakes>,
-    /// Cancelled when another address has taken its place.
+    /// Cancelled when this handshake is evicted to make room for one from another IP address.
     displaced: Arc<CancellationToken>,
 }
 
 impl PendingHandshakes {
-    /// When all places are taken, the address with the most loses its oldest to one with fewer: a few addresses cannot keep peers out.
+    /// Reserves a handshake slot for `address`, or returns `None` if a limit forbids it.
+    ///
+    /// When all slots are taken, the address with the most handshakes loses its oldest to an address with fewer, so
+    /// that a few addresses cannot keep other peers out.
     fn enter(self: &Arc<Self>, address: IpAddr, max: usize, max_per_address: usize) -> Option<Slot> {
         let mut pending = self.0.lock();
         let mut counts: HashMap<IpAddr, usize> = HashMap::new();
@@ -60,7 +63,7 @@ impl Drop for Slot {
     }
 }
 
-/// Accepts until the network stops.
+/// Accepts inbound connections and starts their handshakes, until the network stops.
 pub(crate) async fn run(context: Arc<NetworkContext>, listener: TcpListener) {
     let pending = Arc::new(PendingHandshakes::default());
     loop {
@@ -70,7 +73,7 @@ pub(crate) async fn run(context: Arc<NetworkContext>, listener: TcpListener) {
         };
         match accepted {
             Ok((tcp, mut address)) => {
-                // A socket on `::` shows a peer of IPv4 as `::ffff:a.b.c.d`.
+                // A socket bound to `::` reports an IPv4 peer as `::ffff:a.b.c.d`.
                 address.set_ip(address.ip().to_canonical());
                 enter(&context, &pending, tcp, address);
             }

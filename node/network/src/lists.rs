@@ -13,13 +13,13 @@ pub struct Serial(Vec<u8>);
 /// The longest serial accepted, in bytes: RFC 5280 section 4.1.2.2 allows 20 octets, the sign octet included.
 const MAX_SERIAL_BYTES: usize = 21;
 
-/// A text that is no serial number.
+/// The error for a string that is not a valid certificate serial number.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("a certificate serial is 1 to 42 hex digits, colons between bytes allowed, found {0:?}")]
 pub struct SerialError(pub String);
 
 impl Serial {
-    /// The serial with this big-endian magnitude; leading zero bytes do not count.
+    /// Creates a serial number from its big-endian bytes, ignoring leading zeros.
     pub fn new(bytes: &[u8]) -> Self {
         let start = bytes.iter().position(|byte| *byte != 0).unwrap_or(bytes.len());
         Self(bytes.get(start..).unwrap_or_default().to_vec())
@@ -29,7 +29,8 @@ impl Serial {
 impl FromStr for Serial {
     type Err = SerialError;
 
-    /// Reads what OpenSSL prints: hex digits in either case, with or without colons and a leading `0x`.
+    /// Parses a serial number as OpenSSL prints it: hex digits in either case, with optional colons and an optional
+    /// `0x` prefix.
     fn from_str(text: &str) -> Result<Self, SerialError> {
         let bad = || SerialError(text.chars().take(64).collect());
         let plain: String = text.trim_start_matches("0x").chars().filter(|c| *c != ':').collect();
@@ -61,24 +62,25 @@ impl fmt::Debug for Serial {
     }
 }
 
-/// Identities, agencies and certificates that are refused whatever chain they come with.
+/// The nodes, agencies and certificates that are refused even with a valid certificate chain.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Blacklist {
-    /// Refused nodeIDs.
+    /// The nodeIDs (public keys) that may not connect.
     pub node_ids: BTreeSet<NodeId>,
-    /// Refused agencies, by the common name of their certificate; it refuses every certificate below it.
+    /// The common names of refused agencies. Every certificate issued under such an agency is refused.
     pub agencies: BTreeSet<String>,
-    /// Refused certificates, by serial: of a node, or of an agency, which refuses every certificate below it.
+    /// The serial numbers of refused certificates. Listing an agency's certificate also refuses every certificate
+    /// issued under it.
     pub serials: BTreeSet<Serial>,
 }
 
-/// The blacklist, consulted first, and the whitelist (FISCO BCOS 2.x order: a blacklisted node stays out even when it
-/// is whitelisted as well).
+/// The blacklist and whitelist that control which peers may connect. As in FISCO BCOS 2.x, the blacklist takes
+/// precedence.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Lists {
-    /// Always refused.
+    /// The peers that are always refused, even if they are on the whitelist.
     pub blacklist: Blacklist,
-    /// When not empty, only these nodeIDs are let in.
+    /// The only nodeIDs that may connect. An empty whitelist imposes no restriction.
     pub whitelist: BTreeSet<NodeId>,
 }
 

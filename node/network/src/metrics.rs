@@ -35,7 +35,8 @@ struct ResultLabel {
     result: &'static str,
 }
 
-/// The counters of one lane, resolved once: a family's look-up per frame would show.
+/// The traffic metrics of one lane (consensus or bulk). The handles are cached, because looking them up by label for
+/// every frame would be too slow.
 #[derive(Clone, Debug)]
 pub(crate) struct LaneMetrics {
     pub(crate) received_bytes: Counter,
@@ -46,7 +47,7 @@ pub(crate) struct LaneMetrics {
     pub(crate) connections: Gauge,
 }
 
-/// Everything the network counts.
+/// The network's Prometheus metrics.
 #[derive(Clone, Debug)]
 pub(crate) struct Metrics {
     refused: Family<ReasonLabel, Counter>,
@@ -65,7 +66,7 @@ pub(crate) struct Metrics {
 }
 
 impl Metrics {
-    /// Makes the metrics and puts them into `registry`, at zero.
+    /// Creates all metrics with the value zero and adds them to `registry`.
     pub(crate) fn register(registry: &mut Registry) -> Self {
         let refused = Family::<ReasonLabel, Counter>::default();
         for reason in RefusalReason::ALL {
@@ -175,7 +176,7 @@ fn register_lanes(registry: &mut Registry) -> (LaneMetrics, LaneMetrics) {
         "Live connections, by lane",
         connections.clone(),
     );
-    // One statement for each: the guard a family hands out blocks the next one of the same family until it is dropped.
+    // Use one statement per lookup: the guard that a family returns can block its next lookup until it is dropped.
     let flow = |family: &Family<FlowLabels, Counter>, direction, lane| {
         let counter = family.get_or_create(&FlowLabels { direction, lane });
         counter.clone()

@@ -1,4 +1,5 @@
-//! The quotas of peers that are members of no group here. An agency certifies any number of nodes, so they have one quota together.
+//! Limits the incoming traffic of peers that are not members of any of this node's groups. An agency can issue
+//! certificates for any number of such nodes, so they share one quota per agency.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -8,29 +9,35 @@ use tokio::sync::Semaphore;
 
 use crate::budget::Budget;
 
-/// Bytes of an unfinished frame from which on it is long.
+/// The number of buffered bytes from which a non-member's incomplete frame counts as large, and needs a permit to be
+/// read further.
 pub(crate) const LONG_BYTES: usize = 128 << 10;
-/// Long frames of one quota that may be arriving at once.
+/// The maximum number of large frames that the non-member nodes of one agency may be sending at once.
 const LONG_FRAMES: usize = 2;
 
-/// The fingerprint of an agency's key. Names would not do: an agency writes them itself.
+/// The SHA-256 hash of an agency's public key, or `None` for nodes that a root has certified directly. Names cannot
+/// identify an agency, because it chooses them itself.
 type AgencyKey = Option<[u8; 32]>;
 
-/// The quota of one agency.
+/// The limits on incoming traffic that all non-member nodes of one agency share.
 #[derive(Debug)]
 pub(crate) struct AgencyQuota {
-    /// Permits for long frames, each of which stays in memory until it is whole.
+    /// Permits for receiving large frames, each of which is buffered in memory until it is complete.
     pub(crate) long_frames: Semaphore,
-    /// Locked during a pause, so that the agency's connections pause together.
+    /// The shared rate limiter. It stays locked while a connection is throttled, so that all the agency's non-member
+    /// connections pause together.
     pub(crate) budget: tokio::sync::Mutex<Budget>,
 }
 
-/// Quotas are never removed, or a new connection would have a new budget. Only the registrar can add issuers.
+/// The traffic quotas of non-member peers, keyed by agency.
+///
+/// Entries are never removed, because reconnecting would otherwise reset the quota. The map stays small, because only
+/// the holder of the root key can add agencies.
 #[derive(Debug, Default)]
 pub(crate) struct NonMemberQuotas(Mutex<HashMap<AgencyKey, Arc<AgencyQuota>>>);
 
 impl NonMemberQuotas {
-    /// The quota of an agency; a new one begins with `budget`.
+    /// Returns the traffic quota of an agency, creating it with `budget` if it does not exist yet.
     pub(crate) fn quota_of(&self, agency: AgencyKey, budget: Budget) -> Arc<AgencyQuota> {
         let new = || {
             Arc::new(AgencyQuota {

@@ -1,25 +1,31 @@
-//! `outgoing_bandwidth_limit` of the node and of its groups (ADR 0073).
+//! Implements `outgoing_bandwidth_limit` for the node and for each of its groups (ADR 0073).
 //!
-//! Only AMOP is refused here. A group's sync asks for the debt before it reads blocks, and AMOP adds nothing to that debt.
+//! The frames of groups are never refused here. Exceeding a limit builds up a *debt*, the time until the traffic is
+//! within the limit again, and block sync waits for that time before it sends more blocks. Messages between
+//! applications (AMOP) add nothing to that debt, and are refused when no bandwidth is spare.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
 use althing_types::bucket::Bucket;
 
-/// Groups charge a bucket with more debt no further, or a busy hour of consensus would stop sync for hours after it.
+/// The overdraft of a bandwidth limit, as the time needed to repay it, beyond which further group traffic is not
+/// counted. Without this cap, a busy hour of consensus would block sync for hours afterwards.
 const DEBT_MAX: Duration = Duration::from_secs(1);
-/// Sync sends again as soon as its debt is paid. AMOP waits so much longer, and so cannot slip in between two answers.
+/// How much longer application (AMOP) messages wait than block sync after the bandwidth limit was exceeded. This keeps
+/// them from using the gap between two sync responses.
 const SYNC_GOES_FIRST: Duration = Duration::from_secs(1);
 
-/// Groups are named by their number in a frame.
+/// The token buckets that limit the outgoing bandwidth of the node and of each group. Groups are keyed by their number.
 #[derive(Debug)]
 pub(crate) struct Outgoing {
-    /// The node's limit, charged with the frames of groups.
+    /// The token bucket for the node-wide limit, which counts only the frames of groups. It is `None` without a limit.
     node: Option<Bucket>,
-    /// The same limit, charged with AMOP too. Only AMOP waits for it.
+    /// A second token bucket for the node-wide limit, which counts application (AMOP) messages as well as the frames of
+    /// groups. It restricts only application messages.
     with_amop: Option<Bucket>,
-    /// Until then the groups need all of the node's bandwidth.
+    /// The time until which application (AMOP) messages are refused because the groups need all of the node's
+    /// bandwidth.
     needed_until: Duration,
     groups: HashMap<u32, Option<Bucket>>,
 }
@@ -40,14 +46,15 @@ impl Outgoing {
             .insert(group, bytes_per_second.map(|rate| Bucket::new(rate, now)));
     }
 
-    /// How long until the frames of groups are within the limits of the node and of this group again.
+    /// Returns how long it will take until group traffic is again within the bandwidth limits of both the node and this
+    /// group.
     pub(crate) fn debt(&mut self, group: u32, now: Duration) -> Duration {
         let own = self.groups.get_mut(&group).and_then(Option::as_mut);
         let debts = self.node.iter_mut().chain(own).map(|bucket| bucket.debt(now));
         debts.max().unwrap_or_default()
     }
 
-    /// Charges the frame of a group.
+    /// Counts an outgoing frame of `group` against the bandwidth limits of the node and of that group.
     pub(crate) fn charge(&mut self, group: u32, bytes: usize, now: Duration) {
         let own = self.groups.get_mut(&group).and_then(Option::as_mut);
         for bucket in self.node.iter_mut().chain(&mut self.with_amop).chain(own) {
@@ -61,7 +68,8 @@ impl Outgoing {
         }
     }
 
-    /// Charges a message of applications, or returns false if it must not be sent.
+    /// Returns whether the bandwidth limit allows an application (AMOP) message of this size now, and counts the
+    /// message if so.
     pub(crate) fn admit_amop(&mut self, bytes: usize, now: Duration) -> bool {
         let Some(bucket) = &mut self.with_amop else {
             return true;

@@ -1,4 +1,7 @@
-//! Frames waiting to be written to one peer on one lane: bounded, and never a reason for a caller to wait.
+//! The bounded send queue of one connection. Adding a frame never blocks.
+//!
+//! Control frames are sent first, then the frames of groups, and finally application (AMOP) messages and bundles. A
+//! full consensus queue drops its oldest frames, whereas a full bulk queue drops the new frame.
 
 use std::collections::VecDeque;
 
@@ -9,13 +12,14 @@ use tokio::sync::Notify;
 use crate::api::{Lane, SendOutcome};
 use crate::frame::{Frame, control};
 
-/// Pings, pongs and announcements that wait, at most; more than a few never do.
+/// The maximum number of queued control frames, such as pings and announcements. Normally only a few are waiting.
 const MAX_CONTROL: usize = 64;
 
-/// Messages of applications that wait, at most.
+/// The maximum number of application (AMOP) and bundle messages queued for one connection.
 const MAX_AMOP_FRAMES: usize = 4_096;
 
-/// Room for the longest message behind shorter ones.
+/// The maximum total size of the application (AMOP) and bundle messages queued for one connection. It leaves room for
+/// the largest message behind smaller ones.
 const MAX_AMOP_BYTES: usize = 8 << 20;
 
 /// Maximum bytes per wake-up of the writer: enough to fill a socket buffer, small enough to stay fair.
@@ -24,6 +28,7 @@ const BATCH_BYTES: usize = 256 << 10;
 /// Maximum frames per wake-up of the writer.
 const BATCH_FRAMES: usize = 1_024;
 
+/// The bounded queue of frames that wait to be written to one connection.
 #[derive(Debug)]
 pub(crate) struct OutQueue {
     lane: Lane,
@@ -39,7 +44,8 @@ struct QueueState {
     frames: VecDeque<Frame>,
     bytes: usize,
     sequence: u32,
-    /// Kept apart, because sync, gossip and consensus hold back when `bytes` is high.
+    /// The queued application (AMOP) and bundle messages. They are not counted in `bytes`, because sync, gossip and
+    /// consensus hold back when that value is high.
     amop: VecDeque<Frame>,
     amop_bytes: usize,
 }
@@ -62,7 +68,8 @@ impl OutQueue {
         }
     }
 
-    /// Adds a frame of a group. The sequence counts dropped frames too, so that the peer can see what it missed.
+    /// Queues a frame of a group. If the queue is full, the consensus lane drops its oldest frames and the bulk lane
+    /// drops this one. Dropped frames use up sequence numbers, so that the peer can detect the loss.
     pub(crate) fn push(&self, group: u32, module: u16, payload: Bytes) -> PushOutcome {
         let mut state = self.state.lock();
         state.sequence = state.sequence.wrapping_add(1);
@@ -108,7 +115,8 @@ impl OutQueue {
         self.state.lock().bytes
     }
 
-    /// Adds one of the network's own frames; these go first.
+    /// Queues a control frame, such as a ping, ahead of all other kinds of frame. It is dropped if too many are
+    /// waiting.
     pub(crate) fn push_control(&self, module: u16, payload: Bytes) {
         let mut state = self.state.lock();
         if state.control.len() < MAX_CONTROL {
@@ -118,12 +126,13 @@ impl OutQueue {
         }
     }
 
-    /// Adds a message of applications; these go last, and take no room from the frames of groups.
+    /// Queues an application (AMOP) message. These have the lowest priority, and take no space from the frames of
+    /// groups.
     pub(crate) fn push_amop(&self, payload: Bytes) -> SendOutcome {
         self.push_last(Frame::control(control::AMOP, payload))
     }
 
-    /// Adds a frame to the queue of those messages.
+    /// Adds a frame to the lowest-priority queue, which application (AMOP) and bundle messages share.
     pub(crate) fn push_last(&self, frame: Frame) -> SendOutcome {
         let mut state = self.state.lock();
         if state.amop.len() >= MAX_AMOP_FRAMES || state.amop_bytes + frame.wire_bytes() > MAX_AMOP_BYTES {
@@ -136,7 +145,7 @@ impl OutQueue {
         SendOutcome::Queued
     }
 
-    /// Moves what waits into `batch`, up to a fair amount; waits until there is something.
+    /// Waits until a frame is queued, and then moves frames into `batch` in order of priority, up to the batch limits.
     pub(crate) async fn take(&self, batch: &mut Vec<Frame>) {
         loop {
             self.take_now(batch);

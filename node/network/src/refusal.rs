@@ -6,53 +6,61 @@ use std::net::IpAddr;
 use althing_types::NodeId;
 use prometheus_client::encoding::{EncodeLabelValue, LabelValueEncoder};
 
-/// The reason of a refusal.
+/// The reason why a connection with a peer was refused.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum RefusalReason {
-    /// No path from the certificate to one of our chain certificates.
+    /// The peer's certificate does not lead to any root certificate that this node trusts.
     ForeignChain,
-    /// The certificate, or one above it, is past its validity.
+    /// The peer's certificate, or that of one of its issuers, has expired.
     Expired,
-    /// The certificate, or one above it, is not valid yet.
+    /// The peer's certificate, or that of one of its issuers, is not valid yet.
     NotYetValid,
-    /// The certificate is not one of a node: a CA, no `digitalSignature`, another extended usage, a key of no edition.
+    /// The certificate is unsuitable for a node. For example, it is a CA certificate, lacks `digitalSignature`, has the
+    /// wrong extended key usage or has an unsupported key type.
     WrongUsage,
-    /// The certificate signs itself and is none of our chain certificates.
+    /// The peer's certificate is self-signed and is not a trusted root.
     SelfSigned,
-    /// Its nodeID, its agency or a serial of its path is on the blacklist.
+    /// The peer's nodeID, its agency or a serial number in its certificate chain is on the blacklist.
     Blacklisted,
-    /// There is a whitelist and its nodeID is not on it.
+    /// A whitelist is configured, and the peer's nodeID is not on it.
     NotWhitelisted,
-    /// The nodeID it claims, or that we expected at this address, is not that of its key, or it is our own.
+    /// The peer's key does not match the nodeID that it claims or that is configured for its address, or is this node's
+    /// own key.
     IdentityMismatch,
-    /// It uses another version: TLS 1.2, or another version of this protocol.
+    /// The two nodes have no version of TLS or of the peer protocol in common.
     ProtocolVersion,
-    /// Its identity already has a live connection of this lane from another process.
+    /// Another process with the same nodeID already has a responsive connection on this lane.
     Duplicate,
     /// The peer's data violates the protocol.
     Malformed,
-    /// A limit is reached: peers, or handshakes at once.
+    /// The limit on connected peers or on concurrent handshakes is reached.
     Limit,
-    /// It has no suite, group or signature of TLS in common with us: a node of the other edition.
+    /// The two nodes have no TLS cipher suite, key exchange group or signature scheme in common, as when one uses the
+    /// standard edition and the other SM.
     OtherEdition,
-    /// Its key, under an agency of this edition, is on the curve of the other.
+    /// The peer's certificate chain is valid, but its own key is on the curve of the other edition (P-256 instead of
+    /// SM2, or the reverse).
     OtherCurve,
-    /// Its key, or its share of a handshake's key, is no point of the curve.
+    /// The peer's public key or TLS key share is not a valid point on the curve.
     KeyOffCurve,
-    /// A signature is cut short, too long, or not in the one form that it has.
+    /// A signature in the peer's certificate or handshake is not valid DER, for example because it is truncated or too
+    /// long.
     MalformedSignature,
-    /// It signs handshakes with SM2 under the identifier of certificates.
+    /// The peer signed the handshake with the SM2 signer identifier for certificates, instead of the one that RFC 8998
+    /// requires for TLS.
     WrongIdentifier,
-    /// A certificate is signed with an algorithm that this edition does not have.
+    /// A certificate in the peer's chain is signed with an algorithm that this node's edition (standard or SM) does not
+    /// support.
     UnsupportedAlgorithm,
-    /// It shows no certificate.
+    /// The peer presented no certificate.
     NoCertificate,
-    /// It is kept out for a while, because it sent something malformed or false.
+    /// The peer is temporarily banned because it sent malformed or invalid messages.
     Penalty,
 }
 
 impl RefusalReason {
-    /// Every reason, for metrics that show zeros from the start.
+    /// All refusal reasons, so that their metrics can be initialised to zero. A reason's index is also its code on the
+    /// wire, so the order must not change.
     pub const ALL: [Self; 20] = [
         Self::ForeignChain,
         Self::Expired,
@@ -76,7 +84,7 @@ impl RefusalReason {
         Self::Penalty,
     ];
 
-    /// The name of this reason in metrics and logs, e.g. `foreign_chain`.
+    /// Returns the name of this reason in metrics and logs, such as `foreign_chain`.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::ForeignChain => "foreign_chain",
@@ -102,7 +110,7 @@ impl RefusalReason {
         }
     }
 
-    /// This reason on the wire: its place in [`RefusalReason::ALL`].
+    /// Returns the code that represents this reason on the wire, which is its index in [`RefusalReason::ALL`].
     pub(crate) fn code(self) -> u8 {
         Self::ALL
             .iter()
@@ -111,7 +119,8 @@ impl RefusalReason {
             .unwrap_or(u8::MAX)
     }
 
-    /// The reason with this code; an unknown code, from a newer peer, is [`RefusalReason::Malformed`].
+    /// Returns the reason for a code received from a peer. An unknown code, as from a newer peer, becomes
+    /// [`RefusalReason::Malformed`].
     pub(crate) fn from_code(code: u8) -> Self {
         Self::ALL.get(usize::from(code)).copied().unwrap_or(Self::Malformed)
     }
@@ -129,20 +138,20 @@ impl EncodeLabelValue for RefusalReason {
     }
 }
 
-/// A peer that is refused, and why.
+/// The error with which a peer's connection or certificate is rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}: {detail}")]
 pub struct Refusal {
     /// The reason, as counted by `althing_network_refused_total`.
     pub reason: RefusalReason,
-    /// One line with the value found and the values accepted.
+    /// A one-line explanation of the refusal, with the value that was found and the values that are accepted.
     pub detail: String,
     /// The nodeID in the certificate, if its key could be parsed.
     pub node_id: Option<NodeId>,
 }
 
 impl Refusal {
-    /// A refusal of a peer whose key is not known.
+    /// Creates a refusal of a peer whose nodeID is not known.
     pub fn new(reason: RefusalReason, detail: impl Into<String>) -> Self {
         Self {
             reason,
@@ -151,7 +160,7 @@ impl Refusal {
         }
     }
 
-    /// The same refusal, naming whose key it was.
+    /// Returns this refusal with the refused peer's nodeID attached.
     #[must_use]
     pub fn of(self, node_id: NodeId) -> Self {
         Self {
@@ -161,7 +170,7 @@ impl Refusal {
     }
 }
 
-/// Which end of a connection the other side is.
+/// The side that initiated a connection.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Direction {
     /// The peer dialled us: it is the TLS client.
@@ -170,19 +179,19 @@ pub enum Direction {
     Outbound,
 }
 
-/// One remembered refusal: equal ones are counted, not listed again.
+/// An entry in the list of recent connection refusals. Repetitions are counted in the same entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RefusalRecord {
-    /// The last refusal of this kind.
+    /// The most recent occurrence of the refusal.
     pub refusal: Refusal,
-    /// Where it came from.
+    /// The IP address of the peer.
     pub address: IpAddr,
-    /// Which side dialled.
+    /// The side that initiated the refused connection.
     pub direction: Direction,
-    /// Whether the peer refused us, rather than we the peer.
+    /// `true` if the peer refused this node, and `false` if this node refused the peer.
     pub by_peer: bool,
-    /// How often, since the record began.
+    /// The number of times that the refusal has occurred since this record was created.
     pub count: u64,
-    /// Milliseconds since 1970 of the last one.
+    /// The time of the most recent refusal, in milliseconds since the Unix epoch.
     pub last_unix_ms: u64,
 }

@@ -1,4 +1,5 @@
-//! Where received frames go: one inbox per module of a group. One that is full loses only its own frames.
+//! Routes received frames to inboxes. Each module of each group has its own inbox, so a full inbox does not affect the
+//! others.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
@@ -14,21 +15,22 @@ use crate::inbox::{FairQueue, Inbox};
 /// The result of routing a received frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Delivery {
-    /// It waits; so many others were dropped for it.
+    /// The frame has an inbox, and was queued there unless the listener rejected its sender. `dropped` is the number of
+    /// frames that were evicted to make room.
     Delivered { dropped: usize },
     /// No receiver is currently registered for the frame.
     Unclaimed,
 }
 
-/// A receiver of frames for one module of a group.
+/// The callbacks with which the owner of an inbox filters senders and learns of new frames.
 pub trait Listener: Send + Sync + 'static {
-    /// Whether frames of this peer are taken. It is asked for each, by the thread that read it.
+    /// Returns whether to queue a frame from this peer. It is called for every frame, on the thread that read it.
     fn accepts(&self, peer: &NodeId) -> bool;
-    /// A frame waits where none did. It must not wait for anything.
+    /// Called when a frame arrives in an empty inbox. It must not block.
     fn wake(&self);
 }
 
-/// Accepts frames of every peer.
+/// A closure can serve as a listener: it accepts frames from every peer, and is called as `wake`.
 impl<F: Fn() + Send + Sync + 'static> Listener for F {
     fn accepts(&self, _: &NodeId) -> bool {
         true
@@ -45,7 +47,7 @@ struct Route {
     listener: Arc<dyn Listener>,
 }
 
-/// The table of inboxes, read without a lock by every reader.
+/// Maps each group and module to its inbox. Connections read the map without locking.
 pub(crate) struct Routes {
     table: ArcSwap<HashMap<(u32, u16), Route>>,
     writing: Mutex<()>,
@@ -67,12 +69,13 @@ impl Routes {
         }
     }
 
-    /// Opens the inbox of a module of a group; an earlier one of the same name gets nothing more.
+    /// Opens the inbox for a module of a group. An earlier inbox for the same group and module receives no more frames.
     pub(crate) fn register(&self, group: GroupId, module: u16, listener: Arc<dyn Listener>) -> Inbox {
         self.open(group.get(), module, listener)
     }
 
-    /// The same by the number in frames, where 0 is the node itself.
+    /// Opens the inbox for a raw group number and a module, replacing any earlier one. Group 0 is for frames that
+    /// belong to no group.
     pub(crate) fn open(&self, group: u32, module: u16, listener: Arc<dyn Listener>) -> Inbox {
         let queue = Arc::new(Mutex::new(FairQueue::new(self.max_bytes)));
         let route = Route {

@@ -1,5 +1,5 @@
-//! Reloadable settings: certificates, chain certificates, lists and peers. They are passed in as text; the shell reads and watches the
-//! files.
+//! The settings that can be reloaded while the network runs: certificates, trusted roots, the blacklist and whitelist,
+//! and the peers to dial. The caller reads and watches the files, and passes their contents in.
 
 use std::fmt;
 use std::str::FromStr;
@@ -11,7 +11,8 @@ use zeroize::Zeroizing;
 use crate::lists::Lists;
 use crate::refusal::Refusal;
 
-/// The text of a PEM file and the name errors give it. Its text is never printed, and wiped when dropped.
+/// The contents of a PEM file, with its name for error messages. The contents are never printed, and are zeroed on
+/// drop.
 #[derive(Clone, PartialEq, Eq)]
 pub struct PemText {
     file: String,
@@ -19,7 +20,7 @@ pub struct PemText {
 }
 
 impl PemText {
-    /// `text`, read from `file`.
+    /// Wraps the PEM `text` that was read from the file named `file`.
     pub fn new(file: impl Into<String>, text: impl Into<String>) -> Self {
         Self {
             file: file.into(),
@@ -27,12 +28,12 @@ impl PemText {
         }
     }
 
-    /// The file name used in error messages.
+    /// Returns the file name that is used in error messages.
     pub fn file(&self) -> &str {
         &self.file
     }
 
-    /// The text.
+    /// Returns the contents of the PEM file.
     pub fn bytes(&self) -> &[u8] {
         self.text.as_bytes()
     }
@@ -49,13 +50,14 @@ impl fmt::Debug for PemText {
 /// Where to dial a peer: a host name or address with a port, resolved again on every dial.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PeerAddress {
-    /// `host:port`, `10.0.0.1:30300` or `[::1]:30300`.
+    /// The peer's host name or IP address with its port, such as `10.0.0.1:30300` or `[::1]:30300`.
     pub address: String,
-    /// The node expected at this address; `None` accepts any node that the lists admit.
+    /// The nodeID that the peer at this address must have. `None` accepts any node that the blacklist and whitelist
+    /// allow.
     pub node_id: Option<NodeId>,
 }
 
-/// A text that is no peer address.
+/// The error for a string that is not a valid `host:port` address.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("a peer is host:port with a port from 1 to 65535 (an IPv6 address in brackets), found {0:?}")]
 pub struct PeerAddressError(pub String);
@@ -81,43 +83,43 @@ impl FromStr for PeerAddress {
     }
 }
 
-/// Everything that reloads without a restart.
+/// The network settings that can be reloaded without a restart.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Settings {
-    /// Our certificate, then the certificates up to the chain certificate (the chain certificate itself may follow).
+    /// This node's certificate, followed by its intermediate certificates and optionally the root.
     pub certificate: PemText,
-    /// Our private key: PKCS#8 or SEC 1, on the curve of the edition.
+    /// This node's private key in PKCS#8 or SEC 1 format. It must be on the edition's curve, P-256 or SM2.
     pub key: PemText,
-    /// The nodeID we believe to have (`node.nodeid`); checked against the certificate.
+    /// This node's expected nodeID, from the file `node.nodeid`. If it is given, the certificate must match it.
     pub node_id: Option<NodeId>,
-    /// The chain certificates we trust; several while a chain certificate rolls over.
+    /// The trusted root (chain) certificates. There are several while a root is being rotated.
     pub roots: Vec<PemText>,
-    /// Blacklist and whitelist.
+    /// The blacklist and whitelist that control which peers may connect.
     pub lists: Lists,
     /// The peers to dial. Unlisted peers may still connect to this node.
     pub peers: Vec<PeerAddress>,
 }
 
-/// Settings that cannot be used. The network goes on with what it had.
+/// The reason why network settings are unusable. After a failed reload, the previous settings remain in effect.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum SettingsError {
-    /// A file holds no PEM block of the wanted kind, or broken ones.
+    /// A file contains malformed PEM, or no PEM block of the expected kind.
     #[error("{file}: found {found}, accepted is {accepted}")]
     Pem {
         file: String,
         found: String,
-        /// A description of the valid values.
+        /// A description of the contents that the file should have.
         accepted: &'static str,
     },
-    /// No chain certificate was given at all.
+    /// No trusted root (chain) certificate is configured.
     #[error("no chain certificate is configured; give at least one (ca.crt or gmca.crt), or every peer is foreign")]
     NoRoots,
-    /// A chain certificate is none.
+    /// A configured root certificate is unusable, for example because it is not a CA certificate.
     #[error("{file}: certificate {number} is no chain certificate: {found}; accepted is a CA certificate (CA:TRUE)")]
     Root {
         file: String,
-        /// Which one in the file, from 1.
+        /// The position of the unusable certificate in the file, counted from 1.
         number: usize,
         found: String,
     },
@@ -126,35 +128,35 @@ pub enum SettingsError {
     Key {
         file: String,
         found: String,
-        /// The curve of the edition's nodes.
+        /// The elliptic curve that the node's key must use.
         curve: Curve,
     },
-    /// The private key is not the certificate's.
+    /// The private key does not match the public key in the node's certificate.
     #[error(
         "{key_file}: this private key does not belong to the certificate in {certificate_file}, whose nodeID is {node_id}; put back the key it was issued for, or have a certificate issued for this key"
     )]
     KeyMismatch {
-        /// The key's file.
+        /// The name of the file that holds the private key.
         key_file: String,
-        /// The certificate's file.
+        /// The name of the file that holds the certificate.
         certificate_file: String,
-        /// The certificate's nodeID.
+        /// The nodeID (public key) in the certificate.
         node_id: NodeId,
     },
-    /// The certificate is another node's.
+    /// The certificate is for a different nodeID than this node's.
     #[error("{file}: the certificate's nodeID is {found}, but this node's is {expected}; a renewal keeps the key")]
     NodeId {
-        /// The certificate's file.
+        /// The name of the file that holds the certificate.
         file: String,
         /// The nodeID in the certificate.
         found: NodeId,
-        /// The running node's nodeID.
+        /// The nodeID that this node is running with, or is configured to have.
         expected: NodeId,
     },
-    /// Every peer would refuse our own certificate.
+    /// This node's own certificate fails verification, so every peer would refuse it.
     #[error("{file}: our own certificate would be refused by every peer: {refusal}")]
     OwnCertificate {
-        /// The certificate's file.
+        /// The name of the file that holds the certificate.
         file: String,
         refusal: Refusal,
     },

@@ -1,4 +1,5 @@
-//! The table of connected peers: at most one connection per identity and lane, regardless of which side dialled.
+//! The table of connected peers. It holds at most one connection per nodeID and lane, whichever side dialled. It also
+//! evicts less important peers when it is full, and publishes an event when a peer connects or disconnects.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -12,30 +13,32 @@ use crate::connection::{Connection, Origin};
 use crate::hello::Hello;
 use crate::metrics::Metrics;
 
-/// Events kept for a receiver that is behind.
+/// The number of peer events that are buffered for a subscriber that lags behind.
 const EVENTS: usize = 1_024;
 
+/// The connected peers and their connections, keyed by nodeID.
 #[derive(Debug)]
 pub(crate) struct PeerTable {
     own: NodeId,
     max_peers: usize,
     peers: RwLock<HashMap<NodeId, Peer>>,
-    /// The members of this node's groups.
+    /// The members of each of this node's groups, with their priority for a connection slot.
     members: RwLock<BTreeMap<GroupId, BTreeMap<NodeId, Rank>>>,
     events: broadcast::Sender<NetworkEvent>,
-    /// Ticks on every change, for dialers that wait for one.
+    /// A counter that increases whenever a connection is added or removed. Dialers watch it to know when to redial.
     changed: watch::Sender<u64>,
     metrics: Metrics,
 }
 
-/// A peer's claim to a place in a full table, from the weakest. Its highest rank in any group counts.
+/// A peer's priority for a connection slot when the peer limit is reached, from lowest to highest. Its highest rank in
+/// any group applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
     NonMember,
     Observer,
-    /// In a group that this node only follows.
+    /// The peer is a sealer of a group in which this node is not a sealer.
     Sealer,
-    /// In a group in which this node seals too: the quorum depends on this connection.
+    /// The peer and this node are sealers of the same group, so the quorum depends on this connection.
     FellowSealer,
 }
 
@@ -96,25 +99,30 @@ impl Peer {
 /// The result of adding a connection to the table.
 #[derive(Debug)]
 pub(crate) enum Admission {
-    /// It is the connection of its identity and lane now.
+    /// The connection was added, and is now the one in use for its peer and lane.
     Admitted,
-    /// There is one already, which must answer a probe before this one is refused.
+    /// The given connection already exists for this peer and lane. The caller must ping it, and refuse the new one only
+    /// if it answers.
     Occupied(Arc<Connection>),
-    /// There are as many peers as there may be.
+    /// The peer limit is reached, and no connected peer can be evicted.
     TooManyPeers,
 }
 
-/// Whether a new connection replaces an existing one without a probe.
+/// Returns whether a new connection replaces an existing one to the same peer without pinging that one first.
 ///
-/// Between the same two processes: the side that dialled both knows that its first is gone; of two simultaneous dials
-/// the one of the smaller nodeID stays, on both ends. Another process under the same identity never takes over by itself.
+/// This happens only between the same two processes. If one side dialled both connections, it knows that the first is
+/// dead. If both sides dialled at once, both keep the connection dialled by the smaller nodeID. A different process
+/// with the same nodeID never replaces a connection without a ping.
 fn takes_over(existing: Origin, new: Origin, own: &NodeId, peer: &NodeId) -> bool {
     existing.instance == new.instance
         && (existing.dialled_by_us == new.dialled_by_us || new.dialled_by_us == (own < peer))
 }
 
-/// The newest peer of the agency with the most, among `peers`, which are all of `rank`. It yields to a higher rank. Among non-members it
-/// also yields to an agency that would still have fewer: an agency cannot evict others by certifying more nodes.
+/// Selects a peer to evict for `incoming` from `peers`, which all have `rank`: the newest peer of the agency that has
+/// the most.
+///
+/// Returns `None` unless `incoming` has a higher rank, or `peers` are non-members and the newcomer's agency would still
+/// have fewer of them. An agency therefore cannot evict others by certifying more nodes.
 fn eviction_candidate<'a>(
     peers: impl Iterator<Item = &'a Peer>,
     rank: Rank,
@@ -168,7 +176,7 @@ impl PeerTable {
         self.changed.subscribe()
     }
 
-    /// Whether a node is a member of one of this node's groups.
+    /// Returns whether `node` is a member of at least one of this node's groups.
     pub(crate) fn is_member(&self, node: &NodeId) -> bool {
         self.rank(node) > Rank::NonMember
     }
@@ -179,7 +187,8 @@ impl PeerTable {
         ranks.max().unwrap_or(Rank::NonMember)
     }
 
-    /// Sets the members of a group; none when this node leaves it.
+    /// Sets the members and sealers of a group, which determine the peers' priority for connection slots. An empty
+    /// `members` removes the group.
     pub(crate) fn set_members(&self, group: GroupId, members: &BTreeSet<NodeId>, sealers: &SealerSet) {
         let sealer = if sealers.contains(&self.own) {
             Rank::FellowSealer
@@ -198,7 +207,8 @@ impl PeerTable {
         }
     }
 
-    /// Puts a connection into the table, if its slot is free or it may take it over.
+    /// Adds a connection, unless its peer already has one on that lane which it may not replace. If the table is full,
+    /// a less important peer is evicted where possible.
     pub(crate) fn admit(&self, connection: &Arc<Connection>, hello: &Hello, protocol: u16, unix_ms: u64) -> Admission {
         let node_id = connection.node_id;
         let mut peers = self.peers.write();
@@ -276,7 +286,7 @@ impl PeerTable {
         self.changed.send_modify(|tick| *tick += 1);
     }
 
-    /// Takes a connection that ended out, unless another one has replaced it.
+    /// Removes a closed connection from the table, unless another one has already replaced it.
     pub(crate) fn remove(&self, connection: &Connection) {
         let node_id = connection.node_id;
         let mut peers = self.peers.write();
@@ -299,7 +309,7 @@ impl PeerTable {
         self.changed.send_modify(|tick| *tick += 1);
     }
 
-    /// Takes an announcement, if it came over the live consensus connection of its peer.
+    /// Stores the groups that a peer has announced, unless `connection` has been replaced in the meantime.
     pub(crate) fn set_groups(&self, connection: &Connection, groups: Vec<ServedGroup>) {
         let node_id = connection.node_id;
         let mut peers = self.peers.write();
@@ -313,14 +323,14 @@ impl PeerTable {
         }
     }
 
-    /// Takes the hash of the chain certificates a peer trusts since its reload; returns whether it changed.
+    /// Stores the hash of the root certificates that a peer now trusts, and returns whether it has changed.
     pub(crate) fn set_trust(&self, node_id: &NodeId, trust_hash: [u8; 32]) -> bool {
         let mut peers = self.peers.write();
         let stored = peers.get_mut(node_id).map(|peer| &mut peer.trust_hash);
         stored.is_some_and(|stored| std::mem::replace(stored, trust_hash) != trust_hash)
     }
 
-    /// The live connection of a peer's lane.
+    /// Returns the open connection to a peer on `lane`, if any.
     pub(crate) fn connection(&self, node_id: &NodeId, lane: Lane) -> Option<Arc<Connection>> {
         let peers = self.peers.read();
         peers
@@ -330,7 +340,7 @@ impl PeerTable {
             .cloned()
     }
 
-    /// Every live connection.
+    /// Returns the connections to all peers, on both lanes.
     pub(crate) fn connections(&self) -> Vec<Arc<Connection>> {
         self.peers
             .read()
@@ -340,7 +350,8 @@ impl PeerTable {
             .collect()
     }
 
-    /// For every peer that serves this group: its connection of `lane`, if that is up.
+    /// Returns one entry for each peer that runs the group and that `is_recipient` selects: its connection on `lane`,
+    /// or `None` if it has none.
     pub(crate) fn of_group(
         &self,
         served: &ServedGroup,
@@ -355,7 +366,7 @@ impl PeerTable {
             .collect()
     }
 
-    /// The peers with both lanes up that serve this group, by nodeID.
+    /// Returns the peers that are connected on both lanes and announce this group, sorted by nodeID.
     pub(crate) fn members(&self, served: &ServedGroup) -> Vec<NodeId> {
         let peers = self.peers.read();
         let members = peers.iter().filter(|(_, peer)| peer.is_up() && peer.serves(served));
@@ -364,7 +375,7 @@ impl PeerTable {
         members
     }
 
-    /// Every peer with a connection, by nodeID.
+    /// Returns a description of every connected peer, sorted by nodeID.
     pub(crate) fn infos(&self) -> Vec<PeerInfo> {
         let peers = self.peers.read();
         let mut infos: Vec<PeerInfo> = peers
@@ -400,7 +411,7 @@ fn info(node_id: NodeId, peer: &Peer) -> Option<PeerInfo> {
     })
 }
 
-/// Finds the group among announced ones, whatever its hash.
+/// Finds the group with this number in `groups`, regardless of its genesis hash.
 pub(crate) fn find_group(groups: &[ServedGroup], group: GroupId) -> Option<&ServedGroup> {
     groups.iter().find(|served| served.group == group)
 }

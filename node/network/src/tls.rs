@@ -1,5 +1,8 @@
-//! TLS 1.3 with both certificates, decided by [`verify_peer`](crate::verify_peer). One verifier is made per handshake:
-//! it keeps the identity or the exact refusal, which rustls' own errors cannot carry.
+//! Configures mutually authenticated TLS 1.3 between nodes, with certificates checked by
+//! [`verify_peer`](crate::verify_peer).
+//!
+//! Each handshake gets its own verifier, which keeps the peer's identity or the exact reason for refusing it, because
+//! rustls cannot return either to the caller.
 
 use std::sync::Arc;
 
@@ -27,7 +30,8 @@ use crate::settings::{Settings, SettingsError};
 use crate::trust::{TrustSet, certificates};
 use crate::verify::{verify_as_of, verify_peer};
 
-/// This node's identity and admission rules, from the latest settings.
+/// This node's certificate and key, with the trusted roots and lists against which peers are verified, as loaded from
+/// the latest settings.
 #[derive(Debug)]
 pub(crate) struct Credentials {
     pub(crate) identity: PeerIdentity,
@@ -38,8 +42,8 @@ pub(crate) struct Credentials {
 }
 
 impl Credentials {
-    /// Reads and checks settings, as every peer will check our certificate: `expected` is the identity of the running
-    /// node, which a reload may not change.
+    /// Parses the settings, and verifies this node's own certificate as its peers will. On a reload, `expected` is the
+    /// running node's nodeID, which must not change.
     pub(crate) fn load(
         settings: &Settings,
         edition: &TlsEdition,
@@ -69,7 +73,8 @@ impl Credentials {
             }
         }
         let key = signing_key(settings, edition)?;
-        // Compared as points: a certificate may name its key in another form than the key's file does.
+        // Compare the curve points, because the certificate and the key file may use different algorithm identifiers
+        // for the same key.
         let public = key.public_key().and_then(|spki| Certified::read(&spki));
         if public.is_none_or(|public| NodeId::new(public.point) != identity.node_id) {
             return Err(SettingsError::KeyMismatch {
@@ -87,13 +92,15 @@ impl Credentials {
         })
     }
 
-    /// The certificates we show, leaf first.
+    /// Returns the certificate chain that this node presents, leaf first.
     pub(crate) fn chain(&self) -> &[CertificateDer<'static>] {
         &self.certified.cert
     }
 
-    /// Whether what a live peer showed still counts. One whose certificate has merely run out since stays until it
-    /// reconnects: cutting it off would make a reload cost a quorum that a forgotten renewal has not yet cost.
+    /// Verifies a connected peer's certificates again under these settings.
+    ///
+    /// A certificate that has merely expired since it was presented still passes. Otherwise a reload could turn a
+    /// forgotten renewal into a loss of quorum.
     pub(crate) fn recheck(&self, peer: &VerifiedPeer, unix_time: u64, direction: Direction) -> Result<(), Refusal> {
         let Self { trust, lists, .. } = self;
         let as_of = |time| verify_as_of(&peer.chain, trust, lists, unix_time, time, direction).map(|_| ());
@@ -119,16 +126,18 @@ fn signing_key(settings: &Settings, edition: &TlsEdition) -> Result<Arc<dyn rust
         .map_err(|error| bad(error.to_string()))
 }
 
-/// A peer whose certificate was accepted, with the chain it showed: a reload verifies it again.
+/// A peer's verified identity and certificate chain. The chain is kept so that it can be verified again when the
+/// settings are reloaded.
 #[derive(Debug, Clone)]
 pub(crate) struct VerifiedPeer {
     pub(crate) identity: PeerIdentity,
     pub(crate) chain: Vec<CertificateDer<'static>>,
-    /// Seconds since 1970 when it was accepted.
+    /// The time at which the certificate chain was accepted, in seconds since the Unix epoch.
     pub(crate) verified_at: u64,
 }
 
-/// The verifier of one handshake.
+/// The rustls certificate verifier for a single handshake. It keeps the peer's identity, or the reason for refusing it,
+/// for the caller.
 #[derive(Debug)]
 pub(crate) struct Verifier {
     credentials: Arc<Credentials>,
@@ -179,12 +188,14 @@ impl Verifier {
         answer
     }
 
-    /// All that can be verified, not only those of nodes' keys: a peer with another kind of key then gets a precise refusal.
+    /// Returns the signature schemes to offer in the handshake. All verifiable schemes are offered, not only those of
+    /// node keys, so that a peer with the wrong key type gets a precise refusal.
     fn schemes(&self) -> Vec<SignatureScheme> {
         self.credentials.edition.algorithms().supported_schemes()
     }
 
-    /// An identity runs once: ours at the far end is either ourselves, dialled by mistake, or a copy of our key.
+    /// Rejects a peer that does not have the expected nodeID, or that has this node's own. The latter means that the
+    /// node has dialled itself or that its key was copied.
     fn check_identity(&self, identity: PeerIdentity) -> Result<PeerIdentity, Refusal> {
         let found = identity.node_id;
         let mismatch = |detail| Err(Refusal::new(RefusalReason::IdentityMismatch, detail).of(found));
@@ -219,7 +230,8 @@ impl Verifier {
 /// Diagnoses an invalid handshake signature. It runs only after a failure, so valid handshakes do not pay for it.
 fn refuse_signature(edition: &TlsEdition, node_id: &NodeId, message: &[u8], signature: &[u8]) -> Refusal {
     let point = [&[4], node_id.as_bytes().as_slice()].concat();
-    // Where an edition signs certificates and handshakes alike, what failed as the one fails as the other.
+    // In the standard edition, certificates and handshakes are signed alike, so only an SM2 signature is expected to
+    // pass this second check.
     let mut as_certificates = edition.algorithms().all.iter();
     let (reason, what) = if !is_signature_in_der(signature) {
         (
@@ -237,7 +249,8 @@ fn refuse_signature(edition: &TlsEdition, node_id: &NodeId, message: &[u8], sign
     Refusal::new(reason, format!("the peer shows the certificate of {node_id} {what}"))
 }
 
-/// The error that makes rustls send the alert closest to a reason, so that the other side's log can say more than "no".
+/// Maps a refusal reason to the rustls error whose TLS alert describes it best, so that the peer can log why it was
+/// refused.
 const fn certificate_error(reason: RefusalReason) -> CertificateError {
     match reason {
         RefusalReason::Expired => CertificateError::Expired,
@@ -328,8 +341,8 @@ impl ClientCertVerifier for Verifier {
     }
 }
 
-/// The configuration of one accepted connection. No tickets, no stored sessions, no early data: a resumed session would
-/// skip the lists.
+/// Creates the TLS configuration and the verifier for one inbound connection. Session resumption and early data are
+/// disabled, because a resumed session would bypass the blacklist and whitelist.
 pub(crate) fn server(credentials: &Arc<Credentials>) -> Result<(Arc<ServerConfig>, Arc<Verifier>), Error> {
     let verifier = Verifier::new(Arc::clone(credentials), Direction::Inbound, None);
     let mut config = ServerConfig::builder_with_provider(Arc::clone(&credentials.edition.provider))
@@ -342,7 +355,8 @@ pub(crate) fn server(credentials: &Arc<Credentials>) -> Result<(Arc<ServerConfig
     Ok((Arc::new(config), verifier))
 }
 
-/// The configuration of one dialled connection; `expected` is who has to answer, if that is known.
+/// Creates the TLS configuration and the verifier for one outbound connection. If `expected` is given, the peer must
+/// have that nodeID.
 pub(crate) fn client(
     credentials: &Arc<Credentials>,
     expected: Option<NodeId>,
@@ -359,16 +373,16 @@ pub(crate) fn client(
     Ok((Arc::new(config), verifier))
 }
 
-/// How a handshake ended that did not succeed.
+/// The reason why a handshake with a peer failed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum HandshakeFailure {
-    /// We do not let the peer in.
+    /// This node refused the peer.
     #[error("{0}")]
     Refused(Refusal),
-    /// The peer does not let us in.
+    /// The peer refused this node.
     #[error("the peer refused us: {0}")]
     RefusedByPeer(Refusal),
-    /// Neither: it went away, or is too slow.
+    /// The connection broke or timed out without either side refusing it.
     #[error("{0}")]
     Lost(String),
 }

@@ -1,4 +1,5 @@
-//! The chain certificates a node trusts, read from PEM.
+//! Loads the *chain certificates*: the consortium's root certificates, to one of which every peer's certificate must
+//! lead.
 
 use althing_crypto::Curve;
 use ring::digest::{Context, SHA256};
@@ -9,11 +10,11 @@ use crate::edition::TlsEdition;
 use crate::settings::{PemText, SettingsError};
 use crate::verify::{common_name, parse};
 
-/// One chain certificate.
+/// A parsed root (chain) certificate that this node trusts.
 #[derive(Debug, Clone)]
 pub(crate) struct Root {
     pub(crate) anchor: TrustAnchor<'static>,
-    /// Its SubjectPublicKeyInfo in DER.
+    /// The root certificate's public key, as a DER-encoded `SubjectPublicKeyInfo`.
     pub(crate) key: Vec<u8>,
     pub(crate) name: String,
     pub(crate) not_before: i64,
@@ -46,7 +47,7 @@ impl Root {
     }
 }
 
-/// The chain certificates a node trusts: one, or several while a chain certificate rolls over.
+/// The root (chain) certificates that a node trusts. There is normally one, and several while a root is being rotated.
 #[derive(Debug, Clone)]
 pub struct TrustSet {
     pub(crate) roots: Vec<Root>,
@@ -55,7 +56,12 @@ pub struct TrustSet {
 }
 
 impl TrustSet {
-    /// Reads every certificate of every file; each has to be a CA's, and none of another edition.
+    /// Loads all certificates in `files` as trusted roots, ignoring duplicates.
+    ///
+    /// # Errors
+    ///
+    /// Fails if there is no certificate, or if one is malformed, is not a CA certificate or has a key of the other
+    /// edition.
     pub fn from_pem(files: &[PemText], edition: &TlsEdition) -> Result<Self, SettingsError> {
         let mut ders: Vec<CertificateDer<'static>> = Vec::new();
         let mut roots = Vec::new();
@@ -83,7 +89,8 @@ impl TrustSet {
         })
     }
 
-    /// SHA-256 over the certificates in ascending byte order, each after its length (4 bytes, big-endian).
+    /// Returns a fingerprint of the set of trusted roots. It is the SHA-256 hash of the certificates in ascending byte
+    /// order, each preceded by its length (4 bytes, big-endian).
     pub const fn hash(&self) -> &[u8; 32] {
         &self.hash
     }
@@ -97,7 +104,8 @@ impl TrustSet {
             .collect()
     }
 
-    /// The chain certificate an anchor came from, preferring one that is valid at `time`: a renewal keeps name and key.
+    /// Returns the root certificate from which `anchor` was made. A renewed root keeps its name and key, so several may
+    /// match; one that is valid at `time` is preferred.
     pub(crate) fn root_of(&self, anchor: &TrustAnchor<'_>, time: u64) -> Option<&Root> {
         let same = |root: &&Root| {
             root.anchor.subject == anchor.subject
@@ -130,7 +138,7 @@ fn hash_of(mut ders: Vec<CertificateDer<'static>>) -> [u8; 32] {
     hash
 }
 
-/// Every certificate of a PEM file, at least one.
+/// Parses all certificates in a PEM file. Fails if the file is malformed or contains none.
 pub(crate) fn certificates(file: &PemText) -> Result<Vec<CertificateDer<'static>>, SettingsError> {
     let bad = |found: String| SettingsError::Pem {
         file: file.file().to_owned(),

@@ -1,6 +1,8 @@
-//! Certificate verification, shared by both sides of a connection, the check of our own certificate and every reload.
+//! Verifies the certificate chains of peers and clients. The same code serves both sides of a handshake, the check of
+//! this node's own certificate, and reloads.
 //!
-//! Invariant: pure. Bytes, trust, lists and a time come in; an identity or a refusal goes out.
+//! The functions use no I/O and no clock. They take the certificates, the trusted roots, the lists and a time, and
+//! return an identity or a refusal.
 
 use std::collections::BTreeSet;
 
@@ -20,22 +22,33 @@ use crate::lists::{Blacklist, Lists, Serial};
 use crate::refusal::{Direction, Refusal, RefusalReason};
 use crate::trust::TrustSet;
 
-/// The most certificates looked at in one chain.
+/// The maximum number of certificates in a presented chain.
 const MAX_CHAIN: usize = 8;
 
-/// The longest certificate looked at, bytes.
+/// The maximum size of one certificate, in bytes.
 pub(crate) const MAX_CERTIFICATE_BYTES: usize = 16 << 10;
 
-/// The longest common name, RFC 5280 `ub-common-name`.
+/// The maximum number of characters in a certificate's common name (`ub-common-name` in RFC 5280).
 const MAX_NAME_CHARS: usize = 64;
 
-/// Decides who presents `chain` (leaf first, as in TLS), or why it is refused.
+/// Verifies a node's certificate chain (leaf first, as in TLS) and returns the node's identity.
 ///
-/// In this order: it parses; a path leads to a root, every certificate on it within its validity and its extended usage
-/// (RFC 5280 section 6, by webpki), signed with what the edition of the roots has; the leaf is a node's (not a CA,
-/// `digitalSignature`, both extended usages if any, a key on the edition's curve); then the blacklist over the whole path;
-/// then the whitelist. Names in certificates are not host names and are not compared with any: the identity is the key. The
-/// lists come last because before the path is proven a certificate may claim anybody's name.
+/// The checks are, in order:
+///
+/// 1. The leaf can be parsed and is not a CA certificate.
+/// 2. A path leads to a trusted root. Every certificate on it is valid at `unix_time`, permits this extended key usage,
+///    and is signed with an algorithm of the roots' edition (RFC 5280 section 6, checked by webpki).
+/// 3. The leaf suits a node: it has `digitalSignature`, any extended key usage allows both client and server, and its
+///    key is on the edition's curve.
+/// 4. Nothing on the path is on the blacklist.
+/// 5. The node is on the whitelist, if there is one.
+///
+/// Names in certificates are not compared with host names, because the key is the identity. The lists come last because
+/// a certificate can claim any name until its path is verified.
+///
+/// # Errors
+///
+/// Returns the refusal from the first check that fails.
 pub fn verify_peer(
     chain: &[CertificateDer<'_>],
     roots: &TrustSet,
@@ -46,8 +59,8 @@ pub fn verify_peer(
     verify_as_of(chain, roots, lists, unix_time, unix_time, direction)
 }
 
-/// As [`verify_peer`], with the certificates' dates looked at as of when they were shown, and the roots' as of now: a chain certificate
-/// that was renewed since did not hold then.
+/// Verifies a node's certificate chain like [`verify_peer`], but checks the chain's validity periods at `presented_at`
+/// and those of the roots at `now`. A root that has been renewed since would not be valid at the earlier time.
 pub(crate) fn verify_as_of(
     chain: &[CertificateDer<'_>],
     roots: &TrustSet,
@@ -79,28 +92,36 @@ pub(crate) fn verify_as_of(
     Ok(identity)
 }
 
-/// The identity of a client of another listener (JSON-RPC), from its verified certificate: any key type, one usage.
+/// The identity of a JSON-RPC client, taken from its verified certificate. Unlike a node's, the certificate may have
+/// any key type and needs to allow only client authentication.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClientIdentity {
     /// The certificate's organisational unit, if present: `sdk`, `admin` or `node`.
     pub role: Option<String>,
-    /// The common name of the certificate right under the chain certificate; of the chain certificate if there is none.
+    /// The name of the client's agency: the common name of the intermediate certificate directly below the root, or of
+    /// the root if there is no intermediate.
     pub agency: String,
-    /// The common name of the certificate itself.
+    /// The common name in the client's certificate.
     pub name: String,
     pub serial: Serial,
-    /// The last second (since 1970) of its validity.
+    /// The expiry time of the client's certificate, in seconds since the Unix epoch.
     pub not_after: u64,
-    /// The public key it was signed with, in DER: two certificates with the same one are of one agency, whatever its
-    /// certificate is called or renewed to.
+    /// The DER-encoded public key of the certificate's issuer. Certificates with the same issuer key belong to one
+    /// agency, even if the agency's own certificate is renamed or renewed.
     pub issuer_key: Vec<u8>,
-    /// The certificate's own key, written like a nodeID; none unless it is on the curve of an edition.
+    /// The client's public key in the format of a nodeID, or `None` if it is neither a P-256 nor an SM2 key.
     pub public_key: Option<NodeId>,
 }
 
-/// Decides who presents `chain` (leaf first) as a client of a listener that is not the peers', or why it is refused: as
-/// [`verify_peer`], but the key may be of any kind, the extended usage has to allow a client only, and the whitelist,
-/// which names nodes, is not asked.
+/// Verifies a client's certificate chain (leaf first) and returns the client's identity.
+///
+/// Unlike [`verify_peer`], this accepts any key type, requires only the client authentication usage, and ignores the
+/// whitelist, which lists nodes.
+///
+/// # Errors
+///
+/// Fails if the chain is malformed, has no valid path to a trusted root or is blacklisted, or if the leaf is a CA
+/// certificate.
 pub fn verify_client(
     chain: &[CertificateDer<'_>],
     roots: &TrustSet,
@@ -125,13 +146,13 @@ pub fn verify_client(
     })
 }
 
-/// The last second (since 1970) of a certificate's validity; 0 when it cannot be read.
+/// Returns a certificate's expiry time in seconds since the Unix epoch, or 0 if the certificate cannot be parsed.
 pub fn not_after(certificate: &CertificateDer<'_>) -> u64 {
     let read = parse(certificate).map(|certificate| certificate.validity().not_after.timestamp());
     read.map_or(0, |end| u64::try_from(end).unwrap_or(0))
 }
 
-/// The one organisational unit of a name; several say nothing.
+/// Returns the organisational unit (OU) of a distinguished name, or `None` unless it has exactly one.
 fn single_organisational_unit(name: &X509Name<'_>) -> Option<String> {
     let mut units = name.iter_organizational_unit();
     match (units.next(), units.next()) {
@@ -175,14 +196,14 @@ pub(crate) fn parse<'d>(der: &'d CertificateDer<'_>) -> Result<X509Certificate<'
     }
 }
 
-/// The certificates above a leaf, as far as the lists care.
+/// The details of a verified certificate's issuers that are needed to identify its agency and to apply the blacklist.
 struct IssuerPath {
     root_name: String,
-    /// From the leaf's issuer up: common name and serial.
+    /// The common name and serial number of each intermediate certificate, from the leaf's issuer towards the root.
     above: Vec<(String, Serial)>,
-    /// The key that signed the leaf.
+    /// The DER-encoded public key of the leaf certificate's issuer.
     issuer_key: Vec<u8>,
-    /// SHA-256 of the certificate of that key; none when it is the root's.
+    /// The SHA-256 hash of the certificate that issued the leaf, or `None` if a root issued it directly.
     issuer: Option<[u8; 32]>,
     agency_key: Option<[u8; 32]>,
 }
@@ -193,7 +214,8 @@ impl IssuerPath {
     }
 }
 
-/// Finds a path to a root that holds `now`, by certificates that hold at `time`, and says precisely why when there is none.
+/// Finds a certification path from the leaf to a root that is valid at `now`, using certificates that are valid at
+/// `time`. If there is none, the refusal gives the precise reason.
 fn check_path(
     leaf_der: &CertificateDer<'_>,
     leaf: &X509Certificate<'_>,
@@ -209,7 +231,8 @@ fn check_path(
     match build_path(&end_entity, rest, &valid, algorithms, time, direction) {
         Ok(path) => read_path(&path, roots, now),
         Err(error) => {
-            // Trust anchors carry no dates for webpki; a path that only an outdated root completes is named so.
+            // webpki ignores the dates of trust anchors, so invalid roots were filtered out. Retry with all roots to
+            // report when that was the cause.
             let all: Vec<_> = roots.roots.iter().map(|root| root.anchor.clone()).collect();
             let outdated = if all.len() == valid.len() {
                 None
@@ -224,11 +247,13 @@ fn check_path(
     }
 }
 
-/// Leaves each certificate one possible issuer. webpki tries every order of the certificates of one name before it checks a signature:
-/// seconds for seven, which anybody can make.
+/// Keeps only the first certificate for each subject name, so that every certificate has one possible issuer.
+///
+/// This prevents a denial of service: webpki tries every order of the certificates with one name before it checks a
+/// signature. Seven such certificates, which anybody can create, take seconds.
 fn first_of_each_subject<'c>(certificates: &'c [CertificateDer<'_>]) -> Vec<CertificateDer<'c>> {
     let mut subjects = BTreeSet::new();
-    // One that webpki cannot read is on no path, and stays for the error that it causes.
+    // A certificate that webpki cannot parse is on no path. It is kept so that its error is reported.
     let is_first = |der: &&CertificateDer<'_>| {
         EndEntityCert::try_from(*der).map_or(true, |certificate| subjects.insert(certificate.subject().to_vec()))
     };
@@ -296,7 +321,7 @@ fn sha256(bytes: &[u8]) -> [u8; 32] {
     hash
 }
 
-/// Seconds since 1970 as RFC 3339 writes them.
+/// Formats a Unix time in seconds as an RFC 3339 timestamp.
 fn format_time(seconds: u64) -> String {
     let known = i64::try_from(seconds).ok().map(OffsetDateTime::from_unix_timestamp);
     let Some(Ok(at)) = known else {
@@ -393,7 +418,8 @@ fn is_self_signed(leaf_der: &CertificateDer<'_>, leaf: &X509Certificate<'_>) -> 
     leaf.subject().as_raw() == leaf.issuer().as_raw() && verify_signed(leaf_der, leaf.public_key().raw).is_ok()
 }
 
-/// Whether a signature that should be r and s is not written as such.
+/// Returns whether the certificate has an ECDSA or SM2 signature that is not a valid DER encoding of the integers r and
+/// s.
 fn has_broken_signature(leaf: &X509Certificate<'_>) -> bool {
     let is_on_a_curve = |name: &Oid<'_>| *name == SM2_WITH_SM3 || *name == OID_SIG_ECDSA_WITH_SHA256;
     is_on_a_curve(&leaf.signature_algorithm.algorithm) && !is_signature_in_der(&leaf.signature_value.data)
@@ -421,8 +447,11 @@ fn check_leaf_is_no_ca(leaf: &X509Certificate<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// A node answers and dials: where the extended usage is given it has to allow both. That keeps an application's or
-/// an administrator's certificate, which is a client's under the same chain, from passing for a node's.
+/// Checks that a certificate's key usages suit a node. It needs `digitalSignature`, and any extended key usage must
+/// allow both server and client authentication.
+///
+/// This prevents the client certificate of an application or administrator, which has the same root, from being used as
+/// a node's.
 fn check_leaf_usage(leaf: &X509Certificate<'_>) -> Result<(), Refusal> {
     let wrong = |what: &str| {
         let detail = format!("the certificate of {:?} has {what}", leaf.subject().to_string());
@@ -439,12 +468,13 @@ fn check_leaf_usage(leaf: &X509Certificate<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// A certificate's key, where it is one of either edition's identities.
+/// Returns the certificate's public key if it is a valid P-256 or SM2 key.
 fn key_of(leaf: &X509Certificate<'_>) -> Option<CertifiedKey> {
     CertifiedKey::read(leaf.public_key().raw)
 }
 
-/// The nodeID of a certificate's key: X‖Y of an uncompressed point of this curve.
+/// Returns the nodeID of a certificate: the coordinates X‖Y of its public key. Fails unless the key is an uncompressed
+/// point on `curve`.
 fn node_id_of(leaf: &X509Certificate<'_>, curve: Curve) -> Result<NodeId, Refusal> {
     let subject = leaf.subject().to_string();
     let found = key_of(leaf);
@@ -466,7 +496,8 @@ fn node_id_of(leaf: &X509Certificate<'_>, curve: Curve) -> Result<NodeId, Refusa
     }
 }
 
-/// The one common name of a distinguished name: exactly one, printable, bounded, so that lists and logs can rely on it.
+/// Returns the common name of a distinguished name. Fails unless there is exactly one, and it is printable and of
+/// bounded length, so that the blacklist and logs can rely on it.
 pub(crate) fn common_name(name: &X509Name<'_>) -> Result<String, Refusal> {
     let malformed = |detail: String| Refusal::new(RefusalReason::Malformed, detail);
     let mut names = name.iter_common_name();
