@@ -1,4 +1,4 @@
-//! The group curveSM2: Diffie-Hellman on the curve of SM2, with a key for one handshake.
+//! The TLS key exchange group curveSM2: ephemeral Diffie-Hellman on the SM2 elliptic curve.
 
 use elliptic_curve::Generate;
 use elliptic_curve::ecdh::EphemeralSecret;
@@ -10,10 +10,10 @@ use sm2::{PublicKey, Sec1Point, Sm2};
 
 use crate::CURVE_SM2_NAME;
 
-/// Octets of a point: 4, x and y.
+/// The length in bytes of an uncompressed curve point: the prefix byte 4, followed by the x and y coordinates.
 const POINT_LEN: usize = 65;
 
-/// The group 41 as rustls takes it.
+/// The rustls implementation of the key exchange group curveSM2 (TLS group 41).
 pub static CURVE_SM2: &dyn SupportedKxGroup = &CurveSm2;
 
 #[derive(Debug)]
@@ -56,8 +56,11 @@ impl ActiveKeyExchange for KeyExchange {
     }
 }
 
-/// A point of the curve in the one form that TLS 1.3 has (RFC 8446, section 4.2.8.2) and certificates use. The curve's
-/// cofactor is 1, so that the point at infinity, which this form cannot say, is the only one of low order.
+/// Parses an SM2 curve point in the uncompressed form that TLS 1.3 (RFC 8446, section 4.2.8.2) and certificates use, or
+/// returns `None` if it is invalid.
+///
+/// No subgroup check is needed. The curve's cofactor is 1, so the only point of low order is the point at infinity,
+/// which this form cannot encode.
 pub(crate) fn point(octets: &[u8]) -> Option<PublicKey> {
     let uncompressed = octets.len() == POINT_LEN && octets.first() == Some(&4);
     uncompressed.then(|| PublicKey::from_sec1_bytes(octets).ok()).flatten()

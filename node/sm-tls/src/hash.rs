@@ -1,4 +1,4 @@
-//! SM3 as the hash of the transcript, and HMAC over it, from which rustls makes HKDF.
+//! Provides SM3 to rustls as the hash of the handshake transcript, and HMAC-SM3 as the basis of key derivation (HKDF).
 
 use hmac::digest::{FixedOutput, KeyInit, Update};
 use hmac::{Hmac, Mac};
@@ -8,12 +8,13 @@ use rustls::crypto::tls13::HkdfUsingHmac;
 use sm3::{Digest, Sm3};
 use zeroize::Zeroizing;
 
-/// Octets of a digest.
+/// The length of an SM3 digest in bytes.
 const DIGEST_LEN: usize = 32;
 
-/// HKDF as TLS 1.3 uses it.
+/// The key derivation function of TLS 1.3, HKDF, instantiated with HMAC-SM3.
 pub(crate) static HKDF: HkdfUsingHmac<'static> = HkdfUsingHmac(&HmacSm3);
 
+/// The SM3 hash function as a rustls hash provider.
 pub(crate) struct Sm3Hash;
 
 impl Hash for Sm3Hash {
@@ -29,7 +30,8 @@ impl Hash for Sm3Hash {
         DIGEST_LEN
     }
 
-    /// The first octet of the scheme sm2sig_sm3. No registry of TLS has SM3 by itself.
+    /// Returns 0x07, the first byte of the signature scheme sm2sig_sm3, as the identifier of SM3. No TLS registry has a
+    /// code for SM3 alone.
     fn algorithm(&self) -> HashAlgorithm {
         HashAlgorithm::Unknown(0x07)
     }
@@ -58,7 +60,8 @@ impl Context for Transcript {
 struct HmacSm3;
 
 impl tls_hmac::Hmac for HmacSm3 {
-    /// From a whole block, because that cannot fail: a key is padded with zeros, and hashed before if it is longer.
+    /// Creates an HMAC-SM3 key. As HMAC specifies, `key` is hashed if it is longer than a block, and is padded with
+    /// zeros. Doing this here allows the use of the constructor that takes a whole block and cannot fail.
     fn with_key(&self, key: &[u8]) -> Box<dyn tls_hmac::Key> {
         let mut block = Zeroizing::new(hmac::digest::Key::<Hmac<Sm3>>::default());
         let hashed = (key.len() > block.len()).then(|| Zeroizing::new(Sm3::digest(key)));

@@ -1,22 +1,24 @@
-//! TLS 1.3 with the Chinese commercial algorithms SM2, SM3 and SM4 ([RFC 8998]) for stock [rustls], as a
-//! [`CryptoProvider`] and nothing else: no fork, no patched rustls, no state machine of its own.
+//! TLS 1.3 with the Chinese commercial algorithms SM2, SM3 and SM4 ([RFC 8998]). The crate is a [`CryptoProvider`] for
+//! unmodified [rustls], and has no TLS state machine of its own.
+//!
+//! Its modules implement the three parameters that a handshake negotiates:
 //!
 //! ```text
-//!              ClientHello                                        what it is here
+//!              ClientHello                             module        implementation
 //!   suite      0x00C6  TLS_SM4_GCM_SM3  ──▶ suite, hash   SM4 in GCM, SM3, HKDF over HMAC-SM3
 //!   group      41      curveSM2         ──▶ group         an ephemeral key on the SM2 curve
 //!   scheme     0x0708  sm2sig_sm3       ──▶ sign          SM2 over "TLSv1.3+GM+Cipher+Suite"
-//!                                       └─▶ verify        the same, and certificates over "1234567812345678"
+//!                                       └─▶ verify        handshakes, and certificates over "1234567812345678"
 //! ```
 //!
-//! There is exactly one suite, one group and one scheme, because RFC 8998 wants all three together or none. An SM end and
-//! one of another kind have nothing in common and part in the first flight, with an alert; there is nothing to
-//! downgrade to.
+//! There is exactly one cipher suite, one key exchange group and one signature scheme, because RFC 8998 requires them
+//! to be used together. A handshake with an endpoint that lacks them fails at once with an alert, so no downgrade is
+//! possible.
 //!
-//! # Use
+//! # Usage
 //!
-//! [`provider`] makes a fresh value, to be given to `builder_with_provider`. It never installs itself as the default of
-//! the process and should not be installed as such: code that uses that default connects to ordinary servers.
+//! [`provider`] creates a provider to pass to `builder_with_provider`. Do not install it as the process-wide default,
+//! because code that uses the default expects to connect to ordinary servers.
 //!
 //! ```
 //! use std::sync::Arc;
@@ -46,17 +48,17 @@
 //! # }
 //! ```
 //!
-//! # Two identifiers
+//! # Signer identifiers
 //!
-//! SM2 hashes an identifier of the signer into every signature. Certificates and revocation lists are signed over
-//! [`CERTIFICATE_IDENTIFIER`], handshakes over [`HANDSHAKE_IDENTIFIER`] (RFC 8998, section 3.2.1). rustls asks for the
-//! algorithms of the two separately, so that each has its own place in [`SUPPORTED_ALGORITHMS`].
+//! SM2 hashes an identifier of the signer into every signature. Certificates and revocation lists use
+//! [`CERTIFICATE_IDENTIFIER`], and handshakes use [`HANDSHAKE_IDENTIFIER`] (RFC 8998, section 3.2.1). rustls looks up
+//! the algorithms for the two purposes separately, so [`SUPPORTED_ALGORITHMS`] has separate entries for them.
 //!
-//! # Secrets
+//! # Security
 //!
-//! Ephemeral keys, shared secrets, record keys and states of HMAC are zeroized when they are dropped. Long-lived signing
-//! keys are not, because `sm2` does not do it. `sm4` looks tables up, so that it is not constant in time against somebody
-//! who shares the cache.
+//! Ephemeral keys, shared secrets, record keys and HMAC states are zeroed when they are dropped. Long-lived signing
+//! keys are not, because the `sm2` crate does not do so. The `sm4` crate uses lookup tables, so it is not constant-time
+//! against an attacker who shares the CPU cache.
 //!
 //! [RFC 8998]: https://www.rfc-editor.org/rfc/rfc8998
 
@@ -74,20 +76,21 @@ pub use sign::signing_key;
 pub use suite::TLS13_SM4_GCM_SM3;
 pub use verify::{SUPPORTED_ALGORITHMS, verify_tls13_signature};
 
-/// The signature scheme sm2sig_sm3, which rustls 0.23 has no name for.
+/// The TLS code of the signature scheme sm2sig_sm3, for which rustls 0.23 has no named constant.
 pub const SM2SIG_SM3: SignatureScheme = SignatureScheme::Unknown(0x0708);
 
-/// The group curveSM2, which rustls 0.23 has no name for.
+/// The TLS code of the key exchange group curveSM2, for which rustls 0.23 has no named constant.
 pub const CURVE_SM2_NAME: NamedGroup = NamedGroup::Unknown(41);
 
-/// The SM2 identifier for certificates, signing requests and revocation lists: the default of GB/T 32918 and RFC 8998.
+/// The signer identifier that SM2 hashes into the signatures of certificates, signing requests and revocation lists. It
+/// is the default of GB/T 32918 and RFC 8998.
 pub const CERTIFICATE_IDENTIFIER: &str = "1234567812345678";
 
-/// The SM2 identifier for the CertificateVerify message of a handshake.
+/// The signer identifier that SM2 hashes into the signature of a TLS handshake (the `CertificateVerify` message).
 pub const HANDSHAKE_IDENTIFIER: &str = "TLSv1.3+GM+Cipher+Suite";
 
-/// A provider of TLS_SM4_GCM_SM3 over curveSM2 with sm2sig_sm3, and of nothing besides. It belongs to the caller: it is
-/// not, and should not be, installed as the default of the process.
+/// Returns a rustls provider that supports only the cipher suite `TLS_SM4_GCM_SM3`, the group `curveSM2` and the
+/// signature scheme `sm2sig_sm3`. It is not installed as the process-wide default, and should not be.
 pub fn provider() -> CryptoProvider {
     CryptoProvider {
         cipher_suites: vec![rustls::SupportedCipherSuite::Tls13(TLS13_SM4_GCM_SM3)],
@@ -98,7 +101,7 @@ pub fn provider() -> CryptoProvider {
     }
 }
 
-/// The operating system's randomness, which the key exchange and signatures take as well.
+/// Provides rustls with the operating system's random number generator, which the key exchange and signing also use.
 #[derive(Debug)]
 struct SystemRandom;
 

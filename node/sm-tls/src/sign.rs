@@ -1,4 +1,4 @@
-//! Private keys: from PKCS #8 or SEC 1 to what signs handshakes.
+//! Loads SM2 private keys from PKCS #8 or SEC 1, and signs TLS handshakes with them.
 
 use std::fmt;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use sm2::{SecretKey, Sm2};
 use crate::verify::{KEY_OF_SM2, KEY_ON_CURVE};
 use crate::{HANDSHAKE_IDENTIFIER, SM2SIG_SM3};
 
-/// Loads keys for configurations of rustls.
+/// The rustls key provider, which loads SM2 private keys.
 #[derive(Debug)]
 pub(crate) struct Keys;
 
@@ -27,8 +27,14 @@ impl KeyProvider for Keys {
     }
 }
 
-/// A key that signs handshakes, from PKCS #8 or SEC 1. Its public half is encoded in the form in which PKCS #8 names the
-/// key (id-ecPublicKey with the curve, or the curve twice), and has to stand so in the certificate.
+/// Loads an SM2 private key in PKCS #8 or SEC 1 format for signing TLS handshakes.
+///
+/// The public key keeps the algorithm identifier of a PKCS #8 input: either id-ecPublicKey with the SM2 curve, or the
+/// curve's OID as both algorithm and parameter. The certificate must use the same identifier.
+///
+/// # Errors
+///
+/// Fails unless `der` is a valid, unencrypted SM2 key in one of these formats.
 pub fn signing_key(der: &PrivateKeyDer<'_>) -> Result<Arc<dyn SigningKey>, Error> {
     let (secret, name) = match der {
         PrivateKeyDer::Pkcs8(pkcs8) => from_pkcs8(pkcs8.secret_pkcs8_der())?,
@@ -91,7 +97,7 @@ impl SigningKey for Sm2Key {
         Some(SubjectPublicKeyInfoDer::from(self.public.as_ref()))
     }
 
-    /// The second octet of the scheme.
+    /// Returns 0x08, the second byte of the signature scheme sm2sig_sm3, as the identifier of SM2.
     fn algorithm(&self) -> SignatureAlgorithm {
         SignatureAlgorithm::Unknown(0x08)
     }
@@ -106,7 +112,8 @@ impl fmt::Debug for Sm2Signer {
 }
 
 impl Signer for Sm2Signer {
-    /// The nonce comes from key, message and fresh randomness together, so that none of them alone has to be trusted.
+    /// Signs `message` with SM2 and returns the DER-encoded signature. The nonce is derived from the key, the message
+    /// and fresh randomness together, so its security does not depend on any one of them.
     fn sign(&self, message: &[u8]) -> Result<Vec<u8>, Error> {
         let signature: Result<Signature, _> = self.0.try_sign_with_rng(&mut SysRng, message);
         let failed = |error| Error::General(format!("the handshake could not be signed with SM2 ({error})"));

@@ -1,4 +1,4 @@
-//! TLS_SM4_GCM_SM3: records sealed with SM4 in Galois counter mode.
+//! The cipher suite `TLS_SM4_GCM_SM3`, which encrypts TLS records with SM4 in Galois/Counter Mode (GCM).
 
 use aes_gcm::aead::consts::U12;
 use aes_gcm::aead::{AeadInOut, KeyInit};
@@ -14,16 +14,17 @@ use sm4::Sm4;
 
 use crate::hash::{HKDF, Sm3Hash};
 
-/// GCM is one construction over any block cipher of 16 octets; the crate is called after the usual one.
+/// SM4 in GCM with a 12-byte nonce. Despite its name, `AesGcm` works with any cipher that has 16-byte blocks.
 type Sm4Gcm = AesGcm<Sm4, U12>;
 
-/// Octets of an SM4 key.
+/// The length of an SM4 key in bytes.
 const KEY_LEN: usize = 16;
 
-/// Octets of a tag of GCM.
+/// The length of a GCM authentication tag in bytes.
 const TAG_LEN: usize = 16;
 
-/// The suite 0x00C6. RFC 8998 has a second one, with SM4 in CCM, which is not implemented.
+/// The TLS 1.3 cipher suite `TLS_SM4_GCM_SM3` (0x00C6). The other suite of RFC 8998, with SM4 in CCM, is not
+/// implemented.
 pub static TLS13_SM4_GCM_SM3: &Tls13CipherSuite = &Tls13CipherSuite {
     common: CipherSuiteCommon {
         suite: CipherSuite::Unknown(0x00C6),
@@ -51,15 +52,17 @@ impl Tls13AeadAlgorithm for Sm4GcmAead {
         KEY_LEN
     }
 
-    /// For TLS in the kernel. rustls has no place for a key of SM4.
+    /// Always fails: exporting the traffic keys for kernel TLS is unsupported, because rustls cannot represent an SM4
+    /// key.
     fn extract_keys(&self, _key: AeadKey, _iv: Iv) -> Result<ConnectionTrafficSecrets, UnsupportedOperationError> {
         Err(UnsupportedOperationError)
     }
 }
 
-/// One direction of a connection, until its next key.
+/// Encrypts or decrypts the TLS records of one direction of a connection, under one traffic key.
 struct Records {
-    /// There, because rustls gives as many octets as `key_len` says; without it nothing is sealed and nothing opened.
+    /// The cipher, initialised with the traffic key. It is `None` only if the key has the wrong length, which rustls
+    /// never passes; every record would then fail.
     cipher: Option<Sm4Gcm>,
     iv: Iv,
 }
@@ -87,7 +90,7 @@ impl MessageEncrypter for Records {
             .encrypt_inout_detached(&self.nonce(sequence), &header, payload.as_mut().into())
             .map_err(|_| Error::EncryptError)?;
         payload.extend_from_slice(&tag);
-        // Records of TLS 1.3 call themselves application data of TLS 1.2 (RFC 8446, section 5.2).
+        // TLS 1.3 records are labelled as TLS 1.2 application data on the wire (RFC 8446, section 5.2).
         Ok(OutboundOpaqueMessage::new(
             ContentType::ApplicationData,
             ProtocolVersion::TLSv1_2,
@@ -95,7 +98,8 @@ impl MessageEncrypter for Records {
         ))
     }
 
-    /// A record ends with the octet of its type and the tag.
+    /// Returns the length of an encrypted record's payload: the plaintext, one byte for the content type, and the
+    /// authentication tag.
     fn encrypted_payload_len(&self, payload_len: usize) -> usize {
         payload_len + 1 + TAG_LEN
     }
