@@ -4,7 +4,7 @@
 //! Its modules implement the three parameters that a handshake negotiates:
 //!
 //! ```text
-//!              ClientHello                             module        implementation
+//!              ClientHello                  module        implementation
 //!   suite      0x00C6  TLS_SM4_GCM_SM3  ──▶ suite, hash   SM4 in GCM, SM3, HKDF over HMAC-SM3
 //!   group      41      curveSM2         ──▶ group         an ephemeral key on the SM2 curve
 //!   scheme     0x0708  sm2sig_sm3       ──▶ sign          SM2 over "TLSv1.3+GM+Cipher+Suite"
