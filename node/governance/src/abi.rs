@@ -1,4 +1,5 @@
-//! The interface of the contract at 0x1100, shared by the node and its clients.
+//! The Solidity interface of the governance contract at 0x1100, and functions that encode calls to it. The node and its
+//! clients share both.
 
 use alloy_primitives::Bytes;
 use alloy_sol_types::{SolCall, sol};
@@ -6,77 +7,88 @@ use althing_types::{NodeId, Recovery};
 
 use crate::{Ballot, ChangeId, ChangeRequest, LeaseRequest, Subject};
 
+/// The address of the governance system contract.
 pub const ADDRESS: althing_types::Address = alloy_primitives::address!("0000000000000000000000000000000000001100");
 
 sol! {
     #![sol(extra_derives(Debug))]
     /// The functions of the governance contract.
     interface Interface {
-        /// Votes for a role: 0 free, 1 observer, 2 sealer. `number` is the number of the change among those of the node,
-        /// `seen` the height of the newest block that was known when it was decided: where the account has voted on it or taken its vote back
-        /// since, or the committee was changed, it is void. So are the next six.
+        /// Votes to give a node a role: 0 free, 1 observer, 2 sealer. `force` skips the liveness checks.
+        ///
+        /// In every voting function, `number` is the sequence number of the change among those of its subject, and
+        /// `seen` is the newest block height that the voter knew. The vote is refused if, after that block, the account
+        /// has voted on the subject or withdrawn its vote, or the committee has changed.
         function voteRole(string node, uint8 role, uint64 number, bool force, uint64 seen) returns (int256 code, string reason);
-        /// Votes for the weight of a seat; 0 takes it away.
+        /// Votes to set an account's voting weight in the committee. A weight of 0 removes its seat.
         function voteWeight(address account, uint32 weight, uint64 number, uint64 seen) returns (int256 code, string reason);
-        /// Votes for the percentage above which a change passes.
+        /// Votes to set the percentage of the committee's weight that a change must exceed to pass.
         function voteThreshold(uint32 percent, uint64 number, uint64 seen) returns (int256 code, string reason);
-        /// Votes for a value of the system configuration.
+        /// Votes to set a key of the system configuration to `value`.
         function voteSetting(string key, string value, uint64 number, uint64 seen) returns (int256 code, string reason);
-        /// Votes for an account to be an operator, or to be none any more.
+        /// Votes to grant or revoke an account's operator status, which lets it deploy contracts where that is
+        /// restricted.
         function voteOperator(address account, bool operator, uint64 number, uint64 seen) returns (int256 code, string reason);
-        /// Votes for an account to be frozen, or not to be any more.
+        /// Votes to freeze or unfreeze an account.
         function voteAccount(address account, bool frozen, uint64 number, uint64 seen) returns (int256 code, string reason);
-        /// Votes for all entries of `read`, `send` or `deploy`: with commas between them, or `nobody`.
+        /// Votes to replace all entries of the permission `read`, `send` or `deploy`. `entries` is a comma-separated
+        /// list, or `nobody`.
         function votePermission(string permission, string entries, uint64 number, uint64 seen) returns (int256 code, string reason);
-        /// Takes a vote on a node's role back: the one of the block of this height, and no other. So do the next six.
+        /// Withdraws the caller's vote on a node's role, if it was cast in block `votedIn`.
         function withdrawRole(string node, uint64 votedIn) returns (int256 code, string reason);
-        /// Takes a vote on a seat's weight back.
+        /// Withdraws the caller's vote on an account's committee weight, if it was cast in block `votedIn`.
         function withdrawWeight(address account, uint64 votedIn) returns (int256 code, string reason);
-        /// Takes a vote on the threshold back.
+        /// Withdraws the caller's vote on the voting threshold, if it was cast in block `votedIn`.
         function withdrawThreshold(uint64 votedIn) returns (int256 code, string reason);
-        /// Takes a vote on a value of the system configuration back.
+        /// Withdraws the caller's vote on a key of the system configuration, if it was cast in block `votedIn`.
         function withdrawSetting(string key, uint64 votedIn) returns (int256 code, string reason);
-        /// Takes a vote on whether an account is an operator back.
+        /// Withdraws the caller's vote on an account's operator status, if it was cast in block `votedIn`.
         function withdrawOperator(address account, uint64 votedIn) returns (int256 code, string reason);
-        /// Takes a vote on whether an account is frozen back.
+        /// Withdraws the caller's vote on freezing or unfreezing an account, if it was cast in block `votedIn`.
         function withdrawAccount(address account, uint64 votedIn) returns (int256 code, string reason);
-        /// Takes a vote on a permission back.
+        /// Withdraws the caller's vote on a permission, if it was cast in block `votedIn`.
         function withdrawPermission(string permission, uint64 votedIn) returns (int256 code, string reason);
-        /// Retries an approved change that was deferred.
+        /// Retries an approved role change that was deferred because it stayed blocked for too long.
         function advance(bytes32 id) returns (int256 code, string reason);
-        /// Proves that a node lives, holds a block, and supports the protocol versions up to `version`.
+        /// Submits a liveness attestation: a node's signed statement that it is running, has the given block, and
+        /// supports the protocol versions up to `version`.
         function alive(string node, uint64 height, bytes32 blockHash, uint32 version, bytes signature) returns (int256 code, string reason);
-        /// Asks to disturb a node until then, milliseconds since 1970. `askedIn` is the height of the block in which the lease that is there
-        /// was asked for, which only its holder may ask for anew; 0 for a new one. While it is another account's turn, the caller takes a place in line.
+        /// Requests a lease to take a node down until `untilMs`, in milliseconds since 1970.
+        ///
+        /// `askedIn` is 0 for a new lease. To renew a lease, its holder passes the height of the block in which it was
+        /// requested. If another account holds the lease or is next, the caller joins the queue.
         function askLease(string node, string reason, uint64 untilMs, bool pause, uint64 askedIn) returns (int256 code, string reason);
-        /// Gives that right back: the one that was asked for in the block of this height, and no other.
+        /// Releases the caller's lease on a node, if it was requested in block `askedIn`.
         function returnLease(string node, uint64 askedIn) returns (int256 code, string reason);
-        /// Goes on after the quorum was lost for ever, as a [`althing_types::Recovery`] says. Only the first transaction of a block may
-        /// call it, and it is the node that makes the block that does.
+        /// Restarts a group that has permanently lost its quorum, as the encoded [`althing_types::Recovery`] specifies.
+        /// Only the first transaction of a block may call it, and the node that builds the block adds that transaction.
         function recover(bytes document) returns (int256 code, string reason);
-        /// The governance state, as [`crate::Governance::encode`] has it.
+        /// Returns the whole governance state, in the format of [`crate::Governance::encode`].
         function state() view returns (bytes);
     }
 
-    /// Althing's own functions at 0x1005, for the permissions `send` and `deploy`. A refused call reverts with a sentence.
+    /// Althing's additional functions at 0x1005, with which administrators manage their lists of accounts for the
+    /// permissions `send` and `deploy`. A refused call reverts with an error message.
     interface Lists {
-        /// Puts accounts on the list of the caller, who must be an administrator. Returns how many were not on it.
+        /// Adds accounts to the caller's list for a permission, and returns how many were new. The caller must be an
+        /// administrator of that permission.
         function addAccounts(string permission, address[] accounts) returns (uint256);
-        /// Takes them off, and returns how many were on it.
+        /// Removes accounts from the caller's list for a permission, and returns how many had been on it.
         function removeAccounts(string permission, address[] accounts) returns (uint256);
-        /// Up to [`LISTED_MAX`] accounts of a list, after its first `skip`.
+        /// Returns up to [`LISTED_MAX`] accounts of an administrator's list for a permission, skipping the first
+        /// `skip`.
         function listAccounts(string permission, address administrator, uint64 skip) view returns (address[]);
-        /// Whether an account has the permission, by any entry or list.
+        /// Returns whether an account has the permission, through a voted entry or an administrator's list.
         function isPermitted(string permission, address account) view returns (bool);
     }
 }
 
-/// The accounts in one answer of `listAccounts`.
+/// The maximum number of accounts that one call of `listAccounts` returns.
 pub const LISTED_MAX: u64 = 1_000;
 
 pub use Interface::*;
 
-/// The signatures of its functions.
+/// The Solidity signatures of the governance contract's functions.
 pub const FUNCTIONS: &[&str] = InterfaceCalls::SIGNATURES;
 
 /// Encodes a vote. `seen` is the newest height that the voter had read.
@@ -179,7 +191,7 @@ pub fn advance(id: ChangeId) -> Bytes {
     advanceCall { id }.abi_encode().into()
 }
 
-/// The call that asks to disturb a node.
+/// Encodes the request for a lease to take a node down.
 pub fn ask_lease(request: &LeaseRequest) -> Bytes {
     let call = askLeaseCall {
         node: request.node.to_string(),
@@ -200,7 +212,8 @@ pub fn return_lease(node: &NodeId, asked_in: u64) -> Bytes {
     call.abi_encode().into()
 }
 
-/// The document in a call of `recover`, with the selector of either edition.
+/// Extracts the recovery document from the input of a `recover` call, or returns `None` if it is malformed. The
+/// function selector is not checked, because it differs between the editions.
 pub fn decode_recover(input: &[u8]) -> Option<Recovery> {
     let call = recoverCall::abi_decode_raw(input.get(4..)?).ok()?;
     Recovery::decode(&call.document).ok()
@@ -211,7 +224,8 @@ pub fn state() -> Bytes {
     stateCall {}.abi_encode().into()
 }
 
-/// The bytes in the answer to [`state`]; none when it is no such answer.
+/// Extracts the encoded governance state from the return data of the [`state`] call, or returns `None` if that is
+/// malformed.
 pub fn decode_state(answer: &[u8]) -> Option<Bytes> {
     stateCall::abi_decode_returns(answer).ok()
 }

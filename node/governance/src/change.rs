@@ -1,4 +1,5 @@
-//! The subjects of votes, and the identity of a change (spec/governance.md 1).
+//! Defines what a committee can vote on (a *subject*), the values that it can request, and the hash that identifies a
+//! change (spec/governance.md 1).
 
 use alloy_primitives::keccak256;
 use alloy_rlp::{Encodable, RlpDecodable, RlpEncodable};
@@ -7,38 +8,39 @@ use althing_types::{Address, B256, NodeId};
 
 use crate::Role;
 
-/// The hash that identifies a change.
+/// The hash that identifies a proposed governance change.
 pub type ChangeId = B256;
 
-/// Keeps the hash apart from every other one.
+/// The domain separator that distinguishes a change's id from all other hashes.
 const DOMAIN: &str = "althing/vote/v1";
 
-/// The target of a change. Each subject has its own counter.
+/// Something that a governance vote can change. The changes of each subject are numbered separately.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Subject {
     /// A node's role.
     Node(NodeId),
-    /// A seat of the committee.
+    /// An account's voting weight in the committee.
     Seat(Address),
-    /// Above which percentage of the weight a change passes.
+    /// The percentage of the committee's weight that a change must exceed to pass.
     Threshold,
     /// A key of the system configuration.
     Config(String),
-    /// Whether an account is an operator, who may deploy contracts where not everybody may.
+    /// Whether an account is an operator, which may deploy contracts where deployment is restricted.
     Operator(Address),
     /// Whether an account is frozen.
     Account(Address),
-    /// The grantees of a permission, as a whole.
+    /// The complete list of those who are granted a permission.
     Permission(Permission),
 }
 
 impl Subject {
-    /// Whether it changes who decides, which voids all open votes.
+    /// Returns whether this subject is a committee seat or the voting threshold. Changing either discards all open
+    /// votes.
     pub const fn changes_committee(&self) -> bool {
         matches!(self, Self::Seat(_) | Self::Threshold)
     }
 
-    /// Its kind and its name in bytes, as it is hashed and stored.
+    /// Returns the subject's kind number and its identifying bytes, as they are hashed and stored.
     pub(crate) fn parts(&self) -> (u8, Vec<u8>) {
         match self {
             Self::Node(node) => (0, node.as_bytes().to_vec()),
@@ -65,23 +67,24 @@ impl Subject {
     }
 }
 
-/// The current or requested value of a subject.
+/// The current or requested value of something that the committee votes on.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Value {
-    /// Of a node.
+    /// A node's role in the group.
     Role(Role),
-    /// A weight, 0 being no seat; or a percentage.
+    /// An account's committee weight, where 0 means no seat, or the voting threshold in percent.
     Number(u32),
-    /// Of the system configuration; empty when it is not set.
+    /// The value of a system configuration key; empty if no vote has set it.
     Text(String),
     /// Whether an account is an operator, or is frozen.
     Flag(bool),
-    /// Of a permission.
+    /// The list of those who are granted a permission.
     Grantees(Grantees),
 }
 
 impl Value {
-    /// The kind of [`Self::Grantees`], which a stored vote names by a place.
+    /// The kind number of [`Self::Grantees`] in the encoding. A stored vote of this kind holds an index into the table
+    /// of proposed lists, instead of the list itself.
     pub(crate) const GRANTEES: u8 = 4;
 
     pub(crate) fn parts(&self) -> (u8, Vec<u8>) {
@@ -108,24 +111,25 @@ impl Value {
 /// A requested change: a subject and a value of the matching kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ChangeRequest {
-    /// That a node has this role.
+    /// Give a node this role.
     Role(NodeId, Role),
-    /// That an account has a seat of this weight; 0 takes its seat.
+    /// Set an account's voting weight in the committee. A weight of 0 removes its seat.
     Weight(Address, u32),
-    /// That a change passes above this percentage.
+    /// Set the percentage of the committee's weight that a change must exceed to pass.
     Threshold(u32),
-    /// That a key has this value.
+    /// Set a key of the system configuration to this value.
     Config(String, String),
-    /// That an account is an operator, or is none.
+    /// Grant (`true`) or revoke an account's operator status.
     Operator(Address, bool),
-    /// That an account is frozen, or is not.
+    /// Freeze (`true`) or unfreeze an account.
     Frozen(Address, bool),
-    /// That exactly these have a permission.
+    /// Grant a permission to exactly these grantees, replacing the previous list.
     Permission(Permission, Grantees),
 }
 
 impl ChangeRequest {
-    /// That a subject is this; none where the value is of another kind.
+    /// Creates the request to set `subject` to the value `to`. Returns `None` if the value is of the wrong kind for the
+    /// subject.
     pub fn of(subject: &Subject, to: &Value) -> Option<Self> {
         Some(match (subject, to) {
             (Subject::Node(node), Value::Role(role)) => Self::Role(*node, *role),
@@ -141,6 +145,7 @@ impl ChangeRequest {
         })
     }
 
+    /// Returns what the request would change, without the new value.
     pub fn subject(&self) -> Subject {
         match self {
             Self::Role(node, _) => Subject::Node(*node),
@@ -153,7 +158,7 @@ impl ChangeRequest {
         }
     }
 
-    /// The requested value.
+    /// Returns the value that the request would set.
     pub fn to(&self) -> Value {
         match self {
             Self::Role(_, role) => Value::Role(*role),
@@ -165,16 +170,16 @@ impl ChangeRequest {
     }
 }
 
-/// The fields that identify a change.
+/// A proposed governance change, with the fields from which its id is computed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
     /// The subject and its requested value.
     pub request: ChangeRequest,
-    /// Its number among the changes of its subject, from 1.
+    /// The sequence number of this change among the changes of its subject, starting at 1.
     pub number: u64,
     /// The subject's value at the time of the vote.
     pub from: Value,
-    /// Whether it is carried out without proofs of life.
+    /// Whether the change is applied without waiting for liveness attestations.
     pub force: bool,
 }
 
@@ -194,7 +199,8 @@ struct ChangeIdPayload {
 }
 
 impl Change {
-    /// The identity of the change in a group, under one committee. Keccak-256 in both editions: it names, and proves nothing.
+    /// Computes the change's id in the group with this genesis hash and committee epoch. It is a Keccak-256 hash in
+    /// both editions, because it is only an identifier and proves nothing.
     pub fn id(&self, genesis: B256, epoch: u64) -> ChangeId {
         let (subject_kind, subject) = self.request.subject().parts();
         let (from_kind, from) = self.from.parts();

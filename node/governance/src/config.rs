@@ -7,18 +7,19 @@ use althing_types::ini_file::thousandths_text;
 
 use crate::{Governance, GovernanceRefusal, Setting};
 
-/// Transactions that a block may hold.
+/// The configuration key for the maximum number of transactions in a block.
 const TX_COUNT_LIMIT: &str = "tx_count_limit";
-/// Gas that a transaction may be given.
+/// The configuration key for the maximum gas of a transaction.
 const TX_GAS_LIMIT: &str = "tx_gas_limit";
-/// Seconds that view 0 may last.
+/// The configuration key for the timeout of a height's first consensus round, in seconds.
 const CONSENSUS_TIMEOUT: &str = "consensus_timeout";
-/// Seconds without a block after which an empty one is made; 0 for none. FISCO has no such key.
+/// The configuration key for the idle time in seconds after which an empty block is made; 0 disables that. FISCO has no
+/// such key.
 const HEARTBEAT: &str = "heartbeat";
-/// The key of the protocol version, which only rises. FISCO has no such key.
+/// The configuration key for the protocol version, which can only be raised. FISCO has no such key.
 pub const PROTOCOL_VERSION: &str = "protocol_version";
 
-/// A key with the values it takes.
+/// A system configuration key and the range of its valid values.
 struct Key {
     name: &'static str,
     values: RangeInclusive<u64>,
@@ -32,8 +33,8 @@ const KEYS: [Key; 5] = [
         accepted: "1 to 100000 transactions",
     },
     Key {
-        // FISCO takes 100000 and more. A vote and a proof of life are transactions too, and cost more where there are many
-        // members: with less, the group could never vote for more again.
+        // FISCO accepts 100000 and more. Votes and liveness attestations are transactions too, and cost more in a group
+        // with many members. With a lower limit, the group could never vote to raise it again.
         name: TX_GAS_LIMIT,
         values: 10_000_000..=9_007_199_254_740_991,
         accepted: "10000000 gas, which votes and proofs of life may need, to 2^53 - 1",
@@ -56,15 +57,16 @@ const KEYS: [Key; 5] = [
     },
 ];
 
-/// The names of all keys.
+/// Returns the names of all system configuration keys.
 pub fn setting_names() -> impl Iterator<Item = &'static str> {
     KEYS.into_iter().map(|key| key.name)
 }
 
-/// Whether a key takes a value: what a vote for it is held to.
+/// Validates a key and value of the system configuration, as is done for every vote on one.
 ///
 /// # Errors
-/// [`GovernanceRefusal::Config`], which says what would be accepted.
+///
+/// Returns [`GovernanceRefusal::Config`], which describes the accepted input, for an unknown key or an invalid value.
 pub fn check_setting(key: &str, value: &str) -> Result<(), GovernanceRefusal> {
     let refusal = |accepted| GovernanceRefusal::Config {
         key: shortened(key),
@@ -74,7 +76,7 @@ pub fn check_setting(key: &str, value: &str) -> Result<(), GovernanceRefusal> {
     let found = KEYS.iter().find(|found| found.name == key);
     let found =
         found.ok_or_else(|| refusal("tx_count_limit, tx_gas_limit, consensus_timeout, heartbeat, protocol_version"))?;
-    // One way of writing a number: what is voted on has one identity.
+    // Accept only the canonical spelling of a number, so that votes for the same value have the same change id.
     let number = value.parse::<u64>().ok().filter(|number| number.to_string() == value);
     if number.is_some_and(|number| found.values.contains(&number)) {
         Ok(())
@@ -88,16 +90,16 @@ fn shortened(text: &str) -> String {
     text.chars().take(64).collect()
 }
 
-/// The limits on a block: the genesis values, unless changed by a vote.
+/// The limits, timeouts and protocol version that apply to a block: the genesis values, unless a vote has changed them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SystemConfig {
-    /// Transactions of the block.
+    /// The maximum number of transactions in a block.
     pub transactions: u32,
-    /// Gas of one transaction.
+    /// The maximum gas of one transaction.
     pub gas: u64,
-    /// How long view 0 may last, milliseconds.
+    /// The timeout of a height's first consensus round, in milliseconds.
     pub timeout_ms: u64,
-    /// The time without a block after which an empty one is made, milliseconds; 0 for none.
+    /// The idle time after which an empty block is made, in milliseconds; 0 disables such blocks.
     pub heartbeat_ms: u64,
     pub protocol_version: u32,
 }
@@ -115,7 +117,8 @@ impl From<&Genesis> for SystemConfig {
 }
 
 impl SystemConfig {
-    /// A value as it is written; none for a key that there is not. A timeout has decimals where genesis gave it some.
+    /// Returns the value of a configuration key as text, or `None` for an unknown key. Times are in seconds, with
+    /// decimals if the genesis has them.
     pub fn text(&self, key: &str) -> Option<String> {
         match key {
             TX_COUNT_LIMIT => Some(self.transactions.to_string()),
@@ -129,7 +132,7 @@ impl SystemConfig {
 }
 
 impl Governance {
-    /// The configuration for the next block: `genesis` with the voted settings applied.
+    /// Returns the configuration for the next block: `genesis` with the voted settings applied.
     pub fn system_config(&self, genesis: &SystemConfig) -> SystemConfig {
         let voted = |key| self.setting(key).and_then(|setting| setting.value.parse::<u64>().ok());
         let transactions = voted(TX_COUNT_LIMIT).and_then(|count| u32::try_from(count).ok());
@@ -142,7 +145,8 @@ impl Governance {
         }
     }
 
-    /// The voted setting of a key; `None` if the genesis value applies or the key is unknown.
+    /// Returns the value that a vote has set for a configuration key, or `None` if the genesis value applies or the key
+    /// is unknown.
     pub fn setting(&self, key: &str) -> Option<&Setting> {
         self.config.get(key)
     }

@@ -1,4 +1,5 @@
-//! The value as bytes, one way only: what the state of a block holds, and what every node hashes.
+//! The canonical encoding of the governance state. It is stored in the ledger's state and hashed by every node, so each
+//! value must have exactly one encoding.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -11,22 +12,22 @@ use crate::permissions::PermissionsDocument;
 use crate::records::{ApprovedChange, BlockedReason, LapsedChange, Lease, Place, Proven, Vote};
 use crate::{BlockTime, Governance, Role, Setting, Subject, Value};
 
-/// The first byte; another layout has another one.
+/// The format version, which is the first byte of an encoded governance state.
 const LAYOUT: u8 = 2;
 
-/// Why bytes are not a [`Governance`].
+/// The reason why bytes cannot be decoded as a [`Governance`] state.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
-    /// Another program wrote them.
+    /// The format version is not the one that this program reads.
     #[error("the governance state has layout {found:?}, this program reads {LAYOUT}")]
     Layout {
-        /// The first byte.
+        /// The format version that was found; `None` if the input is empty.
         found: Option<u8>,
     },
-    /// They are no RLP of it.
+    /// The bytes are not valid RLP of the expected structure.
     #[error("the governance state is corrupt: {0}")]
     Rlp(#[from] alloy_rlp::Error),
-    /// A part of it has a form that nothing writes.
+    /// A part of the state has a value or an encoding that the encoder never produces.
     #[error("the governance state is corrupt: {0}")]
     Form(&'static str),
 }
@@ -35,7 +36,8 @@ pub enum DecodeError {
 #[rlp(trailing)]
 struct Document {
     genesis: B256,
-    /// First, because it is long where it is there at all: what changes often is behind it and moves none of its words.
+    /// The operator and frozen status of accounts. This list can be long, so it precedes the fields that change often,
+    /// which then do not shift it in storage.
     accounts: Vec<AccountRow>,
     members: Vec<MemberRow>,
     seats: Vec<SeatRow>,
@@ -48,13 +50,14 @@ struct Document {
     approved: Vec<ApprovedRow>,
     lapsed: Vec<LapsedRow>,
     lease: Vec<LeaseRow>,
-    /// 0 for never: block 0 has no calls.
+    /// The height of the last block that changed the sealers, or 0 if none has. Block 0 has no calls, so 0 is
+    /// unambiguous.
     sealers_changed_at: u64,
-    /// 0 for never.
+    /// The height of the last block that changed the committee or recovered the group, or 0 if none has.
     epoch_since: u64,
-    /// Absent for Byzantine faults, 1 for crashes.
+    /// The faults that the group's consensus tolerates: absent for Byzantine faults, 1 for crashes.
     fault_model: Option<u8>,
-    /// Absent while empty, as is the next.
+    /// The queue of accounts that wait for the disruption lease. Like `recoveries`, it is omitted while empty.
     line: Option<Vec<PlaceRow>>,
     recoveries: Option<Vec<RecoveredHeight>>,
 }
@@ -62,7 +65,7 @@ struct Document {
 #[derive(RlpEncodable, RlpDecodable)]
 struct PlaceRow {
     account: Address,
-    /// 0 before its turn.
+    /// The block time since which the free lease has been reserved for this queued account, or 0 if it is not yet.
     turn_since_ms: u64,
 }
 
@@ -72,7 +75,8 @@ struct AccountRow {
     kind: u8,
     account: Address,
     number: u64,
-    /// The first block in which it is an operator, or 1 where it is frozen; 0 where it is neither.
+    /// For an operator, the first block in which it has that status; for a frozen account, 1. It is 0 if the account
+    /// does not have the status.
     since: u64,
 }
 
@@ -81,9 +85,10 @@ struct AccountRow {
 struct MemberRow {
     node: [u8; 64],
     role: u8,
-    /// 0 for none: no block is as old.
+    /// The time of the block that the member's last liveness attestation names, or 0 if it has none. No real block has
+    /// the time 0.
     proof_ms: u64,
-    /// The protocol version in that proof; absent for 1.
+    /// The protocol version in the member's last liveness attestation; omitted if it is 1.
     version: Option<u32>,
 }
 
@@ -136,9 +141,11 @@ struct ApprovedRow {
     first_number: u64,
     height: u64,
     unix_ms: u64,
-    /// None or one.
+    /// The time since which the change's current step has been blocked. An optional value, encoded as a list of at most
+    /// one element.
     waiting_since_ms: Vec<u64>,
-    /// None, or a kind with its parts.
+    /// The reason why the change is deferred, as a kind number followed by its numeric fields; empty if it is not
+    /// deferred.
     blocked: Vec<u64>,
     blocked_node: Vec<u8>,
 }
@@ -164,7 +171,7 @@ struct LeaseRow {
 }
 
 impl Governance {
-    /// Its bytes; equal values have equal bytes. Events are not part of it.
+    /// Encodes the state canonically, so that equal states have equal bytes. Pending events are not included.
     pub fn encode(&self) -> Vec<u8> {
         let members = self.members.iter().map(|(node, role)| MemberRow {
             node: *node.as_bytes(),
@@ -232,7 +239,7 @@ impl Governance {
                 found: bytes.first().copied(),
             });
         };
-        // Of two lists, the first holds the permissions.
+        // The permissions are optional. If the input has two RLP lists, they are the first.
         let permissions = if alloy_rlp::Header::decode(&mut &*rest)?.length_with_payload() < rest.len() {
             PermissionsDocument::decode(&mut rest)?
         } else {
@@ -352,7 +359,8 @@ fn config_row((key, setting): (&String, &Setting)) -> ConfigRow {
     }
 }
 
-/// A value that is no number would leave open what a block is held to.
+/// Converts a stored configuration row to a key and its setting. Fails if the value is not a number, which would leave
+/// the limits of a block undefined.
 fn setting(row: ConfigRow) -> Result<(String, Setting), DecodeError> {
     let number = row.value.parse::<u64>();
     number.map_err(|_| DecodeError::Form("a value of the system configuration"))?;
@@ -363,7 +371,8 @@ fn setting(row: ConfigRow) -> Result<(String, Setting), DecodeError> {
     Ok((row.key, setting))
 }
 
-/// Those of accounts have rows of their own.
+/// Converts a subject's change counter to its stored row. Returns `None` for operator and frozen status, whose counters
+/// are stored in `AccountRow`.
 fn counter_row((subject, number): (&Subject, &u64)) -> Option<CounterRow> {
     if matches!(subject, Subject::Operator(_) | Subject::Account(_)) {
         return None;

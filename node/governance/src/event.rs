@@ -4,35 +4,35 @@ use althing_types::{Address, NodeId};
 
 use crate::{BlockedReason, ChangeId, Role, Subject};
 
-/// The result of an accepted call.
+/// The result of a governance call that was not refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GovernanceOutcome {
-    /// It is recorded, and waits for more votes or for proofs of life. FISCO's interfaces return 0.
+    /// The call is recorded, and waits for more votes or for liveness attestations. FISCO's interfaces return 0.
     Recorded,
-    /// It passed or was carried out. FISCO's interfaces return 1.
+    /// The vote has passed, or the call has taken effect. FISCO's interfaces return 1.
     Passed,
 }
 
 /// A governance event, emitted in order into the logs of a block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// A seat voted.
+    /// A committee account voted for a change.
     Voted {
         account: Address,
-        /// For which change.
+        /// The id of the change that was voted for.
         id: ChangeId,
     },
-    /// A seat took its vote back.
+    /// A committee account withdrew its vote.
     Withdrawn {
         account: Address,
-        /// About what.
+        /// What the withdrawn vote was about.
         subject: Subject,
     },
-    /// A change has its votes.
+    /// A change received enough votes and is approved.
     Passed { id: ChangeId },
-    /// A step of a change was carried out.
+    /// A node's role changed, as a step of an approved change or through a recovery.
     Stepped {
-        /// Of which change.
+        /// The id of the change, or the digest of the recovery, that changed the role.
         id: ChangeId,
         node: NodeId,
         /// The previous role.
@@ -40,36 +40,37 @@ pub enum Event {
         /// The role from the next block on.
         to: Role,
     },
-    /// A change is carried out as a whole.
+    /// An approved change has been applied completely.
     Done { id: ChangeId },
-    /// A change is not carried out.
+    /// An approved role change was deferred or dropped before it was complete.
     Lapsed { id: ChangeId, why: LapseReason },
     /// A recovery replaced the sealers.
     Recovered {
         /// The digest of the recovery.
         id: althing_types::B256,
-        /// The height of the block it goes on from.
+        /// The height of the block from which the recovery restarts the chain.
         height: u64,
     },
-    /// A node may be disturbed.
+    /// A lease was granted, so its holder may take the node down.
     LeaseGranted {
         node: NodeId,
-        /// Until then at most, milliseconds since 1970.
+        /// When the lease expires, in milliseconds since 1970.
         until_ms: u64,
     },
-    /// A lease, or the request for one, is over.
+    /// A lease on a node, or the request for one, was released, expired or cancelled.
     LeaseEnded { node: NodeId },
 }
 
-/// Why a change is not carried out.
+/// The reason why an approved role change was deferred or dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LapseReason {
-    /// The step was blocked for [`crate::WAIT_MS_MAX`]. The change stays approved, and `advance` retries it.
+    /// The change's next step was blocked for [`crate::WAIT_MS_MAX`]. The change stays approved, and `advance` retries
+    /// it.
     Step(BlockedReason),
-    /// Its approval is too old.
+    /// The approval expired before the change could be applied.
     Expired,
-    /// Something else was approved for the same node since.
+    /// A newer change was approved for the same node.
     Superseded,
-    /// The group was recovered since.
+    /// A recovery of the group discarded the change.
     Recovered,
 }

@@ -4,46 +4,48 @@
 use alloy_primitives::{Address, address};
 use alloy_sol_types::sol;
 
-/// FISCO's system configuration.
+/// The address of FISCO's contract that reads and sets the system configuration.
 pub const SYSTEM_CONFIG: Address = address!("0000000000000000000000000000000000001000");
-/// FISCO's tables for contracts.
+/// The address of FISCO's contract through which other contracts create and open tables.
 pub const TABLE_FACTORY: Address = address!("0000000000000000000000000000000000001001");
-/// The same tables for clients, in JSON.
+/// The address of FISCO's contract through which clients read and write table rows as JSON.
 pub const CRUD: Address = address!("0000000000000000000000000000000000001002");
-/// FISCO's contract name service.
+/// The address of FISCO's contract name service.
 pub const CNS: Address = address!("0000000000000000000000000000000000001004");
-/// The same tables with one row for each key.
+/// The address of FISCO's contract that creates and opens key-value tables, which have one row for each key.
 pub const KV_TABLE_FACTORY: Address = address!("0000000000000000000000000000000000001010");
-/// FISCO's declarations of conflicts between calls.
+/// The address of FISCO's contract for declaring which calls conflict in parallel execution.
 pub const PARALLEL_CONFIG: Address = address!("0000000000000000000000000000000000001006");
-/// FISCO's balances for benchmarks.
+/// The address of FISCO's benchmark contract, which transfers balances between named users.
 pub const DAG_TRANSFER: Address = address!("0000000000000000000000000000000000005002");
-/// FISCO's list of sealers and observers.
+/// The address of FISCO's contract that adds and removes sealers and observers.
 pub const CONSENSUS: Address = address!("0000000000000000000000000000000000001003");
-/// FISCO's write permissions.
+/// The address of FISCO's contract that manages write permissions on tables and contracts.
 pub const PERMISSION: Address = address!("0000000000000000000000000000000000001005");
-/// FISCO's contract managers and frozen contracts.
+/// The address of FISCO's contract that freezes contracts and appoints their managers.
 pub const LIFE_CYCLE: Address = address!("0000000000000000000000000000000000001007");
-/// FISCO's committee.
+/// The address of FISCO's contract that manages the committee, operator accounts and frozen accounts.
 pub const CHAIN_GOVERNANCE: Address = address!("0000000000000000000000000000000000001008");
 
-/// The table of accounts that may deploy contracts and create tables.
+/// The name of the system table whose write permission lets an account deploy contracts and create tables.
 pub const DEPLOY_TABLE: &str = "_sys_tables_";
-/// The table of accounts that may write to the name service.
+/// The name of the system table whose write permission lets an account write to the contract name service.
 pub const CNS_TABLE: &str = "_sys_cns_";
 
 /// The weight of a seat that `grantCommitteeMember` creates.
 pub const FIRST_WEIGHT: u32 = 1;
 
-// docs/tables.md has the JSON, the codes and the exceptions. All addresses but those of `Cns` and of fields are handles.
+// docs/tables.md describes the JSON, the result codes and the exceptions. Every `address` here is a temporary handle,
+// except in `Cns` and in the values of fields.
 sol! {
-    /// At 0x1001 and 0x1010.
+    /// Creates and opens tables. It is served at 0x1001, and at 0x1010 for key-value tables.
     interface TableFactory {
         function createTable(string table, string keyField, string valueFields) returns (int256);
         function openTable(string table) view returns (address);
     }
 
-    /// A failed `select` returns a code of 32 bytes in place of its string. `options` is ignored.
+    /// Reads and writes table rows, with entries and conditions given as JSON. A failed `select` returns a 32-byte
+    /// error code instead of its string. `options` is ignored.
     interface Crud {
         function insert(string table, string key, string entry, string options) returns (int256);
         function update(string table, string key, string entry, string condition, string options) returns (int256);
@@ -149,7 +151,7 @@ sol! {
         function queryVotesOfThreshold() view returns (string);
     }
 
-    /// Also at 0x1008.
+    /// Appoints operator accounts and freezes accounts. It shares the address 0x1008 with `Committee`.
     interface Accounts {
         function grantOperator(address user) returns (int256);
         function revokeOperator(address user) returns (int256);

@@ -1,7 +1,10 @@
-//! Disruption leases: one node of a group at a time is disturbed on purpose, and only while the others form a quorum (spec/governance.md 2).
+//! Disruption leases, which let agencies coordinate restarts on the chain (spec/governance.md 2).
 //!
-//! The chain does not know whose node a lease is for, so no seat may keep one from others: accounts that wait form a line, and an approved
-//! change goes before a lease on a node that it needs (ADR 0056).
+//! A lease is the permission to take one node down. A group has at most one, and it is granted only while the other
+//! sealers form a quorum. It is first requested, then granted, and finally released or expired.
+//!
+//! The chain does not know which agency owns a node, so no account may monopolise the lease: waiting accounts form a
+//! queue, and an approved change takes precedence over a lease on a node that it needs (ADR 0056).
 
 use althing_types::{Address, NodeId};
 
@@ -10,32 +13,35 @@ use crate::{
     BlockTime, Event, Governance, GovernanceLimits, GovernanceOutcome, GovernanceRefusal, Lease, Role, WAIT_MS_MAX,
 };
 
-/// For how long at most a node may be disturbed, milliseconds of block time.
+/// The maximum duration of a lease to take a node down, in milliseconds of block time.
 pub const LEASE_MS_MAX: u64 = 3_600_000;
-/// For how long a free lease is kept for the first account in line, milliseconds of block time.
+/// How long a free lease is reserved for the first account in the queue, in milliseconds of block time.
 pub const TURN_MS: u64 = 60_000;
 
 /// A request for a lease to disrupt a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeaseRequest {
     pub node: NodeId,
-    /// Why, for people.
+    /// A human-readable reason for taking the node down.
     pub reason: String,
-    /// When it is to end, milliseconds since 1970.
+    /// When the lease should expire, in milliseconds since 1970.
     pub until_ms: u64,
-    /// Whether the group may stand still meanwhile.
+    /// Whether the group may stall while the node is down. A group that tolerates no fault requires this for a sealer.
     pub pause: bool,
     /// The height at which the lease that this one replaces was requested; 0 if there must be none.
     pub asked_in: u64,
 }
 
 impl Governance {
-    /// Requests a lease to disrupt a node. It is granted as soon as the liveness proofs allow, possibly at once. While it is the turn of
-    /// another account, the holder only takes a place in line, and asks again at its own turn.
+    /// Requests or renews a lease to take a node down. It is granted as soon as the liveness attestations allow,
+    /// possibly at once. If another account holds the lease or is next, `holder` only joins the queue, and must ask
+    /// again when it is first.
     ///
     /// # Errors
-    /// The holder has no seat, the node is not a member, the lease differs from the one seen, a bound is exceeded, the group tolerates
-    /// no fault and no pause is announced, or an account or a change waits for the lease to end.
+    ///
+    /// Fails if the holder has no seat, the node is not a member, the current lease is not the one that the request
+    /// names, or a limit is exceeded. Also fails if the group tolerates no fault and `pause` is not set, if an approved
+    /// change needs the node, or if an extension would delay a queued account.
     pub fn ask_lease(
         &mut self,
         now: BlockTime,
@@ -65,7 +71,7 @@ impl Governance {
                 accepted: GovernanceLimits::REASON_BYTES,
             });
         }
-        // A late call about an earlier lease takes no place.
+        // Only a request for a new lease joins the queue; a late renewal of an earlier lease does not.
         let must_wait = request.asked_in == 0 && self.is_turn_of_another(&holder);
         if !must_wait {
             self.check_held(holder, request)?;
@@ -74,7 +80,8 @@ impl Governance {
             return Err(GovernanceRefusal::PauseRequired(node));
         }
         let own = self.lease.as_ref().filter(|_| !must_wait);
-        // A lease that does not get longer may always be asked for again: that is how it is marked for return (ADR 0015).
+        // A renewal that does not extend the lease is always allowed, because that is how a lease is marked for return
+        // (ADR 0015).
         if own.is_none_or(|own| until_ms > own.until_ms) {
             if self.is_needed_by_a_change(now, &node) {
                 return Err(GovernanceRefusal::NodeNeeded(node));
@@ -106,7 +113,7 @@ impl Governance {
         }
     }
 
-    /// Whether another account has the lease, or is the first in line for it.
+    /// Returns whether another account holds the disruption lease or, if it is free, is first in the queue for it.
     pub fn is_turn_of_another(&self, account: &Address) -> bool {
         let holder = self.lease.as_ref().map(|lease| lease.holder);
         holder
@@ -114,12 +121,13 @@ impl Governance {
             .is_some_and(|first| first != *account)
     }
 
-    /// The accounts that wait for the lease, in the order of their turns.
+    /// Returns the accounts that wait for the disruption lease, in queue order.
     pub fn line(&self) -> impl Iterator<Item = Address> {
         self.line.iter().map(|place| place.account)
     }
 
-    /// An account has one place, so it waits for at most one lease of each other account.
+    /// Appends an account to the queue for the lease, unless it is queued already. An account therefore waits for at
+    /// most one lease of each other account. Fails if the queue is full.
     fn join_line(&mut self, account: Address) -> Result<GovernanceOutcome, GovernanceRefusal> {
         if !self.line().any(|waiting| waiting == account) {
             if self.line.len() >= GovernanceLimits::SEATS {
@@ -137,7 +145,8 @@ impl Governance {
         Ok(GovernanceOutcome::Recorded)
     }
 
-    /// Checks that a request replaces nothing but the holder's own lease on the same node, as it was seen.
+    /// Checks that the current lease, if there is one, belongs to `holder`, is for the same node, and is the version
+    /// that the request names.
     fn check_held(&self, holder: Address, request: &LeaseRequest) -> Result<(), GovernanceRefusal> {
         match &self.lease {
             Some(held) if held.node != request.node || held.holder != holder => Err(GovernanceRefusal::LeaseHeld {
@@ -148,10 +157,11 @@ impl Governance {
         }
     }
 
-    /// Returns the holder's lease, once the node is in sync again or the lease is no longer needed.
+    /// Releases the lease of `holder` on `node`, once the node is in sync again or the lease is no longer needed.
     ///
     /// # Errors
-    /// The account holds no lease on this node, or requested it in another block.
+    ///
+    /// Fails if the account holds no lease on this node, or requested it in a block other than `asked_in`.
     pub fn return_lease(
         &mut self,
         now: BlockTime,
@@ -171,7 +181,8 @@ impl Governance {
         Ok(GovernanceOutcome::Passed)
     }
 
-    /// Compare-and-set, so that a late or repeated call cannot affect a newer lease (ADR 0027). 0 stands for no lease.
+    /// Checks that the current lease was requested at height `seen`, where 0 means that there is no lease. This
+    /// compare-and-set keeps a late or repeated call from affecting a newer lease (ADR 0027).
     fn check_lease_version(&self, seen: u64) -> Result<(), GovernanceRefusal> {
         match self.lease.as_ref().map_or(0, |lease| lease.asked.height) {
             found if found == seen => Ok(()),
@@ -207,7 +218,8 @@ impl Governance {
         }
     }
 
-    /// Ends a lease at its deadline. A request ends sooner, because it blocks all other requests while it waits. So does an unused turn.
+    /// Removes the lease if it has expired, and drops queued accounts that did not claim it in time. A request that is
+    /// not granted expires after `WAIT_MS_MAX`, because it blocks all other requests while it waits.
     pub(crate) fn expire_lease(&mut self, now: BlockTime) {
         let is_over = |lease: &Lease| {
             now.unix_ms >= lease.until_ms
@@ -216,7 +228,8 @@ impl Governance {
         if self.lease.as_ref().is_some_and(is_over) {
             self.end_lease();
         }
-        // A turn counts from the first call that finds the lease free, so that it cannot pass while the group makes no blocks.
+        // The reservation counts from the first call that finds the lease free, so that it cannot expire while the
+        // group makes no blocks.
         while self.lease.is_none()
             && let Some(first) = self.line.front_mut()
             && now
@@ -230,7 +243,7 @@ impl Governance {
 
     pub(crate) fn end_lease(&mut self) {
         if let Some(lease) = self.lease.take() {
-            // A proof from before the disruption does not show that the node is live now.
+            // An attestation from before the disruption does not show that the node is live now.
             if lease.granted {
                 self.proofs.remove(&lease.node);
             }

@@ -1,13 +1,32 @@
-//! Group membership and its governance: votes, changes, liveness proofs, leases (spec/governance.md 1 and 2, spec/ledger.md 4).
+//! The on-chain governance of a group: its members, its committee, and the votes that change them (spec/governance.md 1
+//! and 2, spec/ledger.md 4).
+//!
+//! The *committee* is a set of accounts, each with a weighted *seat*. A change passes when the weight of its votes
+//! exceeds a threshold. Changing the sealers, or granting a *lease* to take one down, also needs *liveness
+//! attestations* that show that a quorum will remain.
 //!
 //! ```text
-//! vote ─▶ tally ─▶ Change approved ─▶ its next Step ─┬─ quorum lives without and with it ─▶ members, config, committee
-//! alive ─▶ Proofs ───────────────────────────────────┘                                  └─▶ sealers of the next block
-//! lease ─▶ in line ─▶ asked ─▶ granted to one node at a time ─▶ returned, or expired
+//! vote ─▶ enough weight ─┬─▶ committee, config, permissions: applied at once
+//!                        └─▶ membership: queued ─▶ a quorum is live ─▶ sealers of the next block
+//! proof (liveness attestations) ─────────────────────┤
+//! lease: queued ─▶ requested ────────────────────▶ a quorum is live ─▶ granted ─▶ released or expired
 //! ```
 //!
-//! [`Governance`] is a value: a system contract call either updates it or is refused and leaves it unchanged. It accesses no storage,
-//! signature or clock; time is the [`BlockTime`] of the executing block. All sealers compute the same result.
+//! [`Governance`] is a plain value: a system contract call either updates it, or is refused and leaves it unchanged. It
+//! accesses no storage, signature or clock; time is the [`BlockTime`] of the executing block. All sealers therefore
+//! compute the same result.
+//!
+//! # Modules
+//!
+//! - `state` defines the state, with its parts in `records`, `role` and `time`. `encode` serialises it, and `size`
+//!   bounds a copy from an untrusted node.
+//! - `change` defines what can be voted on, and `vote` counts the votes.
+//! - `membership`, `config`, `permissions` and `version` have the rules for roles, settings, permissions and the
+//!   protocol version.
+//! - `proof` records liveness attestations, and `lease` grants leases.
+//! - `recovery` restarts a group that has permanently lost its quorum.
+//! - `event` and `refusal` are the results of calls.
+//! - `abi`, `fisco_abi` and `logs` are the Solidity interfaces and events of the system contracts.
 
 pub mod abi;
 mod change;

@@ -1,4 +1,4 @@
-//! The events of the contract at 0x1100 as they stand in receipts. [`crate::Event`] explains each.
+//! The Solidity events that the governance contract at 0x1100 writes into receipts. [`crate::Event`] explains each.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +20,8 @@ sol! {
     event LeaseEnded(string node);
 }
 
-/// The field `subject` of `Withdrawn`. It is part of receipts, so its wording never changes.
+/// Formats the subject of a vote for the `Withdrawn` event. The text is part of receipts, so its wording must never
+/// change.
 pub fn subject_name(subject: &Subject) -> String {
     match subject {
         Subject::Node(node) => format!("node {}", hex::encode(node.as_bytes())),
@@ -33,15 +34,16 @@ pub fn subject_name(subject: &Subject) -> String {
     }
 }
 
-/// The accounts that voted for each removed node.
+/// For each node that was removed from a group, the accounts that voted for its removal.
 pub type Removals = BTreeMap<NodeId, BTreeSet<Address>>;
 
-/// The first topics of the logs that [`removals`] reads.
+/// Returns the event signature hashes by which to filter the logs that [`removals`] reads.
 pub fn removal_topics(hash: HashFn) -> [B256; 3] {
     [Voted::SIGNATURE, Withdrawn::SIGNATURE, Stepped::SIGNATURE].map(|signature| hash(signature.as_bytes()))
 }
 
-/// Reads removals from logs in the order of their blocks. Votes before the first log are missing.
+/// Finds the removed nodes, and the accounts that voted for each removal, in the governance contract's logs. The logs
+/// must be in block order. Votes cast before the first log are not found.
 pub fn removals(logs: &[LogData], hash: HashFn) -> Removals {
     let [voted, withdrawn, stepped] = removal_topics(hash);
     let mut votes: BTreeMap<B256, BTreeMap<B256, usize>> = BTreeMap::new();

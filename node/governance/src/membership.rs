@@ -1,5 +1,8 @@
-//! How an approved change of a role is carried out: step by step, one at a time, and only while a quorum is proven to live
-//! (spec/ledger.md 4).
+//! Applies approved changes of a node's role (spec/ledger.md 4).
+//!
+//! Changes wait in a queue, and each moves its node in *steps* between free, observer and sealer. A step that changes
+//! the sealers needs liveness attestations from a quorum of the new set. A change that stays blocked for too long is
+//! *deferred*, so that later ones can proceed, until a committee account retries it with `advance`.
 
 use std::collections::BTreeSet;
 
@@ -11,23 +14,23 @@ use crate::{
     LapseReason, Role, Subject, WAIT_MS_MAX,
 };
 
-/// A change that has its votes and is not carried out.
+/// A change of a node's role that is approved but not yet fully applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PendingChange {
-    /// Its identity.
+    /// The hash that identifies the change.
     pub id: ChangeId,
     pub node: NodeId,
     /// The role that was voted on.
     pub to: Role,
-    /// Whether it was set aside until `advance`.
+    /// Whether the change stayed blocked for too long, and is skipped until someone calls `advance`.
     pub is_deferred: bool,
     /// The reason why the next step is currently blocked, if any.
     pub blocked_by: Option<BlockedReason>,
 }
 
 impl Governance {
-    /// Whether this ballot passed under its number, lapsed before it was applied, and is still the latest decision on its subject. A
-    /// declaration that still requests it is therefore not stale (ADR 0021).
+    /// Returns whether this ballot passed under its number, expired before it was applied, and is still the latest
+    /// decision on its node. A manifest that still requests it is then not stale (ADR 0021).
     pub fn has_lapsed(&self, ballot: &Ballot) -> bool {
         let ChangeRequest::Role(node, to) = ballot.request else {
             return false;
@@ -40,7 +43,7 @@ impl Governance {
         self.lapsed.get(&node).is_some_and(matches)
     }
 
-    /// The changes that have their votes and are not carried out, in the order in which they passed.
+    /// Returns the role changes that are approved but not yet fully applied, in the order in which they passed.
     pub fn pending(&self, now: BlockTime) -> Vec<PendingChange> {
         let pending = self.approved.iter().map(|found| PendingChange {
             id: found.id,
@@ -103,7 +106,8 @@ impl Governance {
         }
     }
 
-    /// Whether a blocked step may wait longer; its time begins with the first attempt.
+    /// Returns whether the blocked change at `index` may keep waiting before it is deferred. The first call for a step
+    /// starts its waiting time.
     fn may_wait(&mut self, now: BlockTime, index: usize) -> bool {
         let Some(found) = self.approved.get_mut(index) else {
             return true;
@@ -112,9 +116,11 @@ impl Governance {
         now.unix_ms.saturating_sub(since) < WAIT_MS_MAX
     }
 
-    /// Whether the next step of an approved change, deferred or not, is possible with this node and impossible without it.
+    /// Returns whether the next step of any approved change, deferred or not, is possible while `node` is live and
+    /// impossible while it is down.
     pub(crate) fn is_needed_by_a_change(&self, now: BlockTime, node: &NodeId) -> bool {
-        // Its own proof is not asked for: the holder of a lease on it can discard that by returning the lease.
+        // The node is assumed live without an attestation, because the holder of a lease on it could discard that by
+        // releasing the lease.
         let mut with = self.live(now);
         let mut without = self.live(now);
         with.insert(*node);
@@ -123,22 +129,24 @@ impl Governance {
         self.approved.iter().any(needs)
     }
 
-    /// A step between free and observer leaves the quorum as it is.
+    /// Returns whether the next step of `change` adds or removes a sealer. A step between free and observer does not,
+    /// and so leaves the quorum as it is.
     fn step_changes_sealers(&self, change: &ApprovedChange) -> bool {
         let from = self.role(&change.node);
         from == Role::Sealer || from.towards(change.to) == Role::Sealer
     }
 
-    /// The role that a change's next step gives, unless the step is blocked.
+    /// Returns the role that the next step of `change` gives its node, or the reason why that step is blocked.
     fn next_step(&self, now: BlockTime, change: &ApprovedChange) -> Result<Role, BlockedReason> {
-        // Before `force`: the sealers of consecutive blocks differ by one node at most, even in an emergency.
+        // This applies even with `force`: the sealers of consecutive blocks differ by at most one node.
         if self.step_changes_sealers(change) && self.sealers_changed_at == Some(now.height) {
             return Err(BlockedReason::SealersAlreadyChanged);
         }
         self.step_with(change, &self.live(now))
     }
 
-    /// The same in a block that may change the sealers, if these nodes live.
+    /// Returns the role that the next step of `change` would give its node if exactly the nodes in `live` were live, or
+    /// the reason why it would be blocked. It ignores the limit of one sealer change per block.
     fn step_with(&self, change: &ApprovedChange, live: &BTreeSet<NodeId>) -> Result<Role, BlockedReason> {
         let next = self.role(&change.node).towards(change.to);
         if !self.step_changes_sealers(change) {
@@ -175,7 +183,7 @@ impl Governance {
         let from = self.role(&change.node);
         match to {
             Role::Free => {
-                // Proofs are stored in the rows of members, and a lease on a free node would block all others.
+                // Attestations are stored in the rows of members, and a lease on a free node would block all others.
                 self.members.remove(&node);
                 self.proofs.remove(&node);
                 if self.lease.as_ref().is_some_and(|lease| lease.node == node) {

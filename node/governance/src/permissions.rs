@@ -7,11 +7,13 @@ use althing_types::permissions::{Grantees, Permission, Permissions};
 
 use crate::{Governance, GovernanceLimits, GovernanceRefusal, Subject, Value, Vote};
 
-/// It stands before the rest of the state, so that other votes and proofs of life move none of its words.
+/// The stored form of a group's permissions and of the proposals to change them. It is encoded before the rest of the
+/// governance state, so that other votes and liveness attestations do not shift it in storage.
 #[derive(Default, RlpEncodable, RlpDecodable)]
 pub(crate) struct PermissionsDocument {
     stated: Vec<StatedRow>,
-    /// Each once, however many seats vote for it. Votes name them by their place.
+    /// The encoded grantee lists that open votes propose. Each is stored once, however many accounts vote for it, and
+    /// votes refer to it by index.
     proposed: Vec<Bytes>,
 }
 
@@ -22,7 +24,8 @@ struct StatedRow {
 }
 
 impl PermissionsDocument {
-    /// None for a group without permissions and proposals.
+    /// Builds the stored form of the permissions and the proposed grantee lists. Returns `None` if there is nothing to
+    /// store.
     pub(crate) fn of(permissions: &Permissions, proposed: &[&Grantees]) -> Option<Self> {
         let stated = permissions.stated().map(|(permission, grantees)| StatedRow {
             permission: permission as u8,
@@ -52,12 +55,13 @@ impl PermissionsDocument {
 }
 
 impl Governance {
-    /// The voted grantees. The lists of administrators are not part of this value.
+    /// Returns the permissions as the genesis and votes have set them. The account lists that administrators manage are
+    /// stored elsewhere.
     pub const fn permissions(&self) -> &Permissions {
         &self.permissions
     }
 
-    /// The different grantees that open votes ask for.
+    /// Returns the distinct grantee lists that open votes on permissions propose.
     pub(crate) fn proposed_grantees(&self) -> Vec<&Grantees> {
         distinct(self.votes.values().flat_map(|votes| votes.values()))
     }

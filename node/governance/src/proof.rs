@@ -1,4 +1,6 @@
-//! Proofs of life (spec/ledger.md 4).
+//! Liveness attestations (spec/ledger.md 4). A member signs a recent block to show that it is running and in sync. The
+//! chain requires attestations before it changes the sealers, raises the protocol version or lets a sealer be taken
+//! down.
 
 use std::cmp::{Reverse, max_by_key};
 use std::collections::BTreeSet;
@@ -8,29 +10,33 @@ use althing_types::NodeId;
 use crate::records::Proven;
 use crate::{BlockTime, Governance, GovernanceOutcome, GovernanceRefusal, Role};
 
-/// A proof may be about one of so many blocks before the one that is made.
+/// The maximum age, in blocks, of the block that a liveness attestation names.
 pub const PROOF_BLOCKS: u64 = 256;
-/// For so long, milliseconds of block time, a proof shows that its node lives.
+/// How long a liveness attestation stays valid after the block that it names, in milliseconds of block time.
 pub const PROOF_AGE_MS_MAX: u64 = 60_000;
 
-/// Evidence that a node held a block of this group. Before constructing one, the caller must verify the node's signature over the genesis
-/// hash, height, block hash and version, and that the block is on the chain.
+/// A liveness attestation: evidence that a node had a recent block of this group. Before constructing one, the caller
+/// must verify the node's signature over the genesis hash, height, block hash and version, and that the block is on the
+/// chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Proof {
     pub node: NodeId,
-    /// The height of the block.
+    /// The height of the block that the node signed.
     pub height: u64,
-    /// The time of the block, milliseconds since 1970.
+    /// The time of the block that the node signed, in milliseconds since 1970.
     pub unix_ms: u64,
     /// The newest protocol version that the node's program supports.
     pub version: u32,
 }
 
 impl Governance {
-    /// Records a proof of life, and retries the changes, the version and the lease that wait for one. Any account may submit it.
+    /// Records a liveness attestation, and retries the role changes, protocol upgrade and lease that wait for one. Any
+    /// account may submit it.
     ///
     /// # Errors
-    /// A node in no list of the group, a block that is too old or not there yet, and a program that cannot execute the next block.
+    ///
+    /// Fails if the node is not a member, the signed block is too old or does not exist yet, or the node does not
+    /// support the current protocol version.
     pub fn alive(&mut self, now: BlockTime, proof: &Proof) -> Result<GovernanceOutcome, GovernanceRefusal> {
         self.expire(now);
         if self.role(&proof.node) == Role::Free {
@@ -54,8 +60,9 @@ impl Governance {
             unix_ms: proof.unix_ms,
             version: proof.version,
         };
-        // The time of the signed block counts, not that of arrival: a replayed proof neither extends nor shortens liveness. Of two about
-        // one block the lower version counts, since the node may have gone back to an older program.
+        // The time of the signed block counts, not that of arrival, so a replayed attestation neither extends nor
+        // shortens liveness. Of two for the same block the lower version counts, since the node may have been
+        // downgraded.
         let newest = self.proofs.entry(proof.node).or_insert(proven);
         *newest = max_by_key(*newest, proven, |it| (it.unix_ms, Reverse(it.version)));
         self.apply_approved(now);
@@ -64,7 +71,8 @@ impl Governance {
         Ok(GovernanceOutcome::Passed)
     }
 
-    /// The nodes with a recent liveness proof. A node under a granted lease is excluded regardless of its proofs.
+    /// Returns the nodes with a valid liveness attestation. A node under a granted lease is excluded regardless of its
+    /// attestations.
     pub fn live(&self, now: BlockTime) -> BTreeSet<NodeId> {
         let live = self.proofs.keys().filter(|node| self.is_live(node, now));
         live.copied().collect()
@@ -75,7 +83,7 @@ impl Governance {
         !is_leased && self.is_proven(node, now)
     }
 
-    /// Whether the newest proof of this node still holds.
+    /// Returns whether the node has a liveness attestation that has not expired at `now`.
     pub fn is_proven(&self, node: &NodeId, now: BlockTime) -> bool {
         let oldest = now.unix_ms.saturating_sub(PROOF_AGE_MS_MAX);
         self.proofs.get(node).is_some_and(|it| it.unix_ms >= oldest)

@@ -4,38 +4,39 @@ use althing_types::{Address, NodeId};
 
 use crate::{BlockTime, ChangeId, ChangeRequest, Role, Value};
 
-/// The content of a vote.
+/// The change that a committee account votes for, as submitted to the chain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ballot {
     /// The subject and its requested value.
     pub request: ChangeRequest,
-    /// The number of the change. FISCO's interfaces know none: for them it is the next one.
+    /// The sequence number of the change among those of its subject. FISCO's interfaces have no such argument, and
+    /// always vote for the next number.
     pub number: u64,
-    /// Whether it is to be carried out without proofs of life, for emergencies.
+    /// Whether the change should be applied without liveness attestations, for emergencies.
     pub force: bool,
 }
 
-/// A vote that counts.
+/// An account's open vote on a subject, as the chain stores it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Vote {
     /// The requested value.
     pub to: Value,
-    /// Whether without proofs of life.
+    /// Whether the vote is for applying the change without liveness attestations.
     pub force: bool,
-    /// When it was given.
+    /// The block in which the vote was cast.
     pub at: BlockTime,
 }
 
-/// The reason why a step cannot be applied.
+/// The reason why the next step of an approved role change cannot be applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BlockedReason {
-    /// The node that is to seal has not proved lately that it lives.
+    /// The node that is to become a sealer has no recent liveness attestation.
     #[error("node {} has no proof of life from the last minute", .0.short())]
     NotLive(NodeId),
     /// Too few sealers of the new set are live.
     #[error("{live} of the sealers of the new set have a proof of life from the last minute, {needed} are needed")]
     Quorum { live: usize, needed: usize },
-    /// The sealers change once in a block.
+    /// The sealers have already changed in this block, and may change only once per block.
     #[error("the sealers have changed in this block already")]
     SealersAlreadyChanged,
     /// No sealer would remain.
@@ -43,73 +44,76 @@ pub enum BlockedReason {
     LastSealer,
 }
 
-/// A change of a role that has its votes.
+/// A change of a node's role that has passed its vote and waits to be applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ApprovedChange {
     pub(crate) id: ChangeId,
     pub(crate) node: NodeId,
-    /// The role that was voted on; the way there may have several steps.
+    /// The final role that was voted for. Reaching it may take several steps.
     pub(crate) to: Role,
     pub(crate) force: bool,
-    /// The number under which it first passed: lower than its own if it lapsed and was voted on again.
+    /// The sequence number under which this change first passed. It is lower than the current one if the approval
+    /// expired and was voted on again.
     pub(crate) first_number: u64,
-    /// When it passed.
+    /// The block in which the change passed.
     pub(crate) at: BlockTime,
-    /// Since when its present step is tried, milliseconds since 1970.
+    /// The time since which the change's current step has been blocked, in milliseconds since 1970.
     pub(crate) waiting_since_ms: Option<u64>,
-    /// The reason why it is deferred until `advance`.
+    /// The reason why the change is deferred until someone calls `advance`; `None` if it is not deferred.
     pub(crate) blocked: Option<BlockedReason>,
 }
 
-/// A change of a role whose approval became too old before it was carried out, while nothing else was decided about its node.
+/// A role change whose approval expired before it was applied. It is kept until the next decision about its node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct LapsedChange {
     pub(crate) to: Role,
     pub(crate) force: bool,
-    /// The number under which it first passed.
+    /// The sequence number under which the expired change first passed.
     pub(crate) first_number: u64,
 }
 
-/// The right to disturb a node, or the request for it.
+/// A disruption lease: the permission to take one node of the group down for a limited time, either requested or
+/// granted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lease {
     pub node: NodeId,
     /// The account that requested the lease and may return it.
     pub holder: Address,
-    /// Why, for people.
+    /// A human-readable reason for taking the node down.
     pub reason: String,
-    /// When it ends by itself, milliseconds since 1970.
+    /// When the lease expires, in milliseconds since 1970.
     pub until_ms: u64,
-    /// Whether the group may stand still meanwhile.
+    /// Whether the group may stall while the node is down.
     pub pause: bool,
-    /// Whether the node may be disturbed; until then it is a request that waits for proofs of life.
+    /// Whether the node may be taken down. Until then, the lease is a request that waits for liveness attestations.
     pub granted: bool,
     /// The block of the request. Its height identifies this version of the lease, since a committed block never changes.
     pub asked: BlockTime,
 }
 
-/// An account in line for the lease.
+/// An entry in the queue of accounts that wait for the disruption lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Place {
     pub(crate) account: Address,
-    /// Since when the lease is kept for it, milliseconds since 1970.
+    /// The time since which the free lease has been reserved for this account, in milliseconds since 1970; `None` while
+    /// it still waits.
     pub(crate) turn_since_ms: Option<u64>,
 }
 
-/// The newest proof of life of a member.
+/// The stored part of a member's newest liveness attestation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Proven {
-    /// The time of the block that it has shown to hold, milliseconds since 1970.
+    /// The time of the block that the member's attestation names, in milliseconds since 1970.
     pub(crate) unix_ms: u64,
-    /// The newest protocol version that its program supported then.
+    /// The newest protocol version that the member supported when it attested.
     pub(crate) version: u32,
 }
 
-/// A value that was voted on.
+/// A value of the system configuration that a vote has set.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Setting {
-    /// As it was voted on.
+    /// The configuration value, as the text that was voted for.
     pub value: String,
-    /// The first block that is held to it.
+    /// The height of the first block to which the value applies.
     pub since: u64,
 }

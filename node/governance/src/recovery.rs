@@ -11,11 +11,13 @@ use althing_types::{Address, B256, NodeId, Recovery};
 use crate::{BlockTime, Event, Governance, GovernanceOutcome, GovernanceRefusal, LapseReason, RecoveryRefusal, Role};
 
 impl Governance {
-    /// Validates a recovery against the newest block; `self` is the state after that block. `signers` are the accounts that signed it, with
-    /// or without a seat.
+    /// Validates a recovery against the newest block; `self` is the state after that block. `signers` are the accounts
+    /// that signed it, with or without a seat.
     ///
     /// # Errors
-    /// The requirement that the recovery does not meet.
+    ///
+    /// Fails if the document names another ledger, block or list of earlier recoveries, if it appoints a non-member, or
+    /// if the group has no committee or the signers have too little weight.
     pub fn check_recovery(
         &self,
         recovery: &Recovery,
@@ -36,7 +38,7 @@ impl Governance {
                 hash,
             });
         }
-        // A node that syncs later crosses exactly the listed ones.
+        // A node that syncs later accepts exactly the listed recoveries, so the list must be that of the chain.
         if recovery.earlier != self.recoveries {
             return Err(RecoveryRefusal::Earlier);
         }
@@ -57,22 +59,23 @@ impl Governance {
         }
     }
 
-    /// The recoveries that the chain has recorded, oldest first.
+    /// Returns the recoveries that the chain has recorded, oldest first.
     pub fn recoveries(&self) -> &[RecoveredHeight] {
         &self.recoveries
     }
 
-    /// The weight of the seats of these accounts.
+    /// Returns the total committee weight of these accounts. An account without a seat adds nothing.
     pub fn weight_of(&self, accounts: &BTreeSet<Address>) -> u64 {
         let weights = accounts.iter().filter_map(|account| self.seats.get(account));
         weights.map(|weight| u64::from(*weight)).sum()
     }
 
-    /// Applies a checked recovery: exactly its nodes seal from the next block on. Other former sealers become observers, so they can follow
-    /// the chain if they return with their disks; only a vote changes that role.
+    /// Applies a recovery that `check_recovery` has accepted: exactly its nodes are sealers from the next block on.
+    /// Other former sealers become observers, so that they can follow the chain if they return with their disks; only a
+    /// vote changes that role.
     ///
-    /// As after a committee change, pending state is void: votes, approved changes, the lease and liveness proofs all refer to the old
-    /// sealer set.
+    /// Open votes, approved changes, the lease and liveness attestations are discarded, because they all refer to the
+    /// old sealer set.
     pub fn recover(
         &mut self,
         now: BlockTime,
@@ -106,7 +109,7 @@ impl Governance {
     }
 }
 
-/// The role changes that a recovery makes, as `(node, from, to)`.
+/// Returns the role changes that a recovery makes, as `(node, from, to)`.
 fn role_changes(members: &BTreeMap<NodeId, Role>, recovery: &Recovery) -> Vec<(NodeId, Role, Role)> {
     let to = |node: &NodeId| {
         if recovery.sealers.contains(node) {

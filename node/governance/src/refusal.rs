@@ -1,31 +1,31 @@
-//! Why a call is refused, with FISCO's code where FISCO has one.
+//! The errors of governance calls, and the FISCO error codes that correspond to them.
 
 use althing_types::{Address, B256, NodeId};
 
-/// Why a call left everything as it was.
+/// The reason why a governance call was refused. A refused call has no effect.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum GovernanceRefusal {
     /// The caller has no seat in a group that has a committee.
     #[error("{0} has no seat in the committee of this group")]
     NoSeat(Address),
-    /// The number is not the next one of its subject.
+    /// The vote's sequence number is not that of its subject's next change.
     #[error("change {found} of this subject is not the next one: {next} is; an older one is a stale manifest")]
     Number {
-        /// The number in the ballot.
+        /// The sequence number in the ballot.
         found: u64,
-        /// The subject's next number.
+        /// The sequence number that the subject's next change must have.
         next: u64,
     },
-    /// Nothing would change.
+    /// The subject already has the requested value, or a change to it is already approved.
     #[error("the subject already has this value")]
     NoChange,
-    /// No sealer would remain.
+    /// The change would remove the group's last sealer.
     #[error("the last sealer cannot be removed")]
     LastSealer,
-    /// There is no committee that could be changed.
+    /// The change requires a committee, and the group was created without one.
     #[error("this group was made without a committee, and none can be added after genesis")]
     NoCommittee,
-    /// No seat would remain.
+    /// The change would remove the committee's last seat.
     #[error("the last seat cannot be removed")]
     LastSeat,
     /// The value is out of its range.
@@ -53,70 +53,71 @@ pub enum GovernanceRefusal {
     VersionMismatch {
         /// The kind of record that changed.
         what: &'static str,
-        /// The block that was named.
+        /// The height at which the caller assumed the vote or lease was recorded.
         seen: u64,
-        /// The block that it is of; 0 where there is none.
+        /// The height at which the current vote or lease was recorded; 0 if there is none.
         found: u64,
     },
-    /// It was decided before something that makes it void.
+    /// The vote was signed before a later event that invalidates it, such as the account's withdrawal or a committee
+    /// change.
     #[error("the vote is based on block {seen}, but {what} in block {height}; vote again on the newest block")]
     StaleVote {
-        /// The newest block that was known when it was decided.
+        /// The newest block height that the voter knew when it signed.
         seen: u64,
-        /// The block since.
+        /// The height of the later block that invalidated the vote.
         height: u64,
-        /// The event in that block that voids the vote.
+        /// A description of the event that invalidated the vote.
         what: &'static str,
     },
-    /// The vote is older than the records that could show it to be stale.
+    /// The vote was signed too many blocks ago for the chain to check that it is not a replay.
     #[error(
         "the vote is based on block {seen}, more than {accepted} blocks before block {height}; vote again on the newest block"
     )]
     VoteTooOld {
-        /// The newest block that was known when it was decided.
+        /// The newest block height that the voter knew when it signed.
         seen: u64,
-        /// The block that is made.
+        /// The height of the block being executed.
         height: u64,
-        /// How many before it.
+        /// The maximum age of a vote when it arrives, in blocks.
         accepted: u64,
     },
-    /// A limit is reached.
+    /// The call would exceed a limit on the size of the governance state.
     #[error("there are {found} {what}, at most {accepted} are accepted")]
     Full {
         /// The kind of item counted.
         what: &'static str,
-        /// How much there is.
+        /// The number of items that was counted.
         found: usize,
-        /// How much there may be.
+        /// The maximum number of such items.
         accepted: usize,
     },
-    /// A proof about a block that is too old, or not there yet.
+    /// A liveness attestation names a block that is too old or does not exist yet.
     #[error("the proof is about block {found}; accepted are the {accepted} blocks before {height}")]
     ProofHeight {
-        /// Its block.
+        /// The height of the block that the liveness attestation names.
         found: u64,
-        /// The block that is made.
+        /// The height of the block being executed.
         height: u64,
-        /// How many before it.
+        /// The maximum age of the attested block, in blocks.
         accepted: u64,
     },
-    /// A proof or a lease for a free node.
+    /// A liveness attestation or a lease request names a node that is not a member of the group.
     #[error("node {} is neither sealer nor observer of this group", .0.short())]
     NotAMember(NodeId),
-    /// Another node is disturbed, or waits to be.
+    /// The group's only lease is already requested or granted, for another node or to another account.
     #[error("node {} has the lease until {until_ms}", node.short())]
     LeaseHeld {
         node: NodeId,
-        /// Until when at most, milliseconds since 1970.
+        /// When the existing lease expires, in milliseconds since 1970.
         until_ms: u64,
     },
-    /// A lease cannot get longer while others are in line.
+    /// The lease cannot be extended while other accounts are queued for it.
     #[error("another account waits for the lease, so it cannot be extended; return it and ask again")]
     LeaseAwaited,
     /// The lease would block an approved change.
     #[error("an approved change of the sealers needs node {} and goes first; a seat resumes a deferred one with advance", .0.short())]
     NodeNeeded(NodeId),
-    /// The group stands still without the node, and no pause is announced.
+    /// The group would stall without this node, and the lease request does not accept that by setting `pause`.
     #[error("the group tolerates no fault: without node {} it stands still, which only an announced pause allows", .0.short())]
     PauseRequired(NodeId),
     /// An account with a seat cannot be an operator.
@@ -131,13 +132,14 @@ pub enum GovernanceRefusal {
     /// A frozen account cannot be given a seat.
     #[error("{0} is frozen; unfreeze it before giving it a seat")]
     FrozenCannotHaveSeat(Address),
-    /// A recovery that does nothing.
+    /// A recovery document was refused.
     #[error(transparent)]
     Recovery(#[from] RecoveryRefusal),
 }
 
 impl GovernanceRefusal {
-    /// FISCO's code for it (FISCO BCOS 2.x, `PrecompiledCodes`); -50000 where it has none.
+    /// Returns FISCO's error code for this refusal (FISCO BCOS 2.x, `PrecompiledCodes`), or -50000 if FISCO has no
+    /// specific one.
     pub const fn code(&self) -> i32 {
         match self {
             Self::NoSeat(_) | Self::NoCommittee => -50_000,
@@ -167,52 +169,52 @@ impl GovernanceRefusal {
     }
 }
 
-/// Why a recovery does nothing.
+/// The reason why a recovery document is refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecoveryRefusal {
-    /// Not the first call of a block.
+    /// `recover` was not called directly by the first transaction of a block.
     #[error("a recovery counts only as the first transaction of a block, called directly")]
     NotFirstCall,
-    /// Not the document it should be.
+    /// The recovery document is not valid, for the given reason.
     #[error("{0}")]
     Document(String),
-    /// Of another ledger.
+    /// The recovery is for a ledger with another genesis hash.
     #[error("it is for the ledger of genesis hash {found}; this one's is {accepted}")]
     Genesis {
-        /// The hash in the recovery.
+        /// The genesis hash that the recovery names.
         found: B256,
-        /// The hash in this ledger.
+        /// The genesis hash of this ledger.
         accepted: B256,
     },
-    /// For another place in the chain.
+    /// The recovery restarts the chain from a block other than this ledger's newest.
     #[error("it goes on from block {found_height} {found}; here that is block {height} {hash}")]
     Block {
-        /// The height it names.
+        /// The height of the block that the recovery names.
         found_height: u64,
-        /// The hash it names.
+        /// The hash of the block that the recovery names.
         found: B256,
-        /// The newest block.
+        /// The height of this ledger's newest block.
         height: u64,
         hash: B256,
     },
-    /// Its list of earlier recoveries is not the chain's.
+    /// The document's list of earlier recoveries differs from those that the chain has recorded.
     #[error("its section [earlier] differs from the recoveries on this chain; create it again with althing recover")]
     Earlier,
     /// The group has no committee to sign a recovery.
     #[error("this group was made without a committee, so no account can sign a recovery; rebuild it from its data")]
     NoCommittee,
-    /// A new sealer that does not follow the group.
+    /// The recovery appoints a sealer that is not a member of the group.
     #[error("it names node {}, which is neither sealer nor observer of this group", .0.short())]
     NotAMember(NodeId),
-    /// A signature that no account can have made.
+    /// The signature at this position in the recovery document is invalid.
     #[error("signature {0} of the recovery is invalid")]
     Signature(usize),
-    /// Too few signed.
+    /// The accounts that signed the recovery have too little weight in the committee.
     #[error("seats of weight {found} signed it, {needed} are needed")]
     Weight {
-        /// The weight of those who did.
+        /// The total committee weight of the accounts that signed.
         found: u64,
-        /// The weight it takes.
+        /// The committee weight that a recovery requires.
         needed: u64,
     },
 }

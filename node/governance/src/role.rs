@@ -4,16 +4,16 @@
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum Role {
-    /// Connected, in no list of the group; gets nothing of it.
+    /// The node is on the network but not a member of the group, and does not receive its data.
     Free = 0,
-    /// Follows, does not vote.
+    /// The node keeps the group's ledger but does not vote on blocks.
     Observer = 1,
-    /// Votes on blocks.
+    /// The node proposes and votes on the group's blocks.
     Sealer = 2,
 }
 
 impl Role {
-    /// The role of this number.
+    /// Returns the role with this number (0 free, 1 observer, 2 sealer), or `None` for any other number.
     pub const fn from_number(number: u8) -> Option<Self> {
         match number {
             0 => Some(Self::Free),
@@ -23,7 +23,7 @@ impl Role {
         }
     }
 
-    /// The next role on the way to another one: one step at a time.
+    /// Returns the next role on the way to `to`. A node always passes through observer between free and sealer.
     pub const fn towards(self, to: Self) -> Self {
         match (self, to) {
             (Self::Free, Self::Free) => Self::Free,

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use crate::{Governance, GovernanceLimits, Subject, Value};
 
 impl Governance {
-    /// Whether texts and lists are near the [`GovernanceLimits`]. Readers copy a text, and scan a list, once for each vote.
+    /// Returns whether the state's texts and lists are roughly within the [`GovernanceLimits`]. Check this on a state
+    /// from an untrusted node, because readers copy a text and scan a list once for each vote.
     pub fn is_plausible(&self) -> bool {
         let is_short = |text: &String| text.len() <= GovernanceLimits::REASON_BYTES;
         let counts = [
@@ -16,7 +17,7 @@ impl Governance {
         ];
         let voters = self.votes.values().map(|votes| (votes.len(), GovernanceLimits::SEATS));
         let mut votes = self.votes.values().flat_map(|votes| votes.values());
-        // Twice, because a limit is checked at the vote, and changes that are approved already can exceed it.
+        // Allow twice the limit: it is checked at the vote, and changes that are already approved can exceed it.
         voters.chain(counts).all(|(count, limit)| count <= 2 * limit)
             && self
                 .config
@@ -30,7 +31,8 @@ impl Governance {
             && self.lease.iter().all(|lease| is_short(&lease.reason))
     }
 
-    /// Estimates its bytes in memory, which can be twenty times those of its encoding: each subject of a vote has its own map.
+    /// Estimates the state's size in memory, in bytes. That can be twenty times the size of its encoding, because each
+    /// subject with votes has its own map.
     pub fn memory_bytes(&self) -> usize {
         let votes: usize = self.votes.values().map(|votes| votes.len()).sum();
         let rows = map_bytes(&self.members)
@@ -52,7 +54,7 @@ impl Governance {
     }
 }
 
-/// The nodes of a B-tree can be half empty.
+/// Estimates the memory that a map uses, in bytes, assuming that the nodes of its B-tree are half empty.
 fn map_bytes<K, V>(map: &BTreeMap<K, V>) -> usize {
     2 * size_of::<(K, V)>() * map.len()
 }

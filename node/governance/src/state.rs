@@ -16,24 +16,25 @@ use crate::{Ballot, BlockTime, Event, GovernanceRefusal, LapseReason, Role, Sett
 pub struct GovernanceLimits;
 
 impl GovernanceLimits {
-    /// Sealers and observers.
+    /// The maximum number of members of a group, counting sealers and observers.
     pub const MEMBERS: usize = 1_024;
-    /// Seats, as in genesis.
+    /// The maximum number of committee seats, which is the same as in a genesis.
     pub const SEATS: usize = 256;
-    /// Subjects that one account has open votes on.
+    /// The maximum number of subjects on which one account has votes that are open or have recently ended.
     pub const VOTES_OF_AN_ACCOUNT: usize = 16;
-    /// Approved changes that are not carried out yet.
+    /// The maximum number of role changes that are approved but not yet applied.
     pub const APPROVED: usize = 64;
     /// Maximum number of operator accounts.
     pub const OPERATORS: usize = 256;
-    /// Accounts that a change was ever about, as operators and as frozen ones: each keeps its number for good.
+    /// The maximum number of change counters for the operator status and frozen status of accounts. These counters are
+    /// never deleted.
     pub const ACCOUNTS: usize = 4_096;
-    /// Different lists that open votes ask for, for one permission.
+    /// The maximum number of different grantee lists that open votes may propose for one permission.
     pub const PROPOSALS: usize = 3;
-    /// Letters of a reason.
+    /// The maximum length of the reason in a lease request, in bytes.
     pub const REASON_BYTES: usize = 128;
-    /// Bytes of all of it. Everything else at its limit fits; the numbers of changes, one for every node and seat that ever had one,
-    /// are what is left to grow.
+    /// The maximum size of the encoded governance state, in bytes. It fits everything else at its limit; only the
+    /// change counters can grow further, by one for every node and seat that was ever changed.
     pub const BYTES: usize = 1 << 20;
 }
 
@@ -49,37 +50,38 @@ pub struct Governance {
     /// The last block that changed the committee, or recovered the group.
     pub(crate) epoch_since: Option<u64>,
     pub(crate) config: BTreeMap<String, Setting>,
-    /// The number of the last change that passed, of each subject that ever had one.
+    /// For each subject that a vote has ever changed, the sequence number of its last change.
     pub(crate) counters: BTreeMap<Subject, u64>,
     pub(crate) votes: BTreeMap<Subject, BTreeMap<Address, Vote>>,
     /// Recently withdrawn or expired votes, each with the last height at which the account acted on the subject.
     pub(crate) ended: BTreeMap<(Subject, Address), u64>,
-    /// In the order in which they passed.
+    /// The role changes that are approved but not yet fully applied, in the order in which they passed.
     pub(crate) approved: VecDeque<ApprovedChange>,
-    /// The latest decision on each node, if it lapsed.
+    /// For each node, its latest approved role change, if that expired before it was applied.
     pub(crate) lapsed: BTreeMap<NodeId, LapsedChange>,
     pub(crate) proofs: BTreeMap<NodeId, Proven>,
     pub(crate) lease: Option<Lease>,
-    /// The accounts that wait for the lease.
+    /// The queue of accounts that wait for the disruption lease.
     pub(crate) line: VecDeque<Place>,
     /// Every recovery of the chain, oldest first.
     pub(crate) recoveries: Vec<RecoveredHeight>,
-    /// The operators, with the first block in which they are.
+    /// The operator accounts, each with the height of the first block in which it has that status.
     pub(crate) operators: BTreeMap<Address, u64>,
     pub(crate) frozen: BTreeSet<Address>,
     pub(crate) permissions: Permissions,
-    /// The last block that changed the sealers of the next one.
+    /// The height of the last block that changed the sealer set, with effect from the following block.
     pub(crate) sealers_changed_at: Option<u64>,
     /// Events since the last [`Self::take_events`]; not part of the state.
     pub(crate) events: Vec<Event>,
 }
 
 impl Governance {
-    /// The state of block 0.
+    /// Creates the governance state of block 0 from the genesis.
     pub fn new(genesis: &Genesis, genesis_hash: B256) -> Self {
         let sealers = genesis.sealers.as_slice().iter();
         let seats = genesis.committee.seats.iter();
-        // A vote is checked against this state alone, and must not lower the version.
+        // Copy the genesis version into the state: a vote is checked against this state alone, and must not lower the
+        // version.
         let version = (genesis.protocol_version > PROTOCOL_VERSION_DEFAULT).then(|| {
             let value = genesis.protocol_version.to_string();
             (PROTOCOL_VERSION.to_owned(), Setting { value, since: 0 })
@@ -110,30 +112,32 @@ impl Governance {
         }
     }
 
-    /// The genesis hash of the group, which keeps its identities and signatures apart from those of others.
+    /// Returns the group's genesis hash, which distinguishes its change ids and signatures from those of other groups.
     pub const fn genesis(&self) -> B256 {
         self.genesis
     }
 
+    /// Returns whether the group's consensus tolerates Byzantine faults or only crashes.
     pub const fn fault_model(&self) -> FaultModel {
         self.fault_model
     }
 
-    /// The quorum of the next block.
+    /// Returns the number of sealers that must agree on the next block.
     pub fn quorum(&self) -> usize {
         self.fault_model.quorum(self.sealers().len())
     }
 
+    /// Returns the number of sealers that can be down without stalling the group.
     pub fn faults_tolerated(&self) -> usize {
         self.fault_model.faults_tolerated(self.sealers().len())
     }
 
-    /// The sealers of the next block.
+    /// Returns the sealers of the next block.
     pub fn sealers(&self) -> SealerSet {
         SealerSet::new(self.of_role(Role::Sealer).collect())
     }
 
-    /// The observers, ascending.
+    /// Returns the group's observers, in ascending order of nodeID.
     pub fn observers(&self) -> Vec<NodeId> {
         self.of_role(Role::Observer).collect()
     }
@@ -143,62 +147,63 @@ impl Governance {
         members.filter(move |(_, role)| **role == wanted).map(|(node, _)| *node)
     }
 
-    /// Sealers and observers.
+    /// Returns the group's sealers and observers, each with its role.
     pub const fn members(&self) -> &BTreeMap<NodeId, Role> {
         &self.members
     }
 
-    /// Returns [`Role::Free`] for a node that is not a member.
+    /// Returns a node's role in the group, which is [`Role::Free`] if it is not a member.
     pub fn role(&self, node: &NodeId) -> Role {
         self.members.get(node).copied().unwrap_or(Role::Free)
     }
 
-    /// The seats with their weights, ascending by account.
+    /// Returns the committee's accounts, each with its voting weight.
     pub const fn seats(&self) -> &BTreeMap<Address, u32> {
         &self.seats
     }
 
-    /// Whether an account may take part in decisions: it has a seat, or there is no committee.
+    /// Returns whether an account may vote and request leases: it has a committee seat, or the group has no committee.
     pub fn may_decide(&self, account: &Address) -> bool {
         self.seats.is_empty() || self.seats.contains_key(account)
     }
 
-    /// The operators, ascending, with the first block in which they are.
+    /// Returns the operator accounts, each with the height of the first block in which it has that status.
     pub const fn operators(&self) -> &BTreeMap<Address, u64> {
         &self.operators
     }
 
-    /// The accounts whose transactions do nothing.
+    /// Returns the frozen accounts, whose transactions have no effect.
     pub const fn frozen(&self) -> &BTreeSet<Address> {
         &self.frozen
     }
 
-    /// Above which percentage of the weight a change passes.
+    /// Returns the percentage of the committee's weight that a change must exceed to pass.
     pub const fn threshold(&self) -> u32 {
         self.threshold
     }
 
-    /// How many committee changes there were.
+    /// Returns the committee's epoch: the number of committee changes and recoveries so far.
     pub const fn epoch(&self) -> u64 {
         self.epoch
     }
 
-    /// A value of the system configuration that was voted on.
+    /// Returns the value of a system configuration key, if a vote has set it.
     pub fn config(&self, key: &str) -> Option<&str> {
         self.config.get(key).map(|setting| setting.value.as_str())
     }
 
-    /// The number that the next change of a subject has.
+    /// Returns the sequence number that a vote for the next change of `subject` must carry.
     pub fn next_number(&self, subject: &Subject) -> u64 {
         self.counters.get(subject).copied().unwrap_or(0).saturating_add(1)
     }
 
-    /// The open votes by subject and account.
+    /// Returns the open votes, by subject and voting account.
     pub const fn votes(&self) -> &BTreeMap<Subject, BTreeMap<Address, Vote>> {
         &self.votes
     }
 
-    /// The state without the records that have expired at `now`. Readers need this, because only a call removes them from storage.
+    /// Returns the state without the records that have expired at `now`. Readers need this, because only a call removes
+    /// them from storage.
     #[must_use]
     pub fn as_of(mut self, now: BlockTime) -> Self {
         self.expire(now);
@@ -206,19 +211,19 @@ impl Governance {
         self
     }
 
-    /// The vote of an account on a subject.
+    /// Returns the open vote of `account` on `subject`, if it has one.
     pub fn vote_of(&self, subject: &Subject, account: &Address) -> Option<&Vote> {
         self.votes.get(subject)?.get(account)
     }
 
-    /// Whether the vote of an account on a subject is this one.
+    /// Returns whether `account` has an open vote with the same subject, value and `force` flag as `ballot`.
     pub fn has_voted(&self, account: &Address, ballot: &Ballot) -> bool {
         let vote = self.vote_of(&ballot.request.subject(), account);
         vote.is_some_and(|vote| vote.to == ballot.request.to() && vote.force == ballot.force)
     }
 
-    /// The weight that a change needs: the smallest that is strictly above the threshold; 0 where one vote is enough because there is
-    /// no committee.
+    /// Returns the committee weight that a change needs: the smallest that is strictly above the threshold. Returns 0
+    /// in a group without a committee, where any one vote is enough.
     pub fn required_weight(&self) -> u64 {
         match self.seats.values().map(|weight| u64::from(*weight)).sum::<u64>() {
             0 => 0,
@@ -226,18 +231,21 @@ impl Governance {
         }
     }
 
-    /// The lease that is asked for or granted.
+    /// Returns the group's disruption lease, if one is requested or granted.
     pub const fn lease(&self) -> Option<&Lease> {
         self.lease.as_ref()
     }
 
-    /// Whether members should prove that they live: something waits for it.
+    /// Returns whether members should send liveness attestations, because a role change, a lease or a protocol upgrade
+    /// is pending.
     pub fn needs_proofs(&self) -> bool {
-        // The blocks of the proofs also move the time that ends an unused turn.
+        // A queue for the lease counts too: the blocks with the attestations advance the time that expires an unused
+        // reservation.
         !self.approved.is_empty() || self.lease.is_some() || !self.line.is_empty() || self.agreed_version().is_some()
     }
 
-    /// A subject's target value: the latest approved one if it is still pending, otherwise the current one.
+    /// Returns the value that `subject` will have once its approved change is applied, or its current value if none is
+    /// pending.
     pub fn target_value(&self, subject: &Subject) -> Value {
         let Subject::Node(node) = subject else {
             return self.value(subject);
@@ -246,7 +254,7 @@ impl Governance {
         approved.map_or_else(|| self.value(subject), |found| Value::Role(found.to))
     }
 
-    /// A subject's current value.
+    /// Returns the current value of `subject`, ignoring changes that are approved but not yet applied.
     pub fn value(&self, subject: &Subject) -> Value {
         match subject {
             Subject::Node(node) => Value::Role(self.role(node)),

@@ -7,11 +7,12 @@ use althing_types::genesis::PROTOCOL_VERSION_DEFAULT;
 use crate::config::PROTOCOL_VERSION;
 use crate::{BlockTime, ChangeRequest, Governance, GovernanceRefusal, Subject, Value};
 
-/// A protocol version that has its votes, and waits for sealers.
+/// A protocol upgrade that has enough votes, and waits for all sealers to attest that they support it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AwaitedVersion {
     pub version: u32,
-    /// The sealers that it waits for, ascending, each with the newest version that it supports. None for one without a current proof.
+    /// The sealers that hold up the upgrade, in ascending order. Each comes with the newest version that it supports,
+    /// or `None` if it has no current liveness attestation.
     pub sealers: Vec<(NodeId, Option<u32>)>,
 }
 
@@ -20,16 +21,16 @@ pub(crate) fn subject() -> Subject {
 }
 
 impl Governance {
-    /// The protocol version of the next block.
+    /// Returns the protocol version of the next block.
     pub fn protocol_version(&self) -> u32 {
         let voted = self.config(PROTOCOL_VERSION).and_then(|value| value.parse().ok());
         voted.unwrap_or(PROTOCOL_VERSION_DEFAULT)
     }
 
-    /// The version that has its votes and has not passed.
+    /// Returns the protocol upgrade that has enough votes but has not taken effect, with the sealers that it waits for.
     pub fn awaited_version(&self, now: BlockTime) -> Option<AwaitedVersion> {
         let (version, since_ms) = self.agreed_version()?;
-        // A proof from before the vote says nothing: its node may have gone back to an older program since.
+        // An attestation from before the vote does not count, because its node may have been downgraded since.
         let supported = |node: &NodeId| {
             let proven = self.proofs.get(node).filter(|it| it.unix_ms >= since_ms);
             proven.filter(|_| self.is_live(node, now)).map(|it| it.version)
@@ -42,15 +43,16 @@ impl Governance {
         })
     }
 
-    /// Whether another proof of a node whose program supports `version` would tell the chain nothing new.
+    /// Returns whether the chain has a valid liveness attestation of `node` that states `version` and is recent enough
+    /// for any pending upgrade, so that another would add nothing.
     pub fn has_current_proof(&self, node: &NodeId, version: u32, now: BlockTime) -> bool {
         let since_ms = self.agreed_version().map_or(0, |(_, since_ms)| since_ms);
         let proven = self.proofs.get(node);
         self.is_proven(node, now) && proven.is_some_and(|it| it.version == version && it.unix_ms >= since_ms)
     }
 
-    /// The version with enough votes, and the time of the vote that made them enough. Later votes must not move that time, or one seat
-    /// could outdate the proofs again and again.
+    /// Returns the protocol version that has enough votes, if any, and the time of the deciding vote. Later votes must
+    /// not move that time, or one account could keep invalidating the sealers' attestations.
     pub(crate) fn agreed_version(&self) -> Option<(u32, u64)> {
         let mut votes: Vec<_> = self.votes.get(&subject())?.iter().collect();
         votes.sort_by_key(|(_, vote)| vote.at.height);
@@ -78,7 +80,8 @@ impl Governance {
         })
     }
 
-    /// Without a committee every account can vote, and only here do such votes stay. The newest replaces all others, which bounds them.
+    /// In a group without a committee, discards all votes on the protocol version before a new one is recorded. Any
+    /// account can vote there, and only votes on the version stay open, so they would otherwise grow without bound.
     pub(crate) fn make_room_for_version_vote(&mut self) {
         if self.seats.is_empty() {
             let subject = subject();
@@ -93,7 +96,8 @@ impl Governance {
             let change = self.change(&request, false);
             let id = self.id_of(&change);
             self.pass(now, change, id);
-            // Observers with older programs stop here, and must not be made sealers on the strength of their last proofs.
+            // Observers with older programs halt here, and must not be made sealers on the strength of their last
+            // attestations.
             self.proofs.retain(|_, it| it.version >= awaited.version);
         }
     }

@@ -1,4 +1,7 @@
-//! Votes and their tally (spec/governance.md 1).
+//! Casts, withdraws and counts the committee's votes (spec/governance.md 1).
+//!
+//! Each account has one vote per subject. A change passes once the weight of the votes for the same value exceeds the
+//! threshold. Sequence numbers and block heights in each vote prevent replays.
 
 use std::collections::BTreeSet;
 
@@ -12,9 +15,9 @@ use crate::{
     GovernanceRefusal, LapseReason, Role, Setting, Subject, Value, version,
 };
 
-/// The percentages above which a change may pass.
+/// The valid voting thresholds, in percent of the committee's weight.
 const THRESHOLDS: std::ops::RangeInclusive<u32> = 50..=99;
-/// The weights of a seat.
+/// The valid voting weights of a committee seat.
 const WEIGHTS: std::ops::RangeInclusive<u32> = 1..=1_000_000;
 
 impl Governance {
@@ -60,7 +63,8 @@ impl Governance {
         self.ended.remove(&(subject.clone(), account));
         self.votes.entry(subject.clone()).or_default().insert(account, vote);
         self.events.push(Event::Voted { account, id });
-        // A version passes with the last of the proofs that follow its votes.
+        // A protocol version does not pass with its votes, but with the last of the sealers' attestations that follow
+        // them.
         if is_version || !self.has_passed(&subject, &ballot.request.to(), ballot.force) {
             return Ok(GovernanceOutcome::Recorded);
         }
@@ -149,7 +153,8 @@ impl Governance {
             .retain(|_, height| now.height.saturating_sub(*height) <= BLOCK_LIMIT_BLOCKS);
     }
 
-    /// A committee change voids open votes, as well as votes signed before it that arrive later.
+    /// Starts a new committee epoch, after a committee change or a recovery. This discards all open votes, and
+    /// invalidates votes that were signed earlier but arrive later.
     pub(crate) fn begin_epoch(&mut self, now: BlockTime) {
         self.epoch += 1;
         self.epoch_since = Some(now.height);
@@ -157,7 +162,8 @@ impl Governance {
         self.ended.clear();
     }
 
-    /// The change that a vote for this request would be about.
+    /// Returns the change that a vote for `request` would support now, with the subject's next sequence number and
+    /// previous value filled in.
     pub fn change(&self, request: &ChangeRequest, force: bool) -> Change {
         let subject = request.subject();
         Change {
@@ -168,12 +174,13 @@ impl Governance {
         }
     }
 
-    /// The identity of a change under the current committee.
+    /// Returns the id of `change` in this group and the current committee epoch.
     pub fn id_of(&self, change: &Change) -> ChangeId {
         change.id(self.genesis, self.epoch)
     }
 
-    /// The weight of the votes for a value, and that of all seats.
+    /// Returns the committee weight that has voted to set `subject` to `to` with this `force` flag, and the total
+    /// weight of the committee.
     pub fn tally(&self, subject: &Subject, to: &Value, force: bool) -> (u64, u64) {
         let votes = self.votes.get(subject).into_iter().flatten();
         // `force` skips the liveness checks, so an ordinary vote must not count for a forced change.
@@ -183,7 +190,8 @@ impl Governance {
         (agreed.map(|(account, _)| weight(account)).sum(), all)
     }
 
-    /// Strictly above the threshold of the weight; without a committee, one vote is enough.
+    /// Returns whether the weight of the votes for this value is strictly above the threshold. Without a committee, one
+    /// vote is enough.
     fn has_passed(&self, subject: &Subject, to: &Value, force: bool) -> bool {
         let (agreed, all) = self.tally(subject, to, force);
         all == 0 || agreed * 100 > u64::from(self.threshold) * all
@@ -191,11 +199,12 @@ impl Governance {
 
     /// Checks that the requested change is allowed.
     fn check_request(&self, voter: &Address, request: &ChangeRequest) -> Result<(), GovernanceRefusal> {
-        // First, because an unset key reads as "": an empty value must be refused as invalid, not as unchanged.
+        // Validate the setting first, because an unset key reads as "": an empty value must be refused as invalid, not
+        // as unchanged.
         if let ChangeRequest::Config(key, value) = request {
             crate::config::check_setting(key, value)?;
         }
-        // Against the target, not the current role: a vote for the current role cancels a pending change.
+        // Compare with the target, not the current role: a vote for the current role cancels a pending change.
         if self.target_value(&request.subject()) == request.to() {
             return Err(GovernanceRefusal::NoChange);
         }
@@ -240,7 +249,8 @@ impl Governance {
 
     fn check_role(&self, node: &NodeId, to: Role) -> Result<(), GovernanceRefusal> {
         let from = self.role(node);
-        // A removal that was approved when there were more of them can still be voted down.
+        // A vote to keep the last sealer stays possible, to cancel a removal that was approved when there were more
+        // sealers.
         if from == Role::Sealer && to != Role::Sealer && self.sealers().len() == 1 {
             return Err(GovernanceRefusal::LastSealer);
         }
@@ -257,9 +267,10 @@ impl Governance {
         Ok(())
     }
 
-    /// Consensus messages and certificates hold at most [`SEALERS_MAX`] signatures.
+    /// Checks that making `node` a sealer would not exceed [`SEALERS_MAX`], which is the most signatures that consensus
+    /// messages and certificates hold.
     fn check_sealer_limit(&self, node: &NodeId) -> Result<(), GovernanceRefusal> {
-        // An approved addition takes its place at once. An approved removal frees none, because it may be deferred or lapse.
+        // An approved addition counts at once. An approved removal does not, because it may be deferred or expire.
         let joining = self.approved.iter().filter(|change| change.to == Role::Sealer);
         let mut others: BTreeSet<NodeId> = joining.map(|change| change.node).collect();
         others.extend(self.sealers().as_slice());
@@ -329,7 +340,8 @@ impl Governance {
         Ok(())
     }
 
-    /// Counters are never deleted, or an old vote could be replayed. The number of accounts that have one is bounded instead.
+    /// Refuses a vote on an account's operator or frozen status if it needs a new change counter and their limit is
+    /// reached. Counters are never deleted, because an old vote could then be replayed.
     fn check_counter_limit(&self, subject: &Subject) -> Result<(), GovernanceRefusal> {
         let is_account = |subject: &Subject| matches!(subject, Subject::Operator(_) | Subject::Account(_));
         if !is_account(subject) || self.counters.contains_key(subject) {
@@ -347,7 +359,8 @@ impl Governance {
         }
     }
 
-    /// Advances the counter and drops competing votes. A change of role is queued; any other is applied at once.
+    /// Enacts a change that has enough votes: advances its subject's sequence number and drops all votes on the
+    /// subject. A role change is queued; any other is applied at once.
     pub(crate) fn pass(&mut self, now: BlockTime, change: Change, id: ChangeId) {
         let subject = change.request.subject();
         self.counters.insert(subject.clone(), change.number);
@@ -360,7 +373,8 @@ impl Governance {
         match &change.request {
             ChangeRequest::Role(node, role) => {
                 let lapsed = self.lapsed.remove(node);
-                // Keeping the first number lets the unchanged manifest vote again after a second lapse (ADR 0021).
+                // Keeping the first number lets the operator vote again for an unchanged manifest if this approval
+                // expires too (ADR 0021).
                 let again = lapsed.filter(|lapsed| (lapsed.to, lapsed.force) == (*role, change.force));
                 self.approved.push_back(ApprovedChange {
                     id,
