@@ -10,19 +10,21 @@ use zeroize::Zeroizing;
 
 const LENGTH_IS_BOUNDED: &str = "GCM takes 64 GiB at once, more than any value in memory";
 
-/// A cipher with its key. A nonce must never be used twice with one key.
+/// An authenticated cipher with its key. A nonce must never be used twice with one key.
 pub trait Aead: Send + Sync {
-    /// Such as `AES-256-GCM`.
+    /// Returns the cipher's name, such as `AES-256-GCM`.
     fn name(&self) -> &'static str;
 
     /// Encrypts `text` in place. The returned tag authenticates it together with `context`.
     fn seal(&self, nonce: &[u8; 12], context: &[u8], text: &mut [u8]) -> [u8; 16];
 
-    /// Decrypts `text` in place, and says whether the tag is right. If it is not, `text` is of no use.
+    /// Decrypts `text` in place, and returns whether `tag` authenticates it and `context`. If not, `text` must not be
+    /// used.
     #[must_use]
     fn open(&self, nonce: &[u8; 12], context: &[u8], text: &mut [u8], tag: &[u8; 16]) -> bool;
 }
 
+/// AES-256 in GCM, the cipher of the standard edition.
 pub(crate) struct Aes256Gcm(LessSafeKey);
 
 impl Aes256Gcm {
@@ -55,10 +57,12 @@ impl Aead for Aes256Gcm {
     }
 }
 
+/// SM4 in GCM, the cipher of the SM edition.
 pub(crate) struct Sm4Gcm(AesGcm<Sm4, U12>);
 
 impl Sm4Gcm {
-    /// SM4 has keys of 16 bytes. It gets the first half of the key's hash, so that every byte of the key counts.
+    /// Creates the cipher from a 32-byte key. SM4 takes 16 bytes, so it uses the first half of the key's SM3 hash,
+    /// which depends on every byte.
     pub(crate) fn new(key: &[u8; 32]) -> Self {
         let digest: Zeroizing<[u8; 32]> = Zeroizing::new(Sm3::digest(key).into());
         Self(AesGcm::new_from_slice(&digest[..16]).expect("SM4 has keys of 16 bytes"))

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! SEQUENCE { body, algorithm, signature } ─┐
-//! SubjectPublicKeyInfo of the signer ──────┴─▶ verify_signed ─▶ it holds, or why it does not
+//! SubjectPublicKeyInfo of the signer ──────┴─▶ verify_signed ─▶ valid, or VerifyError
 //! ```
 //!
 //! Both encodings used by commercial authorities are accepted: an SM2 key identified by `id-ecPublicKey` and the curve or by the curve
@@ -18,34 +18,36 @@ use x509_parser::asn1_rs::{Any, BitString, FromDer, Oid, Tag, oid};
 use x509_parser::oid_registry::{OID_EC_P256, OID_KEY_TYPE_EC_PUBLIC_KEY};
 use x509_parser::x509::{AlgorithmIdentifier, SubjectPublicKeyInfo};
 
-/// The identifier under which a certificate is signed with SM2 (GB/T 32918, GM/T 0009); TLS signs under another.
+/// The signer identifier that SM2 signatures on certificates use (GB/T 32918, GM/T 0009). TLS handshakes use a
+/// different one.
 pub const SM2_ID: &str = "1234567812345678";
-/// The curve SM2, which in some certificates is the key's algorithm too.
+/// The object identifier of the SM2 curve. Some certificates also use it as the key's algorithm.
 const SM2_CURVE: Oid<'static> = oid!(1.2.156.10197.1.301);
-/// SM2 over SM3, as a signature's algorithm.
+/// The object identifier of the signature algorithm SM2 with SM3.
 pub const SM2_WITH_SM3: Oid<'static> = oid!(1.2.156.10197.1.501);
 
-/// Why a signature is not accepted. Texts hold what was found, never who sent it.
+/// The reason why the signature on a certificate, signing request or revocation list is rejected. The messages describe
+/// what was found, never who sent it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum VerifyError {
-    /// Not a body, an algorithm and a signature.
+    /// The input is not a DER sequence of a body, an algorithm and a signature.
     #[error("it is not a signed structure in DER: {0}")]
     Malformed(&'static str),
     /// The signer's key cannot be read.
     #[error("the signer's key cannot be used: {0}")]
     Key(&'static str),
-    /// No algorithm of either edition, or one that the signer's key does not sign with.
+    /// The signature algorithm is unsupported, or does not match the type of the signer's key.
     #[error(
         "it is signed with the algorithm {0}, which the signer's key does not sign with or this ledger does not know"
     )]
     Algorithm(String),
-    /// The signature is not by the key over the body.
+    /// The signature was not made by the signer's key over this body.
     #[error("the signature is not by the signer's key")]
     Signature,
 }
 
 impl VerifyError {
-    /// A word for counters.
+    /// Returns a stable identifier of the error, for metric labels.
     pub const fn reason(&self) -> &'static str {
         match self {
             Self::Malformed(_) => "malformed",
@@ -56,23 +58,24 @@ impl VerifyError {
     }
 }
 
-/// The curves of identities.
+/// The elliptic curves that the keys in node and authority certificates may use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Curve {
-    /// NIST P-256: the standard edition.
+    /// NIST P-256, the curve of certificates in the standard edition.
     P256,
-    /// SM2: the SM edition.
+    /// The SM2 curve, used in the SM edition.
     Sm2,
 }
 
 impl Curve {
-    /// The curve that a SubjectPublicKeyInfo in DER names, whether or not its key is a point of it.
+    /// Returns the curve that a DER SubjectPublicKeyInfo names, or `None` if it is malformed or names another. The key
+    /// itself is not validated.
     pub fn named_in(spki: &[u8]) -> Option<Self> {
         let (_, key) = SubjectPublicKeyInfo::from_der(spki).ok()?;
         curve_of(&key.algorithm)
     }
 
-    /// As people call it.
+    /// Returns the curve's common name, `P-256` or `SM2`.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::P256 => "P-256",
@@ -87,8 +90,8 @@ impl fmt::Display for Curve {
     }
 }
 
-/// Whether these bytes are r and s as both editions write them in certificates and handshakes: SEQUENCE { r, s }, in the one way that DER
-/// has.
+/// Returns whether `bytes` are exactly a canonical DER `SEQUENCE { r, s }`, the signature format of certificates and
+/// handshakes in both editions.
 pub fn is_signature_in_der(bytes: &[u8]) -> bool {
     let numbers = |inner: &mut SliceReader<'_>| {
         UintRef::decode(inner)?;
@@ -97,16 +100,16 @@ pub fn is_signature_in_der(bytes: &[u8]) -> bool {
     SliceReader::new(bytes).is_ok_and(|mut reader| reader.sequence(numbers).is_ok() && reader.is_finished())
 }
 
-/// A key that a certificate or request is over, when it can be an identity's.
+/// The public key of a certificate or signing request, validated as a point on P-256 or SM2.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CertifiedKey {
     pub curve: Curve,
-    /// X‖Y, a point of the curve.
+    /// The public key's coordinates, X followed by Y, 32 big-endian bytes each.
     pub point: [u8; 64],
 }
 
 impl CertifiedKey {
-    /// Reads a SubjectPublicKeyInfo in DER; none when it is over no uncompressed point of one of the curves.
+    /// Parses a DER SubjectPublicKeyInfo. Returns `None` unless it holds a valid uncompressed point on P-256 or SM2.
     pub fn read(spki: &[u8]) -> Option<Self> {
         let (rest, key) = SubjectPublicKeyInfo::from_der(spki).ok()?;
         if !rest.is_empty() {
@@ -122,7 +125,7 @@ impl CertifiedKey {
         is_point.then_some(Self { curve, point })
     }
 
-    /// The point as certificates hold it: 04 and X‖Y.
+    /// Returns the key in the uncompressed SEC1 form that certificates use: the byte 4, then X and Y.
     fn encoded(&self) -> [u8; 65] {
         let mut encoded = [4; 65];
         encoded
@@ -134,7 +137,8 @@ impl CertifiedKey {
     }
 }
 
-/// The curve that a key's algorithm names, in either of the two forms.
+/// Returns the supported curve that a key's algorithm identifier names, either as its parameter or, for SM2, as the
+/// algorithm itself.
 fn curve_of(algorithm: &AlgorithmIdentifier<'_>) -> Option<Curve> {
     let named = algorithm.parameters.as_ref().map(|parameters| parameters.as_oid());
     let named = named.transpose().ok()?;
@@ -147,11 +151,12 @@ fn curve_of(algorithm: &AlgorithmIdentifier<'_>) -> Option<Curve> {
     }
 }
 
-/// Checks that a certificate, a request or a revocation list in DER is signed by the key of this SubjectPublicKeyInfo in DER. Names,
-/// dates and what the signer may sign are the caller's business.
+/// Verifies that a DER certificate, signing request or revocation list is signed by `signer`, a DER
+/// SubjectPublicKeyInfo. The caller must check names, dates and the signer's authority.
 ///
 /// # Errors
-/// It is not, or one of the two cannot be read.
+///
+/// Fails if either input is malformed, the algorithm does not fit the key, or the signature is invalid.
 pub fn verify_signed(object: &[u8], signer: &[u8]) -> Result<(), VerifyError> {
     let signed = SignedObject::read(object)?;
     let (_, key) = SubjectPublicKeyInfo::from_der(signer).map_err(|_| VerifyError::Key("not a public key in DER"))?;
@@ -172,7 +177,7 @@ pub fn verify_signed(object: &[u8], signer: &[u8]) -> Result<(), VerifyError> {
     }
 }
 
-/// The three parts that certificates, requests and lists have in common.
+/// The outer structure that X.509 certificates, signing requests and revocation lists share.
 struct SignedObject<'a> {
     body: &'a [u8],
     algorithm: AlgorithmIdentifier<'a>,
@@ -190,7 +195,8 @@ impl<'a> SignedObject<'a> {
         let length = whole.data.len().saturating_sub(behind.len());
         let body = whole.data.get(..length).ok_or_else(|| broken("no body"))?;
         let (after, algorithm) = AlgorithmIdentifier::from_der(behind).map_err(|_| broken("no algorithm"))?;
-        // x509-parser takes any tag for an identifier's. These bytes are not signed, so that strictness is all that holds them.
+        // Parse the algorithm again strictly, because x509-parser accepts any tag for its identifier. These bytes are
+        // not signed, so only strict parsing keeps them from being altered.
         let written = behind
             .get(..behind.len().saturating_sub(after.len()))
             .unwrap_or_default();
@@ -215,7 +221,7 @@ impl<'a> SignedObject<'a> {
         let no_key = || VerifyError::Key("not an uncompressed point of the curve SM2");
         let key = CertifiedKey::read(signer).ok_or_else(no_key)?.encoded();
         let key = sm2::dsa::VerifyingKey::from_sec1_bytes(SM2_ID, &key).map_err(|_| no_key())?;
-        // Strict DER: one signature has one form.
+        // Parse strict DER, so that a signature has only one encoding.
         let signature = sm2::dsa::Signature::from_der(&self.signature.data).map_err(|_| VerifyError::Signature)?;
         key.verify(self.body, &signature).map_err(|_| VerifyError::Signature)
     }

@@ -5,20 +5,21 @@ use p256::pkcs8::ObjectIdentifier;
 
 use crate::{KeyError, SignatureError};
 
-/// A curve of 256 bits whose order is prime, so that every point on it but infinity is good.
+/// The constants and key operations of a 256-bit elliptic curve. Its order is prime, so every point on it except
+/// infinity is a valid public key.
 pub(crate) struct CurveParameters {
     pub(crate) name: CurveName,
-    /// How many points it has.
+    /// The order of the curve, that is, the number of its points.
     pub(crate) order: U256,
-    /// The prime of its field.
+    /// The prime modulus of the curve's field.
     pub(crate) prime: U256,
-    /// The public key X‖Y of a private one; none for a number that is no private key.
+    /// Derives the public key (X followed by Y) from a private scalar, or returns `None` if the scalar is out of range.
     pub(crate) public_key: fn(&[u8; 32]) -> Option<[u8; 64]>,
-    /// Whether X‖Y is a point.
+    /// Returns whether the coordinates (X followed by Y) are those of a point on the curve.
     pub(crate) is_point: fn(&[u8; 64]) -> bool,
 }
 
-/// The name of a curve in messages and in key files.
+/// A curve's display name for messages, and its object identifier in key files.
 pub(crate) struct CurveName {
     pub(crate) text: &'static str,
     pub(crate) oid: ObjectIdentifier,
@@ -41,24 +42,26 @@ pub(crate) const NAMES: [CurveName; 3] = [P256_NAME, SECP256K1_NAME, SM2_NAME];
 
 /// The order of P-256.
 pub(crate) const P256_ORDER: U256 = uint!(0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551_U256);
-/// The prime of P-256.
+/// The field modulus of P-256.
 pub(crate) const P256_PRIME: U256 = uint!(0xffffffff00000001000000000000000000000000ffffffffffffffffffffffff_U256);
 /// The order of secp256k1.
 pub(crate) const SECP256K1_ORDER: U256 = uint!(0xfffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141_U256);
-/// The prime of secp256k1.
+/// The field modulus of secp256k1.
 pub(crate) const SECP256K1_PRIME: U256 = uint!(0xfffffffffffffffffffffffffffffffffffffffffffffffffffffffefffffc2f_U256);
 /// The order of the SM2 curve (GB/T 32918.5).
 pub(crate) const SM2_ORDER: U256 = uint!(0xfffffffeffffffffffffffffffffffff7203df6b21c6052b53bbf40939d54123_U256);
-/// The prime of the SM2 curve (GB/T 32918.5).
+/// The field modulus of the SM2 curve (GB/T 32918.5).
 pub(crate) const SM2_PRIME: U256 = uint!(0xfffffffeffffffffffffffffffffffffffffffff00000000ffffffffffffffff_U256);
 
 impl CurveParameters {
-    /// Whether a number may be r or s of a signature.
+    /// Returns whether `number` is in the valid range for a signature's `r` or `s`: above zero and below the curve's
+    /// order.
     pub(crate) fn has_scalar(&self, number: &U256) -> bool {
         !number.is_zero() && *number < self.order
     }
 
-    /// Explains an invalid signature r‖s. It runs after verification has failed, so that valid signatures do not pay for it.
+    /// Determines the most specific error for a signature (`r` followed by `s`) that has failed verification. It runs
+    /// only after the failure, so that valid signatures do not pay for these checks.
     pub(crate) fn diagnose(&self, public_key: &[u8; 64], signature: &[u8]) -> SignatureError {
         let Ok(compact) = <&[u8; 64]>::try_from(signature) else {
             return SignatureError::Length {
@@ -84,19 +87,19 @@ impl CurveParameters {
         }
     }
 
-    /// The refusal of a number that is no private key.
+    /// Returns the error for a private scalar that is zero or too large for this curve.
     pub(crate) const fn out_of_range(&self) -> KeyError {
         KeyError::OutOfRange { curve: self.name.text }
     }
 }
 
-/// Two numbers that stand beside each other.
+/// Splits 64 bytes into two 256-bit big-endian numbers, such as X and Y, or `r` and `s`.
 pub(crate) fn halves(bytes: &[u8; 64]) -> (U256, U256) {
     let (first, second) = bytes.split_at(32);
     (U256::from_be_slice(first), U256::from_be_slice(second))
 }
 
-/// The point as files and libraries write it.
+/// Converts a public key (X followed by Y) to the uncompressed SEC1 form, by prefixing the byte 4.
 pub(crate) fn uncompressed(public_key: &[u8; 64]) -> [u8; 65] {
     let mut point = [4; 65];
     if let Some(coordinates) = point.last_chunk_mut::<64>() {
@@ -105,7 +108,7 @@ pub(crate) fn uncompressed(public_key: &[u8; 64]) -> [u8; 65] {
     point
 }
 
-/// X‖Y of a point as libraries write it.
+/// Extracts X and Y from a point in uncompressed SEC1 form. Returns `None` for any other form.
 pub(crate) fn coordinates(point: &[u8]) -> Option<[u8; 64]> {
     point.strip_prefix(&[4])?.try_into().ok()
 }

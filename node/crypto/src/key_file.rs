@@ -1,4 +1,4 @@
-//! Private keys as files hold them: PKCS#8 and SEC1 in PEM, as OpenSSL, FISCO's tools and the operator write them.
+//! Parses private key files in PEM, as PKCS#8 or SEC1, which OpenSSL, FISCO's tools and the operator write.
 
 use p256::pkcs8::PrivateKeyInfoRef;
 use p256::pkcs8::der::asn1::ObjectIdentifier;
@@ -9,14 +9,16 @@ use zeroize::Zeroizing;
 use crate::KeyError;
 use crate::curve::{CurveParameters, NAMES};
 
-/// Bytes a key file may have.
+/// The maximum size of a private key file, in bytes.
 const KEY_FILE_BYTES_MAX: usize = 16 * 1024;
-/// `id-ecPublicKey`: the algorithm of a key whose curve is the parameter.
+/// The object identifier `id-ecPublicKey`, which marks an elliptic curve key whose curve is given as a parameter.
 const EC_PUBLIC_KEY: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.10045.2.1");
-/// The end of the block that OpenSSL's `ecparam` writes before a key, by any curve's name. The key says its curve itself.
+/// The end of the PEM parameters block that OpenSSL's `ecparam` writes before a key. That block is skipped, because the
+/// key names its own curve.
 const PARAMETERS_END: &str = " PARAMETERS-----";
 
-/// The number of the private key on this curve that a PEM text holds.
+/// Parses a PEM private key and returns its scalar as big-endian bytes. Fails if the key is malformed, encrypted or not
+/// on `curve`.
 pub(crate) fn parse_secret(text: &str, curve: &CurveParameters) -> Result<Zeroizing<[u8; 32]>, KeyError> {
     let malformed = |why: String| KeyError::Malformed {
         curve: curve.name.text,
@@ -34,7 +36,7 @@ pub(crate) fn parse_secret(text: &str, curve: &CurveParameters) -> Result<Zeroiz
             let info = PrivateKeyInfoRef::from_der(&der).map_err(|e| malformed(e.to_string()))?;
             let named = match info.algorithm.oid {
                 EC_PUBLIC_KEY => info.algorithm.parameters_oid().map_err(|e| malformed(e.to_string()))?,
-                // GB/T 35276 lets the curve itself stand as the algorithm.
+                // GB/T 35276 allows the curve's identifier to be used as the algorithm.
                 oid => oid,
             };
             check_curve(named, curve)?;
@@ -42,7 +44,7 @@ pub(crate) fn parse_secret(text: &str, curve: &CurveParameters) -> Result<Zeroiz
             let point = info.public_key.and_then(|bits| bits.as_bytes());
             checked_secret(&key, point, curve)
         }
-        // OpenSSL 3 writes the second for a key on this one curve.
+        // OpenSSL 3 uses a label of its own for SM2 keys.
         "EC PRIVATE KEY" | "SM2 PRIVATE KEY" => {
             let key = EcPrivateKey::from_der(&der).map_err(|e| malformed(e.to_string()))?;
             if key.parameters.is_none() {
@@ -58,7 +60,8 @@ pub(crate) fn parse_secret(text: &str, curve: &CurveParameters) -> Result<Zeroiz
     }
 }
 
-/// The number itself, after everything that the file says about it was found to fit.
+/// Returns the private scalar of a parsed key, after checking its range and that any curve and public key in the file
+/// match it.
 fn checked_secret(
     key: &EcPrivateKey<'_>,
     point: Option<&[u8]>,
@@ -87,7 +90,7 @@ fn checked_secret(
     }
 }
 
-/// Refuses a key of another curve by the name of its curve.
+/// Checks that the identifier `found` is that of `curve`. The error names the key's actual curve.
 fn check_curve(found: ObjectIdentifier, curve: &CurveParameters) -> Result<(), KeyError> {
     if found == curve.name.oid {
         return Ok(());
@@ -99,7 +102,7 @@ fn check_curve(found: ObjectIdentifier, curve: &CurveParameters) -> Result<(), K
     })
 }
 
-/// Whether a point, compressed or not, is this public key.
+/// Returns whether `point`, in compressed or uncompressed SEC1 form, encodes `public_key`.
 fn encodes_key(point: &[u8], public_key: &[u8; 64]) -> bool {
     let (x, y) = public_key.split_at(32);
     match point {

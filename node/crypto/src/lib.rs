@@ -1,14 +1,26 @@
-//! The two cryptographic editions behind one trait, [`Suite`].
+//! The ledger's hashes, signatures and ciphers, behind the trait [`Suite`].
+//!
+//! A consortium uses one of two *editions*, or sets of algorithms: the standard one, or the Chinese national standards
+//! (SM).
 //!
 //! ```text
 //! callers ──▶ dyn Suite ──▶ StandardSuite: Keccak-256, secp256k1 accounts, P-256 node identities, AES-256
 //!                      └──▶ SmSuite:       SM3, SM2 accounts and node identities, SM4
 //! ```
 //!
-//! A caller holds a `dyn Suite` and never asks which it is: what the editions do differently is in the values that they make
-//! and take ([`AccountSignature`], [`AccountKey`], [`NodeKey`]).
+//! A caller holds a `dyn Suite` and never branches on the edition. The differences are contained in the values that a
+//! suite produces and accepts ([`AccountSignature`], [`AccountKey`], [`NodeKey`]).
 //!
-//! Invariant: nothing here uses the ledger's types, a clock, a socket or a disk; keys come in as text, and are never printed.
+//! Invariant: nothing here uses the ledger's types, a clock, a socket or a disk. Keys are passed in as text, and are
+//! never printed.
+//!
+//! # Modules
+//!
+//! - `suite`, `key` and `signature` define the interface.
+//! - `standard` and `sm` implement the editions, with the constants in `curve`.
+//! - `key_file` parses private keys in PEM, and `certificate` verifies X.509 signatures.
+//! - `aead` encrypts data at rest.
+//! - `trie` computes the Merkle root of a list.
 
 mod aead;
 pub mod certificate;

@@ -1,10 +1,10 @@
-//! Signatures of accounts, and why a signature does not hold.
+//! The format of account signatures, and the errors of signature verification.
 
 use alloy_primitives::{Address, U256};
 
-/// Bytes of r‖s and one byte of parity.
+/// The length in bytes of a standard account signature: `r`, `s` and one parity byte.
 const PARITY_FORM: usize = 65;
-/// Bytes of r‖s and a public key.
+/// The length in bytes of an SM2 account signature: `r`, `s` and the signer's public key.
 const PUBLIC_KEY_FORM: usize = 128;
 
 /// An account's signature over a transaction.
@@ -18,17 +18,20 @@ pub struct AccountSignature {
 /// The data that identifies a signer. Each edition accepts only its own form, so callers can treat it as opaque.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Signer {
-    /// The public key is computed from the signature; this is whether y of the curve's point is odd.
+    /// The parity bit with which the signer's public key is recovered from the signature: whether the y coordinate of
+    /// the point `R` is odd.
     OddY(bool),
-    /// The public key X‖Y stands beside the signature.
+    /// The signer's public key (X followed by Y), which accompanies an SM2 signature.
     PublicKey([u8; 64]),
 }
 
 impl AccountSignature {
-    /// Reads r‖s‖v, where v is one byte of parity, 0 or 1, or a public key of 64 bytes.
+    /// Parses a signature: `r` and `s`, followed by either a parity byte or a 64-byte public key. The ranges of `r` and
+    /// `s` are checked later, by the suite.
     ///
     /// # Errors
-    /// Another length, or another parity. Whether r and s are numbers of the curve is the suite's to say.
+    ///
+    /// Fails if the length is neither 65 nor 128 bytes, or the parity is neither 0 nor 1.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, SignatureError> {
         let length = SignatureError::Length {
             found: bytes.len(),
@@ -49,7 +52,7 @@ impl AccountSignature {
         })
     }
 
-    /// The bytes that [`AccountSignature::from_bytes`] reads.
+    /// Encodes the signature in the format that [`AccountSignature::from_bytes`] parses.
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(match self.signer {
             Signer::OddY(_) => PARITY_FORM,
@@ -63,7 +66,7 @@ impl AccountSignature {
         bytes
     }
 
-    /// r‖s.
+    /// Returns `r` followed by `s`, 32 big-endian bytes each.
     pub(crate) fn compact(&self) -> [u8; 64] {
         let mut compact = [0; 64];
         let (r, s) = compact.split_at_mut(32);
@@ -72,7 +75,7 @@ impl AccountSignature {
         compact
     }
 
-    /// From r‖s.
+    /// Creates a signature from `r` followed by `s`, 32 big-endian bytes each, and the data that identifies its signer.
     pub(crate) fn from_compact(compact: &[u8; 64], signer: Signer) -> Self {
         let (r, s) = compact.split_at(32);
         Self {
@@ -83,56 +86,57 @@ impl AccountSignature {
     }
 }
 
-/// How a signature in the standard edition's form names its signer.
+/// The part of an error message that describes how a standard signature identifies its signer.
 pub(crate) const PARITY: &str = "by the parity of y, 0 or 1";
-/// How a signature in the SM edition's form names its signer.
+/// The part of an error message that describes how an SM2 signature identifies its signer.
 pub(crate) const PUBLIC_KEY: &str = "by its public key of 64 bytes";
 
-/// Why a signature does not hold.
+/// The reason why a signature is invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SignatureError {
-    /// Cut short, or too long.
+    /// The signature has the wrong length.
     #[error("the signature has {found} bytes, accepted are {accepted}")]
     Length {
-        /// Its bytes.
+        /// The actual length of the signature, in bytes.
         found: usize,
-        /// A description of the valid values.
+        /// The valid lengths, as text for the message.
         accepted: &'static str,
     },
-    /// It names its signer as another edition does.
+    /// The signature identifies its signer in the other edition's way, or has an invalid parity byte.
     #[error("the signature does not name its signer {accepted}")]
     Form {
-        /// A description of the valid values.
+        /// A description of how the signature should identify its signer.
         accepted: &'static str,
     },
-    /// r or s is not between 1 and the order of the curve less 1.
+    /// `r` or `s` is zero, or not below the order of the curve.
     #[error("r or s of the signature is zero, or not below the order of the curve")]
     OutOfRange,
     /// r + s is the order of the curve, which SM2 forbids: such a signature would not depend on the key.
     #[error("r and s of the signature add up to the order of the curve")]
     ZeroSum,
-    /// The twin of a signature that everybody can make of it (EIP-2).
+    /// `s` is in the upper half of its range. Anybody can derive such a signature from a valid one, so EIP-2 forbids
+    /// it.
     #[error("s of the signature is in the upper half of the order of the curve")]
     Malleable,
-    /// The encoding of no point.
+    /// The public key is all zeros, which represents the point at infinity.
     #[error("the public key is the point at infinity")]
     KeyAtInfinity,
-    /// A second way to write a coordinate.
+    /// A coordinate of the public key is not below the field modulus, so its encoding is not canonical.
     #[error("a coordinate of the public key is not below the prime of the curve")]
     KeyOutOfRange,
-    /// A point that is not on the curve.
+    /// The public key is not a point on the curve.
     #[error("the public key is no point of the curve")]
     KeyOffCurve,
-    /// Well formed, and not made over this digest by this key.
+    /// The signature is well formed, but was not made over this digest by this key.
     #[error("the signature does not hold")]
     Mismatch,
-    /// It holds, for somebody else.
+    /// The signature is valid, but for a different account than the expected one.
     #[error("the signature is one of account {found}")]
     OtherAccount { found: Address },
 }
 
 impl SignatureError {
-    /// A stable word for metrics.
+    /// Returns a stable identifier of the error, for metric labels.
     pub const fn reason(&self) -> &'static str {
         match self {
             Self::Length { .. } => "length",

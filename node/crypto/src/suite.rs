@@ -8,32 +8,36 @@ use zeroize::Zeroizing;
 
 use crate::{AccountKey, AccountSignature, Aead, KeyError, NodeKey, SignatureError, trie};
 
-/// The hash of transactions, blocks, receipts and state.
+/// The hash function for transactions, blocks, receipts and state: Keccak-256 or SM3, depending on the edition.
 pub type HashFn = fn(&[u8]) -> B256;
 
-/// A cryptographic edition.
+/// The hash, signature and encryption algorithms of one edition (standard or SM).
 pub trait Suite: Debug + Send + Sync {
-    /// The hash of transactions, blocks, receipts, state and account addresses.
+    /// Returns the hash function for transactions, blocks, receipts, state and account addresses.
     fn hash_fn(&self) -> HashFn;
 
-    /// The cipher of data at rest, with this key.
+    /// Returns the authenticated cipher for data at rest, initialised with `key`.
     fn aead(&self, key: &[u8; 32]) -> Box<dyn Aead>;
 
-    /// The root of an ordered list: Ethereum's trie of `rlp(index) → item`. An empty list has the Keccak constant.
+    /// Computes the Merkle root of an ordered list, as Ethereum's trie of `rlp(index) → item`. An empty list has
+    /// Ethereum's Keccak-based empty root in both editions.
     fn ordered_root(&self, items: &[Vec<u8>]) -> B256 {
         trie::ordered_root(self.hash_fn(), items)
     }
 
-    /// The account that signed this digest.
+    /// Returns the address of the account that signed `digest`.
     ///
     /// # Errors
-    /// A signature that no account made over this digest, or that is not in the form this edition has.
+    ///
+    /// Fails if the signature is invalid, or is in the other edition's format.
     fn recover_account(&self, digest: &B256, signature: &AccountSignature) -> Result<Address, SignatureError>;
 
-    /// Whether this account signed this digest.
+    /// Verifies that `account` signed `digest`.
     ///
     /// # Errors
-    /// Those of [`Suite::recover_account`], and [`SignatureError::OtherAccount`].
+    ///
+    /// Fails like [`Suite::recover_account`], and with [`SignatureError::OtherAccount`] if the signer is another
+    /// account.
     fn verify_account(
         &self,
         account: &Address,
@@ -46,49 +50,57 @@ pub trait Suite: Debug + Send + Sync {
         }
     }
 
-    /// Reads an account's private key from PEM.
+    /// Parses an account's private key from PEM.
     ///
     /// # Errors
-    /// A text that is no private key on the curve of this edition's accounts.
+    ///
+    /// Fails if the text is not a private key on this edition's curve for accounts.
     fn account_key(&self, pem: &str) -> Result<Arc<dyn AccountKey>, KeyError> {
         self.account_key_of(&*self.account_secret(pem)?)
     }
 
-    /// The number that such a text holds, for writing keys.
+    /// Parses an account's private key from PEM and returns its raw scalar, for callers that write key files.
     ///
     /// # Errors
-    /// Those of [`Suite::account_key`].
+    ///
+    /// Fails in the same cases as [`Suite::account_key`].
     fn account_secret(&self, pem: &str) -> Result<Zeroizing<[u8; 32]>, KeyError>;
 
-    /// The account's private key that is this number, big-endian.
+    /// Creates an account's private key from its big-endian scalar.
     ///
     /// # Errors
-    /// A number that is no private key on the curve of this edition's accounts.
+    ///
+    /// Fails if the scalar is zero, or too large for this edition's curve for accounts.
     fn account_key_of(&self, secret: &[u8; 32]) -> Result<Arc<dyn AccountKey>, KeyError>;
 
-    /// Whether this node signed this digest.
+    /// Verifies that the node with `public_key` signed `digest`.
     ///
     /// # Errors
-    /// A key that is no point of the curve, or a signature that it did not make over this digest.
+    ///
+    /// Fails if the key is not a point on the curve, or the signature is invalid.
     fn verify_node(&self, public_key: &[u8; 64], digest: &B256, signature: &[u8]) -> Result<(), SignatureError>;
 
-    /// Reads a node's private key from PEM.
+    /// Parses a node's private key from PEM.
     ///
     /// # Errors
-    /// A text that is no private key on the curve of this edition's nodes.
+    ///
+    /// Fails if the text is not a private key on this edition's curve for nodes.
     fn node_key(&self, pem: &str) -> Result<Arc<dyn NodeKey>, KeyError> {
         self.node_key_of(&*self.node_secret(pem)?)
     }
 
-    /// The number that such a text holds, for writing keys and signing certificates.
+    /// Parses a node's private key from PEM and returns its raw scalar, for callers that write key files or sign
+    /// certificates.
     ///
     /// # Errors
-    /// Those of [`Suite::node_key`].
+    ///
+    /// Fails in the same cases as [`Suite::node_key`].
     fn node_secret(&self, pem: &str) -> Result<Zeroizing<[u8; 32]>, KeyError>;
 
-    /// The node's private key that is this number, big-endian.
+    /// Creates a node's private key from its big-endian scalar.
     ///
     /// # Errors
-    /// A number that is no private key on the curve of this edition's nodes.
+    ///
+    /// Fails if the scalar is zero, or too large for this edition's curve for nodes.
     fn node_key_of(&self, secret: &[u8; 32]) -> Result<Arc<dyn NodeKey>, KeyError>;
 }

@@ -7,10 +7,11 @@ use alloy_trie::{EMPTY_ROOT_HASH, Nibbles};
 
 use crate::HashFn;
 
-/// An item under its path.
+/// A leaf of the trie: its key as a path of nibbles, and its value.
 type Leaf<'a> = (Nibbles, &'a [u8]);
 
-/// The root of a list. An empty one has the Keccak constant in both editions: Ethereum's clients know no other (spec/ledger.md 2).
+/// Computes the root of the Merkle Patricia trie that maps each item's index to the item. An empty list has the
+/// Keccak-based empty root in both editions, because Ethereum clients recognise no other (spec/ledger.md 2).
 pub(crate) fn ordered_root(hash: HashFn, items: &[Vec<u8>]) -> B256 {
     if items.is_empty() {
         return EMPTY_ROOT_HASH;
@@ -22,8 +23,8 @@ pub(crate) fn ordered_root(hash: HashFn, items: &[Vec<u8>]) -> B256 {
     hash(&node(hash, &leaves, 0))
 }
 
-/// The encoding of the node that these leaves, ascending and alike before `depth`, hang from. No path is the beginning of another,
-/// so no branch has a value.
+/// Returns the RLP encoding of the trie node that contains `leaves`, which must be sorted and share their first `depth`
+/// nibbles. No path is a prefix of another, so no branch has a value.
 fn node(hash: HashFn, leaves: &[Leaf<'_>], depth: usize) -> Vec<u8> {
     let mut payload = Vec::new();
     match leaves {
@@ -63,7 +64,8 @@ fn node(hash: HashFn, leaves: &[Leaf<'_>], depth: usize) -> Vec<u8> {
     encoded
 }
 
-/// How a parent names the node of these leaves: in place below 32 bytes, by hash otherwise.
+/// Returns the reference that a parent holds to the trie node of `leaves`: the node's encoding if that is shorter than
+/// 32 bytes, and otherwise its hash.
 fn reference(hash: HashFn, leaves: &[Leaf<'_>], depth: usize) -> Vec<u8> {
     let encoded = node(hash, leaves, depth);
     match encoded.len() {

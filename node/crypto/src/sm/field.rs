@@ -1,17 +1,17 @@
-//! Numbers modulo the prime of the SM2 curve, for verification alone: how long it takes depends on the numbers, so nothing secret may
-//! come here.
+//! Arithmetic in the prime field of the SM2 curve, for signature verification only. It is not constant-time, so it must
+//! never handle secrets.
 //!
-//! A number x is kept as x·2^256 (P. Montgomery, "Modular multiplication without trial division", 1985). The prime is
-//! 2^256 − 2^224 − 2^96 + 2^64 − 1, which is −1 modulo 2^64: a step of the reduction adds the prime times the lowest word, and that is
-//! shifts and additions.
+//! A number x is stored in Montgomery form, as x·2^256 (P. Montgomery, "Modular multiplication without trial division",
+//! 1985). The prime is 2^256 − 2^224 − 2^96 + 2^64 − 1, which is −1 modulo 2^64. Each reduction step therefore adds the
+//! prime times the lowest word, which takes only shifts and additions.
 
 use alloy_primitives::U256;
 
 use crate::curve::SM2_PRIME;
 
-/// The prime, lowest word first.
+/// The modulus of the SM2 field as 64-bit words, least significant first.
 const PRIME: [u64; 4] = SM2_PRIME.into_limbs();
-/// 2^512 modulo the prime: what takes a number to its form here.
+/// 2^512 modulo the field's prime. Multiplying by it converts a number to Montgomery form.
 const R_SQUARED: Fe = Fe([
     0x0000_0002_0000_0003,
     0x0000_0002_ffff_ffff,
@@ -19,16 +19,16 @@ const R_SQUARED: Fe = Fe([
     0x0000_0004_0000_0002,
 ]);
 
-/// A number below the prime.
+/// An element of the SM2 prime field, fully reduced and in Montgomery form.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Fe([u64; 4]);
 
 impl Fe {
     pub(super) const ZERO: Self = Self([0; 4]);
-    /// 2^256 modulo the prime.
+    /// The field element 1 in Montgomery form, which is 2^256 modulo the prime.
     pub(super) const ONE: Self = Self([1, 0x0000_0000_ffff_ffff, 0, 0x0000_0001_0000_0000]);
 
-    /// A number; none where it is not below the prime.
+    /// Converts a number to a field element. Returns `None` if it is not below the field's prime.
     pub(super) fn new(number: U256) -> Option<Self> {
         (number < SM2_PRIME).then(|| Self(*number.as_limbs()).mul(&R_SQUARED))
     }
@@ -100,7 +100,7 @@ impl Fe {
         let (t3, carry) = mac(t3, a[1], a[2], 0);
         let (t4, t5) = mac(t4, a[1], a[3], carry);
         let (t5, t6) = mac(t5, a[2], a[3], 0);
-        // Twice, and the diagonal.
+        // Double the off-diagonal products, and add the squares on the diagonal.
         let t7 = t6 >> 63;
         let t6 = t6 << 1 | t5 >> 63;
         let t5 = t5 << 1 | t4 >> 63;
@@ -119,7 +119,7 @@ impl Fe {
         reduce([t0, t1, t2, t3, t4, t5, t6, t7])
     }
 
-    /// One divided by it; zero of zero. By Fermat: x^(p − 2).
+    /// Returns the multiplicative inverse, computed as x^(p − 2) by Fermat's little theorem. Zero maps to zero.
     pub(super) fn invert(&self) -> Self {
         let exponent = SM2_PRIME - U256::from(2);
         let bits = (0..256).rev().map(|bit| exponent.bit(bit));
@@ -130,21 +130,21 @@ impl Fe {
     }
 }
 
-/// a + b·c + carry, which two words hold.
+/// Computes `a + b * c + carry`, and returns the low and the high word. The result cannot overflow them.
 #[inline]
 const fn mac(a: u64, b: u64, c: u64, carry: u64) -> (u64, u64) {
     let sum = a as u128 + b as u128 * c as u128 + carry as u128;
     (sum as u64, (sum >> 64) as u64)
 }
 
-/// a + b + carry.
+/// Computes `a + b + carry`, and returns the low word and the new carry.
 #[inline]
 const fn adc(a: u64, b: u64, carry: u64) -> (u64, u64) {
     let sum = a as u128 + b as u128 + carry as u128;
     (sum as u64, (sum >> 64) as u64)
 }
 
-/// a − b − borrow, and whether it borrows: 0 or 1.
+/// Computes `a - b - borrow`, and returns the wrapped difference and the new borrow, 0 or 1.
 #[inline]
 const fn sbb(a: u64, b: u64, borrow: u64) -> (u64, u64) {
     let difference = (a as u128).wrapping_sub(b as u128).wrapping_sub(borrow as u128);
@@ -169,15 +169,18 @@ const fn sub_words(a: &[u64; 4], b: &[u64; 4]) -> ([u64; 4], u64) {
     ([w0, w1, w2, w3], borrow)
 }
 
-/// A sum below twice the prime, and its carry, below the prime.
+/// Reduces a value below twice the field's prime, given as four words and a carry, by subtracting the prime if
+/// necessary.
 #[inline]
 const fn below_prime(sum: [u64; 4], carry: u64) -> [u64; 4] {
     let (less, borrow) = sub_words(&sum, &PRIME);
     if carry >= borrow { less } else { sum }
 }
 
-/// Divides a product by 2^256. Each of four steps makes the lowest word zero by adding the prime as often as that word says, q times:
-/// q·(2^256 − 2^224 − 2^96 + 2^64 − 1) is −q there and q·(2^192 − 2^160 − 2^32 + 1) in the words above.
+/// Performs the Montgomery reduction of a 512-bit product, which divides it by 2^256 modulo the prime.
+///
+/// Each of four steps clears the lowest word, q, by adding q times the prime: q·(2^256 − 2^224 − 2^96 + 2^64 − 1)
+/// contributes −q to that word and q·(2^192 − 2^160 − 2^32 + 1) to the words above.
 #[inline]
 const fn reduce(t: [u64; 8]) -> Fe {
     let [t0, t1, t2, t3, t4, t5, t6, t7] = t;
@@ -188,7 +191,8 @@ const fn reduce(t: [u64; 8]) -> Fe {
     Fe(below_prime(w, over3))
 }
 
-/// Four words with what one step adds to them, and what goes over. `over` is what went over before, and belongs to the last of them.
+/// Performs one step of the Montgomery reduction on the four `words` above the lowest word `q`, and returns them with
+/// the new carry. `over` is the previous step's carry, which is added to the top word.
 #[inline]
 const fn step(q: u64, words: [u64; 4], over: u64) -> ([u64; 4], u64) {
     let low = q << 32;

@@ -12,7 +12,8 @@ use crate::curve::{SM2_ORDER, coordinates};
 pub(super) struct Sm2Key(SigningKey);
 
 impl Sm2Key {
-    /// None for a number that is no private key: SM2 has none for the order less 1, which could never sign.
+    /// Creates a key from a big-endian scalar, or returns `None` if that is out of range. SM2 also excludes the curve's
+    /// order minus 1, with which signing is impossible.
     pub(super) fn new(secret: &[u8; 32]) -> Option<Self> {
         let number = U256::from_be_bytes(*secret);
         if number >= SM2_ORDER - U256::ONE {
@@ -26,10 +27,11 @@ impl Sm2Key {
         coordinates(point.as_bytes()).unwrap_or([0; 64])
     }
 
-    /// Signs deterministically, with the k of RFC 6979 over SM3.
+    /// Signs a digest and returns `r` followed by `s`. The nonce is deterministic, from RFC 6979 with SM3.
     pub(super) fn sign(&self, digest: &B256) -> [u8; 64] {
         let signature: Option<Signature> = self.0.try_sign(digest.as_slice()).ok();
-        // It fails where k gives no signature, once in 2²⁵⁶ digests. Zeros are valid for no key, and reveal nothing.
+        // Signing fails if the nonce yields no signature, about once in 2²⁵⁶ digests. Zeros are valid for no key, and
+        // reveal nothing.
         signature.map_or([0; 64], |signature| signature.to_bytes().into())
     }
 }

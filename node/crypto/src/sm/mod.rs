@@ -1,4 +1,5 @@
-//! The SM edition: SM3, and SM2 for accounts and node identities alike.
+//! The SM edition, which uses the Chinese national algorithms: SM3 for hashes, SM2 for account and node signatures, and
+//! SM4 for encryption.
 
 mod field;
 mod key;
@@ -17,10 +18,10 @@ use crate::curve::{CurveParameters, SM2_NAME, SM2_ORDER, SM2_PRIME, uncompressed
 use crate::signature::PUBLIC_KEY;
 use crate::{AccountKey, AccountSignature, HashFn, KeyError, NodeKey, SignatureError, Signer, Suite, key_file};
 
-/// The identity of a signer that has named no other (GM/T 0009), as FISCO uses it.
+/// The default signer identifier that SM2 hashes into every signature (GM/T 0009), as FISCO uses it.
 const IDENTITY: &str = "1234567812345678";
 
-/// The curve of accounts and nodes.
+/// The parameters of the SM2 curve, which the SM edition uses for both account and node keys.
 const SM2: CurveParameters = CurveParameters {
     name: SM2_NAME,
     order: SM2_ORDER,
@@ -29,10 +30,11 @@ const SM2: CurveParameters = CurveParameters {
     is_point: |key| sm2::PublicKey::from_sec1_bytes(&uncompressed(key)).is_ok(),
 };
 
-/// The SM edition, as FISCO BCOS has it.
+/// The suite of the Chinese national algorithms SM2, SM3 and SM4, compatible with FISCO BCOS.
 ///
-/// The signed message is always a digest, which SM2 hashes again with the signer's public key and the identity of GM/T 0009. An account
-/// signature includes the public key: standard SM2 defines no key recovery, and FISCO's transactions carry the key.
+/// The signed message is always a digest, which SM2 hashes again with the signer's public key and the default
+/// identifier of GM/T 0009. An account signature includes the public key, because standard SM2 defines no key recovery
+/// and FISCO's transactions carry the key.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SmSuite;
 
@@ -40,7 +42,7 @@ fn hash(bytes: &[u8]) -> B256 {
     B256::new(Sm3::digest(bytes).into())
 }
 
-/// The account of a public key: the last 20 bytes of its hash.
+/// Returns the account address of a public key: the last 20 bytes of its SM3 hash.
 fn address(public_key: &[u8; 64]) -> Address {
     Address::from_word(hash(public_key))
 }
@@ -85,7 +87,7 @@ impl Suite for SmSuite {
     }
 }
 
-/// A node's key.
+/// A node's SM2 private key.
 #[derive(Debug)]
 struct SmNodeKey(Sm2Key);
 
@@ -99,7 +101,7 @@ impl NodeKey for SmNodeKey {
     }
 }
 
-/// An account's key.
+/// An account's SM2 private key.
 #[derive(Debug)]
 struct SmAccountKey(Sm2Key);
 

@@ -1,6 +1,8 @@
-//! Points of the SM2 curve y² = x³ − 3x + b, and s·G + t·P of them, for verification alone: see [`super::field`].
+//! Point arithmetic on the SM2 curve y² = x³ − 3x + b, to compute s·G + t·P in signature verification. Like
+//! [`super::field`], it is not constant-time and must never handle secrets.
 //!
-//! A point (x, y) is kept as (x·z², y·z³, z); z = 0 is infinity. Formulas: dbl-2001-b, madd and add of the Explicit-Formulas Database.
+//! A point (x, y) is stored in Jacobian coordinates, as (x·z², y·z³, z); z = 0 is infinity. The formulas are
+//! dbl-2001-b, madd and add of the Explicit-Formulas Database.
 
 use std::sync::LazyLock;
 
@@ -8,28 +10,30 @@ use alloy_primitives::{U256, uint};
 
 use super::field::Fe;
 
-/// b of the curve (GB/T 32918.5).
+/// The coefficient b in the SM2 curve's equation (GB/T 32918.5).
 const B: U256 = uint!(0x28e9fa9e9d9f5e344d5a9e4bcf6509a7f39789f515ab8f92ddbcbd414d940e93_U256);
-/// The generator (GB/T 32918.5).
+/// The x and y coordinates of the SM2 curve's base point (GB/T 32918.5).
 const GENERATOR: (U256, U256) = (
     uint!(0x32c4ae2c1f1981195f9904466a39c9948fe30bbff2660be1715a4589334c74c7_U256),
     uint!(0xbc3736a2f4f6779c59bdcee36b692153d0a9877cc62a474002df32e52139f0a0_U256),
 );
-/// Bits of the digits that the generator is multiplied by: its multiples are there before.
+/// The window width, in bits, for multiplying the base point. It is large because the table of multiples is computed
+/// only once.
 const GENERATOR_WIDTH: usize = 9;
-/// Bits of the digits that a key is multiplied by: its multiples are made each time.
+/// The window width, in bits, for multiplying a public key. It is small because the table of multiples is computed for
+/// each verification.
 const KEY_WIDTH: usize = 5;
-/// Digits of a number of 256 bits: one more, for the last carry.
+/// The number of digits in the non-adjacent form of a 256-bit scalar, including one for the final carry.
 const DIGITS: usize = 257;
 
-/// A point, not infinity.
+/// A curve point other than infinity, in affine coordinates.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Affine {
     x: Fe,
     y: Fe,
 }
 
-/// A point.
+/// A curve point in Jacobian coordinates, where `z = 0` represents infinity.
 #[derive(Clone, Copy, Debug)]
 struct Jacobian {
     x: Fe,
@@ -37,7 +41,7 @@ struct Jacobian {
     z: Fe,
 }
 
-/// A point that is added often: z² and z³ beside it.
+/// A precomputed multiple of a curve point, with z² and z³ cached to speed up repeated additions.
 #[derive(Clone, Copy, Debug)]
 struct Multiple {
     point: Jacobian,
@@ -45,7 +49,7 @@ struct Multiple {
     z3: Fe,
 }
 
-/// The generator times 1, 3, 5 and so on.
+/// The precomputed odd multiples of the curve's base point: G, 3G, 5G and so on.
 static GENERATOR_MULTIPLES: LazyLock<Vec<Affine>> = LazyLock::new(|| {
     let generator = Affine::new(GENERATOR.0, GENERATOR.1);
     let multiples = generator.map(|point| point.odd_multiples(1 << (GENERATOR_WIDTH - 2)));
@@ -57,7 +61,7 @@ static GENERATOR_MULTIPLES: LazyLock<Vec<Affine>> = LazyLock::new(|| {
 });
 
 impl Affine {
-    /// A point of the curve; none where these are the coordinates of no point.
+    /// Creates a point from its coordinates, or returns `None` if they are out of range or not on the curve.
     pub(super) fn new(x: U256, y: U256) -> Option<Self> {
         let x = Fe::new(x)?;
         let y = Fe::new(y)?;
@@ -73,7 +77,7 @@ impl Affine {
         Jacobian { x, y, z }
     }
 
-    /// It times 1, 3, 5 and so on.
+    /// Returns the first `count` odd multiples of this point: P, 3P, 5P and so on.
     fn odd_multiples(self, count: usize) -> Vec<Multiple> {
         let first = Multiple::of(self.jacobian());
         let twice = Multiple::of(self.jacobian().double());
@@ -145,7 +149,8 @@ impl Jacobian {
         self.add_scaled(own, others, self.z.mul(&other.point.z))
     }
 
-    /// The sum of two points, neither of them infinity, that were brought to the same z; the first is this one.
+    /// Adds two points other than infinity whose coordinates have been scaled to the common `z`. The first must be
+    /// `self`, which is doubled if the two are equal.
     fn add_scaled(&self, (x1, y1): (Fe, Fe), (x2, y2): (Fe, Fe), z: Fe) -> Self {
         let h = x2.sub(&x1);
         let r = y2.sub(&y1);
@@ -161,7 +166,8 @@ impl Jacobian {
     }
 }
 
-/// Whether x is the first coordinate of s·G + t·P, modulo the order of the curve. Infinity has none.
+/// Returns whether the x coordinate of s·G + t·`key`, where G is the base point, equals `x` modulo `order`. Returns
+/// `false` if the sum is infinity.
 pub(super) fn has_x(s: U256, t: U256, key: Affine, x: U256, order: U256) -> bool {
     let sum = multiply_and_add(s, t, key);
     if sum.z.is_zero() {
@@ -169,11 +175,12 @@ pub(super) fn has_x(s: U256, t: U256, key: Affine, x: U256, order: U256) -> bool
     }
     let z2 = sum.z.square();
     let matches = |x: U256| Fe::new(x).is_some_and(|x| x.mul(&z2) == sum.x);
-    // A coordinate is below the prime, which is above the order: two of them may be the same modulo the order.
+    // The field's prime is larger than the order, so both x and x + order may be coordinates.
     matches(x) || x.checked_add(order).is_some_and(matches)
 }
 
-/// s·G + t·P: the doublings are done once for both (Straus), and digits that are zero cost nothing.
+/// Computes s·G + t·`key`, where G is the base point. Both multiplications share their doublings (Straus's method), and
+/// zero digits need no addition.
 fn multiply_and_add(s: U256, t: U256, key: Affine) -> Jacobian {
     let of_generator = digits::<GENERATOR_WIDTH>(s);
     let of_key = digits::<KEY_WIDTH>(t);
@@ -202,7 +209,8 @@ fn multiply_and_add(s: U256, t: U256, key: Affine) -> Jacobian {
     sum
 }
 
-/// The multiple that a digit says, whatever its sign; none for zero.
+/// Looks up the multiple for the absolute value of an odd `digit` in a table of P, 3P, 5P and so on. Returns `None` for
+/// zero.
 fn multiple_of<T>(digit: i16, odd_multiples: &[T]) -> Option<&T> {
     match digit {
         0 => None,
@@ -210,8 +218,8 @@ fn multiple_of<T>(digit: i16, odd_multiples: &[T]) -> Option<&T> {
     }
 }
 
-/// A number as digits, the lowest first: zero, or odd and below 2^(WIDTH − 1) on either side, and of WIDTH in a row at most one is not
-/// zero (the width-w non-adjacent form).
+/// Converts a scalar to its width-`WIDTH` non-adjacent form, least significant digit first. Each digit is zero, or odd
+/// with a magnitude below 2^(WIDTH − 1). At most one of any `WIDTH` consecutive digits is not zero.
 fn digits<const WIDTH: usize>(number: U256) -> [i16; DIGITS] {
     let mut digits = [0; DIGITS];
     let mut position = 0;

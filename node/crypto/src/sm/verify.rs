@@ -1,8 +1,8 @@
-//! Whether an SM2 signature holds (GB/T 32918.2, section 7).
+//! SM2 signature verification (GB/T 32918.2, section 7).
 //!
-//! The library's own verification takes as long for every key, which nobody needs where everything is public. This is the same
-//! equation over points of our own ([`super::point`]), several times faster, and tested against it: an SM group's time goes into little
-//! else.
+//! The library's verification is constant-time, which is unnecessary when all inputs are public. This module checks the
+//! same equation several times faster with [`super::point`], and is tested against the library. The speed matters
+//! because an SM group spends most of its time on verification.
 
 use alloy_primitives::{B256, U256, hex};
 use sm3::{Digest, Sm3};
@@ -12,9 +12,10 @@ use super::{IDENTITY, SM2};
 use crate::SignatureError;
 use crate::curve::{SM2_ORDER, halves};
 
-/// Bits of the identity, in two bytes.
+/// The length of the SM2 signer identifier in bits, as the two big-endian bytes that are hashed before it.
 const IDENTITY_BITS: [u8; 2] = [0, 8 * 16];
-/// a, b and the generator of the curve, as Z has them.
+/// The curve's coefficients a and b and its base point, concatenated as they enter Z, the hash that identifies an SM2
+/// signer.
 const CURVE: [u8; 128] = hex!(
     "fffffffeffffffffffffffffffffffffffffffff00000000fffffffffffffffc"
     "28e9fa9e9d9f5e344d5a9e4bcf6509a7f39789f515ab8f92ddbcbd414d940e93"
@@ -22,7 +23,7 @@ const CURVE: [u8; 128] = hex!(
     "bc3736a2f4f6779c59bdcee36b692153d0a9877cc62a474002df32e52139f0a0"
 );
 
-/// Whether a key made a signature r‖s over a digest.
+/// Verifies an SM2 signature (`r` followed by `s`) over `digest`, and returns the specific reason if it is invalid.
 pub(super) fn verify(public_key: &[u8; 64], digest: &B256, signature: &[u8]) -> Result<(), SignatureError> {
     match is_valid(public_key, digest, signature) {
         Some(true) => Ok(()),
@@ -33,7 +34,7 @@ pub(super) fn verify(public_key: &[u8; 64], digest: &B256, signature: &[u8]) -> 
     }
 }
 
-/// None where the form is wrong already.
+/// Returns whether the SM2 verification equation holds, or `None` if the signature or the public key is malformed.
 fn is_valid(public_key: &[u8; 64], digest: &B256, signature: &[u8]) -> Option<bool> {
     let (r, s) = halves(signature.try_into().ok()?);
     if !SM2.has_scalar(&r) || !SM2.has_scalar(&s) {
@@ -50,7 +51,8 @@ fn is_valid(public_key: &[u8; 64], digest: &B256, signature: &[u8]) -> Option<bo
     Some(has_x(s, t, key, x, SM2_ORDER))
 }
 
-/// e: the digest hashed under Z, which binds it to the identity, the curve and the key.
+/// Computes the value e that SM2 signs: the SM3 hash of Z and `digest`, where Z is the hash of the signer identifier,
+/// the curve and the public key.
 fn message_hash(public_key: &[u8; 64], digest: &B256) -> U256 {
     let z = Sm3::new()
         .chain_update(IDENTITY_BITS)
@@ -62,7 +64,8 @@ fn message_hash(public_key: &[u8; 64], digest: &B256) -> U256 {
     U256::from_be_slice(&hash)
 }
 
-/// Whether r + s is the order of the curve: then the public key is multiplied by zero, and anybody could have signed.
+/// Returns whether `r + s` equals the order of the curve. Verification would then multiply the public key by zero, so
+/// anybody could have signed.
 fn is_zero_sum(signature: &[u8]) -> bool {
     let sum = |compact: &[u8; 64]| {
         let (r, s) = halves(compact);

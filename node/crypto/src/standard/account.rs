@@ -1,4 +1,4 @@
-//! Accounts on secp256k1, as Ethereum has them: the signer is computed from the signature.
+//! Ethereum accounts: ECDSA on secp256k1, where the signer's address is recovered from the signature.
 
 use alloy_primitives::{Address, B256, U256, uint};
 use secp256k1::ecdsa::{RecoverableSignature, RecoveryId};
@@ -8,7 +8,7 @@ use crate::curve::{CurveParameters, SECP256K1_NAME, SECP256K1_ORDER, SECP256K1_P
 use crate::signature::PARITY;
 use crate::{AccountKey, AccountSignature, SignatureError, Signer};
 
-/// The curve of accounts.
+/// The parameters of secp256k1, the curve of account keys in the standard edition.
 pub(crate) const SECP256K1: CurveParameters = CurveParameters {
     name: SECP256K1_NAME,
     order: SECP256K1_ORDER,
@@ -20,7 +20,7 @@ pub(crate) const SECP256K1: CurveParameters = CurveParameters {
 /// Half the order of secp256k1: a larger s is malleable and refused (EIP-2).
 pub(super) const HALF_ORDER: U256 = uint!(0x7fffffffffffffffffffffffffffffff5d576e7357a4501ddfe92f46681b20a0_U256);
 
-/// The account that made a signature.
+/// Recovers the address of the account that signed `digest`. Fails if the signature is malformed or malleable.
 pub(super) fn recover(digest: &B256, signature: &AccountSignature) -> Result<Address, SignatureError> {
     let id = match signature.signer {
         Signer::OddY(false) => RecoveryId::Zero,
@@ -51,7 +51,7 @@ pub(super) struct StandardAccountKey {
 }
 
 impl StandardAccountKey {
-    /// None for a number that is no private key.
+    /// Creates a key from a big-endian scalar, or returns `None` if that is zero or too large for the curve.
     pub(super) fn new(secret: &[u8; 32]) -> Option<Self> {
         let secret = SecretKey::from_secret_bytes(*secret).ok()?;
         let public = PublicKey::from_secret_key(&secret);

@@ -1,4 +1,4 @@
-//! Node identities on P-256.
+//! Node keys and signatures of the standard edition: ECDSA on P-256 with SHA-256.
 
 use alloy_primitives::B256;
 use p256::ecdsa::signature::Signer;
@@ -8,7 +8,7 @@ use ring::signature::{ECDSA_P256_SHA256_FIXED, UnparsedPublicKey};
 use crate::curve::{CurveParameters, P256_NAME, P256_ORDER, P256_PRIME, coordinates, uncompressed};
 use crate::{NodeKey, SignatureError};
 
-/// The curve of nodes.
+/// The parameters of P-256, the curve of node keys in the standard edition.
 pub(crate) const P256: CurveParameters = CurveParameters {
     name: P256_NAME,
     order: P256_ORDER,
@@ -17,7 +17,7 @@ pub(crate) const P256: CurveParameters = CurveParameters {
     is_point: |key| p256::PublicKey::from_sec1_bytes(&uncompressed(key)).is_ok(),
 };
 
-/// Whether a node signed a digest.
+/// Verifies a node's P-256 signature (`r` followed by `s`) over `digest`.
 pub(super) fn verify(public_key: &[u8; 64], digest: &B256, signature: &[u8]) -> Result<(), SignatureError> {
     UnparsedPublicKey::new(&ECDSA_P256_SHA256_FIXED, uncompressed(public_key))
         .verify(digest.as_slice(), signature)
@@ -28,7 +28,7 @@ pub(super) fn verify(public_key: &[u8; 64], digest: &B256, signature: &[u8]) -> 
 pub(super) struct StandardNodeKey(SigningKey);
 
 impl StandardNodeKey {
-    /// None for a number that is no private key.
+    /// Creates a key from a big-endian scalar, or returns `None` if that is zero or too large for the curve.
     pub(super) fn new(secret: &[u8; 32]) -> Option<Self> {
         SigningKey::from_slice(secret).ok().map(Self)
     }
