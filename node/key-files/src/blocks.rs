@@ -1,4 +1,4 @@
-//! Splits a file into labelled blocks of DER.
+//! Splits a PEM or DER file into labelled blocks, and writes blocks as PEM.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -11,13 +11,14 @@ pub(crate) const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 pub(crate) const CERTIFICATE: &str = "CERTIFICATE";
 pub(crate) const PRIVATE_KEY: &str = "PRIVATE KEY";
 pub(crate) const ENCRYPTED: &str = "ENCRYPTED PRIVATE KEY";
-/// The most that a Secret holds.
+/// The maximum size of a key or certificate file, which is the most that a Kubernetes Secret can hold.
 const FILE_BYTES_MAX: usize = 1 << 20;
 
+/// One object from a file, such as a certificate or a key: its PEM label and its DER bytes.
 pub(crate) struct Block {
     pub(crate) label: String,
     pub(crate) der: Zeroizing<Vec<u8>>,
-    /// Whether headers say that it is encrypted (RFC 1421).
+    /// Whether the PEM block has a `DEK-Info` header, which marks OpenSSL's traditional encryption (RFC 1421).
     pub(crate) has_cipher_header: bool,
 }
 
@@ -35,13 +36,14 @@ impl Block {
     }
 }
 
-/// Text around blocks, the length of lines and their ends do not matter.
+/// Parses the PEM blocks of a file, tolerating surrounding text and any line lengths and line endings. A file without
+/// PEM blocks is read as a single DER object.
 pub(crate) fn read(file: &[u8]) -> Result<Vec<Block>, Error> {
     if file.len() > FILE_BYTES_MAX {
         return Err(Error::malformed("it is larger than 1 MiB"));
     }
     let mut lines = file.split(|byte| matches!(byte, b'\n' | b'\r')).map(|line| {
-        // Also in the middle, where files were joined.
+        // A byte order mark can also occur in the middle, where files were concatenated.
         line.strip_prefix(BYTE_ORDER_MARK).unwrap_or(line).trim_ascii()
     });
     let mut blocks = vec![];
@@ -71,7 +73,8 @@ pub(crate) fn read(file: &[u8]) -> Result<Vec<Block>, Error> {
     Ok(blocks)
 }
 
-/// The label in a line such as `-----BEGIN CERTIFICATE-----`. Errors show it, so it must not be able to hold a key.
+/// Returns the label of a PEM boundary line such as `-----BEGIN CERTIFICATE-----`, where `word` is `BEGIN` or `END`.
+/// Labels appear in errors, so their length and characters are restricted to rule out key material.
 fn boundary<'a>(line: &'a [u8], word: &str) -> Option<&'a str> {
     let inner = str::from_utf8(line)
         .ok()?
@@ -82,7 +85,8 @@ fn boundary<'a>(line: &'a [u8], word: &str) -> Option<&'a str> {
     (label.len() <= 30 && label.chars().all(is_plain)).then_some(label)
 }
 
-/// DER has no label, but each kind begins with other fields.
+/// Infers the PEM label of a raw DER file from the tags of its first fields. Fails with an explanation if the format is
+/// unsupported.
 fn label_of(file: &[u8]) -> Result<&'static str, Error> {
     let tags: Vec<u8> = der::sequence(file).iter().flatten().map(|field| field.tag).collect();
     match tags[..] {
@@ -101,14 +105,14 @@ fn label_of(file: &[u8]) -> Result<&'static str, Error> {
     }
 }
 
-/// The refusal of a file that has only other blocks than the wanted one.
+/// Returns the error for a file that has the blocks `found`, but none of the `wanted` kind.
 pub(crate) fn lacks(wanted: &str, found: &[Block]) -> Error {
     let label = found.first().map_or("", |block| &block.label);
     Error::malformed(format!("found a {label} block, and no {wanted}"))
 }
 
 pub(crate) fn pem(label: &str, der: &[u8]) -> Zeroizing<String> {
-    // Room for all of it, so that growing leaves no copy of a key behind.
+    // Allocate the full size at once, so that reallocation leaves no copy of a key in freed memory.
     let mut text = Zeroizing::new(String::with_capacity(2 * der.len() + 128));
     text.push_str(&format!("-----BEGIN {label}-----\n"));
     for line in der.chunks(48) {

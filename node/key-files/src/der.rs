@@ -1,4 +1,5 @@
-//! The outline of DER. The libraries' typed readers refuse what OpenSSL takes: a curve given by its numbers, a short scalar, bytes after the end.
+//! A minimal DER reader and writer that handles only tags and lengths. The libraries' typed parsers reject files that
+//! OpenSSL accepts, such as those with explicit curve parameters, a short scalar or trailing bytes.
 
 pub(crate) const INTEGER: u8 = 0x02;
 pub(crate) const BITS: u8 = 0x03;
@@ -6,15 +7,17 @@ pub(crate) const OCTETS: u8 = 0x04;
 pub(crate) const OID: u8 = 0x06;
 pub(crate) const SEQUENCE: u8 = 0x30;
 
+/// One tag-length-value element of DER.
 #[derive(Clone, Copy)]
 pub(crate) struct Field<'a> {
     pub(crate) tag: u8,
     pub(crate) value: &'a [u8],
-    /// With tag and length.
+    /// The complete encoding of the DER field, including its tag and length.
     pub(crate) whole: &'a [u8],
 }
 
-/// The first field, and the bytes after it.
+/// Parses the first DER field and returns it with the remaining bytes. Returns `None` if it is truncated or its length
+/// takes more than two bytes.
 pub(crate) fn first(bytes: &[u8]) -> Option<(Field<'_>, &[u8])> {
     let (tag, length, body) = match bytes {
         [tag, length @ 0..=0x7f, body @ ..] => (*tag, usize::from(*length), body),
@@ -27,7 +30,7 @@ pub(crate) fn first(bytes: &[u8]) -> Option<(Field<'_>, &[u8])> {
     Some((Field { tag, value, whole }, rest))
 }
 
-/// The fields of the sequence with which the bytes begin.
+/// Parses the DER sequence at the start of `bytes` into its fields. Returns `None` if there is no well-formed sequence.
 pub(crate) fn sequence(bytes: &[u8]) -> Option<Vec<Field<'_>>> {
     let mut rest = first(bytes).filter(|(field, _)| field.tag == SEQUENCE)?.0.value;
     let mut fields = vec![];
@@ -39,7 +42,8 @@ pub(crate) fn sequence(bytes: &[u8]) -> Option<Vec<Field<'_>>> {
     Some(fields)
 }
 
-/// A field of fewer than 256 bytes, as all of a key's are.
+/// Encodes a DER field whose value is the concatenation of `parts`. The value must be shorter than 256 bytes, as every
+/// field of a supported key is.
 pub(crate) fn write(tag: u8, parts: &[&[u8]]) -> zeroize::Zeroizing<Vec<u8>> {
     let length = u8::try_from(parts.iter().map(|part| part.len()).sum::<usize>()).unwrap_or(u8::MAX);
     let head: &[u8] = if length < 0x80 {

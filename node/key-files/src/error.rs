@@ -1,14 +1,14 @@
-//! The reasons for which a file is refused.
+//! The errors of reading a key or certificate file.
 
-/// Why a file is refused. The text follows the file's name.
+/// The reason why a key or certificate file is rejected. The messages are worded to be printed after the file's name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     #[error("{0}")]
     Malformed(String),
-    /// A sound key of another algorithm or curve, such as `an RSA key`.
+    /// The file holds a key of an unsupported algorithm or curve. The text describes it, for example `an RSA key`.
     #[error("it holds {0}")]
     OtherKind(String),
-    /// The caller knows where a passphrase belongs, and adds that.
+    /// The key is encrypted and no passphrase was given. The caller should add to the message where to supply one.
     #[error("it is encrypted, and no passphrase is given")]
     PassphraseMissing,
     #[error("the passphrase is wrong, or the encrypted key was altered")]

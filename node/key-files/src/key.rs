@@ -1,4 +1,5 @@
-//! Private keys on the three curves, from PKCS#8 (RFC 5958) and SEC1 (RFC 5915).
+//! Parses private keys on P-256, secp256k1 and SM2 from PKCS#8 (RFC 5958) and SEC1 (RFC 5915), and writes them as
+//! PKCS#8.
 
 use alloy_primitives::hex;
 use p256::elliptic_curve::sec1::ToSec1Point;
@@ -8,10 +9,10 @@ use crate::blocks::{self, Block, PRIVATE_KEY};
 use crate::der::{self, BITS, Field, INTEGER, OCTETS, OID, SEQUENCE};
 use crate::error::Error;
 
-/// `id-ecPublicKey`: the algorithm of a key whose curve is the parameter.
+/// The object identifier `id-ecPublicKey`, which marks an elliptic curve key whose curve is given as a parameter.
 const EC_PUBLIC_KEY: &[u8] = &hex!("2a8648ce3d0201");
 const RSA: &str = "an RSA key";
-/// The identifiers of other keys that people bring.
+/// The object identifiers of common unsupported key types, each with its description for error messages.
 const OTHERS: [(&[u8], &str); 5] = [
     (&hex!("2a864886f70d010101"), RSA),
     (&hex!("2a864886f70d01010a"), RSA),
@@ -19,11 +20,11 @@ const OTHERS: [(&[u8], &str); 5] = [
     (&hex!("2b81040022"), "a P-384 key"),
     (&hex!("2b81040023"), "a P-521 key"),
 ];
-/// The optional fields of a SEC1 key.
+/// The DER tag of the optional curve parameters in a SEC1 private key.
 const PARAMETERS: u8 = 0xa0;
 const PUBLIC_KEY: u8 = 0xa1;
 
-/// The curves of both editions.
+/// The elliptic curves on which private keys are supported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Curve {
     P256,
@@ -32,6 +33,7 @@ pub enum Curve {
 }
 
 impl Curve {
+    /// Returns the curve's common name, for messages.
     pub const fn name(self) -> &'static str {
         match self {
             Self::P256 => "P-256",
@@ -56,7 +58,8 @@ impl Curve {
         }
     }
 
-    /// By its identifier, or by the order among its numbers. Only this curve's own numbers are used afterwards.
+    /// Identifies the curve from a key's DER parameters: by its object identifier, or by the order if the parameters
+    /// are explicit. The other explicit parameters are ignored, and the built-in ones are used instead.
     fn of(parameters: &[u8]) -> Result<Self, Error> {
         let (named, _) = der::first(parameters).ok_or_else(damaged)?;
         let order = der::sequence(parameters).and_then(|numbers| Some(numbers.get(4)?.value));
@@ -69,7 +72,7 @@ impl Curve {
         })
     }
 
-    /// The uncompressed public key; none for a number that is no private key.
+    /// Derives the uncompressed public key from a private scalar. Returns `None` if the scalar is out of range.
     fn point(self, secret: &[u8; 32]) -> Option<[u8; 65]> {
         match self {
             Self::P256 => {
@@ -108,10 +111,12 @@ fn damaged() -> Error {
 }
 
 impl Key {
-    /// The key that is this big-endian number. Some tools drop its leading zeros, and Java's may add one.
+    /// Creates a key from its big-endian private scalar. The length may vary, because some tools drop leading zeros and
+    /// Java's may add one.
     ///
     /// # Errors
-    /// The number is zero, or too large for the curve.
+    ///
+    /// Fails if the scalar is zero, or too large for the curve.
     pub fn new(curve: Curve, number: &[u8]) -> Result<Self, Error> {
         let out_of_range = || Error::malformed(format!("its number is zero, or too large for {}", curve.name()));
         let number = number.strip_prefix(&[0]).unwrap_or(number);
@@ -126,18 +131,19 @@ impl Key {
         self.curve
     }
 
-    /// The number, big-endian.
+    /// Returns the private scalar as big-endian bytes.
     pub fn secret(&self) -> &[u8; 32] {
         &self.secret
     }
 
-    /// The public key X‖Y.
+    /// Returns the public key's coordinates, X followed by Y.
     pub const fn point(&self) -> &[u8; 64] {
         let [_, coordinates @ ..] = &self.point;
         coordinates
     }
 
-    /// As PKCS#8, with the curve's name and the uncompressed public key, which ring requires.
+    /// Encodes the key as unencrypted PKCS#8 in PEM, with a named curve and the uncompressed public key, which the
+    /// `ring` crate requires.
     pub fn to_pem(&self) -> Zeroizing<String> {
         blocks::pem(PRIVATE_KEY, &self.to_der())
     }
@@ -154,7 +160,7 @@ impl Key {
     pub(crate) fn of(block: &Block) -> Result<Self, Error> {
         match &*block.label {
             PRIVATE_KEY => Self::of_pkcs8(&block.der),
-            // OpenSSL 3 writes the second for a key on this one curve.
+            // OpenSSL 3 uses a label of its own for SM2 keys.
             "EC PRIVATE KEY" | "SM2 PRIVATE KEY" => Self::of_sec1(&block.der, None),
             "RSA PRIVATE KEY" => Err(Error::OtherKind(RSA.to_owned())),
             label => Err(Error::OtherKind(format!("a key labelled {label}"))),
@@ -164,7 +170,7 @@ impl Key {
     fn of_pkcs8(bytes: &[u8]) -> Result<Self, Error> {
         let fields = der::sequence(bytes).ok_or_else(damaged)?;
         let (algorithm, key) = match &fields[..] {
-            // Version 1 has the public key among the further fields.
+            // The version field must be 1 if the optional public key is present, and 0 otherwise.
             [version, algorithm, key, more @ ..]
                 if key.tag == OCTETS
                     && version.whole == [INTEGER, 1, u8::from(more.iter().any(|it| it.tag == 0x81))] =>
@@ -175,7 +181,7 @@ impl Key {
         };
         let curve = match der::sequence(algorithm.whole).ok_or_else(damaged)?[..] {
             [name, parameters] if (name.tag, name.value) == (OID, EC_PUBLIC_KEY) => parameters,
-            // GB/T 35276 lets the curve itself stand as the algorithm.
+            // GB/T 35276 allows the curve's identifier to be used as the algorithm.
             [name, ..] => name,
             [] => return Err(damaged()),
         };
@@ -209,7 +215,7 @@ impl Key {
         Ok(key)
     }
 
-    /// A point may be uncompressed, hybrid or compressed.
+    /// Returns whether a DER bit string holds this key's public key, in uncompressed, hybrid or compressed form.
     fn has_public(&self, field: Field<'_>) -> bool {
         let odd = self.point[64] & 1;
         match (field.tag, field.value) {

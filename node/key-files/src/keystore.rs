@@ -1,4 +1,5 @@
-//! Ethereum's key files, as geth, Parity and wallets write them. Source: Web3 Secret Storage Definition, version 3.
+//! Decrypts Ethereum keystore files, as geth, Parity and wallets write them (Web3 Secret Storage Definition, version
+//! 3).
 
 use std::num::NonZeroU32;
 
@@ -28,7 +29,7 @@ pub(crate) fn decrypt(file: &[u8], passphrase: Option<&[u8]>) -> Opened {
     if file["version"] != 3 {
         return Err(wrong("version"));
     }
-    // ethers writes the second.
+    // The ethers library capitalises this field's name.
     let crypto = file.get("crypto").unwrap_or_else(|| &file["Crypto"]);
     if crypto["cipher"] != "aes-128-ctr" {
         return Err(wrong("cipher"));
@@ -53,7 +54,8 @@ pub(crate) fn decrypt(file: &[u8], passphrase: Option<&[u8]>) -> Opened {
     Ok(key.to_der())
 }
 
-/// Only the first 32 bytes are used, whatever `dklen` says.
+/// Derives a keystore's cipher key and MAC key from the passphrase, with the scrypt or PBKDF2 parameters in `crypto`.
+/// Only 32 bytes are derived, whatever `dklen` says.
 fn derive(crypto: &Value, passphrase: Option<&[u8]>) -> Result<Zeroizing<[u8; 32]>, Error> {
     let parameters = &crypto["kdfparams"];
     let number = |field| {

@@ -1,12 +1,20 @@
-//! Keys and certificates in the forms in which people bring them, turned into the one form that the rest of Althing reads.
+//! Reads private keys and certificates in the formats that users supply, and converts them to the plain PEM that the
+//! rest of Althing expects.
 //!
 //! ```text
 //! PEM, DER ─▶ blocks ─┬─▶ certificates
 //!                     └─▶ encrypted PKCS#8 ─┐
-//! keystore (JSON) ──────────────────────────┴─▶ locked: bounded, remembered ─▶ Key ─▶ PKCS#8 in PEM
+//! keystore (JSON) ──────────────────────────┴─▶ locked: decrypt and cache ─▶ Key ─▶ PKCS#8 in PEM
 //! ```
 //!
-//! Invariant: no error repeats the content of a file, or a passphrase.
+//! Invariant: no error message contains the content of a file, or a passphrase.
+//!
+//! # Modules
+//!
+//! - `blocks` splits a file into PEM blocks, and `der` reads their structure.
+//! - `key` parses and writes private keys.
+//! - `locked` decrypts keys that have a passphrase, and `keystore` adds Ethereum's JSON format.
+//! - `error` lists the reasons for rejecting a file.
 
 mod blocks;
 mod der;
@@ -21,23 +29,28 @@ use blocks::{Block, CERTIFICATE, PRIVATE_KEY};
 pub use error::Error;
 pub use key::{Curve, Key};
 
-/// The entry of a Secret, and the extension of a file, that holds the passphrase of the key beside it.
+/// The name of the Secret entry, or the extension of the file, that holds the passphrase of an encrypted key stored
+/// next to it.
 pub const PASSPHRASE: &str = "passphrase";
 
 impl Key {
-    /// Reads the first private key of a file. One line end after the passphrase is ignored.
+    /// Reads the first private key of a file, and decrypts it if necessary. One trailing newline in the passphrase is
+    /// ignored.
     ///
     /// # Errors
-    /// The file has no usable key on one of the three curves, or the passphrase is missing or wrong.
+    ///
+    /// Fails if the file has no usable key on P-256, secp256k1 or SM2, or the passphrase is missing or wrong.
     pub fn read(file: &[u8], passphrase: Option<&[u8]>) -> Result<Self, Error> {
         Self::of(&private_block(file, passphrase)?)
     }
 }
 
-/// The first private key of a file, as unencrypted PEM. Unlike [`Key::read`] it lets RSA and other curves pass, which TLS may use.
+/// Returns the first private key of a file as unencrypted PEM. Unlike [`Key::read`], it also accepts RSA and other
+/// curves, which TLS may use.
 ///
 /// # Errors
-/// The file has no usable key, or the passphrase is missing or wrong.
+///
+/// Fails if the file has no usable key, or the passphrase is missing or wrong.
 pub fn key_pem(file: &[u8], passphrase: Option<&[u8]>) -> Result<Zeroizing<String>, Error> {
     let block = private_block(file, passphrase)?;
     match Key::of(&block) {
@@ -47,10 +60,11 @@ pub fn key_pem(file: &[u8], passphrase: Option<&[u8]>) -> Result<Zeroizing<Strin
     }
 }
 
-/// The certificates of a file as DER, in its order; at least one. Other blocks are skipped.
+/// Returns the certificates of a file as DER, in file order. Other PEM blocks are skipped.
 ///
 /// # Errors
-/// The file has no certificate, or a block that is cut off.
+///
+/// Fails if the file has no certificate, or a truncated or malformed block.
 pub fn certificates(file: &[u8]) -> Result<Vec<Vec<u8>>, Error> {
     let all = blocks::read(file)?;
     let found = all.iter().filter(|block| block.is_certificate());
@@ -67,23 +81,26 @@ pub fn certificates(file: &[u8]) -> Result<Vec<Vec<u8>>, Error> {
     Ok(found)
 }
 
-/// A certificate in PEM.
+/// Encodes a DER certificate as PEM.
 pub fn certificate_pem(der: &[u8]) -> String {
     blocks::pem(CERTIFICATE, der).to_string()
 }
 
-/// The [`certificates`] of a file in PEM, and nothing else of it.
+/// Returns the certificates of a file as PEM, without any keys or other content.
 ///
 /// # Errors
-/// Those of [`certificates`].
+///
+/// Fails in the same cases as [`certificates`].
 pub fn certificates_pem(file: &[u8]) -> Result<String, Error> {
     Ok(certificates(file)?.iter().map(|der| certificate_pem(der)).collect())
 }
 
-/// The certificate of a file that is over this key, in PEM; else the first. Authorities send their chains in either order.
+/// Returns, as PEM, the certificate in `file` that contains the public key `point`, or the first one if none does. The
+/// search is needed because authorities send their chains in either order.
 ///
 /// # Errors
-/// Those of [`certificates`].
+///
+/// Fails in the same cases as [`certificates`].
 pub fn certificate_over(point: &[u8; 64], file: &[u8]) -> Result<String, Error> {
     let all = certificates(file)?;
     let own = all.iter().find(|der| der.windows(64).any(|bytes| bytes == point));

@@ -1,4 +1,5 @@
-//! Keys under a passphrase. The file chooses how costly its opening is, so that cost is bounded, and paid once in a process.
+//! Decrypts private keys that are protected by a passphrase. The file dictates the cost of the key derivation, so that
+//! cost is limited, and the result is cached within the process.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -12,28 +13,30 @@ use zeroize::Zeroizing;
 use crate::der;
 use crate::error::Error;
 
-/// N · r · p of geth's standard keystore, which takes 256 MiB and about a second.
+/// The maximum accepted scrypt cost, N · r · p. It equals that of geth's standard keystore, which takes 256 MiB and
+/// about a second.
 const SCRYPT_BLOCKS_MAX: u64 = 1 << 21;
-/// Above what OWASP advises for any hash.
+/// The maximum accepted number of PBKDF2 iterations. It is above what OWASP advises for any hash function.
 const ROUNDS_MAX: u64 = 2_000_000;
-/// An RSA key of 8,192 bits fits.
+/// The maximum size of an encrypted key, which is enough for an RSA key of 8,192 bits.
 const LOCKED_BYTES_MAX: usize = 8 << 10;
 const REMEMBERED_MAX: usize = 1024;
 
 pub(crate) type Opened = Result<Zeroizing<Vec<u8>>, Error>;
 
-/// Outcomes by a digest of file and passphrase. A key in here is encrypted by another digest of the two, so that it cannot be read
-/// without them.
+/// The cache of decryption results, indexed by a digest of the file and the passphrase. Each cached key is encrypted
+/// with another digest of the two, so that it cannot be read without them.
 static REMEMBERED: Mutex<BTreeMap<B256, Opened>> = Mutex::new(BTreeMap::new());
-/// Held during a derivation, so that their memory does not add up.
+/// The lock that allows only one key derivation at a time, so that their memory use does not add up.
 static DERIVING: Mutex<()> = Mutex::new(());
 
-/// The PKCS#8 that `decrypt` finds in `locked`.
+/// Decrypts the key in `locked` with `decrypt`, and returns it as PKCS#8 DER. The result is cached for the same file
+/// and passphrase.
 pub(crate) fn open(locked: &[u8], passphrase: Option<&[u8]>, decrypt: fn(&[u8], Option<&[u8]>) -> Opened) -> Opened {
     if locked.len() > LOCKED_BYTES_MAX {
         return Err(Error::malformed("its encrypted key is larger than 8 KiB"));
     }
-    // Without a passphrase, the file's other faults come first: nobody is asked for one in vain.
+    // Even without a passphrase, report the file's other errors first, so that nobody is asked for one in vain.
     let Some(passphrase) = passphrase.map(without_line_end) else {
         return decrypt(locked, None);
     };
@@ -59,15 +62,15 @@ pub(crate) fn open(locked: &[u8], passphrase: Option<&[u8]>, decrypt: fn(&[u8], 
     opened
 }
 
-/// Editors and `echo` end a file with one.
+/// Removes one trailing LF or CRLF from a passphrase, because editors and `echo` add one to a file.
 fn without_line_end(passphrase: &[u8]) -> &[u8] {
     let line = passphrase.strip_suffix(b"\n");
     line.map_or(passphrase, |line| line.strip_suffix(b"\r").unwrap_or(line))
 }
 
 pub(crate) fn check_scrypt(n: u64, r: u64, p: u64) -> Result<(), Error> {
-    // Time goes with N · r · p, and memory with (N + p) · r: a tiny N must not make room for a huge r.
-    // The PKCS#5 library panics at N=0.
+    // Time grows with N · r · p, and memory with (N + p) · r, so a tiny N must not allow a huge r. The PKCS#5 library
+    // panics at N=0.
     if !(1..=SCRYPT_BLOCKS_MAX).contains(&n.saturating_mul(r).saturating_mul(p)) || r.saturating_mul(p) > 1024 {
         return Err(Error::malformed(format!(
             "it asks for scrypt with N={n}, r={r}, p={p}; accepted: up to the cost of N=262144, r=8, p=1. Encrypt it with less"
@@ -105,7 +108,7 @@ pub(crate) fn decrypt_pkcs8(locked: &[u8], passphrase: Option<&[u8]>) -> Opened 
     Ok(plain.map_err(|_| Error::PassphraseWrong)?.to_bytes())
 }
 
-/// `hmacWithSHA1`, which the library reads but does not derive with.
+/// The object identifier of `hmacWithSHA1`, which the PKCS#5 library parses but cannot derive keys with.
 const SHA1: pkcs8::ObjectIdentifier = pkcs8::ObjectIdentifier::new_unwrap("1.2.840.113549.2.7");
 
 #[cfg(test)]
