@@ -1,9 +1,11 @@
-//! Anonymous signatures of a group's member: proofs of a BBS credential (the IETF's draft, BLS12-381 with SHA-256), bound to a message.
+//! Anonymous group signatures: proofs of possession of a BBS credential (the IETF draft, BLS12-381 with SHA-256), bound
+//! to a message.
 //!
-//! An issuer signs a random secret and a public *label*, which together are a member's credential. A signature proves that its maker has
-//! one. **There is no opener**: not even the issuer can tell which member signed, or whether two signatures are by the same.
+//! An issuer signs a random secret and a public *label*, which together form a member's credential. A signature proves
+//! that the signer has such a credential. **Signatures cannot be traced**: not even the issuer can tell which member
+//! signed, or whether two signatures are by the same member.
 //!
-//! The issuer's public key is 192 hex digits, and a signature 608.
+//! The issuer's public key has 192 hex digits, and a signature 608.
 
 use zkryptium::bbsplus::keys::{BBSplusPublicKey, BBSplusSecretKey};
 use zkryptium::keys::pair::KeyPair;
@@ -15,9 +17,10 @@ use crate::{Malformed, Seed, check_message, from_hex};
 const LABEL_BYTES_MAX: usize = 256;
 const KEY_BYTES: usize = 96;
 const POINT_BYTES: usize = 48;
-/// Three points and five scalars. The length fixes the number of hidden values at one, and with it the time of a verification.
+/// The size of a group signature, a BBS proof of three points and five scalars. The fixed length allows exactly one
+/// hidden value, which bounds the time of a verification.
 const PROOF_BYTES: usize = 3 * POINT_BYTES + 5 * 32;
-/// In the first byte of a compressed point.
+/// The bit in the first byte of a compressed BLS12-381 point that marks the point at infinity.
 const IDENTITY_FLAG: u8 = 0x40;
 
 const LABEL: Malformed = Malformed::new("label", "at most 256 bytes");
@@ -49,7 +52,8 @@ const fn check_label(label: &[u8]) -> Result<(), Malformed> {
     Ok(())
 }
 
-/// Whether the message was signed with a credential of this issuer and label.
+/// Returns whether `message` was signed with a credential that `issuer` issued for `label`. The signature and the
+/// issuer's public key are in hex. Fails if an input is malformed or too long.
 pub fn verify(signature: &[u8], message: &[u8], issuer: &[u8], label: &[u8]) -> Result<bool, Malformed> {
     check_message(message)?;
     check_label(label)?;
@@ -59,7 +63,7 @@ pub fn verify(signature: &[u8], message: &[u8], issuer: &[u8], label: &[u8]) -> 
     Ok(verdict.is_ok())
 }
 
-/// A new secret key of an issuer.
+/// Derives a new secret key for an issuer of credentials from `seed`.
 pub fn generate(seed: Seed) -> Result<Vec<u8>, Malformed> {
     let pair = KeyPair::<Bbs>::generate(&seed, None, None).map_err(|_| SECRET_KEY)?;
     Ok(pair.private_key().to_bytes().to_vec())
@@ -69,11 +73,13 @@ fn secret_key(secret: &[u8]) -> Result<BBSplusSecretKey, Malformed> {
     BBSplusSecretKey::from_bytes(secret).map_err(|_| SECRET_KEY)
 }
 
+/// Returns the issuer's public key in hex. Fails if `secret` is not a valid secret key.
 pub fn public_key(secret: &[u8]) -> Result<String, Malformed> {
     Ok(secret_key(secret)?.public_key().encode())
 }
 
-/// A new member's credential, which is secret: the issuer's public key, the issuer's signature, the seed, and the label.
+/// Issues a credential to a new member, who must keep it secret. It consists of the issuer's public key, the issuer's
+/// signature, the seed and the label. Fails if the issuer's key `secret` is invalid or the label is too long.
 pub fn issue(secret: &[u8], label: &[u8], seed: Seed) -> Result<Vec<u8>, Malformed> {
     check_label(label)?;
     let secret = secret_key(secret)?;
@@ -83,6 +89,8 @@ pub fn issue(secret: &[u8], label: &[u8], seed: Seed) -> Result<Vec<u8>, Malform
     Ok([issuer.to_bytes().as_slice(), &signature, &seed, label].concat())
 }
 
+/// Signs `message` anonymously with a member's credential, and returns the signature in hex. Fails if the credential is
+/// invalid or the message is too long.
 pub fn sign(credential: &[u8], message: &[u8]) -> Result<String, Malformed> {
     check_message(message)?;
     prove(credential, message).map(hex::encode).ok_or(CREDENTIAL)
@@ -94,7 +102,8 @@ fn prove(credential: &[u8], message: &[u8]) -> Option<Vec<u8>> {
     let (seed, label) = rest.split_at_checked(size_of::<Seed>())?;
     let issuer = issuer_key(issuer)?;
     let hidden = [seed.to_vec()];
-    // The proof of a false credential would fail on the chain, and could show the issuer who made it.
+    // Verify the credential first: a proof from an invalid one would fail on the chain, and could reveal the signer to
+    // the issuer.
     let issued = Signature::<Bbs>::from_bytes(signature).ok()?;
     issued.verify(&issuer, Some(&hidden), Some(label)).ok()?;
     let proof = PoKSignature::<Bbs>::proof_gen(&issuer, signature, Some(label), Some(message), Some(&hidden), None);

@@ -1,11 +1,19 @@
-//! Privacy algorithms: what contracts verify, and what clients compute (docs/privacy.md, ADR 0065). **Not audited.**
+//! Privacy algorithms, both the operations that contracts call and those that clients run (docs/privacy.md, ADR 0065).
+//! **Not audited.**
 //!
-//! Public values are texts, because FISCO's interfaces take strings. Secrets are bytes.
+//! - `paillier` encrypts numbers so that a contract can add them without decrypting them.
+//! - `ring` signs as one of a list of public keys, without revealing which.
+//! - `group` signs as an anonymous holder of an issuer's credential.
+//!
+//! Public values are text, because FISCO's interfaces take strings. Secrets are bytes.
 //!
 //! Invariants:
-//! - [`paillier::add`], [`ring::verify`] and [`group::verify`] are rules of consensus. They are deterministic, bounded in length, and check
-//!   every length and point before a library sees it: the libraries index without checking and accept the identity point.
-//! - Randomness is passed in as a [`Seed`]. Only the two `sign` functions take it from the operating system, as their libraries insist.
+//!
+//! - [`paillier::add`], [`ring::verify`] and [`group::verify`] run during block execution, so all nodes must get the
+//!   same result. They are deterministic, limit the size of their input, and check every length and point before a
+//!   library sees it: the libraries index without checking and accept the identity point.
+//! - Randomness is passed in as a [`Seed`]. Only the two `sign` functions take it from the operating system, because
+//!   their libraries require that.
 
 pub mod group;
 pub mod paillier;
@@ -14,10 +22,11 @@ pub mod ring;
 /// Secret random bytes, to be used once.
 pub type Seed = [u8; 32];
 
-/// Bytes of a signed message.
+/// The maximum size of a message for a ring or group signature, in bytes.
 pub const MESSAGE_BYTES_MAX: usize = 32 * 1024;
 
-/// An input that is not in its format. The message never contains the input, which may be secret.
+/// The error for an input that does not have the required format. The message never contains the input, which may be
+/// secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the {input} is not valid; accepted is {accepted}")]
 pub struct Malformed {
@@ -38,7 +47,8 @@ const fn check_message(message: &[u8]) -> Result<(), Malformed> {
     Ok(())
 }
 
-/// Exactly `N` bytes as hex digits. Lower case only: contracts compare keys and tags as text, so a value must have one spelling.
+/// Decodes exactly `N` bytes from lower-case hex. Upper case is rejected because contracts compare keys and tags as
+/// text, so each value must have one spelling.
 fn from_hex<const N: usize>(text: &[u8]) -> Option<[u8; N]> {
     let mut bytes = [0; N];
     hex::decode_to_slice(text, &mut bytes).ok()?;

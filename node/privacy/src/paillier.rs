@@ -18,7 +18,7 @@ const CIPHERTEXT: Malformed = Malformed::new("ciphertext", "FISCO's format: 1,54
 const OTHER_KEY: Malformed = Malformed::new("ciphertext", "one that was made with the same public key");
 const NUMBER: Malformed = Malformed::new("number", "one whose magnitude is less than half of the public key");
 
-/// The sizes of a modulus that FISCO has.
+/// The sizes of a Paillier modulus that FISCO supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KeySize {
     Bits2048 = 2048,
@@ -26,9 +26,9 @@ pub enum KeySize {
 }
 
 struct Ciphertext {
-    /// With a valid length, and no zero byte in front.
+    /// The public key n as 256 or 512 big-endian bytes, without a leading zero byte.
     modulus: Vec<u8>,
-    /// Less than the square of the modulus.
+    /// The encrypted value, which is less than the square of the modulus.
     value: BigUint,
 }
 
@@ -54,7 +54,7 @@ impl Ciphertext {
         BigUint::from_bytes_be(&self.modulus).pow(2)
     }
 
-    /// In upper case, as FISCO writes it.
+    /// Formats the ciphertext as FISCO does: the modulus length, the modulus and the value, in upper-case hex.
     fn text(&self) -> String {
         let length = self.modulus.len();
         let digits = 4 * self.modulus.len();
@@ -70,7 +70,8 @@ fn is_modulus(bytes: &[u8]) -> bool {
     matches!(bytes, [1..=255, .., last] if last % 2 == 1) && [256, 512].contains(&bytes.len())
 }
 
-/// The ciphertext of the sum. Hex digits may have either case.
+/// Adds two encrypted numbers without decrypting them, and returns the ciphertext of the sum. The inputs are hex in
+/// either case. Fails if one is malformed, or they use different public keys.
 pub fn add(left: &[u8], right: &[u8]) -> Result<String, Malformed> {
     let mut sum = Ciphertext::parse(left).ok_or(CIPHERTEXT)?;
     let right = Ciphertext::parse(right).ok_or(CIPHERTEXT)?;
@@ -78,14 +79,14 @@ pub fn add(left: &[u8], right: &[u8]) -> Result<String, Malformed> {
         return Err(OTHER_KEY);
     }
     sum.value = sum.value * &right.value % right.square();
-    // Only multiples of the modulus give this, and a running total could never be added to again.
+    // Only invalid ciphertexts multiply to zero. A running total of zero could never be added to again.
     if sum.value.bits() == 0 {
         return Err(CIPHERTEXT);
     }
     Ok(sum.text())
 }
 
-/// A new secret key.
+/// Generates a Paillier secret key from `seed`, and returns its two primes, concatenated.
 pub fn generate(size: KeySize, seed: Seed) -> Vec<u8> {
     let mut random = StdRng::from_seed(seed);
     let bits = size as u32;
@@ -108,11 +109,13 @@ fn decryption_key(secret: &[u8]) -> Result<DecryptionKey, Malformed> {
     DecryptionKey::from_primes(p, q).map_err(|_| SECRET_KEY)
 }
 
+/// Returns the public key (the modulus) in upper-case hex. Fails if `secret` is not a valid secret key.
 pub fn public_key(secret: &[u8]) -> Result<String, Malformed> {
     Ok(hex::encode_upper(decryption_key(secret)?.n().to_bytes_msf()))
 }
 
-/// The number may be negative.
+/// Encrypts `number`, which may be negative, and returns the ciphertext in hex. Fails if the public key is malformed,
+/// or the number's magnitude is not below half of it.
 pub fn encrypt(public_key: &str, number: &BigInt, seed: Seed) -> Result<String, Malformed> {
     let modulus = hex::decode(public_key).ok().filter(|bytes| is_modulus(bytes));
     let modulus = modulus.ok_or(PUBLIC_KEY)?;
@@ -123,6 +126,8 @@ pub fn encrypt(public_key: &str, number: &BigInt, seed: Seed) -> Result<String, 
     Ok(Ciphertext { modulus, value }.text())
 }
 
+/// Decrypts a hex ciphertext to its signed number. Fails if an input is malformed, or the ciphertext was made for
+/// another key.
 pub fn decrypt(secret: &[u8], ciphertext: &str) -> Result<BigInt, Malformed> {
     let key = decryption_key(secret)?;
     let ciphertext = Ciphertext::parse(ciphertext.as_bytes()).ok_or(CIPHERTEXT)?;

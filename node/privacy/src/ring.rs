@@ -15,9 +15,9 @@ use sha2::{Digest, Sha512};
 
 use crate::{Malformed, Seed, check_message, from_hex};
 
-/// Keys in a ring.
+/// The maximum number of public keys in the ring of a ring signature.
 pub const KEYS_MAX: usize = 128;
-/// Hex digits of a point or a scalar.
+/// The number of hex digits in an encoded point or scalar.
 const DIGITS: usize = 64;
 
 const RING: Malformed = Malformed::new(
@@ -28,12 +28,13 @@ const SIGNATURE: Malformed = Malformed::new("signature", "64 lower-case hex digi
 const SECRET_KEY: Malformed = Malformed::new("secret key", "a scalar of 32 bytes");
 const OUTSIDER: Malformed = Malformed::new("ring", "one that contains the signer's public key");
 
-/// The most keys that [`verify`] computes with for this ring.
+/// Returns an upper bound on the number of keys that [`verify`] processes for this ring, from its length alone.
 pub fn size(ring: &[u8]) -> usize {
     ring.len().div_ceil(DIGITS + 1).min(KEYS_MAX)
 }
 
-/// Not the identity, whose secret key is 0.
+/// Parses a compressed Ristretto point from hex. Returns `None` if it is invalid or is the identity, whose secret key
+/// is 0.
 fn point(text: &[u8]) -> Option<RistrettoPoint> {
     let point = CompressedRistretto(from_hex(text)?).decompress();
     point.filter(|point| !point.is_identity())
@@ -52,7 +53,8 @@ fn keys(ring: &[u8]) -> Option<Vec<RistrettoPoint>> {
     (texts.iter().collect::<BTreeSet<_>>().len() == texts.len()).then_some(keys)
 }
 
-/// The input to the library, which hashes neither the ring nor the tag into its challenges, and hashes its message anew for each key.
+/// Hashes the message, the ring and the signer's key image (`tag`) into the value that the library signs. The library
+/// itself binds neither the ring nor the tag into its challenges, and would hash the whole message again for each key.
 fn digest(message: &[u8], ring: &[u8], tag: &RistrettoPoint) -> [u8; 64] {
     Sha512::new_with_prefix(b"althing/ring/v1")
         .chain_update(tag.compress().as_bytes())
@@ -76,7 +78,8 @@ fn parse(signature: &[u8], ring: Vec<RistrettoPoint>) -> Option<BLSAG> {
     })
 }
 
-/// Whether a key of the ring signed the message.
+/// Returns whether one of the keys in `ring`, a comma-separated list in hex, signed `message`. Fails if an input is
+/// malformed or too long.
 pub fn verify(signature: &[u8], message: &[u8], ring: &[u8]) -> Result<bool, Malformed> {
     check_message(message)?;
     let signature = parse(signature, keys(ring).ok_or(RING)?).ok_or(SIGNATURE)?;
@@ -84,7 +87,7 @@ pub fn verify(signature: &[u8], message: &[u8], ring: &[u8]) -> Result<bool, Mal
     Ok(BLSAG::verify::<Sha512>(signature, &digest))
 }
 
-/// A new secret key.
+/// Derives a new secret key for ring signatures from `seed`.
 pub fn generate(seed: Seed) -> Vec<u8> {
     Scalar::hash_from_bytes::<Sha512>(&seed).to_bytes().to_vec()
 }
@@ -93,12 +96,14 @@ fn secret_key(secret: &[u8]) -> Result<Scalar, Malformed> {
     secret.try_into().ok().and_then(scalar).ok_or(SECRET_KEY)
 }
 
+/// Returns the public key of `secret` as 64 hex digits. Fails if `secret` is not a canonical 32-byte scalar.
 pub fn public_key(secret: &[u8]) -> Result<String, Malformed> {
     let key = RistrettoPoint::mul_base(&secret_key(secret)?);
     Ok(hex::encode(key.compress().as_bytes()))
 }
 
-/// The ring must contain the signer's public key.
+/// Signs `message` as an anonymous member of `ring`, a comma-separated list of public keys, and returns the signature
+/// in hex. Fails if an input is malformed or too long, or the ring lacks the signer's public key.
 pub fn sign(secret: &[u8], message: &[u8], ring: &str) -> Result<String, Malformed> {
     check_message(message)?;
     let secret = secret_key(secret)?;
