@@ -1,4 +1,5 @@
-//! Blocks: verified as a whole, or made one transaction at a time. Both ways go through [`Execution::push`].
+//! Executes blocks. A voter verifies a complete block with `execute_block`, and a leader builds one transaction by
+//! transaction with `BlockBuilder`. Both use [`Execution::push`], so they get the same results.
 
 use std::collections::HashSet;
 use std::fmt;
@@ -22,31 +23,33 @@ use crate::{BlockContext, InvalidReason, Limit, Rules};
 pub struct ExecutedBlock {
     /// One receipt per transaction, in order.
     pub receipts: Vec<Receipt>,
-    /// The work of each transaction.
+    /// The work (the protocol's measure of execution time) that each transaction used.
     pub work: Vec<u64>,
-    /// The count of memory at the end of each. It decides a result only at the limit, so comparing it finds differences far earlier.
+    /// The memory accounted to each transaction at its end, in bytes. It affects the result only at the limit, so
+    /// comparing it reveals differences between executions much earlier.
     pub memory_bytes: Vec<usize>,
-    /// For each transaction, the bytes of contracts that it was the first of the block to load.
+    /// For each transaction, the bytes of contract code that it loaded and no earlier transaction of the block had
+    /// loaded.
     pub code_bytes: Vec<u64>,
     /// The net changes against the parent's state.
     pub changes: ChangeSet,
     /// Gas used by all transactions. It may exceed the limit that the header names.
     pub gas_used: u64,
-    /// The bloom of all events.
+    /// The Bloom filter of all logs in the block.
     pub logs_bloom: Bloom,
 }
 
-/// Why there is no result.
+/// The reason why a block could not be executed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ExecutionError {
-    /// A transaction of the block must not be in it: the block is invalid.
+    /// The block is invalid because it contains an invalid transaction.
     #[error("the block is invalid: transaction {index}: {reason}")]
     InvalidTransaction {
-        /// Its place in the block.
+        /// The index of the invalid transaction in the block.
         index: usize,
         reason: InvalidReason,
     },
-    /// The block holds more than it may: it is invalid.
+    /// The block is invalid because it exceeds a block limit.
     #[error("the block is invalid: {found} {limit}, at most {accepted} are accepted")]
     OverLimit {
         limit: Limit,
@@ -55,24 +58,24 @@ pub enum ExecutionError {
         /// The maximum allowed.
         accepted: u64,
     },
-    /// The state could not be read: this node's fault, and the end of the group here.
+    /// The state could not be read. This is a local fault, which halts the group on this node.
     #[error(transparent)]
     State(#[from] StateError),
-    /// The caller's flag was raised.
+    /// The caller set the cancellation flag.
     #[error("execution was cancelled")]
     Cancelled,
-    /// The EVM failed in a way no block may cause.
+    /// The EVM failed in a way that no block should be able to cause.
     #[error("the EVM failed: {0}")]
     Internal(String),
 }
 
-/// A block under way.
+/// The state of a partly executed block.
 struct Execution<'a> {
     rules: Rules,
     block: BlockContext,
-    /// The randomids of the blocks before.
+    /// The replay protection ids of the FISCO transactions in recent blocks.
     used: &'a RandomIds,
-    /// Those of this block.
+    /// The replay protection ids of the FISCO transactions in this block so far.
     random_ids: HashSet<RandomId>,
     machine: Machine<'a>,
     receipts: Vec<Receipt>,
@@ -83,13 +86,13 @@ struct Execution<'a> {
     gas_used: u64,
     logs_bloom: Bloom,
     bloom_hashes: BloomHashes,
-    /// None in serial execution.
+    /// The scheduler of parallel execution, or `None` if the block is executed serially.
     speculator: Option<Speculator<'a>>,
-    /// The processor time that the last transaction took ahead of its turn.
+    /// The processor time that was spent executing the last transaction speculatively.
     time_ahead: Duration,
 }
 
-/// Why a transaction did not join the block under way, which is as it was before.
+/// The reason why a transaction was not added to the block being executed. The block is left unchanged.
 enum PushRefusal {
     Invalid(InvalidReason),
     Work { used: u64 },
@@ -149,7 +152,8 @@ impl<'a> Execution<'a> {
         }
     }
 
-    /// The receipt, work and memory of a transaction that ran ahead with the result that it would have now. Its effects are then in the journal.
+    /// Applies a transaction's speculative result to the journal if that result is still valid, and returns its
+    /// receipt, work and memory use. Returns `None` if the transaction must be executed normally.
     fn adopt(&mut self, recovered: &RecoveredTransaction, work_left: u64) -> Option<(Receipt, u64, usize)> {
         let host = &mut self.machine.ctx;
         let adopted;
@@ -164,7 +168,8 @@ impl<'a> Execution<'a> {
         self.speculator.as_ref().map(Speculator::report).unwrap_or_default()
     }
 
-    /// Adds a transaction whose effects are in the journal. `loaded` is the block's code before it.
+    /// Records the receipt, work and memory use of a transaction whose effects are already in the journal. `loaded` is
+    /// the number of code bytes that the block had loaded before it.
     fn include(
         &mut self,
         (mut receipt, work, memory_bytes): (Receipt, u64, usize),
@@ -183,7 +188,8 @@ impl<'a> Execution<'a> {
             .push(self.machine.ctx.journaled_state.database.code_bytes - loaded);
     }
 
-    /// The one way of a transaction into a block. The outer error ends the block.
+    /// Executes a transaction and adds it to the block. The inner error rejects only this transaction; the outer error
+    /// aborts the block.
     fn push(&mut self, recovered: &RecoveredTransaction) -> Result<Result<(), PushRefusal>, ExecutionError> {
         let (purpose, random_id) = match recovered.transaction.fisco() {
             None => (Purpose::Transaction, None),
@@ -203,7 +209,8 @@ impl<'a> Execution<'a> {
         self.machine.precompiles.is_first_transaction = self.receipts.is_empty();
         let outcome = transact(&mut self.machine, transaction, purpose, work);
         if outcome.is_err() {
-            // The voters never run it, so its code must not be free for the next transaction.
+            // Voters never run a rejected transaction, so the code that it loaded must be counted again for the next
+            // one.
             let journal = &mut self.machine.ctx.journaled_state;
             journal.database.unload_code(loaded, &mut journal.inner.state);
         }
@@ -278,8 +285,12 @@ impl<'a> Execution<'a> {
     }
 }
 
-/// Executes a whole block over its parent's state, after blocks that used these randomids. One transaction that must not be in it makes
-/// the block invalid.
+/// Executes a whole block on its parent's `state`. `used` holds the replay protection ids of the FISCO transactions in
+/// recent blocks.
+///
+/// # Errors
+///
+/// Fails if any transaction is invalid, the block exceeds a limit, the state is unreadable, or `cancel` is set.
 pub fn execute_block(
     rules: &Rules,
     state: &dyn StateReader,
@@ -291,7 +302,8 @@ pub fn execute_block(
     execute_block_on(None, rules, state, used, block, transactions, cancel).map(|(executed, _)| executed)
 }
 
-/// [`execute_block`] with the help of these threads, and with the same result.
+/// Executes a block in parallel on `workers`, if given, and also returns statistics about the parallelism. The result
+/// and the errors are those of [`execute_block`].
 pub fn execute_block_on(
     workers: Option<&Workers>,
     rules: &Rules,
@@ -343,18 +355,18 @@ fn size(recovered: &RecoveredTransaction) -> u64 {
 /// The result of offering a transaction to a [`BlockBuilder`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PushOutcome {
-    /// It is in the block.
+    /// The transaction was executed and added to the block.
     Included {
-        /// The gas it used.
+        /// The gas that the transaction used.
         gas_used: u64,
     },
-    /// It cannot be in this block; others can.
+    /// The transaction is invalid in this block and was left out. Other transactions may still be added.
     Skipped(InvalidReason),
-    /// The block holds all it may; this transaction is not in it.
+    /// The transaction was left out because the block has reached this limit.
     Full(Limit),
 }
 
-/// Makes a block: the leader offers transactions until the block is full or its pool is empty.
+/// Builds a block incrementally. The leader offers transactions until the block is full or its pool is empty.
 pub struct BlockBuilder<'a> {
     execution: Execution<'a>,
     transactions: Vec<RecoveredTransaction>,
@@ -372,7 +384,8 @@ impl fmt::Debug for BlockBuilder<'_> {
 }
 
 impl<'a> BlockBuilder<'a> {
-    /// A block with nothing in it yet. Raising `cancel` makes it full at once, a transaction under way is left out.
+    /// Starts an empty block on the parent's `state`. Once `cancel` is set, the block counts as full, and a transaction
+    /// that is still running is left out.
     pub fn new(
         rules: &Rules,
         state: &'a dyn StateReader,
@@ -387,30 +400,36 @@ impl<'a> BlockBuilder<'a> {
         }
     }
 
-    /// Lets [`Self::speculate`] use these threads.
+    /// Enables parallel execution by giving [`Self::speculate`] these worker threads.
     pub fn with_workers(mut self, workers: Option<&'a Workers>) -> Self {
         self.execution.set_workers(workers);
         self
     }
 
-    /// To be called before each offer, with the transactions that will probably be offered, in their order. Now and then it runs some of them
-    /// ahead. That changes no result, whatever is offered afterwards.
+    /// Executes some of the `upcoming` transactions speculatively, if that is worthwhile. Call it before each
+    /// `try_push` with the transactions that will probably be offered, in order. It never changes a result, even if
+    /// others are offered.
     pub fn speculate<'t>(&mut self, upcoming: impl Iterator<Item = &'t RecoveredTransaction>) {
         self.execution.speculate(upcoming);
     }
 
-    /// The processor time that the last offered transaction took in [`Self::speculate`], which a clock around [`Self::try_push`] misses.
-    /// Zero if it did not run ahead. The call resets it, so that its client is charged once.
+    /// Returns and resets the processor time that [`Self::speculate`] spent on the last offered transaction, or zero if
+    /// it spent none. A timer around [`Self::try_push`] misses this time. The reset ensures that the transaction's
+    /// client is charged only once.
     pub fn take_time_ahead(&mut self) -> Duration {
         std::mem::take(&mut self.execution.time_ahead)
     }
 
-    /// How speculation has gone so far.
+    /// Returns the statistics of parallel execution for the block so far.
     pub fn report(&self) -> ParallelReport {
         self.execution.report()
     }
 
-    /// Offers a transaction. After an error the builder is of no use.
+    /// Executes a transaction, and adds it to the block if it is valid and fits.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the state is unreadable or the EVM has an internal error. The builder must then be discarded.
     pub fn try_push(&mut self, recovered: &RecoveredTransaction) -> Result<PushOutcome, ExecutionError> {
         let limits = self.execution.block.limits;
         let size = size(recovered);
@@ -442,22 +461,23 @@ impl<'a> BlockBuilder<'a> {
         })
     }
 
-    /// For a trace, which puts its recorder there.
+    /// Returns the EVM instance, so that a tracer can attach its recorder.
     pub(crate) const fn machine(&mut self) -> &mut Machine<'a> {
         &mut self.execution.machine
     }
 
-    /// The transactions that are in.
+    /// Returns the transactions that have been added so far.
     pub fn transactions(&self) -> &[RecoveredTransaction] {
         &self.transactions
     }
 
-    /// Gas used so far.
+    /// Returns the gas used by the transactions that have been added so far.
     pub const fn gas_used(&self) -> u64 {
         self.execution.gas_used
     }
 
-    /// Ends the block: its transactions and what they did, equal to what [`execute_block`] gives for them.
+    /// Completes the block, and returns its transactions and their results. [`execute_block`] gives the same results
+    /// for these transactions.
     pub fn finish(self) -> (Vec<RecoveredTransaction>, ExecutedBlock) {
         (self.transactions, self.execution.finish())
     }

@@ -8,26 +8,28 @@ use crate::prices::CODE_BYTES_MAX;
 /// Block limits (spec/ledger.md 2): the genesis values, as amended by votes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BlockLimits {
-    /// Maximum number of transactions.
+    /// The maximum number of transactions in a block.
     pub transactions: u32,
-    /// Bytes of all transactions as they were signed.
+    /// The maximum total size of a block's encoded transactions, in bytes.
     pub bytes: u64,
-    /// Gas that one transaction may ask for, and that a header names as its limit. It does not bound a block: work does
-    /// ([`BlockLimits::block_work_max`]).
+    /// The maximum gas of one transaction, which is also the header's gas limit. A block's total is bounded by work
+    /// instead ([`BlockLimits::block_work_max`]).
     pub gas: u64,
-    /// How long view 0 may last, milliseconds.
+    /// The timeout of the first consensus round in milliseconds, from which the work limits are derived.
     pub timeout_ms: u64,
-    /// The heartbeat in force, milliseconds; 0 for none. It limits nothing, but contracts may read it.
+    /// The interval between empty blocks in an idle group, in milliseconds, or 0 if there are none. It is not a limit,
+    /// but contracts can read it.
     pub heartbeat_ms: u64,
 }
 
-/// Milliseconds of the shortest round by which work is counted: what a contract of full length needs is there in any group.
+/// The minimum round timeout, in milliseconds, from which work limits are derived. It ensures that any group can deploy
+/// a contract of the maximum size.
 const ROUND_MS_MIN: u64 = 3_000;
-/// The work of a millisecond: a unit takes 7.5 ns of processor time.
+/// The units of work per millisecond. One unit corresponds to 7.5 ns of processor time.
 const WORK_OF_MS: u64 = 133_333;
 
 impl BlockLimits {
-    /// Those of a block that is held to this configuration.
+    /// Returns the limits for a block under `config`, with at most `block_bytes` bytes of transactions.
     pub const fn new(config: &SystemConfig, block_bytes: u64) -> Self {
         Self {
             transactions: config.transactions,
@@ -38,28 +40,32 @@ impl BlockLimits {
         }
     }
 
-    /// The time in which a block is to execute, milliseconds: a quarter of a round.
+    /// Returns the time budget for executing a block, in milliseconds: a quarter of the round timeout.
     pub const fn execution_ms(&self) -> u64 {
         self.timeout_ms / 4
     }
 
-    /// Work that all transactions of a block together may do: it executes within a quarter of a round (spec/ledger.md 2).
+    /// Returns the maximum total work (metered execution time) of a block, which corresponds to a quarter of the round
+    /// timeout (spec/ledger.md 2).
     pub fn block_work_max(&self) -> u64 {
         self.work_of_round(4)
     }
 
-    /// Work that one of them may do: a fifth of that. Other clients wait for it twice, at the leader and at the voters. It is more than
-    /// the gas that Ethereum gives a transaction (2^24, EIP-7825).
+    /// Returns the maximum work (metered execution time) of one transaction: a fifth of a block's.
+    ///
+    /// Other clients wait for a transaction twice, at the leader and at the voters. The limit still exceeds Ethereum's
+    /// gas cap per transaction (2^24, EIP-7825).
     pub fn transaction_work_max(&self) -> u64 {
         self.work_of_round(20)
     }
 
-    /// Work that a call may do: that of a whole round, since no block waits for it.
+    /// Returns the maximum work (metered execution time) of a read-only call. It corresponds to a whole round, because
+    /// no block waits for a call.
     pub fn call_work_max(&self) -> u64 {
         self.work_of_round(1)
     }
 
-    /// The work that is the same part of a block as so many bytes of loaded code.
+    /// Converts `bytes` of loaded code into work, such that both are the same fraction of their limit per block.
     pub fn work_of_code(&self, bytes: u64) -> u64 {
         bytes.saturating_mul(self.block_work_max()) / CODE_BYTES_MAX
     }
@@ -69,27 +75,28 @@ impl BlockLimits {
     }
 }
 
-/// One of the ways in which a block is full.
+/// A limit that can make a block full.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, thiserror::Error)]
 pub enum Limit {
-    /// By count.
+    /// The limit on the number of transactions in a block.
     #[error("transactions")]
     Transactions,
-    /// By bytes.
+    /// The limit on the total size of a block's transactions.
     #[error("bytes of transactions")]
     Bytes,
-    /// By the work of its transactions.
+    /// The limit on the total work (metered execution time) of a block's transactions.
     #[error("units of work")]
     Work,
-    /// By bytes of the contracts that were loaded.
+    /// The limit on the total size of the contract code that a block loads.
     #[error("bytes of loaded code")]
     Code,
-    /// By the time its making may take: the caller's flag was raised.
+    /// The time limit for building the block, which the caller signals with the cancellation flag.
     #[error("time")]
     Time,
 }
 
-/// The numbers a transaction is signed for: Ethereum's have the first, FISCO's the other two.
+/// The identifiers that bind a signed transaction to one group. Ethereum transactions sign `evm`, and FISCO
+/// transactions sign `chain` and `group`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ChainIds {
     /// The chain id of the group's EVM.
@@ -100,7 +107,7 @@ pub struct ChainIds {
 }
 
 impl ChainIds {
-    /// Those of a group.
+    /// Returns the identifiers of the group with this genesis.
     pub const fn of(genesis: &Genesis) -> Self {
         Self {
             evm: genesis.evm_chain_id,
@@ -110,23 +117,24 @@ impl ChainIds {
     }
 }
 
-/// A block as its transactions see it.
+/// The properties of a block that are fixed before its transactions execute.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BlockContext {
-    /// Height.
+    /// The block's height.
     pub number: u64,
-    /// Time in milliseconds since 1970; contracts see whole seconds, unless the genesis gives them milliseconds.
+    /// The block's time in milliseconds since 1970. Contracts see whole seconds, unless the genesis selects
+    /// milliseconds.
     pub unix_ms: u64,
     /// The value of `COINBASE`: the proposer's [`beneficiary`]. No fees are paid to it.
     pub beneficiary: Address,
     /// The ids that transactions must match; `CHAINID` returns the EVM chain id.
     pub ids: ChainIds,
-    /// `GASLIMIT` returns the gas limit from here.
+    /// The limits that apply to the block, including the gas limit that `GASLIMIT` returns.
     pub limits: BlockLimits,
 }
 
 impl BlockContext {
-    /// The system configuration that the block is held to.
+    /// Returns the system configuration that applies to this block.
     pub(crate) const fn in_force(&self, protocol_version: u32) -> SystemConfig {
         SystemConfig {
             transactions: self.limits.transactions,
@@ -137,14 +145,14 @@ impl BlockContext {
         }
     }
 
-    /// The timestamp in seconds, as the header has it.
+    /// Returns the block's time in whole seconds since 1970, as in its header.
     pub const fn timestamp(&self) -> u64 {
         self.unix_ms / 1000
     }
 }
 
-/// The address a proposer goes by in headers and in `COINBASE`: the last 20 bytes of the edition's hash of its nodeID, as
-/// an account's address is made of its public key. Zero in block 0, which has no proposer.
+/// Returns the address that represents a block's proposer in the header and in `COINBASE`: the last 20 bytes of the
+/// hash of its nodeID. It is zero for block 0, which has no proposer.
 pub fn beneficiary(proposer: Option<&NodeId>, hash: HashFn) -> Address {
     proposer.map_or(Address::ZERO, |node| Address::from_word(hash(node.as_bytes())))
 }

@@ -1,7 +1,8 @@
-//! EIP-7702: an account signs an *authorisation*, and from then on calls to it run the code of a contract, its *delegate* (ADR 0061).
+//! Implements EIP-7702: an account signs an *authorisation*, and from then on calls to it run the code of a contract,
+//! its *delegate* (ADR 0061).
 //!
-//! revm has a loop for this too. It knows no rights, no edition and no `evmHash`, and it takes an empty account for an existing one if an
-//! earlier transaction of the block has touched it.
+//! revm's implementation is not used. It does not know about permissions, editions or `evmHash`, and it treats an empty
+//! account as existing if an earlier transaction of the block touched it.
 
 use std::sync::atomic::Ordering;
 
@@ -20,7 +21,8 @@ use crate::evm_hash::code_hash;
 use crate::host::Host;
 use crate::system;
 
-/// The account that signed an authorisation for this chain. An SM signature does not fit into one, so that edition finds none.
+/// Recovers the account that signed an EIP-7702 authorisation. Returns `None` if it is invalid or for another chain,
+/// and always in the SM edition, whose signatures do not fit the format.
 pub(crate) fn authority(suite: &dyn Suite, evm_chain_id: u64, signed: &SignedAuthorization) -> Option<Address> {
     let is_for_this_chain = signed.chain_id.is_zero() || signed.chain_id == U256::from(evm_chain_id);
     if !is_for_this_chain || signed.nonce == u64::MAX {
@@ -34,16 +36,18 @@ pub(crate) fn authority(suite: &dyn Suite, evm_chain_id: u64, signed: &SignedAut
     suite.recover_account(&signed.signature_hash(), &signature).ok()
 }
 
-/// An authorisation whose signature is valid.
+/// An EIP-7702 authorisation whose signer has been recovered.
 struct Request {
     authority: Address,
     nonce: u64,
-    /// Zero clears the delegation.
+    /// The contract to delegate to. The zero address removes the delegation.
     delegate: Address,
 }
 
-/// Applies the transaction's authorisations, and returns the gas to refund. Invalid ones are skipped. If a right is missing, none is applied,
-/// and the first frame will be refused. Their work is part of the intrinsic work, which is counted by now.
+/// Applies the transaction's EIP-7702 authorisations, skipping invalid ones, and returns the gas to refund. Their work
+/// has already been counted as intrinsic work.
+///
+/// If a permission is missing, none is applied, and the transaction's first call frame will be denied.
 pub(crate) fn apply(evm: &mut Machine<'_>) -> Result<u64, TransactError> {
     let host = &mut evm.ctx;
     let suite = &**evm.precompiles.rules.suite();
@@ -94,12 +98,13 @@ pub(crate) fn apply(evm: &mut Machine<'_>) -> Result<u64, TransactError> {
     Ok(existing * host.cfg.gas_params.tx_eip7702_auth_refund_regular())
 }
 
-/// Returns the reason to deny these authorisations, if any. Clearing needs no right: an account must be able to get rid of harmful code
-/// before it is unfrozen.
+/// Returns the reason to deny these EIP-7702 authorisations, if any. An account needs no permission to clear its
+/// delegation, so that it can remove harmful code before it is unfrozen.
 fn check(host: &mut Host<'_>, requests: &[Request]) -> Result<Option<DenialReason>, StateError> {
     let signer = host.tx.caller;
     let height = host.block.number().saturating_to();
-    // Also for a proof of life, which a frozen account may bring: its signatures do not cover this list.
+    // This also applies to a liveness attestation, which a frozen account may otherwise submit, because its signature
+    // does not cover the authorisations.
     if system::is_account_frozen(host, signer)? {
         return Ok(Some(DenialReason::Account(signer)));
     }

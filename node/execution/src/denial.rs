@@ -8,7 +8,7 @@ use althing_types::{Address, Bytes, HashFn, U256};
 use crate::evm_hash::{error_output, selector};
 use crate::receipt::status;
 
-/// Bytes of a contract's own revert data that are quoted beside a refusal.
+/// The maximum number of bytes of a contract's own revert data that are quoted in a permission error.
 const QUOTED_BYTES_MAX: usize = 256;
 
 /// A missing permission. Contracts can read the message as revert data, so its wording is part of the protocol.
@@ -22,19 +22,19 @@ pub(crate) enum DenialReason {
         "contract {0:#x} is frozen; one of its managers or a seat of the committee can unfreeze it (unfreeze of 0x1007)"
     )]
     Contract(Address),
-    /// Not everybody may deploy.
+    /// Deployment is restricted by FISCO's list of deployers, and this account is not on it.
     #[error(
         "account {0:#x} may not deploy contracts; a vote (grantOperator of 0x1008) or a seat of the committee (insert of \
          _sys_tables_ at 0x1005) can permit it"
     )]
     Deployment(Address),
-    /// No entry of a permission covers the account.
+    /// The permission has not been granted to this account.
     #[error(
         "account {1:#x} may not {0}: permission {0} of this group does not admit it; a vote of the committee or an administrator of \
          the permission can add it"
     )]
     Unlisted(Permission, Address),
-    /// A contract creates one for a signer that may not deploy.
+    /// A contract that is not a registered factory tried to create a contract for a signer who may not deploy.
     #[error(
         "account {account:#x} may not deploy, and contract {creator:#x} is no factory in permission deploy of this group; a vote of \
          the committee can add either"
@@ -44,23 +44,23 @@ pub(crate) enum DenialReason {
         account: Address,
         creator: Address,
     },
-    /// Not everybody may write there.
+    /// The contract restricts writes to its storage, and the signer is not one of its permitted writers.
     #[error(
         "account {account:#x} may not write to contract {contract:#x}; one of its managers can permit it (grantWrite of 0x1005)"
     )]
     Write {
         /// The transaction's signer.
         account: Address,
-        /// The owner of the storage.
+        /// The contract whose storage was to be written.
         contract: Address,
     },
-    /// Only the first frame of FISCO's format is refused for this.
+    /// A FISCO-format transaction or call sent input to an address without code. Inner calls are not checked for this.
     #[error("there is no contract at {0:#x}; check the address and the group")]
     NoContract(Address),
 }
 
 impl DenialReason {
-    /// FISCO's status number.
+    /// Returns the FISCO status code for this denial.
     pub(crate) const fn status(self) -> u32 {
         match self {
             Self::Account(_) => status::ACCOUNT_FROZEN,
@@ -72,12 +72,13 @@ impl DenialReason {
         }
     }
 
-    /// The revert data of the refusal.
+    /// Encodes this denial's message as `Error(string)` revert data.
     pub(crate) fn output(self, hash: HashFn) -> Bytes {
         error_output(&self.to_string(), hash)
     }
 
-    /// The revert data of a transaction whose contract met this refusal and then reverted with `own`.
+    /// Returns the revert data for a transaction in which an inner call was denied, and the contract then reverted with
+    /// its `own` data. The result contains both messages.
     pub(crate) fn output_after(self, own: &[u8], hash: HashFn) -> Bytes {
         let text = message_in(own, hash).filter(|text| text.len() <= QUOTED_BYTES_MAX);
         let quoted = match text {
@@ -89,7 +90,8 @@ impl DenialReason {
     }
 }
 
-/// The text of an `Error(string)` as compilers lay it out. Receipts depend on the result, so no library decides what is lenient.
+/// Extracts the message from `Error(string)` revert data in the layout that compilers produce. It is decoded by hand,
+/// because receipts must not depend on how lenient a library is.
 fn message_in(output: &[u8], hash: HashFn) -> Option<&str> {
     let words = output.strip_prefix(&selector(hash, Revert::SIGNATURE))?;
     let length = usize::try_from(U256::from_be_slice(words.get(32..64)?)).ok()?;

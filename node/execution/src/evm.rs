@@ -1,12 +1,14 @@
-//! The EVM as this ledger runs it: one machine for a whole block, one way through it for every transaction.
+//! Sets up the EVM (revm) and runs single transactions on it. One instance executes a whole block.
 //!
-//! Five things differ from Ethereum's own handler:
-//! - nothing is charged, refunded or paid, whatever price was offered (spec/ledger.md 5);
-//! - work, not gas, fills a block (`work`), so a transaction is undone when it turns out not to fit;
-//! - execution can be stopped: the flag is checked before a transaction, on every call frame and on every `JUMPDEST`.
-//!   Code without either is bounded by its length, a precompiled contract by its work;
-//! - permissions are checked for each transaction, call frame and `SSTORE` (`rights`), and for authorisations (`delegation`);
-//! - what it hashes, it hashes as genesis says (`evmHash`): the opcode, addresses of contracts, hashes of their code.
+//! Execution differs from Ethereum's in five ways:
+//!
+//! - No fees are charged, refunded or paid, whatever price was offered (spec/ledger.md 5).
+//! - A block is limited by work instead of gas (`work`), and a transaction that turns out not to fit is undone.
+//! - Execution can be cancelled. The flag is checked before a transaction, on every call frame and on every `JUMPDEST`.
+//!   Code without these is bounded by its length, and a precompiled contract by its work.
+//! - Permissions are checked for each transaction, call frame and `SSTORE` (`rights`), and for authorisations
+//!   (`delegation`).
+//! - The hash opcode, contract addresses and code hashes use the function that the genesis selects (`evmHash`).
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -35,7 +37,8 @@ use crate::system::Contracts;
 use crate::transaction::intrinsic_work;
 use crate::{BlockContext, Rules, delegation, frames, system};
 
-/// The machine. Its journal spans the transactions of a block: later ones see what earlier ones wrote. It has a recorder only for a trace.
+/// An EVM instance. Its journal of state changes spans a whole block, so each transaction sees the writes of the
+/// earlier ones. A recorder is attached only for tracing.
 pub(crate) type Machine<'a> = Evm<
     Host<'a>,
     Option<Box<Recorder>>,
@@ -44,7 +47,7 @@ pub(crate) type Machine<'a> = Evm<
     EthFrame<EthInterpreter>,
 >;
 
-/// A machine over a state, at the start of a block.
+/// Creates an EVM instance for executing a block on `state`.
 pub(crate) fn machine<'a>(
     rules: &Rules,
     block: &BlockContext,
@@ -67,23 +70,23 @@ pub(crate) fn machine<'a>(
     Evm::new_with_inspector(context, None, instructions(rules.spec()), contracts)
 }
 
-/// Why a transaction left no trace.
+/// The reason why a transaction was aborted without a receipt or any state change.
 #[derive(Debug)]
 pub(crate) enum TransactError {
-    /// It must not be in this block.
+    /// The transaction is invalid in this block.
     Invalid(InvalidTransaction),
-    /// Its bytes and lists alone are more work than it may do.
+    /// The transaction's data, access list and authorisations alone exceed its work limit.
     IntrinsicWork { needed: u64, accepted: u64 },
-    /// It did more work than the block has left.
+    /// The transaction used more work than the block has left.
     BlockWork { used: u64 },
-    /// It loaded more code than the block has room for.
+    /// The transaction would take the block over its limit on loaded contract code.
     BlockCode {
-        /// The bytes that the block asked for with it.
+        /// The bytes of code that the block would load, including this transaction's.
         bytes: u64,
     },
     /// The state could not be read.
     State(StateError),
-    /// The flag was raised.
+    /// The caller set the cancellation flag.
     Cancelled,
     /// The EVM itself failed.
     Internal(String),
@@ -131,31 +134,32 @@ impl FromStringError for TransactError {
 pub(crate) enum Purpose {
     /// A signed transaction of a block.
     Transaction,
-    /// A signed transaction of a block in a format without account nonces.
+    /// A signed transaction in FISCO's format, which has no account nonce.
     WithoutNonce,
     /// A read-only call: nonce and sender's code are not checked.
     Call,
-    /// The same by FISCO's method.
+    /// A read-only call through FISCO's `call` method, which also fails if it sends input to an address without code.
     FiscoCall,
 }
 
-/// The work that a transaction may do.
+/// The limits on a transaction's work (its metered execution time).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct WorkBounds {
-    /// Beyond this it fails, with a receipt.
+    /// The transaction's own work limit. If it exceeds this, it fails but still gets a receipt.
     pub(crate) own: u64,
-    /// Beyond this it does not fit into its block, and is undone.
+    /// The work that remains in the block. A transaction that uses more is undone and left out.
     pub(crate) block_left: u64,
 }
 
 impl WorkBounds {
-    /// For execution outside of a block.
+    /// Returns the limits for an execution outside a block, to which only its `own` work limit applies.
     pub(crate) const fn alone(own: u64) -> Self {
         Self { own, block_left: own }
     }
 }
 
-/// Runs one transaction. On success its effects are in the machine's journal; on an error it left none.
+/// Runs one transaction or call. On success, its effects are in the EVM's journal; after an error, they have been
+/// undone.
 pub(crate) fn transact(
     machine: &mut Machine<'_>,
     transaction: TxEnv,
@@ -172,7 +176,7 @@ pub(crate) fn transact(
     host.chain.footprint.hold_listed(&host.tx.access_list);
     host.chain.is_fisco = matches!(purpose, Purpose::WithoutNonce | Purpose::FiscoCall);
     host.chain.has_write_rules = system::any_write_rules(host).map_err(TransactError::State)?;
-    // A call names any sender, and those who may only read make calls too.
+    // A read-only call can name any sender and needs only the permission to read, so its sender is not checked.
     let is_signed = matches!(purpose, Purpose::Transaction | Purpose::WithoutNonce);
     host.chain.checks_sender = is_signed && system::is_sending_closed(host).map_err(TransactError::State)?;
     let mut handler = FeelessHandler {
@@ -191,7 +195,7 @@ pub(crate) fn transact(
     })
 }
 
-/// Ethereum's handler without money.
+/// A revm transaction handler that charges no fees and enforces the work limits.
 struct FeelessHandler<'a> {
     purpose: Purpose,
     work: WorkBounds,
@@ -208,7 +212,7 @@ impl<'a> Handler for FeelessHandler<'a> {
         evm: &mut Self::Evm,
         gas: &mut InitialAndFloorGas,
     ) -> Result<(), TransactError> {
-        // Before its lists are read: they are work too.
+        // Count the intrinsic work before processing the access list and the authorisations, which it pays for.
         let check = u64::from(evm.ctx.chain.checks_sender) * SEND_CHECK_WORK;
         let needed = intrinsic_work(gas, &evm.ctx.tx) + check;
         let accepted = self.work.own;
@@ -250,7 +254,7 @@ impl<'a> Handler for FeelessHandler<'a> {
         gas: ResultGas,
     ) -> Result<ExecutionResult, TransactError> {
         take_error::<TransactError, _>(evm.ctx().error())?;
-        // The journal still knows how to undo this transaction; `run` does so for every error.
+        // Check the block's limits before committing, while `run` can still undo the transaction on an error.
         let used = evm.ctx.chain.meter.used();
         let bytes = evm.ctx.journaled_state.database.code_bytes;
         if used > self.work.block_left {
@@ -289,7 +293,7 @@ fn admit_without_nonce(evm: &mut Machine<'_>) -> Result<(), TransactError> {
     check_balance(transaction, info.balance)
 }
 
-/// Whether a balance pays the value that is sent. Fees are no part of it.
+/// Fails unless `balance` covers the value that the transaction sends. There are no fees to cover.
 fn check_balance(transaction: &TxEnv, balance: U256) -> Result<(), TransactError> {
     let value = transaction.value();
     if value > balance {

@@ -9,7 +9,7 @@ use althing_types::genesis::EvmHash;
 use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::{Address, B256, Bytes, HashFn};
 
-/// The function that genesis names.
+/// Returns the hash function that the genesis field `evmHash` selects.
 pub(crate) fn hash_of(evm_hash: EvmHash) -> HashFn {
     match evm_hash {
         EvmHash::Keccak256 => StandardSuite.hash_fn(),
@@ -17,12 +17,13 @@ pub(crate) fn hash_of(evm_hash: EvmHash) -> HashFn {
     }
 }
 
-/// The key under which the state stores `code`.
+/// Returns the hash under which the state stores `code`. Empty code has the same constant in every group.
 pub(crate) fn code_hash(hash: HashFn, code: &[u8]) -> B256 {
     if code.is_empty() { EMPTY_CODE_HASH } else { hash(code) }
 }
 
-/// The address of what an account creates when this is its nonce (`CREATE`, and a transaction without a recipient).
+/// Returns the address of the contract that `creator` deploys at this nonce, with `CREATE` or a transaction without a
+/// recipient.
 pub(crate) fn create_address(hash: HashFn, creator: &Address, nonce: u64) -> Address {
     let payload_length = creator.length() + nonce.length();
     let mut bytes = Vec::with_capacity(payload_length + 1);
@@ -36,20 +37,22 @@ pub(crate) fn create_address(hash: HashFn, creator: &Address, nonce: u64) -> Add
     Address::from_word(hash(&bytes))
 }
 
-/// The address of what a contract creates by `CREATE2` (EIP-1014): of its initialisation code, and of no nonce.
+/// Returns the address of a contract deployed with `CREATE2` (EIP-1014), which depends on the salt and the
+/// initialisation code instead of a nonce.
 pub(crate) fn create2_address(hash: HashFn, creator: &Address, salt: &B256, init_code: &[u8]) -> Address {
     let code_hash = hash(init_code);
     let parts = [&[0xff], creator.as_slice(), salt.as_slice(), code_hash.as_slice()];
     Address::from_word(hash(&parts.concat()))
 }
 
-/// The selector that a hash gives.
+/// Returns the ABI selector of a function or error: the first four bytes of the hash of its signature.
 pub(crate) fn selector(hash: HashFn, signature: &str) -> [u8; 4] {
     let [a, b, c, d, ..] = hash(signature.as_bytes()).0;
     [a, b, c, d]
 }
 
-/// A message as Solidity's `Error(string)`, which clients of both kinds read, with the selector that this hash gives.
+/// Encodes `message` as Solidity's `Error(string)` revert data, which both Ethereum and FISCO clients decode. The
+/// selector is computed with `hash`.
 pub(crate) fn error_output(message: &str, hash: HashFn) -> Bytes {
     let mut output = Revert::from(message).abi_encode();
     output.splice(..4, selector(hash, Revert::SIGNATURE));

@@ -1,7 +1,8 @@
-//! The memory that one execution takes, as one count with one limit. Work does not bound it: votes raise work, and not a node's memory.
+//! Accounts for the memory of one transaction or call, and enforces its limit. The work limit is not enough, because a
+//! vote can raise it without giving nodes more memory.
 //!
-//! The sizes are numbers of the protocol, not of an allocator. They allow for lists and maps that grow by doubling. Nothing is read from the
-//! caches of the block, so the count is the same wherever in a block the transaction stands.
+//! The sizes are protocol constants that allow for collections that grow by doubling; they are not measured. The count
+//! ignores the block's caches, so it does not depend on a transaction's position in the block.
 
 use alloy_eips::eip2930::AccessList;
 use revm::JournalEntry;
@@ -14,35 +15,40 @@ use revm::interpreter::interpreter_types::ReturnData;
 use crate::host::Host;
 use crate::work::Excess;
 
-/// An account or a word that is loaded cold: in the journal, in its state, and in the block's cache.
+/// The memory counted for a transaction's first access to an account, in bytes. It covers the journal entry, the
+/// journal's state and the block's cache, as `SLOT_BYTES` does for a slot.
 const ACCOUNT_BYTES: usize = 1_024;
 const SLOT_BYTES: usize = 512;
-/// Any other entry of the journal, such as a write, and an event beside its data.
+/// The memory counted for an ordinary journal entry such as a write, and for a log excluding its data, in bytes.
 const ENTRY_BYTES: usize = 256;
-/// The stack of a call frame, which revm keeps for the next frame of that depth.
+/// The memory counted for a call frame's stack, in bytes. revm keeps each stack for the next frame at that depth.
 const STACK_BYTES: usize = 32 << 10;
-/// Initialisation code is held as the frame's input, as padded code, and as a table of jump destinations.
+/// The number of times that initialisation code counts towards memory: as the frame's input, as padded code, and as a
+/// table of jump destinations.
 const INIT_CODE_COPIES: usize = 3;
 
-/// No instruction with less work adds to the journal or the events, so the interpreter's loop need not count after it.
+/// The minimum work of an instruction that adds a journal entry or a log. After cheaper instructions, the interpreter
+/// skips the memory accounting.
 pub(crate) const HOLDING_WORK: u64 = 100;
 
+/// The memory accounted to one transaction, call or simulation.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Footprint {
-    /// It never falls, since a revert unloads nothing and shrinks no list.
+    /// The bytes that stay allocated until the execution ends. This never decreases, because a revert frees no memory.
     held: usize,
-    /// The most that the frames' shared memory has been, and the most frames that were open. Neither is given back.
+    /// The peak size of the EVM memory that all call frames share, in bytes. `frames` is the peak call depth. Neither
+    /// allocation is released.
     memory: usize,
     frames: usize,
-    /// For each open frame, the return data and initialisation code of it and its callers.
+    /// For each open call frame, the bytes of return data and initialisation code held by that frame and its callers.
     buffers: Vec<usize>,
-    /// How many of the journal's entries and events are counted.
+    /// The number of journal entries that have been accounted for. `events` is the corresponding number of logs.
     entries: usize,
     events: usize,
 }
 
 impl Footprint {
-    /// The count with which the next call of a simulation begins.
+    /// Returns the memory use that carries over to the next call of a simulation.
     pub(crate) fn carried(&self) -> Self {
         Self {
             held: self.held,
@@ -52,19 +58,20 @@ impl Footprint {
         }
     }
 
-    /// Adds bytes that may stay taken until the execution ends.
+    /// Accounts for `bytes` of memory that may stay allocated until the execution ends.
     pub(crate) const fn hold(&mut self, bytes: usize) {
         self.held = self.held.saturating_add(bytes);
     }
 
-    /// The journal's entries do not show the accounts and words of an access list.
+    /// Accounts for the accounts and slots of an access list, which produce no journal entries.
     pub(crate) fn hold_listed(&mut self, list: &AccessList) {
         for account in list.iter() {
             self.hold(ACCOUNT_BYTES + account.storage_keys.len() * SLOT_BYTES);
         }
     }
 
-    /// This frame is the innermost now. Its return data changes only while it waits.
+    /// Accounts for the stack and buffers of `frame` as it starts or resumes. Its return data changes only while it is
+    /// suspended.
     pub(crate) fn enter(&mut self, frame: &EthFrame) {
         let init_code = match &frame.input {
             FrameInput::Create(creation) => creation.init_code().len(),
@@ -84,9 +91,10 @@ impl Footprint {
     }
 }
 
-/// Brings the count up to date, and returns whether it is within the limit. If not, the transaction fails as a whole.
+/// Updates the transaction's memory count, and returns whether it is within the limit. If it is not, the whole
+/// transaction fails.
 ///
-/// It must run before and after each revert, which takes entries out of the journal.
+/// This must be called before and after each revert, because a revert removes journal entries.
 #[inline(never)]
 pub(crate) fn settle(host: &mut Host<'_>) -> bool {
     let count = &mut host.chain.footprint;
@@ -106,7 +114,8 @@ pub(crate) fn settle(host: &mut Host<'_>) -> bool {
     fits
 }
 
-/// revm makes two kinds of entries or not, depending on what earlier transactions left in the journal. Counting them would fork a group.
+/// Returns the memory counted for a journal entry. Entries whose existence depends on earlier transactions of the block
+/// count as zero, because nodes could otherwise disagree on a result.
 fn entry_bytes(entry: &JournalEntry, warm: &WarmAddresses) -> usize {
     match entry {
         // An address that is warm from the start has this entry only if the block had loaded it before.

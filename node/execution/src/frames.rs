@@ -1,4 +1,5 @@
-//! The call frames of a transaction: each is checked against the rights, and interpreted while its work is counted.
+//! Runs the call frames of a transaction. This replaces revm's loop in order to check permissions before each frame,
+//! and to count work and memory as instructions execute.
 
 use std::sync::atomic::Ordering;
 
@@ -21,7 +22,7 @@ use crate::host::{Host, check_code};
 use crate::recorder::StepObserver;
 use crate::{prices, rights, system, transfers};
 
-/// Runs the first frame and all that it calls.
+/// Runs a transaction's top-level call frame and all nested frames, and returns the top-level result.
 pub(crate) fn run(evm: &mut Machine<'_>, first: FrameInit) -> Result<FrameResult, TransactError> {
     if let Some(result) = begin(evm, first)? {
         record_end(evm, &result);
@@ -54,7 +55,8 @@ fn record_end(evm: &mut Machine<'_>, result: &FrameResult) {
     }
 }
 
-/// Begins a call or a creation, unless a permission is missing. One that needs no interpreter has its result at once.
+/// Checks the permissions for a call or creation, and starts its frame. Returns the result if the frame ends
+/// immediately, as when it is denied, or `None` if it has code to interpret.
 fn begin(evm: &mut Machine<'_>, mut frame: FrameInit) -> Result<Option<FrameResult>, TransactError> {
     if let Some(recorder) = &mut evm.inspector {
         recorder.begin(&mut evm.ctx, &frame.frame_input);
@@ -81,7 +83,8 @@ fn begin(evm: &mut Machine<'_>, mut frame: FrameInit) -> Result<Option<FrameResu
     Ok(Some(rights::refusal_result(frame, evm.ctx.chain.output_of(denied))))
 }
 
-/// Runs the innermost frame until it calls or ends. After an excess every frame is out of gas as soon as its turn comes, so none can catch it.
+/// Runs the innermost frame until it makes a call or ends. Once the transaction has exceeded a limit, every frame fails
+/// as out of gas when it resumes, so no contract can catch the failure.
 fn resume<'a>(evm: &mut Machine<'a>) -> Result<FrameInitOrResult<<Machine<'a> as EvmTr>::Frame>, TransactError> {
     let frame = evm.frame_stack.get();
     let host = &mut evm.ctx;
@@ -120,7 +123,7 @@ fn release(frame: &mut EthFrame) {
     }
 }
 
-/// revm's loop over instructions, with the count of their work.
+/// Executes a frame's instructions until it makes a call or ends, counting the work of each.
 fn interpret<'a>(
     interpreter: &mut Interpreter<EthInterpreter>,
     instructions: &EthInstructions<EthInterpreter, Host<'a>>,
@@ -148,7 +151,7 @@ fn interpret<'a>(
         interpreter.halt(end);
     }
     let action = interpreter.take_next_action();
-    // Gas that is handed on counts in the frame that uses it.
+    // Gas that is forwarded to a new frame is counted as work in that frame.
     let handed_on = match &action {
         InterpreterAction::NewFrame(FrameInput::Call(call)) => call.gas_limit,
         InterpreterAction::NewFrame(FrameInput::Create(creation)) => creation.gas_limit(),
@@ -158,7 +161,7 @@ fn interpret<'a>(
     action
 }
 
-/// Counts the code that a creation returns, if it will be stored.
+/// Counts the work and memory for the code that a constructor returns, if that code will be deployed.
 fn count_deposit(host: &mut Host<'_>, result: &InterpreterResult) {
     let bytes = result.output.len();
     let is_paid = result.gas.remaining() >= host.cfg.gas_params.code_deposit_cost(bytes);
@@ -168,7 +171,8 @@ fn count_deposit(host: &mut Host<'_>, result: &InterpreterResult) {
     }
 }
 
-/// Counts the sender's nonce for a creation that never begins; the EVM would count it at the beginning.
+/// Increments the sender's nonce if the denied transaction is a creation. The EVM would do so when starting the frame,
+/// which never happens.
 fn count_creation(evm: &mut Machine<'_>) -> Result<(), TransactError> {
     if evm.ctx.tx.kind.is_create() {
         let caller = evm.ctx.tx.caller;
@@ -177,15 +181,15 @@ fn count_creation(evm: &mut Machine<'_>) -> Result<(), TransactError> {
     Ok(())
 }
 
-/// Sets the address of a new contract, and counts the work on its initialisation code. The EVM would hash with Keccak-256 whatever genesis
-/// says.
+/// Computes a new contract's address with the group's hash function, because revm would always use Keccak-256. Also
+/// counts the work for the initialisation code.
 fn set_create_address(host: &mut Host<'_>, creation: &mut CreateInputs) -> Result<(), TransactError> {
     let hash = host.chain.hash;
     let creator = creation.caller();
     let bytes = creation.init_code().len();
     host.chain.meter.count(prices::init_code_work(bytes));
     let address = match creation.scheme() {
-        // The nonce is not counted yet, also that of a transaction's sender.
+        // The creator's nonce has not been incremented yet, even if it is the transaction's sender.
         CreateScheme::Create => create_address(hash, &creator, host.journal_mut().load_account(creator)?.info.nonce),
         CreateScheme::Create2 { salt } => {
             host.chain.meter.count(prices::hash_work(bytes));
@@ -197,7 +201,8 @@ fn set_create_address(host: &mut Host<'_>, creation: &mut CreateInputs) -> Resul
     Ok(())
 }
 
-/// A creation that went well leaves a contract with a manager, whose code is known by its hash.
+/// After a successful creation, sets the contract's code hash with the group's hash function, and records the signer as
+/// its first manager.
 fn finish_creation(evm: &mut Machine<'_>, result: &FrameResult) -> Result<(), TransactError> {
     let FrameResult::Create(created) = result else {
         return Ok(());
@@ -208,7 +213,7 @@ fn finish_creation(evm: &mut Machine<'_>, result: &FrameResult) -> Result<(), Tr
         return Ok(());
     };
     if let Some(account) = evm.ctx.journaled_state.inner.state.get_mut(&contract) {
-        // The EVM has hashed it with Keccak-256. Undoing the creation undoes this with it.
+        // revm used Keccak-256. No journal entry is needed, because reverting the creation also resets this hash.
         account.info.code_hash = code_hash(evm.ctx.chain.hash, code);
     }
     system::record_creation(&mut evm.ctx, contract).map_err(TransactError::State)

@@ -1,4 +1,4 @@
-//! The state of block 0.
+//! Builds a group's initial state, that of block 0, from its genesis.
 
 use alloy_primitives::hex;
 use althing_governance::Governance;
@@ -7,22 +7,25 @@ use althing_types::{Account, Address, B256, Bytes, ChangeSet, Genesis, HashFn, U
 
 use crate::evm_hash::{code_hash, hash_of};
 
-/// Where Multicall3 is on public chains, and here.
+/// The address of the predeployed Multicall3 contract, which is the same as on public chains.
 pub const MULTICALL3: Address = Predeploy::Multicall3.address();
-/// Where the deterministic CREATE2 deployer is on public chains, and here.
+/// The address of the predeployed deterministic CREATE2 deployer, which is the same as on public chains.
 pub const CREATE2_DEPLOYER: Address = Predeploy::Create2.address();
-/// Where the registry of ERC-1820 is on public chains, and here.
+/// The address of the predeployed ERC-1820 registry, which is the same as on public chains.
 const ERC1820_REGISTRY: Address = Predeploy::Erc1820.address();
 
-/// The code system contracts carry, so that Solidity's size check before a call passes (spec/ledger.md 5): one `INVALID`. It
-/// runs only where the protocol version has no such contract, and there a call must fail. `STOP` would look like success.
+/// The placeholder code at a system contract's address, which satisfies Solidity's check of the code size before a call
+/// (spec/ledger.md 5).
+///
+/// It runs only if the protocol version has no contract at that address. Such a call must fail, so the code is
+/// `INVALID` rather than `STOP`.
 pub(crate) const STUB: [u8; 1] = [0xfe];
 
 const MULTICALL3_CODE: [u8; 3808] = code(include_bytes!("../data/multicall3.hex"));
 const CREATE2_CODE: [u8; 69] = code(include_bytes!("../data/create2.hex"));
 const ERC1820_CODE: [u8; 2501] = code(include_bytes!("../data/erc1820.hex"));
 
-/// Reads a data file while compiling.
+/// Decodes hex-encoded contract code at compile time.
 const fn code<const N: usize>(text: &[u8]) -> [u8; N] {
     match hex::const_decode_to_array(text) {
         Ok(code) => code,
@@ -30,8 +33,8 @@ const fn code<const N: usize>(text: &[u8]) -> [u8; N] {
     }
 }
 
-/// The changes that make the state of block 0 from nothing: system contract stubs, who takes part, and the accounts and predeploys
-/// that genesis asks for. `hash` is that of the canonical genesis document.
+/// Returns the initial state of a group: the governance state, the system contracts' placeholder code, and the accounts
+/// and predeploys of the genesis. `hash` is the hash of the canonical genesis document.
 pub fn genesis_changes(genesis: &Genesis, hash: B256) -> ChangeSet {
     let mut changes = ChangeSet::default();
     let governance = Governance::new(genesis, hash);
@@ -51,7 +54,8 @@ pub fn genesis_changes(genesis: &Genesis, hash: B256) -> ChangeSet {
     changes
 }
 
-/// A contract keeps its nonce even if that is 0, so that it creates the addresses that it does on the chain that it comes from.
+/// Adds the accounts of the genesis to `changes`. A contract keeps its given nonce, even 0, so that it creates the same
+/// addresses as on the chain that it was copied from.
 fn add_accounts(changes: &mut ChangeSet, evm_hash: HashFn, accounts: &Accounts) {
     for (address, given) in accounts.iter() {
         let account = Account {
@@ -70,7 +74,7 @@ fn add_accounts(changes: &mut ChangeSet, evm_hash: HashFn, accounts: &Accounts) 
 
 fn install(changes: &mut ChangeSet, evm_hash: HashFn, address: Address, code: &'static [u8]) {
     let code_hash = code_hash(evm_hash, code);
-    // Nonce 1, as of any contract (EIP-161).
+    // Contracts start with nonce 1 (EIP-161).
     changes.accounts.insert(
         address,
         Some(Account {

@@ -20,42 +20,47 @@ pub(crate) type Host<'a> = Context<BlockEnv, TxEnv, CfgEnv, StateCache<'a>, Jour
 /// The identifier of a cancellation inside an instruction: revm carries custom errors only as strings.
 pub(crate) const CANCELLED: &str = "cancelled";
 
-/// EVM context in addition to block, transaction and state.
+/// Althing's additions to revm's execution context: resource meters, permission results and per-transaction caches.
 pub(crate) struct HostContext<'a> {
     /// The protocol version.
     pub(crate) version: u32,
-    /// The system contracts of that version, and the reserved addresses.
+    /// The addresses of this protocol version's system contracts, and those reserved for others.
     pub(crate) system_addresses: Vec<Address>,
-    /// Raised when execution is to stop.
+    /// A flag that aborts the execution when set.
     pub(crate) cancel: &'a AtomicBool,
     /// The group's EVM hash function.
     pub(crate) hash: HashFn,
-    /// Why the transaction as a whole is refused.
+    /// The missing permission, if any, that makes the whole transaction fail.
     pub(crate) denied: Option<DenialReason>,
-    /// The latest refusal after which no enclosing frame has succeeded, with the depth to which the failure has spread.
+    /// The most recent permission denial that no calling frame has recovered from, and the call depth to which its
+    /// failure has propagated.
     pub(crate) refused: Option<(DenialReason, usize)>,
-    /// Whether the sender needs the permission send: it has signed, and not everybody may send.
+    /// Whether the sender's permission `send` must be checked. This is true for a signed transaction in a group that
+    /// restricts sending.
     pub(crate) checks_sender: bool,
-    /// FISCO's status number for a revert that is no refusal.
+    /// The FISCO status code to report if the transaction reverts for a reason other than a denied permission.
     pub(crate) revert_status: u32,
     /// Whether the transaction or call is in FISCO's format.
     pub(crate) is_fisco: bool,
     pub(crate) handles: Handles,
-    /// Whether any contract restricts its writers. A new rule counts from the next block, so one read for each transaction is enough.
+    /// Whether any contract restricts writes to its storage. New restrictions apply from the next block, so this is
+    /// read once per transaction.
     pub(crate) has_write_rules: bool,
-    /// The form of the group's state, on which the work of a write depends.
+    /// The kind of state root that the group uses, which determines the work of a storage write.
     pub(crate) state: StateKind,
     pub(crate) meter: Meter,
     pub(crate) footprint: Footprint,
-    /// The count with which the next transaction begins. Only a simulation sets it.
+    /// The memory use with which the next execution starts. It is empty except between the calls of a simulation.
     pub(crate) carried: Footprint,
-    /// Whether transfers of value appear among the events, as only a simulation asks (`transfers`).
+    /// Whether value transfers are recorded as synthetic logs (see `transfers`). Only simulations enable this.
     pub(crate) traces_transfers: bool,
-    /// The bytes of loaded code, those of the block's earlier transactions included, at which this one has loaded too much.
+    /// The block's total of loaded code, in bytes, above which the current transaction exceeds its own code limit.
     pub(crate) code_bytes_max: u64,
-    /// The limit on the one count of `footprint`. Only a speculation has less than the protocol gives.
+    /// The memory limit in bytes that applies to `footprint`. It is the protocol's limit, except in speculative
+    /// execution, where it is lower.
     pub(crate) memory_bytes_max: usize,
-    /// This cache and the next are bounded by work: each entry needs a contract that was cold.
+    /// The cached slot numbers for permission checks. The work limit bounds this cache and `outputs`, because each
+    /// entry requires a cold access to a contract.
     pub(crate) slots: SlotCache,
     outputs: HashMap<DenialReason, Bytes>,
 }
@@ -92,7 +97,8 @@ impl<'a> HostContext<'a> {
         }
     }
 
-    /// Begins a transaction that may do so much work, in a block that has loaded so much code.
+    /// Resets the per-transaction state. `work` is the next transaction's work limit, and `code_bytes` the size of the
+    /// code that the block has loaded so far.
     pub(crate) fn reset(&mut self, work: u64, code_bytes: u64) {
         self.denied = None;
         self.refused = None;
@@ -105,7 +111,8 @@ impl<'a> HostContext<'a> {
         self.outputs = HashMap::default();
     }
 
-    /// The output of a refusal, encoded once: a loop can be refused for little more than 100 gas each time.
+    /// Returns the revert data for a denied permission. It is cached, because a loop can trigger a denial for little
+    /// more than 100 gas each time.
     pub(crate) fn output_of(&mut self, denied: DenialReason) -> Bytes {
         self.outputs
             .entry(denied)
@@ -114,18 +121,19 @@ impl<'a> HostContext<'a> {
     }
 }
 
-/// To be called after every instruction that may have loaded a contract.
+/// Fails the transaction if it has loaded too much contract code. Call this after every instruction that may load code.
 pub(crate) fn check_code(host: &mut Host<'_>) {
     if host.journaled_state.database.code_bytes > host.chain.code_bytes_max {
         host.chain.meter.exceed(Excess::Code);
     }
 }
 
-/// The slots of the rights that were checked. Their hashes take longer than a warm call or write pays for, so each is computed once. The
-/// words in them are read anew at every check.
+/// A cache of the storage slot numbers that permission checks use. Deriving one requires hashing, which costs more than
+/// a warm call or write pays for. The slots' values are not cached.
 #[derive(Default)]
 pub(crate) struct SlotCache {
     pub(crate) records: HashMap<Address, U256>,
-    /// By contract and account: the head of the table, and the index slot of the account.
+    /// Maps a contract and an account to two slot numbers: the header of the contract's list of writers, and the
+    /// account's index entry in that list.
     pub(crate) rows: HashMap<(Address, Address), (U256, U256)>,
 }

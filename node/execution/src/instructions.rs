@@ -1,5 +1,8 @@
-//! The instructions that do more than Ethereum's: check rights, count work that depends on operands, hash as genesis says. Their gas is
-//! Ethereum's. An excess that one of them causes ends the frame in the interpreter's loop (`frames`).
+//! Replacements for the EVM instructions that must also check permissions, count operand-dependent work, or use the
+//! group's hash function.
+//!
+//! Their gas costs are Ethereum's. If one exceeds a limit of the transaction, the interpreter loop in `frames` ends the
+//! frame.
 
 use std::sync::atomic::Ordering;
 
@@ -25,7 +28,7 @@ use crate::{prices, rights};
 
 type Context<'c, 'a> = InstructionContext<'c, Host<'a>, EthInterpreter>;
 
-/// Ethereum's instructions under a specification, with ours in their places.
+/// Returns the instruction table of the Ethereum fork `spec`, with this module's replacements installed.
 pub(crate) fn instructions<'a>(spec: SpecId) -> EthInstructions<EthInterpreter, Host<'a>> {
     let mut all = EthInstructions::new_mainnet_with_spec(spec);
     let own = [
@@ -48,7 +51,7 @@ pub(crate) fn instructions<'a>(spec: SpecId) -> EthInstructions<EthInterpreter, 
     all
 }
 
-/// `JUMPDEST`, where every loop passes: stops when the flag is up.
+/// Implements `JUMPDEST`, and aborts if the cancellation flag is set. Every loop passes through this instruction.
 fn jumpdest<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
     if context.host.chain.cancel.load(Ordering::Relaxed) {
         context.host.error = Err(ContextError::Custom(CANCELLED.to_owned()));
@@ -92,11 +95,11 @@ fn sstore<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
     }
 }
 
-/// An event, `LOG0` to `LOG4`: large ones are more work.
+/// Implements `LOG0` to `LOG4`, and counts additional work for large data.
 fn event<'a, const TOPICS: usize>(context: Context<'_, 'a>) -> InstructionExecResult {
     let interpreter = context.interpreter;
     let host = context.host;
-    // Below its offset.
+    // The data's length is the second stack item, below its offset.
     let bytes = interpreter.stack.peek(1).unwrap_or_default();
     ethereum::host::log::<TOPICS, _>(InstructionContext {
         interpreter,
@@ -106,7 +109,8 @@ fn event<'a, const TOPICS: usize>(context: Context<'_, 'a>) -> InstructionExecRe
     Ok(())
 }
 
-/// `EXTCODESIZE`. That of a handle is 1, because Solidity checks it before each call.
+/// Implements `EXTCODESIZE`. The temporary address of a FISCO table handle has size 1, because Solidity checks the size
+/// before each call.
 fn code_size<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
     let interpreter = context.interpreter;
     let host = context.host;
@@ -127,7 +131,7 @@ fn code_copy<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
     loading_code(context, ethereum::host::extcodecopy)
 }
 
-/// An instruction that loads a contract without leaving its frame.
+/// Runs an `instruction` that loads another contract's code, and then checks the limit on loaded code.
 fn loading_code<'a>(
     context: Context<'_, 'a>,
     instruction: impl FnOnce(Context<'_, 'a>) -> InstructionExecResult,
@@ -142,7 +146,7 @@ fn loading_code<'a>(
     Ok(())
 }
 
-/// Opcode 0x20, `KECCAK256` by its name: the hash of a piece of memory, by the hash of the group's EVM.
+/// Implements `KECCAK256` (opcode 0x20) with the hash function that the group's genesis selects.
 fn hash<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
     let interpreter = context.interpreter;
     let host = context.host;
@@ -159,7 +163,7 @@ fn hash<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
         _ => {
             let offset = usize::try_from(offset).map_err(|_| InstructionResult::InvalidOperandOOG)?;
             interpreter.resize_memory(host.gas_params(), offset, length)?;
-            // Before the work is done: gas alone would pay for seconds of hashing.
+            // Count the work before hashing, because gas alone would allow seconds of it.
             if !host.chain.meter.count(prices::hash_work(length)) {
                 return Err(InstructionResult::OutOfGas);
             }
@@ -173,7 +177,8 @@ fn hash<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
     }
 }
 
-/// `EXTCODEHASH`. An account without code has Keccak's constant in the state, whatever the hash of the group's EVM.
+/// Implements `EXTCODEHASH`. The state stores Keccak's constant for an account without code, so that value is
+/// translated to the group's own hash of empty input.
 fn code_hash<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
     let interpreter = context.interpreter;
     let host = context.host;

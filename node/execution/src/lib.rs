@@ -1,4 +1,4 @@
-//! Execution: what a block does to the state, as a pure function.
+//! Executes transactions and blocks on the EVM (revm), as a pure function from a state to receipts and state changes.
 //!
 //! ```text
 //! RecoveredTransaction (sender.rs) ──┐
@@ -8,15 +8,33 @@
 //!                                                 └▶ call, estimate_gas, create_access_list, traces (nothing is kept)
 //! ```
 //!
-//! Invariants:
-//! - The result depends on the rules, the parent's state, the randomids of the blocks before, the block context and the
-//!   transactions, and on nothing else: not on threads, time, hash-map order, or who asks. The leader's builder and the
-//!   voters' verifier run the same code. Transactions that ran ahead on other threads are checked in their turn (`parallel`).
-//! - A [`StateError`](althing_types::StateError) ends the work; it never turns into a default value.
-//! - Nothing here uses a clock, a disk, a socket or a runtime. Stopping early is the caller's, through a flag that is
-//!   looked at before every transaction, call frame and jump.
-//! - Gas is Ethereum's. Work, which contracts cannot see, bounds transactions and blocks (`work`, `prices`).
-//! - Fees do not exist: no balance changes but by value (spec/ledger.md 5).
+//! Contracts see *gas* at Ethereum's prices, but transactions and blocks are limited by *work*: a deterministic measure
+//! of execution time that contracts cannot read.
+//!
+//! # Modules
+//!
+//! - `block`, `parallel`: verify or build a block, optionally on several threads. Start with `block`.
+//! - `sender`, `transaction`, `random_ids`: signatures, validity and replay protection.
+//! - `evm`, `frames`, `instructions`, `precompiles`, `delegation`, `host`, `evm_hash`: run one transaction.
+//! - `work`, `prices`, `footprint`: the limits on work and memory.
+//! - `rights`, `denial`: permission checks.
+//! - `system`: the *system contracts*, which are built in and written in Rust.
+//! - `tables`, `values`: the data types of FISCO's tables (ADR 0064).
+//! - `state`, `receipt`, `revert`: state access and results.
+//! - `call`, `transfers`, `recorder`, `replay`: read-only calls, simulations and traces.
+//! - `protocol`, `versions`, `context`: the rules of each protocol version, and the block environment.
+//! - `genesis`, `stubs`: the initial state, and the accounts that protocol upgrades add.
+//! - `memory`: an in-memory state for tests.
+//!
+//! # Invariants
+//!
+//! - A result depends only on the rules, the parent's state, the randomids of earlier blocks, the block context and the
+//!   transactions. It never depends on threads, time, hash map order or the caller. Leaders and voters run the same
+//!   code, and speculative results are validated in block order.
+//! - A [`StateError`](althing_types::StateError) aborts the execution and is never replaced by a default value.
+//! - This crate uses no clock, disk, socket or runtime of its own. The caller can cancel an execution with a flag,
+//!   which is checked before every transaction, call frame and jump.
+//! - There are no fees, so balances change only through value transfers (spec/ledger.md 5).
 
 mod block;
 mod call;

@@ -15,7 +15,7 @@ pub struct MemoryState {
 }
 
 impl MemoryState {
-    /// A state with these changes over nothing.
+    /// Creates a state by applying `changes` to an empty one.
     pub fn new(changes: &ChangeSet) -> Self {
         let mut state = Self::default();
         state.apply(changes);
@@ -41,12 +41,13 @@ impl MemoryState {
             .extend(changes.code.iter().map(|(hash, code)| (*hash, code.clone())));
     }
 
-    /// How many words an account keeps.
+    /// Returns the number of non-zero storage slots of an account.
     pub fn slots(&self, address: &Address) -> usize {
         self.storage.keys().filter(|(owner, _)| owner == address).count()
     }
 
-    /// Makes an older block known, with its time in milliseconds since 1970.
+    /// Records the hash and the time (in milliseconds since 1970) of an earlier block, so that contracts can look them
+    /// up.
     pub fn set_block(&mut self, height: u64, hash: B256, unix_ms: u64) {
         self.blocks.insert(height, (hash, unix_ms));
     }

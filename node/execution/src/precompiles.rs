@@ -1,4 +1,4 @@
-//! Ethereum's precompiled contracts under both meters.
+//! Runs Ethereum's precompiled contracts, and accounts for both their gas and their work.
 
 use althing_types::Address;
 use revm::handler::{EthPrecompiles, PrecompileProvider};
@@ -7,16 +7,17 @@ use revm::interpreter::{CallInputs, Gas, InstructionResult, InterpreterResult};
 use crate::host::Host;
 use crate::prices::precompile_factor;
 
-/// The gas of the first offer, which pays for most calls.
+/// The gas limit of the first attempt to run a precompiled contract, which is enough for most calls.
 const FIRST_OFFER: u64 = 8_192;
-/// The work of an offer that was too low.
+/// The work counted for each attempt that a precompiled contract rejects for lack of gas.
 const REFUSED_OFFER_WORK: u64 = 100;
 
-/// Runs the contract at this address; none when there is no such one.
+/// Runs the precompiled contract that `inputs` addresses, or returns `None` if there is none.
 ///
-/// A contract tells its price only by succeeding, but refuses too little gas before it computes anything. So it is offered twice as much
-/// each time, and no more than the remaining work pays for. One that fails on its input then counts with the last offer, and not with all the
-/// gas that it forfeits: a verifier that is given an invalid point must be able to return false.
+/// A precompile reveals its cost only by succeeding, but rejects too little gas before computing anything. It is
+/// therefore retried with twice the gas each time, up to what the remaining work allows. If it fails on its input, its
+/// work is based on the last attempt instead of all the forfeited gas, so that a verifier given an invalid point can
+/// still return false.
 pub(crate) fn run(
     ethereum: &mut EthPrecompiles,
     host: &mut Host<'_>,
@@ -58,7 +59,8 @@ pub(crate) fn run(
     Ok(Some(result))
 }
 
-/// Runs the contract whose real address is `original`; none without one.
+/// Runs a precompiled contract that a simulation has relocated from the address `original`. Returns `None` if
+/// `original` is `None`.
 pub(crate) fn run_moved(
     ethereum: &mut EthPrecompiles,
     host: &mut Host<'_>,

@@ -1,7 +1,9 @@
-//! The prices of work. A unit is 7.5 ns on the reference machine, a 2.0 GHz Skylake without SHA extensions (ADR 0043).
+//! The work costs of operations, and the limits on memory and loaded code. Work measures execution time: one unit is
+//! 7.5 ns on the reference machine, a 2.0 GHz Skylake without SHA extensions (ADR 0043).
 //!
-//! An operation's work is its gas, except as this file says. Refunds give no work back, and gas that a failed frame forfeits is no work.
-//! `make bench PART=gas` measures every operation against a block's part of a round (spec/ledger.md 2).
+//! An operation's work equals its gas unless this file defines otherwise. Refunds do not reduce work, and gas that a
+//! failed frame forfeits is not counted. `make bench PART=gas` measures every operation against a block's time budget
+//! (spec/ledger.md 2).
 
 use althing_types::Address;
 use althing_types::genesis::StateKind;
@@ -10,13 +12,13 @@ use revm::bytecode::opcode::{
     STATICCALL,
 };
 
-/// The work of each opcode beside its gas. docs/contracts.md has the sums.
+/// The work that each opcode costs in addition to its gas. docs/contracts.md lists the totals.
 pub(crate) const SURCHARGES: [u8; 256] = {
     let mut all = [0; 256];
     let mut opcode = 0;
     while opcode < all.len() {
         all[opcode] = match opcode as u8 {
-            // It looks at the flag that stops an execution.
+            // It checks the cancellation flag.
             JUMPDEST => 1,
             SELFBALANCE => 9,
             DIV | SDIV | MOD | SMOD => 11,
@@ -32,50 +34,60 @@ pub(crate) const SURCHARGES: [u8; 256] = {
     }
     all
 };
-/// Work of each 32 bytes that are hashed, or that a system contract is called with. SM3 is the slowest.
+/// The work per 32 bytes that are hashed or passed to a system contract. It is based on SM3, the slowest hash.
 pub(crate) const WORD_WORK: u64 = 64;
-/// The gas that Ethereum takes for hashing them, which the interpreter counts as work already.
+/// Ethereum's gas per 32 hashed bytes, which the interpreter already counts as work.
 const HASHED_WORD_GAS: u64 = 6;
-/// Work of 32 bytes of initialisation code beside their gas: each creation searches all of it for jump destinations.
+/// The additional work per 32 bytes of initialisation code, which each creation scans for jump destinations.
 const INIT_CODE_WORD_WORK: u64 = 46;
-/// Bytes of an event whose work is their gas, and the surcharge on each further one: they stay on the disk of every node.
+/// The number of data bytes in a log that cost no additional work. Each further byte costs `EVENT_BYTE_WORK`, because
+/// it stays on every node's disk.
 const EVENT_BYTES: usize = 128;
 const EVENT_BYTE_WORK: u64 = 24;
-/// Bytes of an ordinary call of a governance contract, and the price of each further one. Strings may overlap, and invalid UTF-8 is decoded to
-/// three times its length.
+/// The input size of a governance call, in bytes, above which each byte costs `ARGUMENT_BYTE_GAS`. Decoding can be
+/// expensive, because strings may overlap and invalid UTF-8 triples in length.
 const ARGUMENT_BYTES: usize = 256;
 const ARGUMENT_BYTE_GAS: u64 = 16;
-/// Work of a byte of a contract's code, which takes 200 gas: one of full length fits into a transaction.
+/// The work per byte of deployed code. It is below the 200 gas per byte, so that one transaction can deploy a contract
+/// of the maximum size.
 pub(crate) const CODE_BYTE_WORK: u64 = 40;
-/// The surcharge on an authorisation (EIP-7702): that of `ecRecover`. Its 25,000 gas stand for writing the account.
+/// The additional work per EIP-7702 authorisation, equal to that of `ecRecover`. The authorisation's 25,000 gas cover
+/// writing the account.
 pub(crate) const AUTHORIZATION_WORK: u64 = 21_000;
-/// The surcharge on a call to a delegated account, whose check for freezing hashes its address.
+/// The additional work for calling an account with an EIP-7702 delegation. Checking whether it is frozen requires
+/// hashing its address.
 pub(crate) const DELEGATED_CALL_WORK: u64 = 300;
-/// The check of an account against a closed permission send, which reads a cold word. The prices of creations and authorisations cover theirs.
+/// The work of checking an account's permission `send` when sending is restricted, which reads one cold slot. The costs
+/// of creations and authorisations already include their checks.
 pub(crate) const SEND_CHECK_WORK: u64 = 2_100;
-/// A receipt keeps the output of a transaction that did this much work for each byte of it. Bytes from storage or from the
-/// transaction's input always cost more; untouched memory costs next to nothing, and would fill the disk of every node.
+/// The work that a transaction must have used per byte of output for its receipt to keep that output.
+///
+/// Bytes from storage or from the input always cost more than this. Untouched memory is almost free to return, and
+/// could otherwise fill every node's disk.
 pub(crate) const OUTPUT_BYTE_WORK: u64 = 8;
-/// Bytes of memory that a transaction, a call or a simulation may take, as `footprint` counts them. A node runs seven at once by default.
+/// The memory limit of a transaction, call or simulation in bytes, as counted by `footprint`. By default a node runs up
+/// to seven at once.
 pub(crate) const MEMORY_BYTES_MAX: usize = 64 << 20;
-/// The most gas that the EVM is given, whatever `tx_gas_limit` allows. An instruction takes its memory before its work is counted, and this
-/// much pays for 32 MiB.
+/// The maximum gas given to the EVM, regardless of `tx_gas_limit`. An instruction allocates memory before its work is
+/// counted, and this much gas pays for 32 MiB.
 pub(crate) const GAS_MAX: u64 = 1 << 31;
-/// Bytes of distinct contracts that a block may load. Work does not bound them: 256 KiB are loaded for 2,600.
+/// The maximum total size of the distinct contracts that a block may load, in bytes. The work limit is not enough,
+/// because loading 256 KiB costs only 2,600 units.
 pub(crate) const CODE_BYTES_MAX: u64 = 32 << 20;
-/// The part of them that one transaction or call may load: less than a fifth, as with work, so that none takes a block from the others.
+/// The maximum size of the contracts that one transaction or call may load, in bytes. It is under a fifth of the
+/// block's limit, so that one transaction cannot fill a block.
 pub(crate) const CODE_BYTES_OF_ONE: u64 = 6 << 20;
 
-/// A transaction's first change to a word of storage.
+/// The kind of a transaction's first write to a storage slot, which determines its cost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum WordChange {
-    /// It was zero.
+    /// The slot was zero before the write.
     New,
     Overwrite,
 }
 
 impl WordChange {
-    /// Ethereum's price, beside that of reading the word (EIP-2929).
+    /// Returns Ethereum's gas for this storage write, excluding the cost of reading the slot (EIP-2929).
     pub(crate) const fn gas(self) -> u64 {
         match self {
             Self::New => 19_900,
@@ -83,14 +95,16 @@ impl WordChange {
         }
     }
 
-    /// The change that an `SSTORE` paid for with this gas. A read takes 2,200 at most.
+    /// Infers the kind of write from the gas that an `SSTORE` used. Returns `None` if it paid only for a read, which
+    /// costs at most 2,200.
     pub(crate) fn paid_with(gas: u64) -> Option<Self> {
         [Self::New, Self::Overwrite]
             .into_iter()
             .find(|change| gas >= change.gas())
     }
 
-    /// The work in place of [`Self::gas`]. In a trie, a change hashes and writes the word's whole path.
+    /// Returns the work that is counted for this storage write instead of [`Self::gas`]. It is higher with a trie,
+    /// where the slot's whole path is hashed and rewritten.
     pub(crate) const fn work(self, state: StateKind) -> u64 {
         match (state, self) {
             (StateKind::Storage, _) => 1_000,
@@ -104,27 +118,28 @@ const fn words(bytes: usize) -> u64 {
     bytes.div_ceil(32) as u64
 }
 
-/// The surcharge on hashing so many bytes.
+/// Returns the work, in addition to gas, of hashing `bytes` bytes.
 pub(crate) const fn hash_work(bytes: usize) -> u64 {
     words(bytes).saturating_mul(WORD_WORK - HASHED_WORD_GAS)
 }
 
-/// The surcharge on so many bytes of initialisation code.
+/// Returns the work, in addition to gas, of analysing `bytes` bytes of initialisation code.
 pub(crate) const fn init_code_work(bytes: usize) -> u64 {
     words(bytes).saturating_mul(INIT_CODE_WORD_WORK)
 }
 
-/// The surcharge on an event with so many bytes of data.
+/// Returns the work, in addition to gas, of emitting a log with `bytes` bytes of data.
 pub(crate) const fn event_work(bytes: usize) -> u64 {
     (bytes.saturating_sub(EVENT_BYTES) as u64).saturating_mul(EVENT_BYTE_WORK)
 }
 
-/// The gas and work of decoding so many bytes of input to a governance contract, beside [`WORD_WORK`].
+/// Returns the cost, as both gas and work, of decoding `bytes` bytes of input to a governance contract. It is charged
+/// in addition to [`WORD_WORK`].
 pub(crate) const fn long_arguments_gas(bytes: usize) -> u64 {
     (bytes.saturating_sub(ARGUMENT_BYTES) as u64).saturating_mul(ARGUMENT_BYTE_GAS)
 }
 
-/// The work of a unit of gas in a precompiled contract of Ethereum.
+/// Returns the units of work per unit of gas for the Ethereum precompiled contract at this address.
 pub(crate) const fn precompile_factor(contract: &Address) -> u64 {
     let [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, high, low] = contract.0.0 else {
         return 1;
@@ -136,7 +151,7 @@ pub(crate) const fn precompile_factor(contract: &Address) -> u64 {
         0x01 | 0x08 => 7,
         // ecAdd, ecMul, the proof of EIP-4844.
         0x06 | 0x07 | 0x0a => 10,
-        // Powers (slowest for their gas with a modulus that ends in many zeros), BLS12-381.
+        // MODEXP (slowest for its gas with a modulus that ends in many zeros), BLS12-381.
         0x05 | 0x0b..=0x11 => 16,
         // P256VERIFY.
         0x100 => 20,

@@ -17,7 +17,8 @@ use crate::BlockContext;
 use crate::evm_hash::hash_of;
 use crate::versions::{Revision, UnknownProtocolVersion, Versions};
 
-/// A constant, because the sealers share no randomness before the block exists and the proposer must not choose the value.
+/// The value of the `PREVRANDAO` opcode. It is constant, because the sealers share no randomness before a block exists,
+/// and the proposer must not choose it.
 const PREVRANDAO: B256 = B256::ZERO;
 
 /// The rules of execution under one protocol version.
@@ -42,12 +43,14 @@ pub struct Rules {
 }
 
 impl Rules {
-    /// The rules of a group's block 1.
+    /// Returns the rules with which a group starts. Fails if this release does not support the protocol version in the
+    /// genesis.
     pub fn of_genesis(genesis: &Genesis, suite: Arc<dyn Suite>) -> Result<Self, UnknownProtocolVersion> {
         Self::among(Versions::RELEASED, genesis, suite)
     }
 
-    /// The same in a program with these versions.
+    /// Returns the rules with which a group starts, given a custom list of supported `versions`. Fails if that lacks
+    /// the protocol version in the genesis.
     pub fn among(versions: Versions, genesis: &Genesis, suite: Arc<dyn Suite>) -> Result<Self, UnknownProtocolVersion> {
         let first = Self {
             versions,
@@ -57,7 +60,7 @@ impl Rules {
         first.at(genesis.protocol_version)
     }
 
-    /// The rules of the same group under a protocol version.
+    /// Returns this group's rules under another protocol version. Fails if that version is unsupported.
     pub fn at(&self, version: u32) -> Result<Self, UnknownProtocolVersion> {
         Ok(Self {
             version,
@@ -66,12 +69,13 @@ impl Rules {
         })
     }
 
-    /// The same rules for this form of state, which sets the work of a write.
+    /// Sets the kind of state root, which determines the work of a storage write.
     pub fn with_state(self, state: StateKind) -> Self {
         Self { state, ..self }
     }
 
-    /// The rules of a protocol version, in an edition, with a hash inside the EVM. All else is as in a default genesis.
+    /// Returns the rules for a protocol version, cryptographic suite and EVM hash function, with defaults for all other
+    /// genesis options. Fails if the version is unsupported.
     pub fn of_version(version: u32, suite: Arc<dyn Suite>, evm_hash: EvmHash) -> Result<Self, UnknownProtocolVersion> {
         Ok(Self {
             versions: Versions::RELEASED,
@@ -84,17 +88,17 @@ impl Rules {
         })
     }
 
-    /// The protocol version.
+    /// Returns the protocol version of these rules.
     pub const fn version(&self) -> u32 {
         self.version
     }
 
-    /// Bytes of code an account may hold.
+    /// Returns the maximum size of a deployed contract's code, in bytes.
     pub const fn code_bytes_max(&self) -> usize {
         self.revision.code_bytes_max
     }
 
-    /// Bytes of initialisation code a creation may carry.
+    /// Returns the maximum size of a contract's initialisation code, in bytes.
     pub const fn init_code_bytes_max(&self) -> usize {
         self.revision.code_bytes_max * 2
     }
@@ -103,7 +107,8 @@ impl Rules {
         &self.suite
     }
 
-    /// The hash function for the hash opcode, contract addresses, code hashes, and system contract selectors and topics.
+    /// Returns the hash function for the hash opcode, contract addresses, code hashes, and system contract selectors
+    /// and topics.
     pub(crate) const fn evm_hash(&self) -> HashFn {
         self.evm_hash
     }
@@ -112,7 +117,8 @@ impl Rules {
         self.options
     }
 
-    /// The units of `TIMESTAMP` in a second.
+    /// Returns the number of `TIMESTAMP` units per second: 1,000 if the group uses millisecond timestamps, and
+    /// otherwise 1.
     pub(crate) const fn ticks_per_second(&self) -> u64 {
         if self.options.millisecond_timestamps { 1_000 } else { 1 }
     }
@@ -125,7 +131,7 @@ impl Rules {
         self.revision.spec
     }
 
-    /// The EVM's configuration on a chain.
+    /// Returns revm's configuration for these rules and this chain id.
     pub(crate) fn cfg(&self, evm_chain_id: u64) -> CfgEnv {
         let mut cfg = CfgEnv::new_with_spec(self.revision.spec);
         cfg.chain_id = evm_chain_id;
@@ -136,7 +142,7 @@ impl Rules {
         cfg
     }
 
-    /// The values returned by the block opcodes.
+    /// Returns the values that opcodes such as `NUMBER` and `TIMESTAMP` yield in `block`.
     pub(crate) fn block_env(&self, block: &BlockContext) -> BlockEnv {
         BlockEnv {
             number: U256::from(block.number),
@@ -151,13 +157,14 @@ impl Rules {
         }
     }
 
-    /// Ethereum's precompiled contracts, by the names of EIP-7910.
+    /// Returns the EIP-7910 name and the address of each of Ethereum's precompiled contracts.
     pub fn precompiles(&self) -> impl Iterator<Item = (String, Address)> {
         let all = EthPrecompiles::new(self.revision.spec).precompiles.inner();
         all.iter().map(|(address, it)| (it.id().name().to_owned(), *address))
     }
 
-    /// Whether the group has a built-in contract at an address, which is then warm.
+    /// Returns whether `address` is a system contract or an Ethereum precompile. Such addresses are always warm
+    /// (EIP-2929).
     pub(crate) fn is_precompile(&self, address: &Address) -> bool {
         crate::system::is_contract(self.version, self.options, address)
             || EthPrecompiles::new(self.revision.spec).contains(address)

@@ -1,8 +1,9 @@
-//! The randomids that are used: in FISCO's format they stand where Ethereum's has account nonces (ADR 0025).
+//! Replay protection for FISCO transactions, which have a random number (`randomid`) and an expiry height
+//! (`blockLimit`) instead of an account nonce (ADR 0025).
 //!
-//! A transaction may be in a block whose height is neither above its `blockLimit` nor more than [`BLOCK_LIMIT_BLOCKS`] − 1 below it, and in
-//! no block after one of the last [`BLOCK_LIMIT_BLOCKS`] that holds the same randomid of the same account. Two blocks that could hold the
-//! same transaction are less than [`BLOCK_LIMIT_BLOCKS`] apart, so none is ever in two.
+//! A transaction is valid only in the [`BLOCK_LIMIT_BLOCKS`] blocks that end at its `blockLimit`, and only if its
+//! sender has not used the same randomid in the last [`BLOCK_LIMIT_BLOCKS`] blocks. Together, these rules keep it from
+//! being included twice.
 
 use std::collections::{HashSet, VecDeque};
 use std::ops::RangeInclusive;
@@ -11,13 +12,15 @@ use althing_types::{Address, BLOCK_LIMIT_BLOCKS, FiscoTransaction, HashFn, U256}
 
 use crate::InvalidReason;
 
-/// A hash of account and randomid, truncated to 16 bytes because a busy group stores a million of them. An attacker who finds a collision
-/// can block only their own transactions.
+/// The replay protection id of a FISCO transaction: a hash of its sender and its `randomid`.
+///
+/// It is truncated to 16 bytes because a busy group stores a million of them. An attacker who finds a collision can
+/// block only their own transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct RandomId([u8; 16]);
 
 impl RandomId {
-    /// Of this account.
+    /// Computes the id of the transaction from `sender` whose `randomid` is `number`.
     pub fn new(sender: &Address, number: &U256, hash: HashFn) -> Self {
         let mut bytes = [0; 52];
         let (account, id) = bytes.split_at_mut(20);
@@ -30,17 +33,17 @@ impl RandomId {
     }
 }
 
-/// The randomids of the last [`BLOCK_LIMIT_BLOCKS`] blocks.
+/// The replay protection ids of the FISCO transactions in the last [`BLOCK_LIMIT_BLOCKS`] blocks.
 #[derive(Debug, Default)]
 pub struct RandomIds {
-    /// The newest block that is in here.
+    /// The height of the newest block that has been added.
     head: u64,
     used: HashSet<RandomId>,
     blocks: VecDeque<Box<[RandomId]>>,
 }
 
 impl RandomIds {
-    /// An empty set whose newest block is `head`.
+    /// Creates an empty set, to which block `head + 1` is to be added next.
     pub fn after(head: u64) -> Self {
         Self {
             head,
@@ -48,17 +51,17 @@ impl RandomIds {
         }
     }
 
-    /// The heights of the blocks whose randomids matter after this block.
+    /// Returns the heights of the blocks whose ids are needed to detect replays in the block after `head`.
     pub fn remembered(head: u64) -> RangeInclusive<u64> {
         head.saturating_sub(BLOCK_LIMIT_BLOCKS - 1).max(1)..=head
     }
 
-    /// The newest block.
+    /// Returns the height of the newest block that has been added.
     pub const fn head(&self) -> u64 {
         self.head
     }
 
-    /// Follows the next block, which holds these; the oldest block is forgotten.
+    /// Adds the ids of the next block, and forgets those of the oldest block if it is no longer needed.
     pub fn follow(&mut self, block: impl IntoIterator<Item = RandomId>) {
         let block: Box<[RandomId]> = block.into_iter().collect();
         self.head += 1;
@@ -71,18 +74,18 @@ impl RandomIds {
         self.blocks.push_back(block);
     }
 
-    /// Whether one of the last blocks holds it.
+    /// Returns whether a transaction with this id is in one of the recent blocks.
     pub fn contains(&self, id: &RandomId) -> bool {
         self.used.contains(id)
     }
 }
 
-/// The block limits that a block of this height takes.
+/// Returns the values of `blockLimit` (a FISCO transaction's expiry height) that are valid in the block at `height`.
 pub const fn block_limits(height: u64) -> RangeInclusive<u64> {
     height..=height.saturating_add(BLOCK_LIMIT_BLOCKS - 1)
 }
 
-/// Whether a block of this height takes the transaction's limit.
+/// Fails if the transaction's `blockLimit` has expired at `height`, or is too far in the future.
 pub fn check_block_limit(transaction: &FiscoTransaction, height: u64) -> Result<(), InvalidReason> {
     let found = transaction.request.block_limit;
     let accepted = block_limits(height);

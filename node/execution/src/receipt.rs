@@ -10,52 +10,53 @@ use revm::context::result::{ExecutionResult, HaltReason, Output};
 use crate::prices::OUTPUT_BYTE_WORK;
 use crate::work::Excess;
 
-/// FISCO's transaction status numbers, as far as a receipt of this ledger can hold them.
+/// The FISCO transaction status codes that can occur in a receipt.
 pub mod status {
-    /// It succeeded.
+    /// The transaction succeeded.
     pub const OK: u32 = 0;
-    /// It failed for a reason without a number of its own.
+    /// The transaction failed for a reason that has no specific code.
     pub const UNKNOWN: u32 = 1;
-    /// It sent more than it had.
+    /// The balance was too low for the value to be transferred.
     pub const NOT_ENOUGH_CASH: u32 = 7;
-    /// It met a byte that is no instruction.
+    /// The code contained an invalid instruction.
     pub const BAD_INSTRUCTION: u32 = 10;
-    /// It jumped to where no jump may go.
+    /// The code jumped to an invalid destination.
     pub const BAD_JUMP_DESTINATION: u32 = 11;
-    /// Its gas ran out, or it met a limit that its output names; also code too long to be stored, as FISCO counts it.
+    /// The transaction ran out of gas, or exceeded a limit that its output names. As in FISCO, this also covers code
+    /// that is too large to deploy.
     pub const OUT_OF_GAS: u32 = 12;
-    /// It pushed too much.
+    /// The EVM stack overflowed.
     pub const OUT_OF_STACK: u32 = 13;
-    /// It popped too much.
+    /// An instruction needed more items than the EVM stack held.
     pub const STACK_UNDERFLOW: u32 = 14;
     /// A precompiled contract refused its input.
     pub const PRECOMPILED_ERROR: u32 = 21;
-    /// It reverted.
+    /// The transaction reverted.
     pub const REVERT: u32 = 22;
-    /// The address of the contract to create is taken.
+    /// The address of the contract to create is already in use.
     pub const ADDRESS_ALREADY_USED: u32 = 24;
-    /// Its account may not deploy contracts, or not write to that one.
+    /// The account lacks the permission to send, to deploy, or to write to the contract.
     pub const PERMISSION_DENIED: u32 = 25;
-    /// It is in FISCO's format, and has input for an address without code.
+    /// A FISCO-format transaction sent input to an address without code.
     pub const CALL_ADDRESS_ERROR: u32 = 26;
-    /// The contract that it calls is frozen.
+    /// The called contract is frozen.
     pub const CONTRACT_FROZEN: u32 = 30;
-    /// Its account is frozen.
+    /// The sender, or a delegating account that the transaction uses, is frozen.
     pub const ACCOUNT_FROZEN: u32 = 31;
 }
 
-/// How a transaction ended.
+/// The EVM's result for one transaction, with the work and memory that it used.
 pub(crate) struct TransactionResult {
     pub(crate) result: ExecutionResult,
-    /// FISCO's status number, where it reverted.
+    /// The FISCO status code to report if the result is a revert.
     pub(crate) revert_status: u32,
     pub(crate) work: u64,
     pub(crate) memory_bytes: usize,
-    /// The limit that ended it. The result then is a halt that used all gas.
+    /// The resource limit that the transaction exceeded, if any. The result is then a halt that used all gas.
     pub(crate) excess: Option<Excess>,
 }
 
-/// The status number of an exceptional halt.
+/// Returns the FISCO status code for an exceptional halt of the EVM.
 pub(crate) const fn halt_status(reason: &HaltReason) -> u32 {
     match reason {
         HaltReason::OutOfGas(_)
@@ -79,7 +80,7 @@ pub(crate) const fn halt_status(reason: &HaltReason) -> u32 {
     }
 }
 
-/// Hashes that blooms were made of: the same few addresses and topics recur through a block.
+/// A cache of the hashes of log addresses and topics for Bloom filters. The same few values recur throughout a block.
 #[derive(Default)]
 pub(crate) struct BloomHashes {
     addresses: AddressMap<B256>,
@@ -87,10 +88,10 @@ pub(crate) struct BloomHashes {
 }
 
 impl BloomHashes {
-    /// More of either kind are not kept: a block may hold very many different topics.
+    /// The maximum number of cached addresses, and of cached topics. A block may contain very many distinct topics.
     const KEPT_MAX: usize = 4096;
 
-    /// The bloom of events (Yellow Paper 4.3.1): their addresses and topics.
+    /// Computes the Bloom filter of the addresses and topics of `logs` (Yellow Paper 4.3.1).
     fn bloom(&mut self, logs: &[Log]) -> Bloom {
         let mut bloom = Bloom::ZERO;
         for log in logs {
@@ -114,9 +115,9 @@ fn cached_hash<K: AsRef<[u8]> + Eq + Hash, S: BuildHasher>(known: &mut HashMap<K
     hash
 }
 
-/// The receipt of a transaction that ran after `gas_before` was used in its block.
+/// Builds a transaction's receipt. `gas_before` is the gas used by the earlier transactions of its block.
 ///
-/// A creation's output is empty: the code is in the state under the contract's address.
+/// A successful creation has an empty output, because its code is stored in the state.
 pub(crate) fn receipt(
     transaction_type: u8,
     TransactionResult {

@@ -1,4 +1,4 @@
-//! Traces of a committed block: its transactions run again as they did, with a recorder beside them.
+//! Traces the transactions of a committed block by executing them again with a recorder attached.
 
 use std::sync::atomic::AtomicBool;
 
@@ -8,8 +8,12 @@ use althing_types::{RecoveredTransaction, StateReader};
 use crate::recorder::{Recorder, Room, TraceTooLong, Tracer};
 use crate::{BlockBuilder, BlockContext, ExecutionError, Limit, PushOutcome, RandomIds, Rules};
 
-/// Runs `transactions`, the beginning of a block, over its parent's state, and traces those from index `first` on. The traces
-/// together may take about `bytes_max`, in memory or as JSON.
+/// Re-executes `transactions`, a prefix of a block, on the parent's `state`, and traces those from index `first` on.
+///
+/// # Errors
+///
+/// The inner error means that the traces exceed about `bytes_max`, in memory or as JSON. The outer error means that
+/// execution failed or was cancelled.
 pub fn trace_block(
     rules: &Rules,
     state: &dyn StateReader,
@@ -31,7 +35,8 @@ pub fn trace_block(
         let outcome = builder.try_push(transaction)?;
         let machine = builder.machine();
         let finished = match (machine.inspector.take(), outcome) {
-            // First, because a transaction that its recorder ended counts with all its work, and may not fit any more.
+            // Check this first: a transaction that the recorder aborted is charged its whole work limit, and may no
+            // longer fit into the block.
             (Some(recorder), _) if recorder.is_full() => Ok(Err(TraceTooLong)),
             (Some(recorder), PushOutcome::Included { gas_used }) => recorder.finish(&machine.ctx, state, gas_used),
             (None, PushOutcome::Included { .. }) => continue,

@@ -5,11 +5,11 @@ use althing_types::U256;
 
 use crate::system::canonical;
 
-/// The text of a revert, none where the data is neither `Error(string)` nor `Panic(uint256)` in the contract ABI, with the selector
-/// that Keccak-256 or SM3 gives.
+/// Returns the message in revert data, or `None` unless the data is an `Error(string)` or a `Panic(uint256)`. Both
+/// Keccak-256 and SM3 selectors are accepted.
 ///
-/// Panic codes are Solidity's (documentation, "Panic via assert and Error via require"). Text that is not UTF-8 is
-/// shown with replacement characters.
+/// Panic codes are Solidity's (documentation, "Panic via assert and Error via require"). Invalid UTF-8 is shown with
+/// replacement characters.
 pub fn decode_revert_reason(data: &[u8]) -> Option<String> {
     let data = canonical(data);
     let (selector, arguments) = data.split_first_chunk::<4>()?;
@@ -20,7 +20,7 @@ pub fn decode_revert_reason(data: &[u8]) -> Option<String> {
     }
 }
 
-/// Reads the only argument, a dynamic string: offset, length, bytes.
+/// Decodes ABI arguments that consist of a single string. Returns `None` if they are malformed.
 fn text(arguments: &[u8]) -> Option<String> {
     let offset = word(arguments, 0)?;
     let length = word(arguments, offset)?;
@@ -29,7 +29,7 @@ fn text(arguments: &[u8]) -> Option<String> {
     Some(String::from_utf8_lossy(bytes).into_owned())
 }
 
-/// A 32-byte word as an index; none when it is out of reach anyway.
+/// Reads the 32-byte word at offset `at` as a `usize`. Returns `None` if it is out of bounds or too large.
 fn word(arguments: &[u8], at: usize) -> Option<usize> {
     let bytes = arguments.get(at..at.checked_add(32)?)?;
     usize::try_from(U256::from_be_slice(bytes)).ok()

@@ -1,5 +1,7 @@
-//! Permission checks on every transaction, call, creation and storage write. The contracts in `system/` own the lists. Checks change no
-//! state, and read only a word or two per block when no rules exist.
+//! Permission checks on every transaction, call, creation and storage write.
+//!
+//! The system contracts in `system/` maintain the lists that are checked here. Checks change no state, and read only
+//! one or two storage slots per block if nothing is restricted.
 
 use althing_types::permissions::Permission;
 use althing_types::{Address, Bytes, RecoveredTransaction, StateError, StateReader, U256};
@@ -24,7 +26,7 @@ pub(crate) fn check_frame(
         return Ok(host.chain.denied);
     }
     let account = host.tx.caller();
-    // Liveness proofs and recoveries are authorised by the signatures inside them, not by the sender.
+    // Liveness attestations and recoveries are authorised by the signatures inside them, not by the sender.
     let checks_sender = frame.depth == 0 && !system::is_authorised_by_content(&host.tx);
     if checks_sender && system::is_account_frozen(host, account)? {
         return Ok(Some(DenialReason::Account(account)));
@@ -45,7 +47,7 @@ pub(crate) fn check_frame(
                 return Ok(Some(DenialReason::NoContract(contract)));
             }
             let has_code = !inputs.known_bytecode.1.is_empty() && !host.chain.system_addresses.contains(&contract);
-            // revm names the account here, and has the code of its delegate.
+            // For a delegated account, revm gives the account's address but the delegate's code.
             if has_code && let Some(delegate) = delegate_of(host, &contract) {
                 host.chain.meter.count(prices::DELEGATED_CALL_WORK);
                 if system::is_account_frozen(host, contract)? {
@@ -63,7 +65,8 @@ pub(crate) fn check_frame(
             let is_frozen = has_code && system::is_contract_frozen(host, contract)?;
             Ok(is_frozen.then_some(DenialReason::Contract(contract)))
         }
-        // The creation that runs this code was permitted, and its creator has chosen the code. Code that it calls gains nothing.
+        // A constructor may create contracts, because a permitted deployer chose its code. Contracts that it calls do
+        // not inherit this.
         FrameInput::Create(_) if in_constructor => Ok(None),
         FrameInput::Create(inputs) => {
             let height = host.block.number().saturating_to();
@@ -79,7 +82,8 @@ pub(crate) fn check_frame(
     }
 }
 
-/// The delegate of an account whose code is loaded, as that of a frame's callee is.
+/// Returns the contract to which `account` delegates (EIP-7702), if any. The account's code must already be loaded, as
+/// a callee's is.
 fn delegate_of(host: &Host<'_>, account: &Address) -> Option<Address> {
     let account = host.journaled_state.inner.state.get(account)?;
     account.info.code.as_ref()?.eip7702_address()
@@ -96,8 +100,9 @@ pub(crate) fn check_write(host: &mut Host<'_>, contract: Address) -> Result<Opti
     Ok((!may).then_some(DenialReason::Write { account, contract }))
 }
 
-/// Notes the end of a frame. If failures lead from a refusal up to the transaction's revert, its output names the refusal: factories
-/// and wallets replace the data of a failed call with their own.
+/// Tracks a permission denial as a call frame ends. If the denial leads to the revert of the whole transaction, its
+/// message is added to the output, because factories and wallets replace the revert data of a failed call with their
+/// own.
 pub(crate) fn follow_refusal(host: &mut Host<'_>, depth: usize, result: &mut InterpreterResult) {
     let Some((reason, _)) = host.chain.refused.filter(|(_, reached)| *reached > depth) else {
         return;
@@ -108,7 +113,8 @@ pub(crate) fn follow_refusal(host: &mut Host<'_>, depth: usize, result: &mut Int
     }
 }
 
-/// The permission send of one state, for checks before execution. A block may see another.
+/// Checks the permission `send` against a given state, before execution. The permission may change before a transaction
+/// reaches a block.
 #[derive(Clone, Copy)]
 pub struct SendPermission<'a> {
     state: &'a dyn StateReader,
@@ -122,14 +128,16 @@ impl std::fmt::Debug for SendPermission<'_> {
 }
 
 impl<'a> SendPermission<'a> {
-    /// Reads one word.
+    /// Loads the permission `send` from `state` by reading one storage slot. Fails if the state is unreadable.
     pub fn of(state: &'a dyn StateReader) -> Result<Self, StateError> {
         let mask = system::send_mask_in(state)?;
         Ok(Self { state, mask })
     }
 
-    /// Returns the reason for a pool to refuse a transaction, if any. Proofs of life pass from any account, but only `from_node`:
-    /// a client could fill blocks with false ones.
+    /// Returns the reason for a pool to reject a transaction whose sender may not send, if any.
+    ///
+    /// Liveness attestations and the other transactions that nodes make are accepted from any account, but only if
+    /// `from_node` is true. Otherwise a client could fill blocks with false ones.
     pub fn check(
         &self,
         recovered: &RecoveredTransaction,
@@ -156,7 +164,8 @@ impl<'a> SendPermission<'a> {
     }
 }
 
-/// The end of a call or a creation that never began: it reverts, so its gas goes back.
+/// Returns the result of a call or creation that was denied before it started: a revert with `output` that uses none of
+/// the frame's gas.
 pub(crate) fn refusal_result(frame: FrameInit, output: Bytes) -> FrameResult {
     let result = |gas| InterpreterResult::new(InstructionResult::Revert, output, Gas::new(gas));
     match frame.frame_input {

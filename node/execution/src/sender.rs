@@ -1,4 +1,5 @@
-//! Sender recovery. It costs twelve times the EVM execution of a token transfer, so it runs once per node, off the consensus path.
+//! Recovers a transaction's sender from its signature. This costs twelve times as much as executing a token transfer,
+//! so each node does it once, outside the consensus path.
 
 use std::sync::Arc;
 
@@ -7,13 +8,13 @@ use althing_crypto::{AccountSignature, SignatureError, Signer, Suite};
 use althing_types::transaction::Envelope;
 use althing_types::{FiscoSignature, RecoveredTransaction, Transaction};
 
-/// Why a transaction has no sender here.
+/// The reason why a transaction's sender could not be recovered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SenderError {
     /// The signature does not recover to an account, or its s is in the upper half (EIP-2).
     #[error("invalid sender: {0}")]
     Signature(#[from] SignatureError),
-    /// Signed for another chain.
+    /// The transaction was signed for another chain.
     #[error("invalid chain id for signer: have {found} want {expected}")]
     ChainId {
         /// The chain id that was signed.
@@ -23,11 +24,15 @@ pub enum SenderError {
     },
 }
 
-/// Recovers the sender of one transaction, after its chain id (EIP-155) was found to be this group's. A FISCO transaction's chain and group
-/// are asked where a block or a pool takes it.
+/// Recovers the sender of a transaction from its signature.
 ///
-/// A legacy transaction without a chain id is valid in a block: keyless deployments need it and its signer allows
-/// "any chain". A pool that takes transactions from outside refuses it unless told otherwise: [`is_replay_protected`].
+/// A legacy transaction without a chain id is valid in a block, because keyless deployments need it. A pool rejects it
+/// from clients by default; see [`is_replay_protected`]. A FISCO transaction's chain and group are checked later, when
+/// a pool or a block accepts it.
+///
+/// # Errors
+///
+/// Fails if the signature is invalid, or an Ethereum transaction has another chain id (EIP-155).
 pub fn recover(
     suite: &dyn Suite,
     evm_chain_id: u64,
@@ -60,7 +65,7 @@ pub fn recover(
     Ok(RecoveredTransaction { transaction, sender })
 }
 
-/// An account's signature as the last three items of a FISCO transaction.
+/// Converts an account signature into the three signature fields of a FISCO transaction.
 pub fn fisco_signature(signature: &AccountSignature) -> FiscoSignature {
     let AccountSignature { r, s, signer } = *signature;
     match signer {
@@ -69,7 +74,7 @@ pub fn fisco_signature(signature: &AccountSignature) -> FiscoSignature {
     }
 }
 
-/// The last three items of a FISCO transaction as a suite takes them.
+/// Converts the signature fields of a FISCO transaction into the form that `Suite` verifies.
 fn of_fisco(signature: &FiscoSignature) -> AccountSignature {
     let signer = match signature.public_key() {
         Some(key) => Signer::PublicKey(key),
@@ -82,8 +87,8 @@ fn of_fisco(signature: &FiscoSignature) -> AccountSignature {
     }
 }
 
-/// Whether a transaction and its authorisations were signed for one chain only. One that was not can be replayed in every group where its
-/// signer has the same nonce.
+/// Returns whether a transaction and all its authorisations are bound to one chain. Otherwise they can be replayed in
+/// any group where the signer has the same nonce.
 pub fn is_replay_protected(transaction: &Transaction) -> bool {
     let mut authorizations = transaction.authorizations().iter();
     match transaction.envelope() {

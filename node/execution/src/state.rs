@@ -1,4 +1,5 @@
-//! The state under one block: read once from the parent, remembered, and in the end compared with what the EVM left.
+//! Gives the EVM access to the parent block's state. Every value read is remembered, so that the block's net changes
+//! can be computed at the end.
 
 use alloy_primitives::map::{AddressMap, HashMap};
 use althing_types::state::EMPTY_CODE_HASH;
@@ -20,9 +21,9 @@ impl DBErrorMarker for ReadError {}
 /// How to treat a missing ancestor hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum AncestorPolicy {
-    /// A fault of this node: with it the block would execute to something else here than elsewhere.
+    /// A missing block hash is an error, because any substitute would make this node's result differ from the others'.
     MustExist,
-    /// Zero: a call may pretend to be in a block far away.
+    /// A missing block hash reads as zero. Calls use this, because they can override the block number.
     MayBeMissing,
 }
 
@@ -33,13 +34,15 @@ pub(crate) struct StateCache<'a> {
     ancestors: AncestorPolicy,
     pub(crate) accounts: AddressMap<Option<Account>>,
     pub(crate) slots: HashMap<(Address, U256), U256>,
-    /// Each with `code_bytes` after it was loaded.
+    /// The loaded code by hash, each with the value of `code_bytes` just after it was loaded, so that loads can be
+    /// undone.
     code: HashMap<B256, (Bytecode, u64)>,
-    /// The byte values that this block has written, by hash, also those that were reverted or replaced. Only words say which of them count.
+    /// The byte strings, such as table rows, that this block has written, by hash. It includes reverted and replaced
+    /// ones; only those that a slot finally refers to are stored.
     pub(crate) values: HashMap<B256, Bytes>,
-    /// `BLOCKHASH` costs 20 gas, less than a read of the ledger. It reaches 256 blocks.
+    /// A cache of up to 256 ancestor hashes, because the 20 gas of `BLOCKHASH` do not pay for a database read.
     block_hashes: HashMap<u64, B256>,
-    /// Bytes of all code that was loaded.
+    /// The total size of the contract code loaded so far, in bytes.
     pub(crate) code_bytes: u64,
 }
 
@@ -57,8 +60,8 @@ impl<'a> StateCache<'a> {
         }
     }
 
-    /// The net changes that lead from the parent's state to this one (spec/ledger.md 2: a key written back to its old value is
-    /// no change). Code is listed whenever an account received it; two accounts with equal code share one entry.
+    /// Returns the net changes from the parent's state to `state`, omitting values that end up unchanged
+    /// (spec/ledger.md 2). Code is listed once per hash, whenever an account has received it.
     pub(crate) fn changes(&self, state: EvmState) -> ChangeSet {
         let mut changes = ChangeSet::default();
         let mut storage = Vec::with_capacity(self.slots.len());
@@ -67,7 +70,7 @@ impl<'a> StateCache<'a> {
                 continue;
             }
             let old = self.accounts.get(&address).copied().flatten();
-            // An empty account does not exist (EIP-161); one destroyed by the last transaction that touched it neither.
+            // An account is deleted if it is empty (EIP-161), or was destroyed by the last transaction that touched it.
             let gone = account.is_empty() || account.is_selfdestructed_locally();
             let new = (!gone).then_some(Account {
                 nonce: account.info.nonce,
@@ -124,7 +127,8 @@ impl<'a> StateCache<'a> {
 }
 
 impl StateCache<'_> {
-    /// Forgets the code that was loaded after the first `bytes`, here and in the journal's accounts.
+    /// Undoes all loading of code since `code_bytes` had the value `bytes`, both in this cache and in the journal's
+    /// accounts.
     pub(crate) fn unload_code(&mut self, bytes: u64, journal: &mut EvmState) {
         if self.code_bytes == bytes {
             return;
@@ -144,7 +148,7 @@ impl StateCache<'_> {
         self.code.contains_key(hash)
     }
 
-    /// Counts code of the parent's state as loaded, unless it is.
+    /// Caches code from the parent's state and adds its size to `code_bytes`, unless it is already loaded.
     pub(crate) fn add_code(&mut self, hash: B256, code: Bytecode) {
         self.code.entry(hash).or_insert_with(|| {
             self.code_bytes += code.original_byte_slice().len() as u64;
@@ -152,7 +156,7 @@ impl StateCache<'_> {
         });
     }
 
-    /// A word as the parent's state has it, read once.
+    /// Returns the value of a storage slot in the parent block's state, and caches it.
     pub(crate) fn parent_storage(&mut self, address: Address, slot: U256) -> Result<U256, StateError> {
         if let Some(word) = self.slots.get(&(address, slot)) {
             return Ok(*word);
@@ -162,20 +166,22 @@ impl StateCache<'_> {
         Ok(word)
     }
 
-    /// A byte value by its hash. It is paid for by its length, and so is no loaded code.
+    /// Returns the byte string, such as a table row, with this hash. Reading it is charged per byte, so it does not
+    /// count towards the limit on loaded code.
     pub(crate) fn value(&self, hash: &B256) -> Result<Bytes, StateError> {
         self.values
             .get(hash)
             .map_or_else(|| self.reader.code(hash), |value| Ok(value.clone()))
     }
 
-    /// Hash and time, in milliseconds since 1970, of an older block; none when there is no such one.
+    /// Returns the hash and the time (in milliseconds since 1970) of an earlier block, or `None` if there is no such
+    /// block.
     pub(crate) fn ancestor(&self, height: u64) -> Result<Option<(B256, u64)>, StateError> {
         Ok(self.reader.block_hash(height)?.zip(self.reader.block_ms(height)?))
     }
 }
 
-/// An account whose code is not loaded.
+/// Converts an account to revm's representation, without loading its code.
 pub(crate) const fn info_of(account: Account) -> AccountInfo {
     AccountInfo {
         balance: account.balance,

@@ -1,4 +1,5 @@
-//! The stubs of the system contracts that a vote on the protocol version has added to a group.
+//! Installs placeholder code (*stubs*) at the addresses of system contracts that a protocol upgrade adds. Solidity
+//! refuses to call an address that has no code.
 
 use std::collections::BTreeMap;
 
@@ -9,13 +10,16 @@ use crate::evm_hash::code_hash;
 use crate::genesis::STUB;
 use crate::system::later_addresses;
 
-/// A parent's state as a block under some rules begins with it. It differs only for the first block of a version that adds contracts.
+/// A view of the parent's state in which every system contract has its placeholder code. It differs from that state
+/// only in the first block of a protocol version that adds contracts.
 pub struct Stubbed<'a> {
     parent: &'a dyn StateReader,
     stubs: BTreeMap<Address, Account>,
 }
 
 impl<'a> Stubbed<'a> {
+    /// Wraps `parent`, adding placeholder code for the system contracts of `rules` that lack it. Fails if the state is
+    /// unreadable.
     pub fn new(rules: &Rules, parent: &'a dyn StateReader) -> Result<Self, StateError> {
         let mut stubs = BTreeMap::new();
         for address in later_addresses(rules.version(), rules.options()) {
@@ -25,7 +29,7 @@ impl<'a> Stubbed<'a> {
             if found.is_none_or(|account| account.code_hash != code_hash) {
                 let stub = Account {
                     nonce: 1,
-                    // Anybody could have paid to the address.
+                    // Keep any value that was sent to the address earlier.
                     balance: found.map_or(U256::ZERO, |account| account.balance),
                     code_hash,
                 };
@@ -35,7 +39,7 @@ impl<'a> Stubbed<'a> {
         Ok(Self { parent, stubs })
     }
 
-    /// Completes the changes of a block that was executed over this state.
+    /// Adds the accounts of the new system contracts to the `changes` of a block that was executed on this view.
     pub fn add_to(&self, changes: &mut ChangeSet) {
         for (address, stub) in &self.stubs {
             changes.accounts.entry(*address).or_insert(Some(*stub));

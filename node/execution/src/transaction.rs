@@ -1,4 +1,5 @@
-//! A transaction as the EVM takes it, and why a block may not hold it.
+//! Converts signed transactions into the EVM's input, checks their validity, and defines the reasons for rejecting
+//! them.
 
 use alloy_consensus::{Transaction as _, Typed2718};
 use althing_types::transaction::Envelope;
@@ -12,116 +13,119 @@ use revm::interpreter::InitialAndFloorGas;
 use crate::prices::{AUTHORIZATION_WORK, GAS_MAX};
 use crate::{BlockLimits, ChainIds, Rules};
 
-/// Why a transaction may not be in a block. The texts begin with the words go-ethereum uses, because tools match them.
+/// The reason why a transaction is invalid. The messages begin with go-ethereum's wording, because client tools match
+/// on it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidReason {
-    /// Already used; for a pool, already known.
+    /// The sender has already used this nonce.
     #[error("nonce too low: next nonce {account}, tx nonce {transaction}")]
     NonceTooLow {
         /// The nonce of the transaction.
         transaction: u64,
-        /// The next nonce of its sender.
+        /// The nonce that the sender must use next.
         account: u64,
     },
-    /// One before it is missing.
+    /// The nonce is ahead of the sender's next nonce, so an earlier transaction is missing.
     #[error("nonce too high: next nonce {account}, tx nonce {transaction}")]
     NonceTooHigh {
         /// The nonce of the transaction.
         transaction: u64,
-        /// The next nonce of its sender.
+        /// The nonce that the sender must use next.
         account: u64,
     },
-    /// The last nonce there is (EIP-2681).
+    /// The nonce has the maximum value and cannot be incremented (EIP-2681).
     #[error("nonce has max value")]
     NonceExhausted,
-    /// Signed for another chain.
+    /// The transaction was signed for another chain.
     #[error("invalid chain id for signer: have {found} want {expected}")]
     ChainId {
         /// The chain id that was signed.
         found: u64,
-        /// This chain's: in Ethereum's formats the group's EVM chain id.
+        /// The required chain id: the group's EVM chain id for an Ethereum transaction, or the consortium's for a FISCO
+        /// transaction.
         expected: u64,
     },
-    /// Signed for another group (FISCO's format).
+    /// The FISCO transaction was signed for another group.
     #[error("invalid group id for signer: have {found} want {expected}")]
     GroupId {
-        /// The group that was signed.
+        /// The group id in the transaction.
         found: u64,
-        /// This group.
+        /// The id of this group.
         expected: u64,
     },
-    /// No block may hold it any more, or none yet (FISCO's format).
+    /// The FISCO transaction's `blockLimit` has expired, or is too far in the future.
     #[error("block limit out of range: have {found}, {first} to {last} are accepted now")]
     BlockLimit {
-        /// The transaction's.
+        /// The transaction's `blockLimit`, the last height at which it may be included.
         found: u64,
-        /// The lowest accepted.
+        /// The lowest `blockLimit` that is currently accepted.
         first: u64,
-        /// The highest accepted.
+        /// The highest `blockLimit` that is currently accepted.
         last: u64,
     },
-    /// Its sender used its randomid (FISCO's format).
+    /// The sender has recently used this `randomid`, the replay protection nonce of a FISCO transaction.
     #[error("randomid already used: the account has a transaction with randomid {0} in this block or the last 1000")]
     RandomIdUsed(U256),
-    /// It may be given less gas than that.
+    /// The transaction's gas limit exceeds the maximum.
     #[error("exceeds block gas limit: gas {found}, accepted {accepted}")]
     GasLimit {
-        /// The gas it asks for.
+        /// The transaction's gas limit.
         found: u64,
-        /// The gas of a block.
+        /// The highest gas limit that a transaction may have.
         accepted: u64,
     },
-    /// Not even its bytes can be paid for with its gas.
+    /// The transaction's gas limit does not cover its intrinsic gas.
     #[error("intrinsic gas too low: have {found}, want {needed}")]
     IntrinsicGas {
-        /// The gas it asks for.
+        /// The transaction's gas limit.
         found: u64,
-        /// The gas it costs before it does anything.
+        /// The intrinsic gas, which the transaction costs before any code runs.
         needed: u64,
     },
-    /// Its bytes and lists alone are more work than a transaction may do.
+    /// The transaction's data, access list and authorisations alone exceed the work limit of a transaction.
     #[error(
         "work limit exceeded: its bytes, access list and authorisations need {needed} units of work, and no transaction of this group may do \
          more than {accepted}; divide it, or have the committee vote for a longer consensus_timeout"
     )]
     IntrinsicWork { needed: u64, accepted: u64 },
-    /// It sends more than its sender has. Fees are no part of this.
+    /// The sender's balance is less than the value to transfer. There are no fees to cover.
     #[error("insufficient funds for gas * price + value: balance {balance}, tx cost {value}")]
     InsufficientFunds {
         /// The sender's balance.
         balance: U256,
-        /// The value it sends.
+        /// The value that the transaction transfers.
         value: U256,
     },
-    /// Its initialisation code is too long (EIP-3860 with this ledger's limit).
+    /// The initialisation code of a new contract is too long (EIP-3860, with this ledger's limit).
     #[error("max initcode size exceeded: code size {found} limit {accepted}")]
     InitCode {
-        /// Its length.
+        /// The size of the initialisation code in bytes.
         found: usize,
-        /// The longest accepted.
+        /// The maximum size of initialisation code in bytes.
         accepted: usize,
     },
-    /// Longer than a whole block may be.
+    /// The transaction is larger than the size limit of a whole block.
     #[error("oversized data: transaction size {found}, limit {accepted}")]
     Bytes {
-        /// Its length.
+        /// The size of the encoded transaction in bytes.
         found: u64,
-        /// The bytes of a block.
+        /// The maximum total size of a block's transactions in bytes.
         accepted: u64,
     },
-    /// Contracts sign nothing (EIP-3607).
+    /// The sender is a contract, which cannot originate transactions (EIP-3607).
     #[error("sender not an eoa: {sender} holds code")]
     SenderHasCode { sender: Address },
-    /// Its sender lacks the permission send. Only a pool refuses it for that; in a block it fails.
+    /// The sender lacks the permission `send`. Only a pool rejects a transaction for this; in a block, it is included
+    /// and fails.
     #[error("{0}")]
     NotPermitted(String),
-    /// Anything else the EVM refuses.
+    /// The EVM rejected the transaction for another reason, given as its message.
     #[error("{0}")]
     Other(String),
 }
 
-/// The EVM's view of a signed transaction. The gas price is always 0 (spec/ledger.md 5). A gas limit that is within the block's is capped at
-/// [`GAS_MAX`].
+/// Converts a signed transaction into revm's input, with a gas price of 0 (spec/ledger.md 5). A valid gas limit is
+/// capped at [`GAS_MAX`]; one above the block's is kept, so that the EVM rejects it.
 pub(crate) fn environment(recovered: &RecoveredTransaction, limits: &BlockLimits) -> TxEnv {
     let asked = of_envelope(&recovered.transaction, recovered.sender, limits.gas);
     let gas_limit = if asked.gas_limit > limits.gas {
@@ -155,7 +159,8 @@ pub(crate) fn of_envelope(transaction: &Transaction, sender: Address, gas: u64) 
     }
 }
 
-/// It says neither how much gas it may use nor its account's nonce, which [`Purpose::WithoutNonce`](crate::evm::Purpose) does not read.
+/// Converts a FISCO transaction into revm's input, with the given `gas_limit`. The format has no account nonce, so the
+/// nonce is 0, which [`Purpose::WithoutNonce`](crate::evm::Purpose) ignores.
 fn of_fisco(transaction: &FiscoTransaction, sender: Address, gas_limit: u64) -> TxEnv {
     TxEnv {
         caller: sender,
@@ -170,7 +175,7 @@ fn of_fisco(transaction: &FiscoTransaction, sender: Address, gas_limit: u64) -> 
     }
 }
 
-/// Whether a FISCO transaction was signed for this group.
+/// Fails unless a FISCO transaction was signed for this chain and group.
 pub(crate) fn check_group(ids: &ChainIds, transaction: &FiscoTransaction) -> Result<(), InvalidReason> {
     let request = &transaction.request;
     let expected = u64::from(ids.group.get());
@@ -184,8 +189,9 @@ pub(crate) fn check_group(ids: &ChainIds, transaction: &FiscoTransaction) -> Res
     }
 }
 
-/// The gas a transaction costs before it does anything: the base, its bytes, its lists, a creation (EIP-2028,
-/// EIP-2930, EIP-3860, EIP-7702), and at least EIP-7623's floor.
+/// Returns the gas that a transaction costs before any code runs: the base cost plus that of its data, access list,
+/// authorisations and contract creation (EIP-2028, EIP-2930, EIP-3860, EIP-7702). The result is at least EIP-7623's
+/// floor.
 pub fn intrinsic_gas(rules: &Rules, transaction: &Transaction) -> u64 {
     intrinsic_gas_of(rules, &of_envelope(transaction, Address::ZERO, u64::MAX))
 }
@@ -195,7 +201,8 @@ pub(crate) fn intrinsic_gas_of(rules: &Rules, transaction: &TxEnv) -> u64 {
     gas.initial_total_gas().max(gas.floor_gas())
 }
 
-/// The work of a transaction before it does anything.
+/// Returns the work that a transaction costs before any code runs: its intrinsic gas plus a surcharge per
+/// authorisation.
 pub(crate) fn intrinsic_work(gas: &InitialAndFloorGas, transaction: &TxEnv) -> u64 {
     gas.initial_total_gas() + AUTHORIZATION_WORK * transaction.authorization_list.len() as u64
 }
@@ -204,7 +211,12 @@ fn initial_gas(rules: &Rules, transaction: &TxEnv) -> InitialAndFloorGas {
     GasParams::new_spec(rules.spec()).initial_tx_gas_for_tx(transaction, None)
 }
 
-/// The checks that a pool can run without state. A transaction that fails them is invalid in every block of this group.
+/// Runs the validity checks that need no state, as a pool does.
+///
+/// # Errors
+///
+/// Fails if the transaction is for another chain or group, or violates a limit on its size, gas, work or nonce. It is
+/// then invalid in every block with these limits.
 pub fn check_stateless(
     rules: &Rules,
     limits: &BlockLimits,
@@ -260,7 +272,7 @@ pub fn check_stateless(
     Ok(())
 }
 
-/// The EVM's refusal in this ledger's words. `transaction` is the one refused.
+/// Converts revm's error for an invalid `transaction` into an `InvalidReason`.
 pub(crate) fn reason(
     error: InvalidTransaction,
     transaction: &TxEnv,

@@ -1,5 +1,5 @@
-//! Transfers of value as events, for a simulation with `traceTransfers`. They go into the journal like any event, so that they keep their
-//! order and are undone with their call frame.
+//! Records value transfers as synthetic ERC-20 logs, for a simulation with `traceTransfers`. They are journaled like
+//! real logs, so they keep their order and are undone with their call frame.
 
 use althing_types::{Address, Log, U256};
 use revm::bytecode::opcode::SELFDESTRUCT;
@@ -15,17 +15,18 @@ use revm::interpreter::{
 
 use crate::host::Host;
 
-/// The token that the events seem to come from (ERC-7528).
+/// The pseudo-address of the native currency (ERC-7528), which appears as the emitter of synthetic transfer logs.
 pub(crate) const EMITTER: Address = Address::repeat_byte(0xee);
 
-/// Makes a machine record transfers.
+/// Enables the recording of value transfers as logs on an EVM instance.
 pub(crate) fn trace<'a>(host: &mut Host<'a>, instructions: &mut EthInstructions<EthInterpreter, Host<'a>>) {
     host.chain.traces_transfers = true;
     let gas = instructions.gas_table()[usize::from(SELFDESTRUCT)];
     instructions.insert_instruction(SELFDESTRUCT, Instruction::new(self_destruct), gas);
 }
 
-/// The event for a frame that is about to begin.
+/// Returns the transfer log for a call or creation that is about to start, or `None` if it moves no value or transfers
+/// are not traced.
 pub(crate) fn of_frame(host: &Host<'_>, frame: &FrameInput) -> Option<Log> {
     if !host.chain.traces_transfers {
         return None;
@@ -40,7 +41,8 @@ pub(crate) fn of_frame(host: &Host<'_>, frame: &FrameInput) -> Option<Log> {
     }
 }
 
-/// Records that event once the frame has begun. A frame that has failed already has undone its part of the journal, and would not undo this.
+/// Adds a transfer log to the journal after its call frame has started. It is skipped if the frame has already failed,
+/// because nothing would undo it any more.
 pub(crate) fn record(host: &mut Host<'_>, event: Option<Log>, result: Option<&FrameResult>) {
     if let Some(event) = event
         && result.is_none_or(|result| result.interpreter_result().is_ok())
@@ -49,7 +51,8 @@ pub(crate) fn record(host: &mut Host<'_>, event: Option<Log>, result: Option<&Fr
     }
 }
 
-/// `SELFDESTRUCT` hands on the whole balance. If it fails, its frame undoes the event.
+/// Implements `SELFDESTRUCT`, and logs the transfer of the contract's whole balance. If the instruction fails, the log
+/// is undone with its frame.
 fn self_destruct<'a>(context: InstructionContext<'_, Host<'a>, EthInterpreter>) -> InstructionExecResult {
     let interpreter = context.interpreter;
     let host = context.host;
@@ -61,7 +64,8 @@ fn self_destruct<'a>(context: InstructionContext<'_, Host<'a>, EthInterpreter>) 
     ethereum::host::selfdestruct(InstructionContext { interpreter, host })
 }
 
-/// ERC-20's event, with the topic that a token of this group has.
+/// Builds an ERC-20 `Transfer` log, with the signature hashed by the group's hash function. Returns `None` if `value`
+/// is zero.
 fn event(host: &Host<'_>, from: Address, to: Address, value: U256) -> Option<Log> {
     (!value.is_zero()).then(|| {
         let name = (host.chain.hash)(b"Transfer(address,address,uint256)");

@@ -1,13 +1,16 @@
-//! Byte values in the state. A word holds the hash of a value, and the value is stored under that hash, as contract code is (ADR 0064).
+//! Byte strings of any length in the state, such as table rows. A storage slot holds the string's hash, and the string
+//! is stored under that hash, like contract code (ADR 0064).
 
 use althing_governance::fisco_abi::CRUD;
 use althing_types::Address;
 
-/// The accounts in which every word is the hash of a value. A copy of the state finds the live values through them.
+/// The system accounts in which every storage slot holds the hash of a byte string, such as a table row. Code that
+/// copies a state scans them to find the strings in use.
 pub const VALUE_ACCOUNTS: [Address; 1] = [CRUD];
 
-/// Gas and work of reading or writing a value, beside its word and its bytes: one more access to the ledger.
+/// The base cost, as both gas and work, of reading or writing a byte string. It covers one database access; the slot
+/// and the bytes are charged separately.
 pub(crate) const VALUE_GAS: u64 = 3_000;
 pub(crate) const READ_BYTE_GAS: u64 = 4;
-/// As for a byte of an event: it stays on the disk of every node.
+/// The gas per byte of a stored byte string. It matches the cost of log data, because both stay on every node's disk.
 pub(crate) const WRITTEN_BYTE_GAS: u64 = 32;

@@ -1,10 +1,11 @@
-//! The protocol versions that a program can execute. System contracts have their own list.
+//! The supported protocol versions and their EVM parameters. The system contracts of each version are listed in
+//! `system/contracts`.
 
 use revm::primitives::hardfork::SpecId;
 
 use crate::system::NEWEST_WITH_CONTRACT;
 
-/// The newest protocol version of [`Versions::RELEASED`].
+/// The newest protocol version that this release supports ([`Versions::RELEASED`]).
 pub const PROTOCOL_VERSION_MAX: u32 = Versions::RELEASED.newest();
 
 /// A protocol version that the program does not support.
@@ -23,12 +24,12 @@ pub struct UnknownProtocolVersion {
 pub struct Revision {
     pub since: u32,
     pub spec: SpecId,
-    /// Bytes of code that an account may hold.
+    /// The maximum size of a deployed contract's code, in bytes.
     pub code_bytes_max: usize,
 }
 
 impl Revision {
-    /// Osaka, with FISCO's 256 KiB of code.
+    /// The parameters of protocol version 1: Ethereum's Osaka fork, with FISCO's code size limit of 256 KiB.
     pub const FIRST: Self = Self {
         since: 1,
         spec: SpecId::OSAKA,
@@ -36,15 +37,17 @@ impl Revision {
     };
 }
 
-/// Revisions, oldest first.
+/// The sets of EVM parameters that a program supports, ordered by protocol version, oldest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Versions(pub &'static [Revision]);
 
 impl Versions {
-    /// A row never changes once it is released: old blocks are executed under it.
+    /// The versions that this release supports. A released entry must never change, because old blocks are executed
+    /// with it.
     pub const RELEASED: Self = Self(&[Revision::FIRST]);
 
-    /// The newest version that has a revision or adds a system contract.
+    /// Returns the newest supported protocol version: the last one that changes the EVM's parameters or adds a system
+    /// contract.
     pub const fn newest(self) -> u32 {
         match self.0.last() {
             Some(last) if last.since > NEWEST_WITH_CONTRACT => last.since,

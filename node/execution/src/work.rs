@@ -1,15 +1,17 @@
-//! The second meter. Contracts see gas, at Ethereum's prices. *Work* measures the time that they take, and it alone bounds transactions and
-//! blocks (ADR 0059). No instruction reads it, and no call frame can catch its end.
+//! Meters *work*, a deterministic measure of execution time that limits transactions and blocks (ADR 0059).
+//!
+//! Work is counted separately from gas, which keeps Ethereum's prices. Contracts cannot read it, and cannot catch the
+//! failure when it runs out.
 
 use althing_types::{Bytes, HashFn};
 
 use crate::evm_hash::error_output;
 use crate::prices::{CODE_BYTES_OF_ONE, MEMORY_BYTES_MAX};
 
-/// A limit that ends a transaction or a call as a whole.
+/// A resource limit that has been exceeded, which fails the whole transaction or call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Excess {
-    /// With the work that it was allowed.
+    /// The execution exceeded its limit on work (metered execution time). Holds that limit.
     #[error(
         "work limit exceeded: it needs more than {0} units of work, and more gas does not help; divide it, or have the committee vote for a \
          longer consensus_timeout"
@@ -24,25 +26,26 @@ pub(crate) enum Excess {
          divide it, since no vote raises this limit"
     )]
     Memory,
-    /// Only under a recorder, which then gives no trace.
+    /// The trace exceeded its size limit. This occurs only while tracing, and no trace is returned.
     #[error("its trace is too long")]
     Trace,
 }
 
 impl Excess {
-    /// The message as the receipt's output.
+    /// Encodes the error message as `Error(string)` data for the receipt's output.
     pub(crate) fn output(self, hash: HashFn) -> Bytes {
         error_output(&self.to_string(), hash)
     }
 }
 
-/// The work of one transaction.
+/// Counts the work (metered execution time) of one transaction against its limit.
 #[derive(Debug, Default)]
 pub(crate) struct Meter {
     budget: u64,
-    /// Negative after any excess, so that the interpreter's loop tests one number.
+    /// The remaining work. It is negative once any resource limit is exceeded, so the interpreter needs to test only
+    /// this number.
     left: i64,
-    /// An excess of something other than work.
+    /// The exceeded limit, if it is one other than work, such as memory.
     other: Option<Excess>,
 }
 
@@ -55,21 +58,23 @@ impl Meter {
         }
     }
 
-    /// Counts work, and returns whether the transaction may go on.
+    /// Deducts `work` from the remaining budget, and returns whether the transaction may continue.
     #[inline]
     pub(crate) const fn count(&mut self, work: u64) -> bool {
         self.left = self.left.saturating_sub_unsigned(work);
         self.left >= 0
     }
 
-    /// Makes up for gas that is about to be counted as work and takes less time.
+    /// Credits `gas` units in advance, for an operation whose gas will be counted as work but overstates its execution
+    /// time.
     pub(crate) const fn discount(&mut self, gas: u64) {
         if self.left >= 0 {
             self.left = self.left.saturating_add_unsigned(gas);
         }
     }
 
-    /// Ends the transaction, which then counts with all of its budget. The first excess is the one that is reported.
+    /// Fails the transaction for exceeding a limit, and charges its whole work budget. Only the first exceeded limit is
+    /// reported.
     pub(crate) fn exceed(&mut self, excess: Excess) {
         if self.left >= 0 {
             (self.left, self.other) = (-1, Some(excess));
@@ -84,7 +89,7 @@ impl Meter {
         u64::try_from(self.left).unwrap_or_default()
     }
 
-    /// Never more than the budget.
+    /// Returns the work used so far, which is at most the budget.
     pub(crate) fn used(&self) -> u64 {
         self.budget.saturating_sub(self.left())
     }

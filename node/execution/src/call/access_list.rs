@@ -1,4 +1,4 @@
-//! Which accounts and slots a call touches (`eth_createAccessList`).
+//! Determines the accounts and storage slots that a call accesses (`eth_createAccessList`).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,13 +11,14 @@ use revm::state::EvmState;
 use super::{CallContext, CallError, CallRequest, Halt, allowance, block_env, run};
 use crate::delegation::authority;
 
-/// A list may change what a call does (gas left is visible to contracts); after this many rounds the last one stands.
+/// The maximum number of reruns to find a stable access list, after which the last list is returned. A list can change
+/// what a call does, because contracts can read the remaining gas.
 const ROUNDS_MAX: usize = 8;
 
 /// The answer to `eth_createAccessList`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AccessListOutcome {
-    /// Accounts and slots in ascending order.
+    /// The accessed accounts and slots, in ascending order.
     pub access_list: AccessList,
     /// The gas the call uses with this list.
     pub gas_used: u64,
@@ -25,10 +26,15 @@ pub struct AccessListOutcome {
     pub error: Option<String>,
 }
 
-/// Finds the access list of a call: what it loads is given to it as warm, until it loads nothing else.
+/// Computes a call's access list, by rerunning it with the accounts and slots that it accessed until the list no longer
+/// changes.
 ///
-/// Sender, recipient, signers of authorisations, beneficiary and precompiled contracts are warm anyway and are listed only for their slots; accounts
-/// the call itself creates are left out.
+/// The sender, the recipient, signers of authorisations, the beneficiary and precompiled contracts are always warm, so
+/// they are listed only if their slots are accessed. Accounts that the call creates are omitted.
+///
+/// # Errors
+///
+/// Fails if the request is invalid, the state is unreadable, or the call is cancelled.
 pub fn create_access_list(context: &CallContext<'_>, request: &CallRequest) -> Result<AccessListOutcome, CallError> {
     let gas = allowance(context, request);
     let mut access_list = request.access_list.clone();
@@ -41,7 +47,7 @@ pub fn create_access_list(context: &CallContext<'_>, request: &CallRequest) -> R
             break;
         }
         access_list = touched;
-        // Or two executions would hold their memory at once.
+        // Free the previous run's state first, so that two runs never hold memory at once.
         drop(state);
         (outcome, state) = run(context, request, access_list.clone(), gas)?;
     }
@@ -81,7 +87,7 @@ fn touched(
             .keys()
             .map(|slot| B256::from(slot.to_be_bytes()))
             .collect();
-        // The ledger's own contracts take the same for every word.
+        // The storage of system contracts is left out of the list.
         if account.is_created()
             || crate::system::is_contract(context.rules.version(), context.rules.options(), address)
             || (slots.is_empty() && warm_anyway(address))

@@ -1,5 +1,5 @@
-//! How much gas a transaction needs to be given (`eth_estimateGas`), found as go-ethereum finds it, so that clients see
-//! the numbers they expect.
+//! Estimates the gas limit that a transaction needs (`eth_estimateGas`). The search follows go-ethereum's, so that
+//! clients get the numbers they expect.
 
 use althing_types::Bytes;
 use althing_types::state::EMPTY_CODE_HASH;
@@ -10,37 +10,41 @@ use crate::receipt::TransactionResult;
 use crate::{InvalidReason, SendPermission};
 use althing_types::StateReader as _;
 
-/// Gas of a plain transfer.
+/// The gas cost of a plain value transfer.
 const TRANSFER_GAS: u64 = 21_000;
-/// Gas a call with value gives its callee on top (EIP-150): it must be there although it is not used up.
+/// The extra gas that a call with value gives to its callee (EIP-150). An estimate must allow for it even if it is not
+/// consumed.
 const CALL_STIPEND: u64 = 2_300;
-/// The search ends when the answer is known to this many thousandths.
+/// The relative precision, in thousandths, at which the search for a gas estimate stops.
 const TOLERANCE_PER_MILLE: u64 = 15;
 
 /// The answer to `eth_estimateGas`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum GasEstimate {
-    /// Given this gas it succeeds.
+    /// The transaction succeeds with this gas limit.
     Gas(u64),
-    /// It reverts, whatever it is given.
+    /// The transaction reverts even with the maximum gas.
     Revert {
         /// The revert data.
         output: Bytes,
-        /// FISCO's status number ([`crate::status`]): a revert, or the right that is lacking.
+        /// The FISCO status code ([`crate::status`]), which distinguishes an ordinary revert from a missing permission.
         status: u32,
     },
-    /// It comes to an exceptional end for another reason than gas, such as the work limit of a transaction.
+    /// The transaction halts for a reason that more gas would not fix, such as the work limit.
     Halt(Halt),
 }
 
-/// Finds the gas to give.
+/// Estimates the lowest gas limit with which `request` succeeds.
 ///
-/// One run with all that is allowed tells whether it can succeed and what it used; a second with a little more than that
-/// (a 64th stays behind in every inner call) usually succeeds and is the answer's upper end; then the interval is halved
-/// until it is narrow. A request that runs out of gas with everything it may have is [`CallError::Allowance`] or
-/// [`CallError::TransactionCap`].
+/// A first run with the maximum gas shows whether it can succeed and how much it uses. A second run gets slightly more
+/// than that, because each inner call withholds a 64th, and usually gives the upper bound. A binary search then narrows
+/// the interval.
+///
+/// # Errors
+///
+/// Returns [`CallError::Allowance`] or [`CallError::TransactionCap`] if the maximum gas is not enough.
 pub fn estimate_gas(context: &CallContext<'_>, request: &CallRequest) -> Result<GasEstimate, CallError> {
-    // Unlike a call, an estimate is for a transaction. Without `from`, its sender is not known.
+    // An estimate is for a transaction, so the permission to send applies. It cannot be checked without `from`.
     let denied = SendPermission::of(context.state)?.check_account(request.from, request.to)?;
     if let Some(denied) = denied.filter(|_| !request.from.is_zero()) {
         let output = denied.output(context.rules.evm_hash());
@@ -97,7 +101,7 @@ pub fn estimate_gas(context: &CallContext<'_>, request: &CallRequest) -> Result<
     Ok(GasEstimate::Gas(high))
 }
 
-/// A run with this much gas. Too little to begin with is reported as the allowance it is.
+/// Runs the request with a gas limit of `gas`. A limit below the intrinsic gas is reported as `CallError::Allowance`.
 fn attempt(context: &CallContext<'_>, request: &CallRequest, gas: u64) -> Result<TransactionResult, CallError> {
     match run(context, request, request.access_list.clone(), gas) {
         Ok((outcome, _)) => Ok(outcome),
@@ -114,7 +118,7 @@ fn succeeds(context: &CallContext<'_>, request: &CallRequest, gas: u64) -> Resul
     }
 }
 
-/// Whether only value moves: no input, no list, and no code at the recipient.
+/// Returns whether the request only transfers value: it has no input and no access list, and the recipient has no code.
 fn is_plain_transfer(context: &CallContext<'_>, request: &CallRequest) -> Result<bool, CallError> {
     let Some(to) = request.to else { return Ok(false) };
     let rules = context.rules;

@@ -1,4 +1,5 @@
-//! Read-only execution: calls, gas estimates, access lists. Nothing they do is kept.
+//! Read-only execution for RPC clients: calls, gas estimates, access lists, traces and simulations. All state changes
+//! are discarded.
 
 mod access_list;
 mod estimate;
@@ -34,21 +35,21 @@ use crate::{BlockContext, InvalidReason, Rules};
 /// The parameters of a call. The default is sent from the zero address with no recipient, so it creates an empty contract.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CallRequest {
-    /// The sender; any address, whether it exists, holds code, or owns nothing.
+    /// The sender. Any address is accepted, even a contract or an account that does not exist.
     pub from: Address,
-    /// The contract; none is a creation.
+    /// The recipient, or `None` to create a contract.
     pub to: Option<Address>,
-    /// The gas it may use; none is all that is allowed.
+    /// The gas limit, or `None` for the maximum allowed.
     pub gas: Option<u64>,
-    /// The value sent; the sender must own it.
+    /// The value to transfer, which the sender's balance must cover.
     pub value: U256,
-    /// The input, or the initialisation code.
+    /// The call data, or the initialisation code of a new contract.
     pub input: Bytes,
-    /// Whether it came by FISCO's method, where input for an address without code is a failure.
+    /// Whether the request came through FISCO's `call` method, which fails if input is sent to an address without code.
     pub is_fisco: bool,
     /// Addresses and slots that are warm from the start (EIP-2930).
     pub access_list: AccessList,
-    /// Delegations that are set before it runs (EIP-7702).
+    /// The EIP-7702 authorisations to apply before the call runs.
     pub authorizations: Vec<SignedAuthorization>,
 }
 
@@ -57,17 +58,17 @@ pub struct CallRequest {
 pub struct CallContext<'a> {
     /// The rules of the block's protocol version.
     pub rules: &'a Rules,
-    /// The state after that block.
+    /// The state on which the call runs.
     pub state: &'a dyn StateReader,
-    /// The block the call pretends to be in.
+    /// The block environment that the call sees.
     pub block: &'a BlockContext,
-    /// Accounts that are pretended to be different.
+    /// Account values that replace the real ones for this call.
     pub state_overrides: &'a StateOverrides,
-    /// Block fields that are pretended to be different.
+    /// Block fields that replace the real ones for this call.
     pub block_overrides: &'a BlockOverrides,
-    /// The most gas the node spends on a call, whatever is asked for.
+    /// The node's upper limit on the gas of a call, regardless of the request.
     pub gas_cap: u64,
-    /// Raised when the answer is no longer wanted: a deadline, a client that hung up.
+    /// A flag that aborts the call when set, for example at a deadline or when the client disconnects.
     pub cancel: &'a AtomicBool,
 }
 
@@ -80,39 +81,39 @@ impl std::fmt::Debug for CallContext<'_> {
     }
 }
 
-/// The answer to a call.
+/// The result of executing a read-only call.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CallOutcome {
-    /// It succeeded.
+    /// The call succeeded.
     Success {
         /// The return data; for a creation, the deployed code.
         output: Bytes,
-        /// The gas it used.
+        /// The gas that the call used.
         gas_used: u64,
-        /// The events it would have emitted.
+        /// The logs that the call would have emitted as a transaction.
         logs: Vec<Log>,
     },
-    /// It reverted.
+    /// The call reverted.
     Revert {
-        /// The revert data: [`crate::decode_revert_reason`] reads it.
+        /// The revert data, which [`crate::decode_revert_reason`] can decode.
         output: Bytes,
-        /// The gas it used.
+        /// The gas that the call used.
         gas_used: u64,
-        /// FISCO's status number ([`crate::status`]): a revert, or the right that is lacking.
+        /// The FISCO status code ([`crate::status`]), which distinguishes an ordinary revert from a missing permission.
         status: u32,
     },
-    /// It came to an exceptional end.
+    /// The call halted exceptionally, for example by running out of gas.
     Halt(Halt),
 }
 
-/// An exceptional end: all gas is gone.
+/// An exceptional halt of the EVM, such as an invalid opcode. It consumes all gas.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Halt {
-    /// FISCO's status number ([`crate::status`]).
+    /// The FISCO status code ([`crate::status`]) for the cause of the halt.
     pub status: u32,
-    /// The reason in words.
+    /// A human-readable description of the cause.
     pub reason: String,
-    /// The gas it used.
+    /// The gas that the call used.
     pub gas_used: u64,
 }
 
@@ -130,19 +131,20 @@ impl Halt {
     }
 }
 
-/// Why there is no answer.
+/// The reason why a call or a gas estimate produced no result. A revert or a halt is a result, not an error.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
     /// The request is invalid.
     #[error(transparent)]
     Invalid(#[from] InvalidReason),
-    /// It needs more gas than it may be given.
+    /// The request needs more gas than its own limit or the node's cap allows.
     #[error("gas required exceeds allowance ({allowance})")]
     Allowance {
-        /// The gas it was given.
+        /// The gas limit with which the request was run.
         allowance: u64,
     },
-    /// It needs more gas than any transaction of the group may use. Tools match the words before the colon.
+    /// The request needs more gas than the group's `tx_gas_limit`, which is given. Client tools match the part of the
+    /// message before the colon.
     #[error(
         "gas required exceeds allowance ({0}): no transaction of this group may ask for more; divide it, or have the committee vote for a \
          higher tx_gas_limit"
@@ -151,15 +153,20 @@ pub enum CallError {
     /// The state could not be read.
     #[error(transparent)]
     State(#[from] StateError),
-    /// The caller's flag was raised.
+    /// The caller set the cancellation flag.
     #[error("execution aborted (timeout)")]
     Cancelled,
-    /// The EVM failed in a way no call may cause.
+    /// The EVM failed in a way that no call should be able to cause.
     #[error("the EVM failed: {0}")]
     Internal(String),
 }
 
-/// Answers `eth_call`: nonce, sender's code and fees are not looked at, `GASPRICE` gives 0. It may do more work than a transaction.
+/// Executes a read-only call (`eth_call`). The nonce, the sender's code and fees are not checked, and `GASPRICE`
+/// returns 0. A call has a higher work limit than a transaction.
+///
+/// # Errors
+///
+/// Fails if the request is invalid, the state is unreadable, or the call is cancelled.
 pub fn call(context: &CallContext<'_>, request: &CallRequest) -> Result<CallOutcome, CallError> {
     let gas = allowance(context, request);
     let work = context.block.limits.call_work_max();
@@ -190,7 +197,7 @@ fn outcome(context: &CallContext<'_>, outcome: TransactionResult) -> CallOutcome
     }
 }
 
-/// The gas a request may use: what it asks for, within a block's gas and the node's cap.
+/// Returns the request's gas limit, capped by the block's gas limit, the node's cap and `GAS_MAX`.
 fn allowance(context: &CallContext<'_>, request: &CallRequest) -> u64 {
     let most = block_env(context).gas_limit.min(context.gas_cap).min(GAS_MAX);
     request.gas.unwrap_or(u64::MAX).min(most)
@@ -204,7 +211,7 @@ fn block_env(context: &CallContext<'_>) -> BlockEnv {
     block
 }
 
-/// Runs a request with the work that it would have as a transaction.
+/// Runs a request once under the work limit of a transaction, and returns its result and the state that it accessed.
 fn run(
     context: &CallContext<'_>,
     request: &CallRequest,
@@ -215,7 +222,7 @@ fn run(
     run_within(context, request, access_list, gas, work)
 }
 
-/// Runs a request once.
+/// Runs a request once under the given gas and work limits, and returns its result and the state that it accessed.
 fn run_within(
     context: &CallContext<'_>,
     request: &CallRequest,
@@ -229,7 +236,7 @@ fn run_within(
     })
 }
 
-/// Gives `task` a new machine, and the state under it as it is pretended to be.
+/// Calls `task` with a new EVM instance and its underlying state, to which the call's overrides are applied.
 fn with_machine<T>(context: &CallContext<'_>, task: impl FnOnce(&mut Machine<'_>, &dyn StateReader) -> T) -> T {
     let state = OverriddenState::new(context.state, context.state_overrides, context.rules.evm_hash());
     let cache = StateCache::new(&state, AncestorPolicy::MayBeMissing);

@@ -1,4 +1,5 @@
-//! A state and a block that are pretended to be different (the third and fourth parameter of `eth_call`).
+//! Temporary replacements of account state and block fields for one call (the third and fourth parameters of
+//! `eth_call`).
 
 use std::collections::BTreeMap;
 
@@ -20,25 +21,26 @@ pub struct AccountOverride {
     pub storage: StorageOverride,
 }
 
+/// The way in which a call overrides an account's storage.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum StorageOverride {
-    /// It is as it is.
+    /// The storage is left unchanged.
     #[default]
     Keep,
-    /// It holds these slots and no other (`state`).
+    /// These slots replace the whole storage, so all others are zero (`state`).
     Replace(BTreeMap<U256, U256>),
-    /// These slots differ (`stateDiff`).
+    /// These slots are overridden, and all others keep their values (`stateDiff`).
     Patch(BTreeMap<U256, U256>),
 }
 
 /// Overrides for the block environment; `None` keeps the block's value. The base fee is always 0.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BlockOverrides {
-    /// Height.
+    /// The block height, which `NUMBER` returns.
     pub number: Option<u64>,
-    /// Time in seconds since 1970, as in a header, also where contracts see milliseconds.
+    /// The block time in seconds since 1970, even in groups whose contracts see milliseconds.
     pub timestamp: Option<u64>,
-    /// Gas of the block.
+    /// The block's gas limit, which `GASLIMIT` returns.
     pub gas_limit: Option<u64>,
     /// The value of `COINBASE`.
     pub beneficiary: Option<Address>,
@@ -57,7 +59,7 @@ impl BlockOverrides {
     }
 }
 
-/// A state seen through its overrides.
+/// A view of a state with a call's account overrides applied.
 pub(super) struct OverriddenState<'a> {
     base: &'a dyn StateReader,
     overrides: &'a StateOverrides,
@@ -66,7 +68,7 @@ pub(super) struct OverriddenState<'a> {
 }
 
 impl<'a> OverriddenState<'a> {
-    /// `hash` is what the EVM knows code by.
+    /// Applies `overrides` on top of `base`. `hash` is the group's hash function for contract code.
     pub(super) fn new(base: &'a dyn StateReader, overrides: &'a StateOverrides, hash: HashFn) -> Self {
         let code = overrides
             .values()

@@ -1,11 +1,12 @@
-//! The trace of a call.
+//! Traces a read-only call for `debug_traceCall`.
 
 use alloy_rpc_types_trace::geth::GethTrace;
 
 use super::{CallContext, CallError, CallRequest, allowance, run_on, with_machine};
 use crate::recorder::{Recorder, Room, TraceTooLong, Tracer};
 
-/// Answers `debug_traceCall`, with the gas and work of [`call`](super::call). The trace may take about `bytes_max`.
+/// Traces a call (`debug_traceCall`), with the limits and errors of [`call`](super::call). The inner error means that
+/// the trace would exceed about `bytes_max`.
 pub fn trace_call(
     context: &CallContext<'_>,
     request: &CallRequest,

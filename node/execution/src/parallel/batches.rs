@@ -1,4 +1,5 @@
-//! Divides a window into batches. Each transaction of a batch sees the writes of those before it, so expected conflicts belong into one.
+//! Groups the transactions that will be executed speculatively into batches. A batch runs in order on one thread and
+//! sees its own writes, so transactions that are expected to conflict go into the same batch.
 
 use alloy_primitives::map::HashMap;
 use alloy_sol_types::SolCall;
@@ -7,25 +8,28 @@ use althing_types::{Address, RecoveredTransaction, StateReader};
 
 use crate::system::{Declaration, canonical};
 
-/// Those of the parent's state, by contract and selector.
+/// A cache of the conflict keys that functions have declared in the parent's state, by contract and selector.
 pub(super) type Declarations = HashMap<(Address, [u8; 4]), Option<Declaration>>;
 
-/// Ascending indexes of `window`, about `size` in each batch. Transactions that share a key are in the same. The keys are the declared
-/// ones, or else the sender in Ethereum's format: with FISCO's, one account often signs for a whole application.
+/// Divides `window` into batches of about `size` transactions, each given as ascending indexes. Transactions that share
+/// a conflict key go into the same batch.
+///
+/// The keys are those that the called function has declared, or else the sender of an Ethereum transaction. A FISCO
+/// transaction's sender is not a key, because one account often signs for a whole application.
 pub(super) fn batches(
     window: &[&RecoveredTransaction],
     size: usize,
     declarations: &mut Declarations,
     parent: &dyn StateReader,
 ) -> Vec<Vec<usize>> {
-    // Each points to an earlier transaction that it is joined with, or to itself.
+    // A union-find forest: each transaction points to an earlier one in its set, or to itself.
     let mut links: Vec<usize> = (0..window.len()).collect();
     let mut owners: HashMap<(Address, &[u8]), usize> = HashMap::default();
     owners.reserve(2 * window.len());
     let mut candidates = Vec::with_capacity(window.len());
     for (index, recovered) in window.iter().enumerate() {
         let transaction = &recovered.transaction;
-        // A change of code is never adopted.
+        // Skip creations and delegations, because a speculative result that changes code is never used.
         let Some(to) = transaction.to().filter(|_| transaction.authorizations().is_empty()) else {
             continue;
         };
@@ -62,7 +66,8 @@ pub(super) fn batches(
     batches
 }
 
-/// The keys of DagTransfer are its names.
+/// Returns the declaration of which arguments of a function are conflict keys. For the built-in DagTransfer contract,
+/// they are the user names.
 fn declaration_of(parent: &dyn StateReader, contract: Address, selector: [u8; 4]) -> Option<Declaration> {
     if contract != DAG_TRANSFER {
         return Declaration::find(parent, contract, selector);
@@ -71,7 +76,7 @@ fn declaration_of(parent: &dyn StateReader, contract: Address, selector: [u8; 4]
     Some(Declaration::of_texts(1 + u64::from(is_transfer)))
 }
 
-/// The first transaction of the set that this one is in.
+/// Returns the earliest transaction in the same conflict set as `index`. This is the find operation of union-find.
 fn first_of(links: &mut [usize], mut index: usize) -> usize {
     while links[index] != index {
         links[index] = links[links[index]];

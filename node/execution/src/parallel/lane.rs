@@ -1,4 +1,5 @@
-//! One thread's part of a window: it takes batches and runs them on a machine of its own, over the block as it stands.
+//! Speculative execution on one thread, called a *lane*. A lane takes batches of transactions from a shared list, runs
+//! them on its own EVM instance over the block's current state, and records what they read and write.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -16,13 +17,17 @@ use crate::state::{AncestorPolicy, StateCache};
 use crate::transaction::environment;
 use crate::{BlockContext, Rules};
 
-/// All lanes together take about the memory of one transaction. One that needs more runs in order.
+/// The memory limit of a speculative execution in bytes, chosen so that all threads together use about as much as one
+/// ordinary transaction. A transaction that needs more runs serially.
 const MEMORY_BYTES_MAX: usize = 4 << 20;
-/// A lane has less work than the transaction has in its turn. That shows in the result only if next to none is left: after an excess, or
-/// after a precompiled contract that failed with all that the remaining work paid for (`precompiles`).
+/// The work that must be left after a speculative execution for its result to be kept.
+///
+/// Speculation has a lower work limit than serial execution. This affects the result only if almost no work is left:
+/// after exceeding the limit, or after a precompiled contract failed with all the gas that the remaining work allowed
+/// (`precompiles`).
 const WORK_LEFT_MIN: u64 = 1_000;
 
-/// A window, and all that its lanes share.
+/// The inputs that all threads share while they execute one window of transactions speculatively.
 pub(super) struct Task<'t> {
     pub(super) rules: &'t Rules,
     pub(super) block: &'t BlockContext,
@@ -33,24 +38,26 @@ pub(super) struct Task<'t> {
     pub(super) window: &'t [&'t RecoveredTransaction],
     pub(super) batches: &'t [Vec<usize>],
     pub(super) next_batch: AtomicUsize,
-    /// The work of one lane, at most that of one transaction.
+    /// The work limit of each thread, which is at most that of one transaction.
     pub(super) budget: u64,
-    /// The expected work of a transaction.
+    /// The mean work of the block's transactions so far, used as an estimate for the next.
     pub(super) mean: u64,
 }
 
+/// The results and resource use of one thread's speculative executions.
 #[derive(Default)]
 pub(super) struct Lane {
-    /// By index in the window.
+    /// The thread's speculative executions, each with the transaction's index in the window.
     pub(super) runs: Vec<(usize, Run)>,
-    /// Of the runs, and of the code that it loaded.
+    /// The total work of the thread's executions, plus an equivalent for the code that they loaded.
     pub(super) work: u64,
     pub(super) time: Duration,
 }
 
-/// One transaction, ahead of its turn.
+/// The result and cost of executing one transaction speculatively.
 pub(super) struct Run {
-    /// None after any error or excess, and for effects that cannot be adopted.
+    /// The recorded reads and writes. `None` if the execution had an error, exceeded a limit, or has effects that only
+    /// serial execution supports.
     pub(super) speculation: Option<Speculation>,
     pub(super) lane: usize,
     pub(super) work: u64,
@@ -99,7 +106,8 @@ impl Task<'_> {
         lane
     }
 
-    /// Leaves nothing of the state in the machine but code, so that the next transaction asks the view for all that it reads.
+    /// Executes transaction `index` speculatively, and returns its reads and writes if they are usable. Afterwards
+    /// clears all cached state except code, so that the next transaction's reads are recorded too.
     fn run(
         &self,
         machine: &mut Machine<'_>,
@@ -145,7 +153,7 @@ impl Task<'_> {
     }
 }
 
-/// The values that a batch has read or written so far.
+/// The accounts, slots and table rows that a batch of transactions has read or written so far.
 #[derive(Default)]
 struct Known {
     accounts: AddressMap<Seen<Option<Account>>>,
@@ -160,7 +168,8 @@ impl Known {
         self.values.clear();
     }
 
-    /// None if the journal has a word that was never read: one of a creation, which may have been reverted.
+    /// Returns the storage slots that a transaction accessed. Returns `None` if a slot was used without being read from
+    /// the state, which happens in a contract creation, even a reverted one.
     fn words_used(&self, state: &EvmState, cache: &StateCache<'_>) -> Option<Vec<WordUse>> {
         let mut words = Vec::with_capacity(cache.slots.len());
         for key @ (address, slot) in cache.slots.keys() {
@@ -175,7 +184,7 @@ impl Known {
         (loaded == words.iter().filter(|word| word.after.is_some()).count()).then_some(words)
     }
 
-    /// None if an account was created or destroyed, or has other code.
+    /// Returns the accounts that a transaction accessed, or `None` if it created or destroyed one, or changed its code.
     fn accounts_used(&self, state: &mut EvmState) -> Option<Vec<AccountUse>> {
         let mut accounts = Vec::with_capacity(state.len());
         for (address, account) in state {
@@ -192,7 +201,7 @@ impl Known {
         Some(accounts)
     }
 
-    /// Shows a transaction's writes to the rest of its batch.
+    /// Makes a transaction's writes visible to the later transactions of its batch.
     fn assume(&mut self, speculation: &Speculation) {
         for account in &speculation.accounts {
             if account.after != account.seen.value.unwrap_or(NO_ACCOUNT) {
@@ -209,10 +218,11 @@ impl Known {
     }
 }
 
-/// The parent's state, under the block's journal, under the batch's writes.
+/// The state that a speculative execution sees: its batch's writes, then the block's changes so far, then the parent's
+/// state.
 struct View<'t> {
     task: &'t Task<'t>,
-    /// Only its lane locks it.
+    /// The values that the current batch has read or written. Only one thread uses this lock.
     known: Mutex<Known>,
 }
 
@@ -221,7 +231,8 @@ impl View<'_> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The sender's earlier transactions may be in other batches. The nonce is checked at the adoption, like every value.
+    /// Sets the sender's nonce to `nonce` in this view, because its earlier transactions may run in other batches. The
+    /// assumption is validated later, like every other read.
     fn assume_nonce(&self, sender: Address, nonce: u64) {
         if let Ok(account) = self.account(&sender).map(|account| account.unwrap_or(NO_ACCOUNT))
             && account.nonce != nonce
@@ -231,7 +242,10 @@ impl View<'_> {
         }
     }
 
-    /// Code that this block has set is free, and a new contract has no stored words. Speculation knows neither rule, so it ends there.
+    /// Reads an account as the block has left it so far.
+    ///
+    /// Fails, which abandons the speculation, if the block has created or destroyed the account or changed its code.
+    /// Such code does not count as loaded, and a new contract has no stored slots; speculation implements neither rule.
     fn account_of_block(&self, address: &Address) -> Result<Option<Account>, StateError> {
         let Task { journal, cache, .. } = self.task;
         let Some(account) = journal.get(address) else {
@@ -272,7 +286,8 @@ impl StateReader for View<'_> {
         })
     }
 
-    /// Bytes under their hash never change, so the check of the word or account that names them covers them.
+    /// Returns the code or table row with this hash. The read is not recorded, because validating the account or slot
+    /// that holds the hash covers it.
     fn code(&self, hash: &B256) -> Result<Bytes, StateError> {
         let written = self.known().values.get(hash).cloned();
         written.map_or_else(|| self.task.cache.value(hash), Ok)

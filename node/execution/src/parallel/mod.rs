@@ -1,11 +1,17 @@
-//! Parallel execution (ADR 0066). Several threads *speculate*: they run the block's next transactions, a *window*, ahead of their turn.
-//! In its turn a transaction's result is adopted if all that it read is unchanged. Otherwise it runs as it would without this module.
+//! Optimistic parallel execution of a block (ADR 0066).
+//!
+//! 1. The block's next transactions, called a *window*, are divided into *batches* of transactions that are likely to
+//!    conflict.
+//! 2. Each thread, or *lane*, executes batches speculatively while the block's state stays unchanged.
+//! 3. In block order, each result is *adopted* if everything that it read is unchanged. Otherwise the transaction is
+//!    executed again serially.
 //!
 //! ```text
-//! window ─▶ batches ─▶ lane (one for each thread; the block stands still) ─▶ speculation ─▶ checked and adopted, in the block's order
+//! window ─▶ batches ─▶ lane (one for each thread) ─▶ speculation ─▶ checked and adopted, in the block's order
 //! ```
 //!
-//! Only `lane` and `speculation` have a part in the result. The rest decides what is tried, and can only cost time.
+//! Only `lane` and `speculation` matter for correctness. The other modules decide what to try, which affects only
+//! speed.
 
 mod batches;
 mod lane;
@@ -25,28 +31,30 @@ pub use self::workers::Workers;
 use crate::evm::Machine;
 use crate::{BlockContext, Rules};
 
-/// Transactions for each thread in a block's first window, and in the largest.
+/// The number of transactions per thread in a block's first round of speculation. Later rounds grow up to `WINDOW_MAX`.
 const WINDOW_FIRST: usize = 16;
 const WINDOW_MAX: usize = 256;
-/// Less work than this, about a dozen token transfers, is done before another thread is awake.
+/// The minimum expected work for which speculation is worthwhile, about a dozen token transfers. Less would finish
+/// before another thread has woken up.
 const WINDOW_WORK_MIN: u64 = 400_000;
-/// With several batches for each thread, one that starts late leaves its share to the others.
+/// The target number of batches per thread. With several each, the other threads can take over the share of one that
+/// starts late.
 const BATCHES_OF_THREAD: usize = 8;
 
-/// How speculation went in one block. Times are processor time.
+/// Statistics on the parallel execution of one block. Durations are processor time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ParallelReport {
-    /// Transactions whose speculation was adopted.
+    /// The number of transactions whose speculative result was used.
     pub adopted: usize,
-    /// Transactions whose speculation was of no use.
+    /// The number of transactions whose speculative result was discarded.
     pub discarded: usize,
-    /// The time of those.
+    /// The processor time spent on speculative results that were discarded.
     pub wasted: Duration,
-    /// The time of the pool's threads, adopted or not. The calling thread's clock misses it, so add it to get the block's whole time.
+    /// The processor time used by the worker threads. Add it to the calling thread's time to get the block's total.
     pub elsewhere: Duration,
 }
 
-/// A block as far as it is executed.
+/// A view of a partly executed block, with its number of transactions and its work so far.
 pub(crate) struct Progress<'b, 'a> {
     pub(crate) rules: &'b Rules,
     pub(crate) block: &'b BlockContext,
@@ -55,20 +63,23 @@ pub(crate) struct Progress<'b, 'a> {
     pub(crate) work: u64,
 }
 
-/// Decides which transactions of one block run ahead, and keeps their results.
+/// Schedules the speculative execution of one block's transactions, and holds the results until they are needed.
 pub(crate) struct Speculator<'a> {
     workers: &'a Workers,
     declarations: Declarations,
-    /// The hash and sender of each transaction of the window whose turn has not come.
+    /// The hash, sender and speculative result of each scheduled transaction that the block has not reached yet.
     window: VecDeque<(B256, Address, Option<Run>)>,
-    /// For each lane of the window, its work that is not adopted so far. Empty between windows.
+    /// For each thread, the work of its speculative results that have not been used so far. Empty between rounds of
+    /// speculation.
     unused: Vec<u64>,
     adopted_work: u64,
-    /// The work that one lane may do. The largest waste of each window is taken from it, so it bounds a block's delay.
+    /// The work that each thread may spend in a round of speculation. After each round, the largest amount that a
+    /// thread wasted is deducted, which bounds the delay to the block.
     credit: u64,
-    /// Transactions of the next window.
+    /// The maximum number of transactions in the next round of speculation.
     size: usize,
-    /// Transactions that run in order before it, and those after the next failure.
+    /// The number of transactions to execute serially before speculating again. `next_pause` is the basis for the next
+    /// back-off.
     pause: usize,
     next_pause: usize,
     report: ParallelReport,
@@ -94,13 +105,14 @@ impl<'a> Speculator<'a> {
         }
     }
 
-    /// Runs a window of `upcoming` if one is due.
+    /// Executes some of the `upcoming` transactions in parallel, unless earlier results are still pending, speculation
+    /// is paused, or it would not pay off.
     pub(crate) fn speculate<'t>(
         &mut self,
         progress: &Progress<'_, '_>,
         upcoming: impl Iterator<Item = &'t RecoveredTransaction>,
     ) {
-        // The first transaction has rules of its own, and tells how much work to expect.
+        // The first transaction always runs serially: it may carry a recovery, and it gives the first estimate of work.
         if !self.window.is_empty() || self.pause > 0 || progress.transactions == 0 {
             return;
         }
@@ -156,7 +168,8 @@ impl<'a> Speculator<'a> {
         }
     }
 
-    /// Begins a transaction's turn. `adopt` is given its speculation, if any, and may refuse it. Also returns the time of that speculation.
+    /// Passes the speculative result of the block's next transaction, if there is one, to `adopt`, which may reject it.
+    /// Returns the value from `adopt` and the processor time of the speculation.
     pub(crate) fn turn<T>(
         &mut self,
         recovered: &RecoveredTransaction,
@@ -180,12 +193,13 @@ impl<'a> Speculator<'a> {
         (adopted, run.time)
     }
 
-    /// A speculation whose turn has not come counts as discarded.
+    /// Returns the statistics so far. Speculative results that the block has not reached yet count as discarded.
     pub(crate) const fn report(&self) -> ParallelReport {
         self.report
     }
 
-    /// Sets the pace by the part of the last window's work that was adopted. Larger windows wait less for threads, and meet more conflicts.
+    /// Adjusts the size of the next round of speculation to how much of the last round's work was used. Larger rounds
+    /// spend less time waiting for threads, but have more conflicts.
     fn close_window(&mut self) {
         let Some(longest) = self.unused.iter().max() else {
             return;
@@ -203,7 +217,8 @@ impl<'a> Speculator<'a> {
         }
     }
 
-    /// Each pause is four times the last, so a block in which everything conflicts has few windows.
+    /// Pauses speculation after an unprofitable attempt on `tried` transactions. Each pause is at least four times the
+    /// previous one, so a block full of conflicts makes few attempts.
     fn back_off(&mut self, tried: usize) {
         self.next_pause = self.next_pause.max(tried).max(1).saturating_mul(4);
         self.pause = self.next_pause;

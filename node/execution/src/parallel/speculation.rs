@@ -1,5 +1,7 @@
-//! The reads and effects of a transaction that ran ahead, and their way into the block's journal. Afterwards the journal is as if the
-//! transaction had run there, down to the words that it only read: the end of a block clears those of an empty account.
+//! Validates the result of a speculatively executed transaction, and applies it to the block's journal.
+//!
+//! The journal must end up exactly as if the transaction had run on it. This includes slots that were only read,
+//! because the end of a block clears the loaded slots of an empty account.
 
 use alloy_primitives::map::B256Map;
 use althing_types::state::EMPTY_CODE_HASH;
@@ -11,18 +13,19 @@ use revm::state::{Account as JournalAccount, AccountStatus, EvmState, EvmStorage
 use crate::prices::{CODE_BYTES_MAX, CODE_BYTES_OF_ONE};
 use crate::state::{StateCache, info_of};
 
-/// No transaction can tell an empty account from none (EIP-161).
+/// The empty account, which represents one that does not exist. Transactions cannot distinguish the two (EIP-161).
 pub(super) const NO_ACCOUNT: Account = Account {
     nonce: 0,
     balance: U256::ZERO,
     code_hash: EMPTY_CODE_HASH,
 };
 
-/// A value as a transaction read it.
+/// A state value that a transaction read during speculative execution.
 #[derive(Clone, Copy)]
 pub(super) struct Seen<T> {
     pub(super) value: T,
-    /// Whether it is one that an earlier transaction is expected to write.
+    /// Whether the value is a prediction of what an earlier transaction will write, rather than read from the block's
+    /// state.
     is_assumed: bool,
 }
 
@@ -38,34 +41,38 @@ impl<T> Seen<T> {
     }
 }
 
+/// An account as a speculatively executed transaction read it and left it.
 pub(super) struct AccountUse {
     pub(super) address: Address,
     pub(super) seen: Seen<Option<Account>>,
-    /// With the same code.
+    /// The account after the transaction. Its code hash is always unchanged.
     pub(super) after: Account,
     pub(super) is_touched: bool,
-    /// If the transaction loaded it. It is always code of the parent's state.
+    /// The account's code, if the transaction loaded it. It always comes from the parent block's state.
     pub(super) code: Option<Bytecode>,
 }
 
+/// A storage slot as a speculatively executed transaction read it and left it.
 pub(super) struct WordUse {
     pub(super) key: (Address, U256),
     pub(super) seen: Seen<U256>,
-    /// None if only a check of rights read it, which bypasses the journal.
+    /// The slot's value after the transaction. `None` if only a permission check read it, because those reads bypass
+    /// the journal.
     pub(super) after: Option<U256>,
 }
 
+/// The reads, writes and receipt of a speculatively executed transaction.
 pub(crate) struct Speculation {
     pub(super) accounts: Vec<AccountUse>,
     pub(super) words: Vec<WordUse>,
     pub(super) values: Vec<(B256, Bytes)>,
-    /// As that of a block's first transaction.
+    /// The receipt, with its cumulative gas computed as if the transaction were the first in its block.
     pub(super) receipt: Receipt,
     pub(super) work: u64,
     pub(super) memory_bytes: usize,
 }
 
-/// An account of a journal, unless it was created or destroyed there.
+/// Converts an account in revm's journal to an `Account`. Returns `None` if it is marked as created or self-destructed.
 pub(super) fn plain(account: &JournalAccount) -> Option<Account> {
     (!account.is_created() && !account.is_selfdestructed()).then_some(Account {
         nonce: account.info.nonce,
@@ -75,7 +82,8 @@ pub(super) fn plain(account: &JournalAccount) -> Option<Account> {
 }
 
 impl Speculation {
-    /// Applies it, and returns its receipt, work and memory. None, with nothing changed, if the transaction might end otherwise in its turn.
+    /// Applies this speculative result to the block's journal, and returns its receipt, work and memory use. Returns
+    /// `None` and changes nothing if serial execution might give a different result.
     pub(crate) fn adopt(self, journal: &mut Journal<StateCache<'_>>, work_left: u64) -> Option<(Receipt, u64, usize)> {
         let state = &mut journal.inner.state;
         let cache = &mut journal.database;
@@ -112,12 +120,15 @@ impl Speculation {
             }
         }
         cache.values.extend(self.values);
-        // Makes all of it cold for the next transaction.
+        // Committing makes the accessed accounts and slots cold for the next transaction.
         journal.commit_tx();
         Some((self.receipt, self.work, self.memory_bytes))
     }
 
-    /// The journal forgets nothing of a plain account. So a key that it lacks still has the parent's value, and had it when it was read.
+    /// Returns whether every value that the speculation read is still current.
+    ///
+    /// The journal never drops entries of an ordinary account, so a key that it lacks has had the parent block's value
+    /// throughout.
     fn reads_hold(&self, state: &EvmState) -> bool {
         let account_holds = |used: &AccountUse| match state.get(&used.address) {
             Some(account) => plain(account) == Some(used.seen.value.unwrap_or(NO_ACCOUNT)),
@@ -133,7 +144,8 @@ impl Speculation {
         self.accounts.iter().all(account_holds) && self.words.iter().all(word_holds)
     }
 
-    /// The limits count the code that a transaction is the first of its block to load, which its lane could not know.
+    /// Returns whether the code that the transaction loaded is within the transaction's and the block's limits. Only
+    /// code that is new to the block counts, which was unknown during speculation.
     fn code_fits(&self, cache: &StateCache<'_>) -> bool {
         let loaded = self.accounts.iter().filter_map(|used| {
             let bytes = used.code.as_ref()?.original_byte_slice().len() as u64;

@@ -1,15 +1,18 @@
-//! The threads that speculate beside a block's own.
+//! The thread pool for speculative execution.
 
 use std::sync::Mutex;
 use std::time::Duration;
 
 use rayon::{ThreadPool, ThreadPoolBuilder};
 
-/// Results are adopted on one thread, which cannot keep up with more than these.
+/// The maximum number of threads for parallel execution. A single thread validates their results, and cannot keep up
+/// with more.
 const THREADS_MAX: usize = 16;
 
-/// Threads for all groups of a node. One window has them at a time, and a block that finds them taken goes on alone: no group waits for
-/// another. They are not rayon's global pool, where a long window would delay the signatures and roots of other groups.
+/// The thread pool for parallel execution, shared by all groups of a node.
+///
+/// One block uses it at a time. A block that finds it busy continues serially, so no group waits for another. It is
+/// separate from rayon's global pool, where it would delay other groups' signature checks and Merkle roots.
 #[derive(Debug)]
 pub struct Workers {
     pool: Mutex<ThreadPool>,
@@ -18,7 +21,8 @@ pub struct Workers {
 }
 
 impl Workers {
-    /// None for one core, or if no thread can be started. `clock` gives the processor time of the calling thread, which is only reported.
+    /// Starts a pool for `cores` processors. Returns `None` if there is only one, or if threads cannot be started.
+    /// `clock` returns the calling thread's processor time, and is used only for reporting.
     pub fn new(cores: usize, clock: fn() -> Duration) -> Option<Self> {
         let threads = cores.min(THREADS_MAX);
         let others = threads.checked_sub(1).filter(|others| *others > 0)?;
@@ -31,12 +35,13 @@ impl Workers {
         })
     }
 
-    /// With the caller's.
+    /// Returns the number of threads that execute in parallel, including the calling thread.
     pub(super) const fn threads(&self) -> usize {
         self.threads
     }
 
-    /// Calls `job` with each thread's number; the caller's is 0. None while another block has the threads.
+    /// Runs `job` in parallel once for each thread number, with 0 on the calling thread, and returns the results.
+    /// Returns `None` if another block is using the pool.
     pub(super) fn run<T: Default + Send>(&self, job: impl Fn(usize) -> T + Sync) -> Option<Vec<T>> {
         let pool = self.pool.try_lock().ok()?;
         let mut results: Vec<T> = std::iter::repeat_with(T::default).take(self.threads).collect();

@@ -1,4 +1,4 @@
-//! The call tracer: revm-inspectors builds the tree.
+//! Implements geth's `callTracer`, using revm-inspectors to build the tree of calls.
 
 use alloy_rpc_types_trace::geth::{CallConfig, CallFrame};
 use althing_types::{Address, U256};
@@ -13,17 +13,20 @@ use super::room::{Room, hex};
 use crate::host::Host;
 use crate::revert::decode_revert_reason;
 
-/// Bytes of a frame and of an event, beside their data.
+/// The bytes that a call frame counts towards the trace size limit, excluding its input and output. `EVENT_BYTES` is
+/// the equivalent for a log.
 const FRAME_BYTES: usize = 512;
 const EVENT_BYTES: usize = 400;
 
+/// The state of `callTracer` during one transaction.
 pub(super) struct Calls {
     config: CallConfig,
     inspector: TracingInspector,
     open: Vec<FrameInput>,
-    /// How many of the journal's events were seen.
+    /// The number of logs in the EVM's journal that the tracer has already processed.
     events: usize,
-    /// Contract, heir and balance of the latest `SELFDESTRUCT`, which may still fail.
+    /// The contract, beneficiary and balance of the latest `SELFDESTRUCT`, captured before the instruction runs and
+    /// possibly fails.
     bequest: (Address, Address, U256),
 }
 
@@ -38,7 +41,8 @@ impl Calls {
         }
     }
 
-    /// Whether the innermost frame is in the trace. Those that `onlyTopCall` hides take no room.
+    /// Returns whether the innermost call frame appears in the trace. Frames hidden by `onlyTopCall` do not count
+    /// towards the size limit.
     fn is_shown(&self) -> bool {
         self.open.len() == 1 || self.config.only_top_call != Some(true)
     }
@@ -52,7 +56,7 @@ impl Calls {
             FrameInput::Call(mut call) if room.take(FRAME_BYTES + hex(call.input.len())) => {
                 self.inspector.call(host, &mut call);
             }
-            // The address that it computes with Keccak-256 is replaced by the true one at the end.
+            // The inspector derives the address with Keccak-256. The real address replaces it when the frame ends.
             FrameInput::Create(mut creation) if room.take(FRAME_BYTES + hex(creation.init_code().len())) => {
                 self.inspector.create(host, &mut creation);
             }
@@ -96,7 +100,8 @@ impl Calls {
         }
     }
 
-    /// A revert has taken events out of the journal, if it has fewer than were seen.
+    /// Adds newly emitted logs to the trace, if logs were requested. After a revert, the journal may have fewer logs
+    /// than before.
     fn take_events(&mut self, host: &mut Host<'_>, room: &mut Room) {
         let all = &host.journaled_state.inner.logs;
         let seen = std::mem::replace(&mut self.events, all.len());
@@ -110,7 +115,8 @@ impl Calls {
         }
     }
 
-    /// `excess` is the message of the limit that ended the transaction.
+    /// Returns the finished tree of calls. `excess` is the error message to report if the transaction exceeded a
+    /// resource limit.
     pub(super) fn finish(mut self, gas_limit: u64, gas_used: u64, excess: Option<String>) -> CallFrame {
         self.inspector.set_transaction_gas_limit(gas_limit);
         let mut top = self.inspector.geth_builder().geth_call_traces(self.config, gas_used);

@@ -1,7 +1,7 @@
-//! Records one transaction for a tracer, from within the loops that also run blocks (`frames`).
+//! Records the trace of one transaction, through hooks in the loop that also executes blocks (`frames`).
 //!
-//! A recorder changes nothing that the transaction can see. It pays for everything from a [`Room`] before it keeps it, and ends the
-//! transaction when that is used up.
+//! Recording is invisible to the transaction. Everything recorded is first charged to a size budget, the [`Room`], and
+//! the transaction is aborted when that is exhausted.
 
 mod calls;
 mod prestate;
@@ -26,21 +26,23 @@ pub use tracer::{Tracer, TracerError};
 use crate::host::Host;
 use crate::work::Excess;
 
-/// Bytes of one selector with its size and count.
+/// The bytes that one entry of `4byteTracer` counts towards the trace size limit.
 const SELECTOR_BYTES: usize = 128;
 
-/// Is told of each instruction. The loop is compiled once for each implementation, so `()` costs blocks nothing.
+/// Hooks that run before and after each EVM instruction. The interpreter loop is compiled separately for each
+/// implementation, so the no-op `()` adds no cost to blocks.
 pub(crate) trait StepObserver {
     #[inline(always)]
     fn before_step(&mut self, _interpreter: &Interpreter, _host: &mut Host<'_>) {}
 
-    /// `end` is why the frame stops here, if it does.
+    /// Called after each instruction. `_end` is the reason why the frame stops at this instruction, if it does.
     #[inline(always)]
     fn after_step(&mut self, _interpreter: &Interpreter, _host: &mut Host<'_>, _end: Option<InstructionResult>) {}
 }
 
 impl StepObserver for () {}
 
+/// Collects the trace of one transaction within a size budget.
 pub(crate) struct Recorder {
     record: Record,
     room: Room,
@@ -54,7 +56,7 @@ enum Record {
 }
 
 impl Recorder {
-    /// For the transaction that the host runs next.
+    /// Creates a recorder for the next transaction that `host` runs, with the size budget `room`.
     pub(crate) fn new(tracer: Tracer, room: Room, host: &Host<'_>) -> Box<Self> {
         let record = match tracer {
             Tracer::Steps(options) => Record::Steps(Steps::new(options)),
@@ -65,7 +67,7 @@ impl Recorder {
         Box::new(Self { record, room })
     }
 
-    /// A call or a creation is about to be checked against the rights.
+    /// Records the start of a call or creation, before its permissions are checked.
     pub(crate) fn begin(&mut self, host: &mut Host<'_>, input: &FrameInput) {
         match (&mut self.record, input) {
             (Record::Calls(calls), _) => calls.begin(host, input, &mut self.room),
@@ -79,7 +81,7 @@ impl Recorder {
         self.stop_when_full(host);
     }
 
-    /// The innermost open frame has ended.
+    /// Records the end of the innermost call frame.
     pub(crate) fn end(&mut self, host: &mut Host<'_>, result: &FrameResult) {
         match &mut self.record {
             Record::Steps(steps) => steps.end(result.interpreter_result()),
@@ -99,7 +101,8 @@ impl Recorder {
         self.room.is_exceeded()
     }
 
-    /// The trace of the transaction that the host has just run over `state`, and the room that is left.
+    /// Returns the trace of the transaction that has just run on `state`, and the remaining size budget. The inner
+    /// error means that the budget was exceeded.
     pub(crate) fn finish(
         self,
         host: &Host<'_>,

@@ -1,4 +1,5 @@
-//! The prestate tracer. The journal spans a block, so the part of one transaction is cut out of it for revm-inspectors.
+//! Implements geth's `prestateTracer`. The EVM's journal spans a whole block, so the entries of one transaction are
+//! extracted from it and passed to revm-inspectors.
 
 use alloy_rpc_types_trace::geth::{PreStateConfig, PreStateFrame};
 use althing_types::{Bytes, StateError, StateReader};
@@ -11,13 +12,16 @@ use revm_inspectors::tracing::GethTraceBuilder;
 use super::room::{Room, hex};
 use crate::host::Host;
 
-/// Bytes of an account beside its code, and of a slot, each before and after.
+/// The bytes that an account's old and new values count towards the trace size limit, excluding code and storage.
+/// `SLOT_BYTES` is the equivalent for a slot.
 const ACCOUNT_BYTES: usize = 512;
 const SLOT_BYTES: usize = 280;
 
+/// The state of `prestateTracer` for one transaction.
 pub(super) struct Prestate {
     config: PreStateConfig,
-    /// The journal marks each account and slot with the last transaction that loaded it.
+    /// The journal's id of the traced transaction. The journal tags each account and slot with the last transaction
+    /// that loaded it.
     transaction: TransactionId,
 }
 
@@ -29,7 +33,8 @@ impl Prestate {
         }
     }
 
-    /// It is incomplete if the room is exceeded afterwards.
+    /// Builds the trace of the accounts that the transaction accessed. The result is incomplete if it exhausts the size
+    /// budget `room`, which the caller must check.
     pub(super) fn finish(
         self,
         host: &Host<'_>,
@@ -48,7 +53,8 @@ impl Prestate {
             }
             let mut bytes = ACCOUNT_BYTES + new.storage.len() * SLOT_BYTES;
             if self.config.code_enabled() {
-                // Not through the block's cache, which counts the code that it loads against the next transaction's limit.
+                // Bypass the block's cache, which would count this code as loaded and so affect the limits of later
+                // transactions.
                 if old.code.is_none() && !old.is_empty_code_hash() {
                     old.code = Some(Bytecode::new_legacy(state.code(&old.code_hash)?));
                 }
@@ -70,7 +76,7 @@ impl Prestate {
         let outcome = ResultAndState::new(unread, after);
         let Ok(mut frame) = GethTraceBuilder::new(Vec::new()).geth_prestate_traces(&outcome, &self.config, &before);
         if let PreStateFrame::Diff(diff) = &mut frame {
-            // The library shows an end of a delegation (EIP-7702) like code that has not changed.
+            // The library reports a removed delegation (EIP-7702) as unchanged code.
             for (address, after) in &mut diff.post {
                 let had_code = diff
                     .pre
@@ -89,7 +95,7 @@ impl Prestate {
         Ok(frame)
     }
 
-    /// An account without the slots and marks that earlier transactions left on it.
+    /// Returns a copy of `account` with only the slots and status flags that belong to the traced transaction.
     fn own_part(&self, account: &Account) -> Account {
         let mut own = Account::from(account.info.clone());
         if self.config.storage_enabled() {

@@ -1,9 +1,11 @@
-//! The bytes that the traces of one request may take. A thing counts with about the larger of its sizes in memory and in JSON.
+//! The size budget for the traces of one request. Each item is charged roughly the larger of its sizes in memory and in
+//! JSON.
 
-/// The traces did not fit.
+/// The error returned when a request's traces exceed their size limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TraceTooLong;
 
+/// The number of bytes left for a request's traces, or `None` once the limit has been exceeded.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Room(Option<usize>);
 
@@ -12,7 +14,7 @@ impl Room {
         Self(Some(bytes))
     }
 
-    /// Returns whether so many bytes fit. After one refusal nothing does.
+    /// Deducts `bytes` from the budget, and returns whether they fit. After one failure, all later calls fail too.
     pub(super) fn take(&mut self, bytes: usize) -> bool {
         self.0 = self.0.and_then(|left| left.checked_sub(bytes));
         !self.is_exceeded()
@@ -23,7 +25,7 @@ impl Room {
     }
 }
 
-/// The room of so many bytes of data, which JSON has in hex.
+/// Returns the size of `bytes` bytes when they are hex-encoded for JSON.
 pub(super) const fn hex(bytes: usize) -> usize {
     bytes.saturating_mul(2)
 }

@@ -1,5 +1,7 @@
-//! The struct logger. That of revm-inspectors is not used: it copies memory and storage into each step only when the run is over, beyond
-//! any limit, and its `refund` and `error` are not geth's.
+//! Implements geth's struct logger, which records every instruction.
+//!
+//! The one in revm-inspectors is not used. It copies memory and storage into each step only after the run, where no
+//! size limit applies, and its `refund` and `error` fields differ from geth's.
 
 use std::collections::BTreeMap;
 
@@ -14,22 +16,26 @@ use revm_inspectors::tracing::types::CallTraceNode;
 
 use super::room::{Room, hex};
 
-/// Bytes of a word of memory, and of a slot with its value.
+/// The bytes that one word of EVM memory counts towards the trace size limit. `SLOT_BYTES` is the equivalent for a
+/// storage slot.
 const MEMORY_WORD_BYTES: usize = 104;
 const SLOT_BYTES: usize = 140;
 
+/// The state of the struct logger, which records every instruction of a transaction.
 #[derive(Default)]
 pub(super) struct Steps {
     options: GethDefaultTracingOptions,
     logs: Vec<StructLog>,
-    /// Whether the last of them is the latest instruction.
+    /// Whether the last entry of `logs` describes the latest instruction. It does not once a limit has stopped the
+    /// recording.
     is_current: bool,
-    /// The refund of each open frame. It is negative in one that takes back what an outer one earned.
+    /// The gas refund of each open call frame. It is negative if a frame cancels a refund that an outer frame earned.
     refunds: Vec<i64>,
-    /// The slot that the instruction reads or writes, and the word that it writes.
+    /// The storage slot that the current instruction accesses, and the new value if it is a write.
     access: Option<(B256, Option<B256>)>,
     storage: AddressMap<BTreeMap<B256, B256>>,
-    /// Those of the frame that ended last, which in the end is the outermost.
+    /// Whether the most recently ended call frame failed. After the transaction, this and `output` describe the
+    /// top-level frame.
     has_failed: bool,
     output: Bytes,
 }
@@ -118,7 +124,8 @@ impl Steps {
         };
     }
 
-    /// `excess` is the message of the limit that ended the transaction.
+    /// Returns the finished instruction trace. `excess` is the error message to report if the transaction exceeded a
+    /// resource limit.
     pub(super) fn finish(mut self, gas_used: u64, excess: Option<String>, room: &mut Room) -> DefaultFrame {
         if let (Some(last), Some(_), true) = (self.logs.last_mut(), &excess, self.is_current) {
             last.error = excess;
@@ -135,12 +142,14 @@ impl Steps {
     }
 }
 
-/// JSON has a word without leading zeros, between `"0x` and `",`.
+/// Returns the bytes that a stack item counts towards the trace size limit. In JSON it has no leading zeros, and is
+/// enclosed by `"0x` and `",`.
 fn stack_word_bytes(word: &U256) -> usize {
     size_of::<U256>().max(5 + word.bit_len().div_ceil(4))
 }
 
-/// The error as the call tracer has it. The library gives its words only for a whole frame.
+/// Returns geth's error message for a failed instruction. revm-inspectors provides these messages only for call frames,
+/// so a dummy frame is built.
 fn geth_words(end: InstructionResult) -> Option<String> {
     let mut frame = CallTraceNode::default();
     frame.trace.status = Some(end);

@@ -2,7 +2,8 @@
 
 use alloy_rpc_types_trace::geth::{CallConfig, GethDebugTracingOptions, GethDefaultTracingOptions, PreStateConfig};
 
-/// The part of an unknown name that an error quotes: it may be a whole program.
+/// The maximum number of characters of an unknown tracer's name that an error quotes. The name may be a whole
+/// JavaScript program.
 const QUOTED_CHARS_MAX: usize = 40;
 
 /// The kind of a trace, with its options.
@@ -18,16 +19,16 @@ pub enum Tracer {
     Prestate(PreStateConfig),
 }
 
-/// Why options select no tracer.
+/// The reason why a request's tracing options are rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TracerError {
-    /// With the beginning of its name.
+    /// The requested tracer is not supported. Holds the beginning of its name.
     #[error(
         "tracer {0:?} is not supported, nor is any in JavaScript; accepted: callTracer, prestateTracer, 4byteTracer, or none for the \
          struct logger"
     )]
     Unknown(String),
-    /// With the decoder's message.
+    /// The `tracerConfig` is invalid. Holds the decoder's error message.
     #[error("tracerConfig: {0}")]
     Config(String),
 }

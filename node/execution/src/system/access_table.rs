@@ -1,12 +1,13 @@
-//! The rows of FISCO's table `_sys_table_access_`: which accounts may write to a table. They lie in the storage of 0x1005.
+//! The lists of accounts that may write to a table or a contract (FISCO's `_sys_table_access_`). An empty list admits
+//! everyone. The lists are in the storage of the system contract 0x1005:
 //!
 //! ```text
-//! H = hash of the table's name        H         how many rows, first block in which they count
-//!                                     H + 1 + n the n-th row: its account, first block in which it counts
-//!                                     hash(H, account) the place of the account's row, from 1, and that block again
+//! H = hash of the table's name        H         how many rows, first block in which they apply
+//!                                     H + 1 + n the n-th row: its account, first block in which it applies
+//!                                     hash(H, account) the position of the account's row, from 1, and that block again
 //! ```
 //!
-//! A check reads two words, whatever the length of the list.
+//! A check reads two slots, whatever the length of the list.
 
 use althing_types::{Address, U256};
 
@@ -14,20 +15,22 @@ use super::addresses::PERMISSION;
 use super::budget::ContractError;
 use super::storage::{Storage, StorageReader, account_in, number_in, slot_of};
 
-/// The slot with the number of contracts that have rows. While it is zero, a check reads nothing else.
+/// The slot that counts the contracts with a list of permitted writers. While it is zero, a permission check reads
+/// nothing else.
 const CONTRACTS: U256 = U256::ZERO;
 
-/// A table, by where its rows are.
+/// A list of permitted accounts, such as the writers of a table or contract, identified by the slot of its header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Table {
     pub(super) head: U256,
     is_contract: bool,
 }
 
+/// An account's entry in a list of permitted accounts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Row {
     pub(super) account: Address,
-    /// The first block in which it counts.
+    /// The height of the first block in which the account's permission applies.
     pub(super) since: u64,
 }
 
@@ -37,7 +40,7 @@ struct Head {
 }
 
 impl Table {
-    /// One of FISCO's own, or a user's by its stored name.
+    /// Returns the list of permitted writers for a system table, or for a user's table given its stored name.
     pub(super) fn named(name: &str) -> Self {
         Self {
             head: slot_of(&[name.as_bytes()]),
@@ -45,12 +48,12 @@ impl Table {
         }
     }
 
-    /// The table of accounts that may write to a contract.
+    /// Returns the list of accounts that may write to a contract's storage.
     pub(super) fn contract(address: Address) -> Self {
         Self::contract_at(slot_of(&[b"c_", address.as_slice()]))
     }
 
-    /// The same from a cached `head`.
+    /// Returns a contract's list of permitted writers, given the previously computed slot of its header.
     pub(super) const fn contract_at(head: U256) -> Self {
         Self {
             head,
@@ -62,7 +65,7 @@ impl Table {
         self.head.wrapping_add(U256::from(index)).wrapping_add(U256::from(1))
     }
 
-    /// The slot that says where an account's row is.
+    /// Returns the slot that holds the position of `account` in this list.
     pub(super) fn index_slot(self, account: Address) -> U256 {
         slot_of(&[&self.head.to_be_bytes::<32>(), account.as_slice()])
     }
@@ -75,7 +78,8 @@ impl Table {
         })
     }
 
-    /// Whether an account may write: it has a row, or the table is empty. A row counts from the block after the one that made it.
+    /// Returns whether `account` may write at `height`, which it may if it is listed or the list is empty. An entry
+    /// takes effect in the block after it was added.
     pub(super) fn admits<W: StorageReader>(
         self,
         storage: &mut W,
@@ -85,7 +89,8 @@ impl Table {
         self.admits_at(storage, self.index_slot(account), height)
     }
 
-    /// The same for the account with this [`Self::index_slot`].
+    /// Returns whether the account whose [`Self::index_slot`] is `place` may write at `height`, because it is listed or
+    /// the list is empty.
     pub(super) fn admits_at<W: StorageReader>(
         self,
         storage: &mut W,
@@ -100,12 +105,12 @@ impl Table {
         Ok(!place.is_zero() && number_in(place, 1) <= height)
     }
 
-    /// Whether an account has a row.
+    /// Returns whether `account` is listed, even if its entry is not in effect yet.
     pub(super) fn has<W: StorageReader>(self, storage: &mut W, account: Address) -> Result<bool, W::Error> {
         Ok(!storage.read(PERMISSION, self.index_slot(account))?.is_zero())
     }
 
-    /// How many rows there are.
+    /// Returns the number of listed accounts.
     pub(super) fn len<W: StorageReader>(self, storage: &mut W) -> Result<u64, W::Error> {
         Ok(self.head(storage)?.rows)
     }
@@ -114,7 +119,7 @@ impl Table {
         self.page(storage, 0, u64::MAX)
     }
 
-    /// Up to `count` rows after the first `skip`.
+    /// Returns up to `count` entries of the list, after skipping the first `skip`.
     pub(super) fn page<W: StorageReader>(self, storage: &mut W, skip: u64, count: u64) -> Result<Vec<Row>, W::Error> {
         let mut rows = vec![];
         for index in skip..self.len(storage)?.min(skip.saturating_add(count)) {
@@ -124,7 +129,7 @@ impl Table {
         Ok(rows)
     }
 
-    /// Gives an account a row that has none.
+    /// Adds `account` to the list, with effect from the next block. It must not be listed already.
     pub(super) fn insert(self, storage: &mut Storage<'_, '_>, account: Address) -> Result<(), ContractError> {
         let head = self.head(storage)?;
         let since = storage.height().saturating_add(1);
@@ -139,7 +144,7 @@ impl Table {
         storage.write(PERMISSION, self.index_slot(account), numbers(head.rows + 1, since))
     }
 
-    /// Takes the row of an account that has one, at once. The last row moves into its place.
+    /// Removes `account` from the list with immediate effect. The last entry moves into its position.
     pub(super) fn remove(self, storage: &mut Storage<'_, '_>, account: Address) -> Result<(), ContractError> {
         let head = self.head(storage)?;
         let place = number_in(storage.read(PERMISSION, self.index_slot(account))?, 0);
@@ -166,12 +171,12 @@ impl Table {
     }
 }
 
-/// Whether any contract has rows.
+/// Returns whether any contract has a list of permitted writers.
 pub(super) fn any_contract<W: StorageReader>(storage: &mut W) -> Result<bool, W::Error> {
     Ok(!storage.read(PERMISSION, CONTRACTS)?.is_zero())
 }
 
-/// Two numbers in a word.
+/// Packs two numbers into the lowest two 64-bit limbs of a storage word.
 fn numbers(low: u64, next: u64) -> U256 {
     U256::from_limbs([low, next, 0, 0])
 }

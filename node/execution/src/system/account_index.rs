@@ -1,5 +1,5 @@
-//! A copy of the operators, frozen accounts and permissions in single storage words, so that a transaction checks its sender without decoding the
-//! governance value.
+//! Mirrors the operators (accounts that may deploy), frozen accounts and permissions into individual storage slots, so
+//! that a sender can be checked without decoding the whole governance state.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ use super::storage::{Storage, StorageReader, slot_of};
 /// The slot with the number of frozen accounts. While it is zero, a check reads nothing else.
 const FROZEN_COUNT: U256 = U256::ZERO;
 
-/// Operators, frozen accounts and permissions before a call.
+/// The operators, frozen accounts and permissions before a governance call, kept to find out what the call changed.
 pub(super) struct AccountSnapshot {
     operators: BTreeSet<Address>,
     frozen: BTreeSet<Address>,
@@ -58,7 +58,7 @@ fn frozen_slot(account: Address) -> U256 {
     slot_of(&[account.as_slice()])
 }
 
-/// Whether transactions of an account do nothing.
+/// Returns whether the committee has frozen `account`, so that its transactions are denied.
 pub(super) fn is_frozen<W: StorageReader>(storage: &mut W, account: Address) -> Result<bool, W::Error> {
     if storage.read(CHAIN_GOVERNANCE, FROZEN_COUNT)?.is_zero() {
         return Ok(false);
@@ -66,7 +66,8 @@ pub(super) fn is_frozen<W: StorageReader>(storage: &mut W, account: Address) -> 
     Ok(!storage.read(CHAIN_GOVERNANCE, frozen_slot(account))?.is_zero())
 }
 
-/// Applies a vote on operators to FISCO's tables: an operator has a row of both.
+/// Adds an operator to, or removes it from, FISCO's lists of accounts that may deploy contracts and write to the name
+/// service.
 fn write_operator(storage: &mut Storage<'_, '_>, account: Address, is_operator: bool) -> Result<(), ContractError> {
     for table in [DEPLOY_TABLE, CNS_TABLE].map(Table::named) {
         match (table.has(storage, account)?, is_operator) {

@@ -1,15 +1,16 @@
-//! The gas and the work that a call of a system contract has left, and how such a call fails.
+//! Gas and work accounting for a call to a system contract, and the ways in which such a call can fail.
 
 use althing_types::StateError;
 use revm::interpreter::InstructionResult;
 
-/// Why a call has no answer.
+/// The reason why a call to a system contract failed.
 pub(super) enum ContractError {
-    /// Its frame ends as an exception.
+    /// The call halts exceptionally and consumes all its gas.
     Halt(InstructionResult),
-    /// Its frame reverts with this message, which is then part of the protocol. A transaction's status is that of an exception.
+    /// The call reverts with this message, whose wording is part of the protocol. A transaction that made the call
+    /// directly gets the status `PRECOMPILED_ERROR`.
     Exception(String),
-    /// The state cannot be read: this node's fault.
+    /// The state could not be read, which is a fault of this node.
     State(StateError),
 }
 
@@ -19,10 +20,11 @@ impl From<StateError> for ContractError {
     }
 }
 
-/// Everything is charged before it is done, unless only doing it tells its price.
+/// The gas and work available to one call of a system contract. Operations are charged in advance, unless their cost is
+/// known only afterwards.
 pub(super) struct Budget {
     pub(super) gas_left: u64,
-    /// More than `work_max` once the transaction has exceeded its work.
+    /// The work charged so far. It is above `work_max` once the transaction has exceeded its work limit.
     pub(super) work_used: u64,
     work_max: u64,
 }
@@ -36,18 +38,20 @@ impl Budget {
         }
     }
 
-    /// Charges the same on both meters.
+    /// Charges `cost` as both gas and work. Fails if either is exhausted.
     pub(super) fn charge(&mut self, cost: u64) -> Result<(), ContractError> {
         self.charge_apart(cost, cost)
     }
 
-    /// For work that is done already. It counts even if the gas does not suffice, so a caller that catches that cannot repeat it for free.
+    /// Charges `cost` as gas and work for an operation that has already been done. The work counts even if the gas runs
+    /// out, so a caller that catches the failure cannot repeat the operation for free.
     pub(super) fn charge_done(&mut self, cost: u64) -> Result<(), ContractError> {
         self.charge_apart(0, cost)?;
         self.charge_apart(cost, 0)
     }
 
-    /// Gas comes first: a caller may catch its end, and then no work was done.
+    /// Charges separate amounts of gas and work. Gas is charged first: if it runs out, the operation is not performed,
+    /// so no work is counted.
     pub(super) fn charge_apart(&mut self, gas: u64, work: u64) -> Result<(), ContractError> {
         const EXHAUSTED: ContractError = ContractError::Halt(InstructionResult::PrecompileOOG);
         self.gas_left = self.gas_left.checked_sub(gas).ok_or(EXHAUSTED)?;

@@ -1,4 +1,5 @@
-//! The one shape of a system contract and of a call to it.
+//! The interface that every system contract implements (`Contract`), and the context that it receives with each call
+//! (`Call`).
 
 use althing_crypto::Suite;
 use althing_governance::{BlockTime, Governance, GovernanceRefusal, SystemConfig};
@@ -11,59 +12,65 @@ use super::budget::{Budget, ContractError};
 use super::storage::{AddressKind, Storage, address_kind};
 use crate::host::Host;
 
-/// The base price, as gas and as work, of a contract that pays for each word and value that it uses.
+/// The base cost, as both gas and work, of calling a system contract that charges separately for each storage access.
 pub(super) const CALL_GAS: u64 = 400;
 
+/// The definition of a system contract: its address, ABI, base cost and implementation.
 pub(super) struct Contract {
     pub address: Address,
-    /// The signatures of its functions, from which their SM3 selectors are computed.
+    /// The signatures of the contract's functions, from which their SM3 selectors are computed.
     pub interfaces: &'static [&'static [&'static str]],
-    /// The gas and work that are charged for an input before `run`, beside that for copying it.
+    /// Returns the cost, as both gas and work, that is charged for an input before `run`. Copying the input is charged
+    /// separately.
     pub gas: fn(&[u8]) -> u64,
-    /// The input begins with the Keccak-256 selector in both editions.
+    /// Executes a call. The input's selector has already been converted to its Keccak-256 form.
     pub run: fn(&mut Call<'_, '_>, &[u8]) -> Result<Reply, ContractError>,
 }
 
-/// An option of the genesis without which a group lacks a contract. Its address then has no stub and is cold, and a call reverts:
-/// as an empty account it would succeed, which a caller could take for an answer.
+/// A genesis option that a system contract requires.
+///
+/// In a group without the option, the address has no placeholder code and is cold, and calls to it revert. A call to an
+/// empty account would succeed, which a caller could mistake for a result.
 pub(super) struct GenesisOption {
     pub is_set: fn(EvmOptions) -> bool,
-    /// The message of that revert. Contracts can read it, so it is part of the protocol version.
+    /// The revert message in a group without the option. Contracts can read it, so its wording is part of the protocol.
     pub refusal: &'static str,
 }
 
+/// The result of a system contract's function.
 pub(super) enum Reply {
-    /// The output of a call that leaves the governance value as it is.
+    /// The return data of a call that did not change the governance state.
     Output(Vec<u8>),
-    /// An output that makes `governance_state::update` write the governance value.
+    /// The return data of a call that changed the governance state, which `governance_state::update` then stores.
     GovernanceChanged(Vec<u8>),
-    /// An unknown function or malformed arguments: the frame ends as an exception.
+    /// The function is unknown or its arguments are malformed, so the call halts exceptionally.
     Unknown,
 }
 
+/// The context of one call to a system contract.
 pub(super) struct Call<'b, 'a> {
     pub context: &'b mut Host<'a>,
     pub budget: &'b mut Budget,
     pub is_static: bool,
     /// `msg.sender`: the account or contract that calls.
     pub(super) caller: Address,
-    /// The address that is called, for a contract that answers at several.
+    /// The called address, which matters for a contract that serves several addresses.
     pub(super) address: Address,
     pub suite: &'b dyn Suite,
-    /// The units of the block environment's time in a second.
+    /// The number of `TIMESTAMP` units per second: 1, or 1,000 with millisecond timestamps.
     pub(super) ticks_per_second: u64,
-    /// The limits of the current block.
+    /// The system configuration that applies to the current block.
     pub in_force: &'b SystemConfig,
     pub is_first_transaction: bool,
 }
 
 impl<'a> Call<'_, 'a> {
-    /// Charges gas and as much work. To be called before the work that it pays for.
+    /// Charges `cost` as both gas and work. Call this before the operation that it pays for.
     pub(super) fn charge(&mut self, cost: u64) -> Result<(), ContractError> {
         self.budget.charge(cost)
     }
 
-    /// Charges each read and write, and refuses writes in a static call.
+    /// Returns access to contract storage that charges for each read and write, and rejects writes in a static call.
     pub(super) fn storage(&mut self) -> Storage<'_, 'a> {
         Storage {
             context: self.context,
@@ -72,7 +79,8 @@ impl<'a> Call<'_, 'a> {
         }
     }
 
-    /// In whole seconds, whatever contracts see.
+    /// Returns the current block's height and time. The time is rounded down to a whole second, even if contracts see
+    /// milliseconds.
     pub(super) fn now(&self) -> BlockTime {
         let block = self.context.block();
         BlockTime {
@@ -81,14 +89,14 @@ impl<'a> Call<'_, 'a> {
         }
     }
 
-    /// The signer of the transaction, also when a contract calls. Any code that the signer runs can use a right that is checked against
-    /// it, so a new contract should authorise `caller` instead.
+    /// Returns the transaction's signer (`tx.origin`). Any contract that the signer calls can use a permission that is
+    /// checked against it, so a new system contract should authorise `caller` instead.
     pub(super) fn signer(&self) -> Address {
         self.context.tx().caller()
     }
 
-    /// The account whose seat, if it has one, counts in this call: the signer, and only where it is the caller too (ADR 0068).
-    /// Without a committee every account decides, so a contract in between gains nothing and is let through.
+    /// Returns the account that acts as a committee member in this call: the transaction's signer. Fails if the call
+    /// came through another contract (ADR 0068), except in a group without a committee, where any account may decide.
     pub(super) fn voter(&self, governance: &Governance) -> Result<Address, GovernanceRefusal> {
         if self.caller == self.signer() || governance.seats().is_empty() {
             Ok(self.signer())
@@ -97,7 +105,7 @@ impl<'a> Call<'_, 'a> {
         }
     }
 
-    /// The hash of an earlier block, and its time in milliseconds since 1970.
+    /// Returns the hash and the time (in milliseconds since 1970) of an earlier block, if it exists.
     pub(super) fn ancestor(&mut self, height: u64) -> Result<Option<(B256, u64)>, StateError> {
         self.context.db_mut().ancestor(height)
     }
@@ -106,12 +114,12 @@ impl<'a> Call<'_, 'a> {
         self.suite.verify_node(node.as_bytes(), digest, signature).is_ok()
     }
 
-    /// With the hash of the edition, which may differ from that of the EVM.
+    /// Hashes `bytes` with the consortium's hash function, which may differ from the one that the EVM uses.
     pub(super) fn hash(&self, bytes: &[u8]) -> B256 {
         (self.suite.hash_fn())(bytes)
     }
 
-    /// Whether the first transaction of the block calls the governance contract directly.
+    /// Returns whether this is the block's first transaction and calls the governance contract directly.
     pub(super) fn is_first_call_of_block(&self) -> bool {
         // A system contract makes no calls, so a transaction to it has no other frame.
         self.is_first_transaction && self.context.tx().kind().to() == Some(&GOVERNANCE)

@@ -17,7 +17,8 @@ use super::storage::{Storage, UnmeteredReader};
 use crate::denial::DenialReason;
 use crate::host::Host;
 
-/// Whether a transaction is authorised by the signatures in its input: proofs of life, recoveries.
+/// Returns whether a transaction is a liveness attestation or a recovery, which are authorised by the signatures in
+/// their input rather than by their sender.
 pub(crate) fn is_authorised_by_content(transaction: &TxEnv) -> bool {
     let called = canonical_selector(&transaction.data);
     let carries_signatures =
@@ -25,31 +26,34 @@ pub(crate) fn is_authorised_by_content(transaction: &TxEnv) -> bool {
     transaction.kind.to() == Some(&GOVERNANCE) && carries_signatures
 }
 
-/// Whether a transaction is of the kinds that nodes send from accounts that no list knows. One to its own sender, without input and value,
-/// only causes a block that a proof of life can be about.
+/// Returns whether a transaction is of a kind that nodes send from accounts without the permission `send`.
+///
+/// These are liveness attestations, recoveries, and empty transactions to the sender itself, which only trigger a block
+/// that an attestation can refer to.
 pub(crate) fn is_of_a_node(transaction: &TxEnv) -> bool {
     let is_empty = transaction.kind.to() == Some(&transaction.caller) && transaction.data.is_empty();
     transaction.value.is_zero() && (is_empty || is_authorised_by_content(transaction))
 }
 
-/// Whether the permission send admits less than everybody.
+/// Returns whether the group restricts which accounts may send transactions.
 pub(crate) fn is_sending_closed(host: &mut Host<'_>) -> Result<bool, StateError> {
     Ok(!permits::mask(&mut UnmeteredReader(host), Permission::Send)?.is_zero())
 }
 
-/// Whether an account may send a transaction to this address; without one, whether it may send any.
+/// Returns whether `account` may send a transaction to `to`, or to any address if `to` is `None`.
 pub(crate) fn may_send(host: &mut Host<'_>, account: Address, to: Option<Address>) -> Result<bool, StateError> {
     let storage = &mut UnmeteredReader(host);
     let mask = permits::mask(storage, Permission::Send)?;
     permits::may_send(storage, mask, account, to)
 }
 
-/// The word that [`may_send_in`] needs; zero while everybody may send.
+/// Reads the bit mask of the permission `send`, for use with [`may_send_in`]. It is zero if everyone may send.
 pub(crate) fn send_mask_in(mut state: &dyn StateReader) -> Result<U256, StateError> {
     permits::mask(&mut state, Permission::Send)
 }
 
-/// [`may_send`] outside of execution.
+/// Returns whether `account` may send a transaction to `to`. Unlike [`may_send`], it reads a given state and needs no
+/// running EVM.
 pub(crate) fn may_send_in(
     mut state: &dyn StateReader,
     mask: U256,
@@ -59,12 +63,12 @@ pub(crate) fn may_send_in(
     permits::may_send(&mut state, mask, account, to)
 }
 
-/// Whether transactions of an account do nothing.
+/// Returns whether the committee has frozen `account`, so that its transactions are denied.
 pub(crate) fn is_account_frozen(host: &mut Host<'_>, account: Address) -> Result<bool, StateError> {
     account_index::is_frozen(&mut UnmeteredReader(host), account)
 }
 
-/// Whether a contract is not to be called.
+/// Returns whether `contract` is frozen, so that calls to it are denied.
 pub(crate) fn is_contract_frozen(host: &mut Host<'_>, contract: Address) -> Result<bool, StateError> {
     if !lifecycle::any_frozen(&mut UnmeteredReader(host))? {
         return Ok(false);
@@ -74,7 +78,7 @@ pub(crate) fn is_contract_frozen(host: &mut Host<'_>, contract: Address) -> Resu
     lifecycle::is_frozen_at(&mut UnmeteredReader(host), slot)
 }
 
-/// Returns the rule by which an account may not create contracts, if any.
+/// Returns the reason why `account` may not deploy contracts at `height`, or `None` if it may.
 pub(crate) fn check_deployer(
     host: &mut Host<'_>,
     account: Address,
@@ -90,17 +94,17 @@ pub(crate) fn check_deployer(
     Ok((!permits::may_deploy(storage, mask, account, height)?).then_some(reason))
 }
 
-/// Whether a contract may create contracts for any signer.
+/// Returns whether `contract` is a registered factory, which may create contracts for any signer.
 pub(crate) fn is_factory(host: &mut Host<'_>, contract: Address) -> Result<bool, StateError> {
     permits::is_factory(&mut UnmeteredReader(host), contract)
 }
 
-/// Whether any contract restricts its writers.
+/// Returns whether any contract restricts who may write to its storage.
 pub(crate) fn any_write_rules(host: &mut Host<'_>) -> Result<bool, StateError> {
     access_table::any_contract(&mut UnmeteredReader(host))
 }
 
-/// Whether an account may write to a contract.
+/// Returns whether transactions signed by `account` may write to the storage of `contract` at `height`.
 pub(crate) fn may_write(
     host: &mut Host<'_>,
     contract: Address,
@@ -114,7 +118,8 @@ pub(crate) fn may_write(
     Table::contract_at(head).admits_at(&mut UnmeteredReader(host), slot, height)
 }
 
-/// Makes the signer the first manager of a contract. It is a part of what the creation was paid for.
+/// Records the transaction's signer as the first manager of a new contract. The cost of the creation already covers
+/// this write.
 pub(crate) fn record_creation(host: &mut Host<'_>, contract: Address) -> Result<(), StateError> {
     let mut storage = Storage {
         context: host,

@@ -6,9 +6,9 @@ use althing_governance::{GovernanceOutcome, GovernanceRefusal};
 
 use super::call::Reply;
 
-/// FISCO returns the number of rows written.
+/// The result code of a successful change. FISCO returns the number of rows written, which is 1.
 pub(super) const DONE: i32 = 1;
-/// Also for refusals that FISCO has no code for.
+/// FISCO's result code for a missing permission. It is also used for refusals that have no FISCO code.
 pub(super) const NO_PERMISSION: i32 = -50_000;
 pub(super) const NO_TABLE: i32 = -50_100;
 pub(super) const NO_ADDRESS: i32 = -50_102;
@@ -22,12 +22,13 @@ pub(super) fn reply(outcome: &Result<GovernanceOutcome, GovernanceRefusal>) -> R
     }
 }
 
-/// As FISCO returns it: a signed number of 32 bytes.
+/// Encodes a FISCO result code as an ABI `int256`.
 pub(super) fn encode_code(code: i32) -> Vec<u8> {
     I256::try_from(code).unwrap_or_default().abi_encode()
 }
 
-/// FISCO's number for the result of a call.
+/// Returns the FISCO result code of a governance call: 0 if the vote was recorded, 1 if the change passed, or else the
+/// refusal's code.
 pub(super) fn code(outcome: &Result<GovernanceOutcome, GovernanceRefusal>) -> i32 {
     match outcome {
         Ok(GovernanceOutcome::Recorded) => 0,

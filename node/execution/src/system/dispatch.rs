@@ -1,4 +1,5 @@
-//! Connects the list of system contracts to revm.
+//! Routes the EVM's calls to system contracts, table handles and Ethereum's precompiles, and converts their results for
+//! revm.
 
 use alloy_primitives::map::{AddressMap, AddressSet};
 use althing_governance::SystemConfig;
@@ -16,12 +17,12 @@ use crate::host::Host;
 use crate::receipt::status;
 use crate::{Rules, precompiles, prices};
 
-/// The work of wording and encoding an exception's message.
+/// The work counted for formatting and encoding a system contract's revert message.
 const EXCEPTION_WORK: u64 = 600;
-/// The work of a call to a contract whose option the group lacks.
+/// The work counted for calling a system contract that the group's genesis does not enable.
 const REFUSAL_WORK: u64 = 500;
 
-/// Ethereum's precompiled contracts and ours.
+/// The provider of all built-in contracts for revm: Ethereum's precompiles and the system contracts.
 pub(crate) struct Contracts {
     ethereum: EthPrecompiles,
     addresses: AddressSet,
@@ -29,7 +30,8 @@ pub(crate) struct Contracts {
     in_force: SystemConfig,
     /// Whether the first transaction of a block is running.
     pub(crate) is_first_transaction: bool,
-    /// Only in a simulation: addresses at which another of Ethereum's contracts answers, or the account's code.
+    /// The precompiles that a simulation has relocated. Maps an address to the original address of the precompile that
+    /// runs there, or to `None` if the account's own code runs instead.
     pub(crate) moved: AddressMap<Option<Address>>,
 }
 
@@ -59,7 +61,7 @@ impl Contracts {
         if inputs.target_address != inputs.bytecode_address {
             return Err(ContractError::Halt(InstructionResult::PrecompileError));
         }
-        // Before the copy: a call without gas must not make a node copy megabytes.
+        // Charge before copying the input, so that a call without gas cannot make a node copy megabytes.
         budget.charge(prices::WORD_WORK.saturating_mul(inputs.input.len().div_ceil(32) as u64))?;
         let input = inputs.input.bytes(context);
         let input = &*canonical(&input);

@@ -10,7 +10,8 @@ use althing_types::{HashFn, Log};
 
 use super::addresses::GOVERNANCE;
 
-/// The event with its topic by this hash, as contracts of the group have theirs.
+/// Converts a governance event into an EVM log. Its signature topic is computed with `hash`, as for the group's other
+/// contracts.
 pub(super) fn log(event: &Event, hash: HashFn) -> Log {
     let data = match event {
         Event::Voted { account, id } => data(

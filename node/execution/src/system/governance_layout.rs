@@ -1,4 +1,5 @@
-//! The governance value in the storage of its contract: its length, then its bytes, 32 a slot.
+//! Stores the encoded governance state in the storage of contract 0x1100: one slot for its length, and then 32 bytes
+//! per slot.
 
 use alloy_primitives::keccak256;
 use althing_governance::{Governance, GovernanceLimits};
@@ -6,15 +7,16 @@ use althing_types::{Address, B256, ChangeSet, StateError, StateReader, U256};
 
 use super::addresses::GOVERNANCE;
 
-/// Where the length is. The words follow at its hash, as Solidity lays out `bytes`.
+/// The slot that holds the length of the encoded governance state. The data starts at the hash of this slot number, as
+/// for Solidity's `bytes`.
 const LENGTH: U256 = U256::ZERO;
 
-/// The slot of a word.
+/// Returns the slot that holds 32-byte word number `index` of the encoded governance state.
 fn slot(index: usize) -> U256 {
     U256::from_be_bytes(keccak256(B256::ZERO).0).wrapping_add(U256::from(index))
 }
 
-/// The slots of a value with what they hold.
+/// Encodes the governance state as pairs of slot and value, starting with its length.
 pub(super) fn words(governance: &Governance) -> Vec<(U256, U256)> {
     let bytes = governance.encode();
     let word = |chunk: &[u8]| {
@@ -28,7 +30,7 @@ pub(super) fn words(governance: &Governance) -> Vec<(U256, U256)> {
     words
 }
 
-/// The value that is stored, read slot by slot; none where there never was one.
+/// Reads the governance state slot by slot through `read`, and decodes it. Returns `None` if none is stored.
 pub(super) fn load<E: From<StateError>>(
     mut read: impl FnMut(U256) -> Result<U256, E>,
 ) -> Result<Option<Governance>, E> {
@@ -49,10 +51,11 @@ pub(super) fn load<E: From<StateError>>(
     Ok(Some(found))
 }
 
-/// Loads the governance from a state; `None` if the state has none.
+/// Loads the group's governance state from `state`. Returns `None` if none is stored.
 ///
 /// # Errors
-/// The state is unreadable or corrupt.
+///
+/// Fails if the state is unreadable or corrupt.
 pub fn governance(state: &dyn StateReader) -> Result<Option<Governance>, StateError> {
     governance_from_slots(|address, slot| state.storage(address, slot))
 }
@@ -67,10 +70,11 @@ pub fn governance_from_slots(
     load(|slot| read(&GOVERNANCE, &slot))
 }
 
-/// As [`governance`], after the changes of a block; none when they do not touch it.
+/// Returns the governance state after a block's `changes` are applied to `state`, or `None` if they do not affect it.
 ///
 /// # Errors
-/// As there.
+///
+/// Fails if the state is unreadable or corrupt.
 pub fn changed_governance(state: &dyn StateReader, changes: &ChangeSet) -> Result<Option<Governance>, StateError> {
     let first = (GOVERNANCE, U256::ZERO);
     let is_of_it = |key: &(Address, U256)| key.0 == GOVERNANCE;

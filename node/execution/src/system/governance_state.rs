@@ -1,4 +1,5 @@
-//! The governance value inside a call. Only the contracts that need it read it, and pay for each of its words.
+//! Loads and stores the governance state during a call to a system contract. Only contracts that need it load it, and
+//! the caller pays for each slot.
 
 use althing_governance::{Ballot, ChangeRequest, Governance, GovernanceLimits, GovernanceOutcome, GovernanceRefusal};
 use althing_types::{Address, StateError, U256};
@@ -16,10 +17,10 @@ use crate::host::Host;
 use crate::prices;
 
 const CALL_GAS: u64 = 3_000;
-/// For each word that changes.
+/// The gas for each storage slot of the governance state that a call changes.
 const WRITE_GAS: u64 = 5_000;
 
-/// The base price of these contracts.
+/// Returns the base cost of calling a contract that uses the governance state, including the surcharge for long input.
 pub(super) fn gas(input: &[u8]) -> u64 {
     CALL_GAS + prices::long_arguments_gas(input.len())
 }
@@ -28,7 +29,8 @@ pub(super) fn load(call: &mut Call<'_, '_>) -> Result<Governance, ContractError>
     Ok(read(call.context, call.budget)?.0)
 }
 
-/// Runs `change` on the value, and writes it back after [`Reply::GovernanceChanged`].
+/// Loads the governance state and runs `change` on it. If that returns [`Reply::GovernanceChanged`], stores the new
+/// state and emits its events.
 pub(super) fn update(
     call: &mut Call<'_, '_>,
     change: impl FnOnce(&mut Governance, &mut Call<'_, '_>) -> Result<Reply, StateError>,
@@ -46,7 +48,7 @@ pub(super) fn update(
     Ok(reply)
 }
 
-/// The words of the value in block 0, and those of its permissions.
+/// Returns the storage slots of block 0 that hold the initial governance state and its permissions.
 pub(crate) fn genesis_storage(governance: &Governance) -> impl Iterator<Item = ((Address, U256), U256)> {
     let words = governance_layout::words(governance).into_iter();
     words
@@ -55,13 +57,14 @@ pub(crate) fn genesis_storage(governance: &Governance) -> impl Iterator<Item = (
         .chain(VotedPermits::of(governance).genesis_storage())
 }
 
-/// The governance value, with the words that it is in.
+/// Loads the governance state, charging for each slot. Also returns the slots and values read, so that only differences
+/// need to be written back.
 fn read(context: &mut Host<'_>, budget: &mut Budget) -> Result<(Governance, Vec<(U256, U256)>), ContractError> {
     let mut before = vec![];
     let journal = context.journal_mut();
     journal.load_account(GOVERNANCE).map_err(|error| error.0)?;
     let found = governance_layout::load(|slot| {
-        // Before each read: a call with little gas must not make a node read much.
+        // Charge before each read, so that a call with little gas cannot cause many reads.
         budget.charge(READ_GAS)?;
         let value = journal.sload(GOVERNANCE, slot).map_err(|error| error.0)?.data;
         before.push((slot, value));
@@ -71,7 +74,7 @@ fn read(context: &mut Host<'_>, budget: &mut Budget) -> Result<(Governance, Vec<
     Ok((found, before))
 }
 
-/// Writes the words that differ, and the events of what happened.
+/// Stores the slots of the governance state that differ from `before`, and emits its pending events as logs.
 fn write(
     context: &mut Host<'_>,
     governance: &mut Governance,
@@ -101,7 +104,8 @@ fn write(
     Ok(())
 }
 
-/// FISCO's interfaces name no number and no block: a call is about the next change, and is decided when it is carried out.
+/// Casts a vote that came through one of FISCO's interfaces. These name neither a change number nor a block, so the
+/// vote is for the subject's next change, as of the current block.
 pub(super) fn vote(
     governance: &mut Governance,
     env: &Call<'_, '_>,

@@ -1,15 +1,17 @@
-//! The contracts that are part of the ledger: at FISCO's addresses with FISCO's interfaces and codes, and one of our own beside
-//! them (spec/governance.md 1). They run over the transaction's journal, so a revert takes them back.
+//! The system contracts, which are built into the node and written in Rust (spec/governance.md 1).
+//!
+//! All but the governance contract 0x1100 have FISCO's addresses, interfaces and result codes. They write through the
+//! transaction's journal, so a revert undoes their changes.
 //!
 //! ```text
 //! revm ─▶ dispatch ─▶ contracts/ ─▶ call: block, signer, storage words
-//!                                ├▶ governance_state: the governance value
+//!                                ├▶ governance_state: the governance state
 //!                                └▶ user_table ─▶ rows: byte values
-//! rights ─▶ checks ─▶ single words that those contracts wrote
+//! rights ─▶ checks ─▶ storage slots that those contracts wrote
 //! ```
 //!
-//! A refused call changes nothing and returns FISCO's code. A call of an unknown function ends as an exception, except at the table
-//! contracts, which follow FISCO.
+//! A refused call changes nothing and returns a FISCO result code. A call of an unknown function halts exceptionally,
+//! except in the table contracts, which behave as in FISCO.
 
 mod access_table;
 mod account_index;

@@ -1,11 +1,16 @@
-//! The permissions send and deploy in single words of 0x1005, so that a check reads two whatever the length of the lists (ADR 0076).
+//! Stores the permissions `send` and `deploy` as bit sets in contract 0x1005, so that a check reads two slots however
+//! many accounts are permitted (ADR 0076).
+//!
+//! A permission is granted by a vote, or by an administrator who puts the account on its list. Each administrator is
+//! assigned one bit, called its *column*.
 //!
 //! ```text
 //! word of an account      bit 0: a vote names it   bit 1: see SPECIAL   bit n: it is on the list of the administrator with column n
-//! mask of a permission    0 while it is open; else bit 0 and the columns of today's administrators
+//! mask of a permission    0 if unrestricted; else bit 0 and the columns of the current administrators
 //! ```
 //!
-//! An account has the permission if the two share a bit. A vote that dismisses an administrator therefore voids its list in one write.
+//! An account has a restricted permission if its word and the mask share a bit. Dismissing an administrator therefore
+//! revokes its whole list with one write.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,16 +24,17 @@ use super::addresses::{CHAIN_GOVERNANCE, CONSENSUS, GOVERNANCE, LIFE_CYCLE, PERM
 use super::budget::ContractError;
 use super::storage::{Storage, StorageReader, slot_of};
 
-/// The permissions that accounts have.
+/// The permissions that are granted to accounts and checked during execution.
 const OF_ACCOUNTS: [Permission; 2] = [Permission::Send, Permission::Deploy];
 
 const VOTED: u8 = 1;
-/// For send, an account that may call [`GOVERNING`] in any case. For deploy, a factory.
+/// A flag in an account's permission bits. For `send`, it lets the account always call the [`GOVERNING`] contracts. For
+/// `deploy`, it marks a factory contract.
 const SPECIAL: u8 = 2;
-/// The bits of a word beside those two.
+/// The positions in an account's permission bits that can be assigned to administrators, one each.
 const COLUMNS: std::ops::Range<usize> = 2..256;
 
-/// The contracts that seats and administrators need for their office.
+/// The system contracts that committee members and administrators may call even without the permission `send`.
 const GOVERNING: [Address; 6] = [
     GOVERNANCE,
     SYSTEM_CONFIG,
@@ -38,7 +44,7 @@ const GOVERNING: [Address; 6] = [
     CHAIN_GOVERNANCE,
 ];
 
-/// Slots 1 and 2. Slot 0 belongs to `access_table`.
+/// Returns the slot of a permission's bit mask, which is 1 or 2. Slot 0 belongs to `access_table`.
 fn mask_slot(permission: Permission) -> U256 {
     U256::from(permission as u8)
 }
@@ -51,7 +57,7 @@ fn column_slot(permission: Permission, administrator: Address) -> U256 {
     slot_of(&[b"column", &[permission as u8], administrator.as_slice()])
 }
 
-/// Zero while everybody has the permission.
+/// Reads the mask of the account bits that currently grant `permission`. It is zero if everyone has the permission.
 pub(super) fn mask<W: StorageReader>(storage: &mut W, permission: Permission) -> Result<U256, W::Error> {
     storage.read(PERMISSION, mask_slot(permission))
 }
@@ -65,7 +71,7 @@ fn has_bits<W: StorageReader>(
     Ok(!(storage.read(PERMISSION, account_slot(permission, account))? & bits).is_zero())
 }
 
-/// Whether an account may send a transaction to this address, under the [`mask`] of send.
+/// Returns whether `account` may send a transaction to `to`, given the [`mask`] of the permission `send`.
 pub(super) fn may_send<W: StorageReader>(
     storage: &mut W,
     mask: U256,
@@ -77,7 +83,8 @@ pub(super) fn may_send<W: StorageReader>(
     Ok(mask.is_zero() || has_bits(storage, Permission::Send, account, bits)?)
 }
 
-/// The same for deploy. FISCO's list counts only while the permission is open: one seat alone changes it.
+/// Returns whether `account` may deploy contracts, given the mask of the permission `deploy`. FISCO's list of deployers
+/// applies only while that permission is unrestricted, because a single committee member can change the list.
 pub(super) fn may_deploy<W: StorageReader>(
     storage: &mut W,
     mask: U256,
@@ -95,7 +102,7 @@ pub(super) fn is_factory<W: StorageReader>(storage: &mut W, contract: Address) -
     has_bits(storage, Permission::Deploy, contract, U256::from(SPECIAL))
 }
 
-/// All that follows from the governance value.
+/// The permissions and per-account permission bits that result from votes, as opposed to administrators' lists.
 #[derive(PartialEq, Eq)]
 pub(super) struct VotedPermits {
     permissions: Permissions,
@@ -134,7 +141,7 @@ impl VotedPermits {
         Self { permissions, bits }
     }
 
-    /// The words of block 0, in which no administrator has a column yet.
+    /// Returns the storage slots that hold these permissions in block 0, where no administrator has a list yet.
     pub(super) fn genesis_storage(&self) -> Vec<((Address, U256), U256)> {
         let closed = OF_ACCOUNTS.into_iter();
         let closed = closed.filter(|permission| !self.permissions.get(*permission).is_open());
@@ -147,7 +154,7 @@ impl VotedPermits {
             .collect()
     }
 
-    /// Writes the words in which `now` differs.
+    /// Updates the stored permission bits and masks from `self` to `now`, writing only those that differ.
     pub(super) fn write_changes(&self, storage: &mut Storage<'_, '_>, now: &Self) -> Result<(), ContractError> {
         if self == now {
             return Ok(());
@@ -187,7 +194,7 @@ fn write_mask(storage: &mut Storage<'_, '_>, permission: Permission, grantees: &
 pub(super) struct List {
     permission: Permission,
     administrator: Address,
-    /// The same accounts in rows, to be listed.
+    /// The listed accounts in a form that can be enumerated. Permission checks use the accounts' bits instead.
     pub(super) table: Table,
 }
 
@@ -200,7 +207,8 @@ impl List {
         }
     }
 
-    /// Puts accounts on the list or takes them off, and returns how many that changed. The administrator must be among `grantees`.
+    /// Adds accounts to the list if `is_listed` is true, and otherwise removes them. Returns the number of accounts
+    /// that changed. The administrator must be among `grantees`.
     pub(super) fn set(
         &self,
         storage: &mut Storage<'_, '_>,
@@ -224,7 +232,8 @@ impl List {
         Ok(changed)
     }
 
-    /// The administrator's bit. It gets one at its first call and keeps it for good, since accounts may still carry it.
+    /// Returns the bit that marks accounts on this administrator's list, and assigns one on first use. A bit is never
+    /// reassigned, because accounts may still carry it.
     fn column(&self, storage: &mut Storage<'_, '_>, grantees: &Grantees) -> Result<U256, ContractError> {
         let slot = column_slot(self.permission, self.administrator);
         let known = storage.read(PERMISSION, slot)?;

@@ -1,6 +1,8 @@
-//! The reasons that 0x1100 returns and logs: an identifier, then `name=value` pairs. docs/membership.md explains each.
+//! The reasons that the governance contract 0x1100 gives for refused calls and expired changes. Each is an identifier
+//! followed by `name=value` pairs, and is explained in docs/membership.md.
 //!
-//! Contracts can read them, so they are part of the protocol version. Messages for people, and those of libraries, must not enter here.
+//! Contracts can read them, so they are part of the protocol. They must not include human-readable messages or text
+//! from libraries.
 
 use althing_governance::{BlockedReason, GovernanceRefusal, LapseReason, RecoveryRefusal};
 

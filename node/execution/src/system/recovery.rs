@@ -1,4 +1,5 @@
-//! Decodes and verifies a recovery. The contract, the leader, the voters and syncing nodes must agree, so all use these functions.
+//! Decodes and verifies a *recovery*: the document, signed by the committee, that restarts a group after a permanent
+//! loss of quorum. The contract, the leader, the voters and syncing nodes must agree, so all use these functions.
 
 use std::collections::BTreeSet;
 
@@ -9,16 +10,17 @@ use althing_governance::{Governance, RecoveryRefusal};
 use althing_types::recovery::AccountSignatureBytes;
 use althing_types::{Address, B256, Recovery};
 
-/// The recovery in the input of a call, which begins with the Keccak-256 selector.
+/// Decodes the recovery document from the call data of `recover`, which must begin with the Keccak-256 selector.
 pub(super) fn decode_recovery(input: &[u8]) -> Result<Recovery, RecoveryRefusal> {
     let call = recoverCall::abi_decode(input).map_err(|error| RecoveryRefusal::Document(error.to_string()))?;
     Recovery::decode(&call.document).map_err(|error| RecoveryRefusal::Document(error.to_string()))
 }
 
-/// Returns the accounts that signed a recovery.
+/// Returns the accounts that signed a recovery document.
 ///
 /// # Errors
-/// A signature is invalid.
+///
+/// Fails if any signature is invalid.
 pub fn recovery_signers(recovery: &Recovery, suite: &dyn Suite) -> Result<BTreeSet<Address>, RecoveryRefusal> {
     let digest = recovery.digest(suite.hash_fn());
     let signer = |(index, bytes): (usize, &AccountSignatureBytes)| {
@@ -29,10 +31,12 @@ pub fn recovery_signers(recovery: &Recovery, suite: &dyn Suite) -> Result<BTreeS
     recovery.signatures.iter().enumerate().map(signer).collect()
 }
 
-/// Validates a recovery against the newest block, given its height, its hash and the governance state after it.
+/// Validates a recovery document against the newest block, given that block's height and hash and the governance state
+/// after it.
 ///
 /// # Errors
-/// The requirement that the recovery does not meet.
+///
+/// Returns the requirement that the recovery does not meet.
 pub fn check_recovery(
     governance: &Governance,
     recovery: &Recovery,

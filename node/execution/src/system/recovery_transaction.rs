@@ -1,4 +1,5 @@
-//! The transaction that carries a recovery. The sealers that it names decide its block, so it is read before the block is executed.
+//! Builds and recognises the transaction that carries a recovery document. The document names the sealers that decide
+//! its own block, so it must be read before that block is executed.
 
 use std::sync::Arc;
 
@@ -11,21 +12,24 @@ use super::addresses::GOVERNANCE;
 use super::recovery::decode_recovery;
 use super::selectors::{canonical, canonical_selector};
 
-/// The call that records a recovery.
+/// Returns the call data that submits a recovery document to the governance contract.
 pub fn recover_call(recovery: &Recovery) -> Bytes {
     let document = recovery.encode().into();
     recoverCall { document }.abi_encode().into()
 }
 
-/// Whether a transaction calls `recover` directly. Only the leader of a recovered height makes one, so it leads nowhere in a pool.
+/// Returns whether a transaction directly calls the governance contract's `recover`. Only the leader of a recovery
+/// block creates such a transaction, so a pool has no use for one.
 pub fn calls_recover(transaction: &Transaction) -> bool {
     transaction.to() == Some(GOVERNANCE) && canonical_selector(transaction.input()) == Some(recoverCall::SELECTOR)
 }
 
-/// The recovery that a block carries that begins with this transaction: none when it calls something else.
+/// Returns the recovery document in a block's `first` transaction, or `None` if the block does not begin with a call to
+/// `recover`.
 ///
 /// # Errors
-/// The document is malformed.
+///
+/// Fails if the document is malformed.
 pub fn carried_recovery(first: Option<&Arc<Transaction>>) -> Result<Option<Recovery>, RecoveryRefusal> {
     let first = first.filter(|first| calls_recover(first));
     first

@@ -1,4 +1,5 @@
-//! The rows of one key of a table, in the order of their insertion (ADR 0064).
+//! Stores the rows of FISCO's tables (ADR 0064). A key can have several rows, which are numbered in insertion order; a
+//! row's number is called its *place*.
 //!
 //! ```text
 //! B = hash of table, "/", key     at 0x1002   B + n      the hash of the row at place n
@@ -6,7 +7,8 @@
 //!                                             B + 1 + n  where place n begins a run of removed rows: the place after that run
 //! ```
 //!
-//! No word belongs to two keys, so the size of a table does not matter, and writes under different keys do not conflict.
+//! No slot is shared between keys, so costs do not depend on the size of a table, and writes under different keys do
+//! not conflict.
 
 use std::collections::BTreeMap;
 
@@ -18,18 +20,20 @@ use super::storage::{Storage, StorageReader, number_in, slot_of};
 use crate::tables::prices::{HANDLE_BYTES, fields_gas, held_bytes};
 use crate::tables::{Condition, Fields, row};
 
+/// The rows that a table holds under one key, in insertion order.
 pub(super) struct Rows<'k> {
     table: &'k str,
     key: &'k [u8],
     base: U256,
 }
 
-/// The result of a search.
+/// The table rows that matched a condition.
 #[derive(Default)]
 pub(super) struct Selection {
-    /// By place.
+    /// The matching rows, by their position under the key.
     pub(super) rows: BTreeMap<u64, Fields>,
-    /// The places of all rows up to the first one that the limit left unread.
+    /// The positions of all examined rows, plus the first unread row if the limit ended the search. Removal uses them
+    /// to update the index of gaps.
     visited: Vec<u64>,
 }
 
@@ -43,7 +47,8 @@ impl<'k> Rows<'k> {
         self.base.wrapping_add(U256::from(offset))
     }
 
-    /// The number in a word at 0x1001.
+    /// Reads an entry of this key's row index. Offset 0 holds the position after the last row, and offset `n + 1` the
+    /// end of a gap that starts at position `n`.
     fn index(&self, storage: &mut Storage<'_, '_>, offset: u64) -> Result<u64, ContractError> {
         Ok(number_in(storage.read(TABLE_FACTORY, self.slot(offset))?, 0))
     }
@@ -63,7 +68,7 @@ impl<'k> Rows<'k> {
         storage.write_bytes(CRUD, self.slot(place), row::encode(self.table, self.key, place, fields))
     }
 
-    /// Returns the place of the new row.
+    /// Appends a row under this key, and returns its position.
     pub(super) fn append(&self, storage: &mut Storage<'_, '_>, fields: &Fields) -> Result<u64, ContractError> {
         let end = self.index(storage, 0)?;
         self.put(storage, end, fields)?;
@@ -71,7 +76,7 @@ impl<'k> Rows<'k> {
         Ok(end)
     }
 
-    /// Reads rows until the condition's limit is reached.
+    /// Returns the rows under this key that match `condition`, reading only until its limit is reached.
     pub(super) fn select(
         &self,
         storage: &mut Storage<'_, '_>,
@@ -106,7 +111,8 @@ impl<'k> Rows<'k> {
         Ok(selection)
     }
 
-    /// Neighbouring runs of removed rows merge, so a key's past does not slow its searches.
+    /// Deletes the selected rows. Adjacent gaps are merged in the index, so that deleted rows do not slow down later
+    /// searches.
     pub(super) fn remove(&self, storage: &mut Storage<'_, '_>, selection: &Selection) -> Result<(), ContractError> {
         for place in selection.rows.keys() {
             storage.write(CRUD, self.slot(*place), U256::ZERO)?;
@@ -125,8 +131,11 @@ impl<'k> Rows<'k> {
     }
 }
 
-/// The words at 0x1001, by their offset from the base, for rows at these places. A search that stopped early keeps its last place, so the
-/// end that is wrong here is the same before and after a removal, and is not written.
+/// Computes the row index, as offsets and values, for rows at the positions `places`: the end of each gap, and at
+/// offset 0 the position after the last row.
+///
+/// That last value is wrong if a search stopped early. It is then the same before and after a removal, so it is never
+/// written.
 fn index_of(places: impl Iterator<Item = u64>) -> BTreeMap<u64, u64> {
     let mut words = BTreeMap::new();
     let mut end = 0;

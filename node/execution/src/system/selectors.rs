@@ -1,5 +1,7 @@
-//! Selectors: the first four bytes of the hash of a function's signature. Contracts of the ledger know theirs by Keccak-256, which
-//! Ethereum's tools call them by, and by SM3, which contracts made by FISCO's SM compiler and its SDKs call them by (spec/ledger.md 7).
+//! Translates SM3 function selectors to Keccak-256 ones (spec/ledger.md 7).
+//!
+//! A selector is the first four bytes of the hash of a function's signature. Ethereum's tools use Keccak-256, whereas
+//! FISCO's SM compiler and SDKs use SM3. System contracts accept both.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -11,7 +13,7 @@ use althing_crypto::{SmSuite, StandardSuite, Suite};
 use super::contracts;
 use crate::evm_hash::selector;
 
-/// Of SM3 to Keccak-256, of everything that this ledger serves or reads.
+/// Maps the SM3 selector of every system contract function and known error to its Keccak-256 selector.
 static BY_SM3: LazyLock<BTreeMap<[u8; 4], [u8; 4]>> = LazyLock::new(|| {
     let [sm3, keccak] = [SmSuite.hash_fn(), StandardSuite.hash_fn()];
     let known = known_signatures();
@@ -20,18 +22,20 @@ static BY_SM3: LazyLock<BTreeMap<[u8; 4], [u8; 4]>> = LazyLock::new(|| {
         .collect()
 });
 
-/// Of all system contracts, and of the errors that are decoded.
+/// Returns the signatures of all system contract functions, and of Solidity's `Error` and `Panic`.
 fn known_signatures() -> impl Iterator<Item = &'static str> {
     contracts::functions().chain([Revert::SIGNATURE, Panic::SIGNATURE])
 }
 
-/// The selector by Keccak-256 of what is called or reverted with; none where there is none.
+/// Returns the selector of call or revert data, translated to Keccak-256 if it is a known SM3 selector. Returns `None`
+/// if there are fewer than four bytes.
 pub(crate) fn canonical_selector(data: &[u8]) -> Option<[u8; 4]> {
     let found = data.first_chunk()?;
     Some(*BY_SM3.get(found).unwrap_or(found))
 }
 
-/// The data of a call or a revert with the selector by Keccak-256, where it has a known one by SM3; as it is otherwise.
+/// Returns call or revert data with a known SM3 selector replaced by its Keccak-256 equivalent. Other data is returned
+/// unchanged.
 pub(crate) fn canonical(data: &[u8]) -> Cow<'_, [u8]> {
     let by_keccak = data
         .split_first_chunk()

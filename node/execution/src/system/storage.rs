@@ -11,18 +11,19 @@ use crate::host::Host;
 use crate::prices::WordChange;
 use crate::values::{READ_BYTE_GAS, VALUE_ACCOUNTS, VALUE_GAS, WRITTEN_BYTE_GAS};
 
-/// Gas beside that of a read for a word that the transaction has not read before: 2,100 in all, as for `SLOAD`.
+/// The additional gas for a transaction's first read of a slot. With `READ_GAS` it makes 2,100, as for `SLOAD`.
 const COLD_READ_GAS: u64 = 1_900;
 
-/// For each word that is read.
+/// The gas for each storage slot that a system contract reads.
 pub(super) const READ_GAS: u64 = 200;
 
+/// The kind of account at an address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum AddressKind {
     Empty,
-    /// Without code, or with a delegation (EIP-7702).
+    /// An externally owned account, which has no code or only an EIP-7702 delegation.
     Account,
-    /// Deployed by a transaction or by genesis.
+    /// A contract that was deployed by a transaction or by the genesis.
     Contract,
     /// A system contract, or an address that is reserved for one.
     System,
@@ -48,32 +49,35 @@ pub(super) fn address_kind(context: &mut Host<'_>, address: Address) -> Result<A
     })
 }
 
+/// Read access to contract storage, which lets metered calls and unmetered permission checks share code.
 pub(super) trait StorageReader {
     type Error: From<StateError>;
 
-    /// The word in a slot of a contract.
+    /// Returns the value of a contract's storage slot.
     fn read(&mut self, contract: Address, slot: U256) -> Result<U256, Self::Error>;
 }
 
-/// The slot that names these bytes. Keccak-256 in both editions, as the layout of Solidity has it.
+/// Derives a slot number by hashing the concatenated `parts`. Both editions use Keccak-256, as Solidity's storage
+/// layout does.
 pub(super) fn slot_of(parts: &[&[u8]]) -> U256 {
     U256::from_be_bytes(keccak256(parts.concat()).0)
 }
 
-/// The account in the last 20 bytes of a word.
+/// Extracts the address from the lowest 20 bytes of a storage word.
 pub(super) fn account_in(word: U256) -> Address {
     Address::from_word(word.into())
 }
 
-/// The number in 8 bytes of a word, counted from its low end in such numbers.
+/// Extracts 64-bit limb number `limb` from a storage word, where 0 is the least significant.
 pub(super) fn number_in(word: U256, limb: usize) -> u64 {
     word.as_limbs().get(limb).copied().unwrap_or_default()
 }
 
-/// A call under way: words cost gas, and what is written is taken back with the call's frame.
+/// Storage access for a call to a system contract. Reads and writes cost gas, and writes are undone if the call
+/// reverts.
 pub(super) struct Storage<'b, 'a> {
     pub(super) context: &'b mut Host<'a>,
-    /// None for writes whose price is part of another operation.
+    /// The budget to charge, or `None` if another operation has already paid for the accesses.
     pub(super) budget: Option<&'b mut Budget>,
     pub(super) is_static: bool,
 }
@@ -83,12 +87,13 @@ impl Storage<'_, '_> {
         self.budget.as_mut().map_or(Ok(()), |budget| budget.charge(cost))
     }
 
-    /// See [`Budget::charge_done`].
+    /// Charges gas and work for an operation that has already been done; see [`Budget::charge_done`].
     pub(super) fn charge_done(&mut self, cost: u64) -> Result<(), ContractError> {
         self.budget.as_mut().map_or(Ok(()), |budget| budget.charge_done(cost))
     }
 
-    /// Counts memory that may stay taken until the transaction ends. Beyond the limit, the transaction fails as a whole.
+    /// Accounts for memory that may stay allocated until the transaction ends. If this exceeds the memory limit, the
+    /// whole transaction fails.
     pub(super) fn hold(&mut self, bytes: usize) -> Result<(), ContractError> {
         self.context.chain.footprint.hold(bytes);
         if !settle(self.context) {
@@ -97,7 +102,8 @@ impl Storage<'_, '_> {
         Ok(())
     }
 
-    /// The byte value in a slot of one of the [`VALUE_ACCOUNTS`].
+    /// Reads the byte string whose hash is in `slot`, or returns `None` if the slot is zero. `contract` must be one of
+    /// the [`VALUE_ACCOUNTS`].
     pub(super) fn read_bytes(&mut self, contract: Address, slot: U256) -> Result<Option<Bytes>, ContractError> {
         let hash = self.read(contract, slot)?;
         if hash.is_zero() {
@@ -109,7 +115,7 @@ impl Storage<'_, '_> {
         Ok(Some(value))
     }
 
-    /// Writes such a value. Writing the word 0 removes it.
+    /// Stores a byte string under its hash, and writes that hash to `slot`. To remove the string, write 0 to the slot.
     pub(super) fn write_bytes(&mut self, contract: Address, slot: U256, value: Bytes) -> Result<(), ContractError> {
         debug_assert!(VALUE_ACCOUNTS.contains(&contract));
         // The caller has put these bytes together already.
@@ -121,7 +127,7 @@ impl Storage<'_, '_> {
         Ok(())
     }
 
-    /// Writes a word.
+    /// Writes a storage slot and charges for it. Fails in a static call.
     pub(super) fn write(&mut self, contract: Address, slot: U256, word: U256) -> Result<(), ContractError> {
         if self.is_static {
             return Err(ContractError::Halt(InstructionResult::StateChangeDuringStaticCall));
@@ -130,7 +136,7 @@ impl Storage<'_, '_> {
         if old == word {
             return Ok(());
         }
-        // Ethereum's gas, so that no contract of the ledger grows more cheaply than any other.
+        // Charge Ethereum's gas, so that system contracts offer no cheaper way to grow the state.
         let change = if old.is_zero() {
             WordChange::New
         } else {
@@ -145,12 +151,13 @@ impl Storage<'_, '_> {
         Ok(())
     }
 
-    /// The height of the block that is made.
+    /// Returns the height of the block being executed.
     pub(super) fn height(&self) -> u64 {
         self.context.block().number().saturating_to()
     }
 
-    /// The transaction's signer, for write lists and managers. A seat's authority needs `Call::voter`.
+    /// Returns the transaction's signer, against which lists of writers and managers are checked. Use `Call::voter` to
+    /// authorise a committee member.
     pub(super) fn signer(&self) -> Address {
         self.context.tx().caller()
     }
@@ -171,7 +178,7 @@ impl StorageReader for Storage<'_, '_> {
         let word = journal.sload(contract, slot).map_err(|error| error.0)?;
         if word.is_cold {
             self.charge(COLD_READ_GAS)?;
-            // The word is in the journal, and one call may read any number of them.
+            // Check the memory limit: the slot is now in the journal, and one call may read any number of slots.
             self.hold(0)?;
         }
         Ok(word.data)
@@ -194,7 +201,7 @@ impl StorageReader for UnmeteredReader<'_, '_> {
     }
 }
 
-/// Outside of execution, as for a pool.
+/// Reads storage directly from a state, for checks outside execution such as those of the transaction pool.
 impl StorageReader for &dyn StateReader {
     type Error = StateError;
 

@@ -1,4 +1,5 @@
-//! The operations on a user's table that its handles and 0x1002 share. A write returns a number of rows, or FISCO's code for a missing right.
+//! The operations on FISCO's user tables, shared by table handles and the CRUD contract 0x1002. A write returns the
+//! number of affected rows, or FISCO's code for a missing permission.
 
 use althing_governance::fisco_abi::DEPLOY_TABLE;
 use althing_types::Bytes;
@@ -21,14 +22,14 @@ impl From<Exception> for ContractError {
     }
 }
 
-/// Whether the signer may write to the table of this stored name.
+/// Returns whether the transaction's signer may write to `table`, which is given by its stored name.
 pub(super) fn is_writable(storage: &mut Storage<'_, '_>, table: &str) -> Result<bool, ContractError> {
     let signer = storage.signer();
     let height = storage.height();
     Table::named(table).admits(storage, signer, height)
 }
 
-/// Returns 0 for a new table.
+/// Creates a user table. Returns 0 on success, or a FISCO error code if the table exists or the signer may not deploy.
 pub(super) fn create(
     storage: &mut Storage<'_, '_>,
     name: &[u8],
@@ -90,7 +91,8 @@ pub(super) fn insert(
     Ok(DONE)
 }
 
-/// Sets the entry's fields in each matching row, except that of the key.
+/// Sets the fields of `entry`, except the key field, in every matching row. Returns the number of rows, or FISCO's code
+/// for a missing permission.
 pub(super) fn update(
     storage: &mut Storage<'_, '_>,
     table: &Schema,
@@ -127,7 +129,7 @@ pub(super) fn remove(
     Ok(count(selection.rows.len()))
 }
 
-/// Rows as a JSON array.
+/// Formats rows as a JSON array, and charges for their size.
 pub(super) fn print(
     storage: &mut Storage<'_, '_>,
     rows: impl IntoIterator<Item = Fields>,
@@ -141,7 +143,8 @@ pub(super) fn print(
     Ok(format!("[{}]", objects.join(",")))
 }
 
-/// A missing right comes before an unknown field, as in FISCO.
+/// Returns whether the signer may write to `table`, and fails if `entry` does not fit its schema. The permission is
+/// checked first, as in FISCO.
 fn may_write_entry(storage: &mut Storage<'_, '_>, table: &Schema, entry: &Fields) -> Result<bool, ContractError> {
     if !is_writable(storage, &table.name)? {
         return Ok(false);
@@ -151,7 +154,7 @@ fn may_write_entry(storage: &mut Storage<'_, '_>, table: &Schema, entry: &Fields
     Ok(true)
 }
 
-/// The limit on memory keeps it far below the largest number.
+/// Converts a number of rows to FISCO's result type. The memory limit keeps it far below `i32::MAX`.
 fn count(rows: usize) -> i32 {
     i32::try_from(rows).unwrap_or(i32::MAX)
 }

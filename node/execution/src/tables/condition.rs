@@ -1,4 +1,4 @@
-//! FISCO's conditions: one range for each field, and a limit.
+//! The conditions that select rows of a FISCO table, comparable to SQL's `WHERE` and `LIMIT`.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -7,6 +7,7 @@ use althing_types::Bytes;
 
 use super::row::Fields;
 
+/// A comparison operator in a condition on table rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Comparison {
     Eq,
@@ -17,12 +18,13 @@ pub(crate) enum Comparison {
     Le,
 }
 
+/// A filter on table rows, with at most one range for each field, an offset and a limit.
 #[derive(Clone, Debug)]
 pub(crate) struct Condition {
     ranges: BTreeMap<Bytes, Range>,
-    /// Matching rows that are skipped.
+    /// The number of matching rows to skip.
     pub(crate) offset: u64,
-    /// The most rows after those.
+    /// The maximum number of rows to select after skipping `offset`.
     pub(crate) count: u64,
 }
 
@@ -37,7 +39,8 @@ struct Range {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Bound {
     text: Bytes,
-    /// Parsed once, because a long text is paid for once.
+    /// The bound as an integer, if it is one. It is parsed in advance, because gas pays for reading a long text only
+    /// once.
     number: Option<i64>,
     is_inclusive: bool,
 }
@@ -53,7 +56,8 @@ impl Condition {
         }
     }
 
-    /// `Eq` and `Ne` replace both bounds of the field's range, and the others one.
+    /// Adds a comparison of `field` with `text`. `Eq` and `Ne` replace both bounds of the field's range; the other
+    /// operators replace one.
     pub(crate) fn compare(&mut self, field: &[u8], comparison: Comparison, text: &[u8]) {
         use Comparison::*;
         let bound = Bound {
@@ -70,13 +74,15 @@ impl Condition {
         range.is_point = range.low == range.high;
     }
 
-    /// None stands for a negative number, which lifts the limit.
+    /// Sets the offset and the maximum number of rows. If either is `None`, which represents a negative argument, the
+    /// limit is removed.
     pub(crate) fn limit(&mut self, offset: Option<u64>, count: Option<u64>) {
         (self.offset, self.count) = offset.zip(count).unwrap_or((0, u64::MAX));
     }
 
-    /// The key of a call replaces a range of the key's field. The first field that the row lacks ends the check, so its time depends on the
-    /// row alone.
+    /// Returns whether `row` satisfies all comparisons, ignoring any on `key_field`, which the call's key overrides.
+    ///
+    /// The check stops at the first field that the row lacks, so its cost is bounded by the size of the row.
     pub(crate) fn matches(&self, row: &Fields, key_field: &[u8]) -> bool {
         self.ranges
             .iter()

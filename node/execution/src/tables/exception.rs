@@ -1,6 +1,7 @@
-//! The cases in which FISCO's table contracts raise an exception and return no code.
+//! The errors for which FISCO's table contracts revert instead of returning a result code.
 
-/// Contracts can read the message as revert data, so its wording is part of the protocol. The numbers are FISCO's codes.
+/// An error that reverts a table operation. Contracts can read the message, so its wording is part of the protocol. The
+/// numbers are FISCO's error codes.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Exception {
     #[error("-50002: the name of a table may have 48 bytes")]
@@ -9,7 +10,7 @@ pub(crate) enum Exception {
     LongFieldName,
     #[error("-50004: the list of a table's fields may have 1024 bytes")]
     LongFieldList,
-    /// With the limit.
+    /// A key is too long. Holds the maximum length in bytes.
     #[error("-50005: the key may have {0} bytes")]
     LongKey(usize),
     #[error("-50006: a value may have 16777215 bytes")]
@@ -36,17 +37,17 @@ pub(crate) enum Exception {
     NoInteger(Name),
     #[error("the field \"{0}\" holds no address")]
     NoAddress(Name),
-    /// With the number of entries.
+    /// An index into a list of entries is out of range. Holds the length of the list.
     #[error("the index is out of range: there are {0} entries")]
     NoEntry(usize),
-    /// With the kind that is expected.
+    /// An address is not a table object of this transaction with the expected type. Holds the name of that type.
     #[error("an argument is no {0} of this transaction; a handle ends with the transaction that made it")]
     NoHandle(&'static str),
     #[error("no contract is registered under this name and version")]
     NotRegistered,
 }
 
-/// A caller's text in a message: its beginning, in printable characters.
+/// A caller-supplied name for use in an error message, truncated to 64 bytes and with unprintable bytes replaced.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Name(String);
 

@@ -1,6 +1,7 @@
-//! The handles of one transaction: contracts that exist only in memory, at the addresses from 0x10001 up.
+//! *Handles* are the table objects of one transaction, which contracts call at temporary addresses from 0x10001 up.
 //!
-//! They are no state. A static call changes them, and a revert does not take them back, as in FISCO.
+//! They exist only in memory and are not part of the state. As in FISCO, a static call can change them, and a revert
+//! does not undo such changes.
 
 use std::sync::Arc;
 
@@ -12,7 +13,8 @@ use super::schema::Schema;
 
 const FIRST: u64 = 0x1_0001;
 
-/// Cloning shares, so that a call can keep its arguments while it uses the state.
+/// A FISCO table object that contracts call at a temporary address. Cloning is cheap, so a call can hold its arguments
+/// while it changes the state.
 #[derive(Clone, Debug)]
 pub(crate) enum Handle {
     Table(Arc<Schema>),
@@ -22,6 +24,7 @@ pub(crate) enum Handle {
     Condition(Arc<Condition>),
 }
 
+/// The table objects that the current transaction has created, in address order.
 #[derive(Debug, Default)]
 pub(crate) struct Handles {
     all: Vec<Handle>,
@@ -34,7 +37,8 @@ impl Handles {
         Address::left_padding_from(&number.to_be_bytes())
     }
 
-    /// None for an address that this transaction has not been given: that is an ordinary account.
+    /// Returns the table object at `address`, or `None` if this transaction has none there, in which case the address
+    /// is an ordinary account.
     pub(crate) fn get(&self, address: &Address) -> Option<&Handle> {
         self.all.get(index(address)?)
     }

@@ -1,6 +1,6 @@
-//! Entries, conditions and rows in the JSON of 0x1002 and 0x1004.
+//! The JSON form of entries, conditions and rows, as used by the CRUD contract (0x1002) and the name service (0x1004).
 //!
-//! Nothing here uses `serde_json::Value`: its numbers and its order depend on the features of a build.
+//! `serde_json::Value` is avoided, because its handling of numbers and key order depends on Cargo features.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,17 +15,18 @@ const BAD_ENTRY: i32 = -51_500;
 const BAD_CONDITION: i32 = -51_501;
 const UNKNOWN_OPERATION: i32 = -51_502;
 
-/// More than a table has fields. It bounds the memory of parsing.
+/// The maximum number of members in a parsed JSON object, which bounds memory use. No table has this many fields.
 const MEMBERS_MAX: usize = 1_024;
 
-/// `{"field": "value"}`. The error is FISCO's code.
+/// Parses a table entry of the form `{"field": "value"}`. The error is a FISCO result code.
 pub(crate) fn entry(json: &[u8]) -> Result<Fields, i32> {
     let field = |(name, value): (String, _)| Some((name.into_bytes().into(), text(value)?.into_bytes().into()));
     let fields = members(json).and_then(|members| members.into_iter().map(field).collect());
     fields.ok_or(BAD_ENTRY)
 }
 
-/// `{"field": {"gt": "1"}, "limit": {"limit": "offset,count"}}`. A field's operations apply in alphabetical order, as in FISCO.
+/// Parses a condition of the form `{"field": {"gt": "1"}, "limit": {"limit": "offset,count"}}`. A field's operations
+/// apply in alphabetical order, as in FISCO. The error is a FISCO result code.
 pub(crate) fn condition(json: &[u8]) -> Result<Condition, i32> {
     let mut condition = Condition::ALL;
     for (field, operations) in members(json).ok_or(BAD_CONDITION)? {
@@ -56,14 +57,15 @@ fn limit(text: &str) -> Option<(i64, i64)> {
     Some((offset.parse().ok()?, count.parse().ok()?))
 }
 
-/// A row as an object. Bytes that are no UTF-8 become replacement characters.
+/// Formats a row as a JSON object. Invalid UTF-8 becomes replacement characters.
 pub(crate) fn object(row: &Fields) -> String {
     let quoted = |text: &[u8]| serde_json::to_string(&String::from_utf8_lossy(text)).unwrap_or_default();
     let members = row.iter().map(|(name, value)| quoted(name) + ":" + &quoted(value));
     format!("{{{}}}", members.collect::<Vec<_>>().join(","))
 }
 
-/// Numbers and booleans count as they are written.
+/// Converts a JSON scalar to a field's text. Numbers and booleans keep their spelling, and `null` is empty. Returns
+/// `None` for an array or an object.
 fn text(value: &RawValue) -> Option<String> {
     let json = value.get();
     match json.as_bytes() {
@@ -76,7 +78,7 @@ fn text(value: &RawValue) -> Option<String> {
 
 type Members<'j> = BTreeMap<String, &'j RawValue>;
 
-/// Of two members with one name, the later counts.
+/// Parses a JSON object into its members, leaving their values unparsed. If a name occurs twice, the later value wins.
 fn members(json: &[u8]) -> Option<Members<'_>> {
     let mut parser = serde_json::Deserializer::from_slice(json);
     let members = parser.deserialize_map(MembersVisitor).ok()?;

@@ -1,5 +1,8 @@
-//! The values of FISCO's tables: schemas, rows, conditions and the handles that name them (docs/tables.md). Nothing here reads the state;
-//! `system/rows` stores rows, and `system/contracts` has the interfaces.
+//! The data types of FISCO's tables: schemas, rows, conditions, and the handles through which contracts use them
+//! (docs/tables.md).
+//!
+//! This module does not access the state. `system/rows` stores rows, and `system/contracts` implements the contract
+//! interfaces.
 
 mod condition;
 mod exception;

@@ -1,19 +1,21 @@
-//! The prices of tables beside those of words and values. Each counts as gas and as work. docs/tables.md lists them.
+//! The costs of table operations, in addition to those of storage access. Each is charged as both gas and work.
+//! docs/tables.md lists them.
 
 use super::row::{Fields, text_bytes};
 
 pub(crate) const HANDLE_GAS: u64 = 300;
-/// For each field of a row, an entry or a schema that is decoded, checked or copied.
+/// The gas for each field of a row, entry or schema that is decoded, checked or copied.
 pub(crate) const FIELD_GAS: u64 = 64;
-/// It pays for checking the longest list of fields.
+/// The gas for creating a table, which covers validating the longest allowed list of fields.
 pub(crate) const CREATION_GAS: u64 = 24_000;
 pub(crate) const PARSED_BYTE_GAS: u64 = 24;
-/// Enough for a receipt to keep the output.
+/// The gas per byte of JSON output. It is just enough for the output to be kept in the receipt.
 pub(crate) const PRINTED_BYTE_GAS: u64 = crate::prices::OUTPUT_BYTE_WORK;
 
-/// The memory that a handle or a selected row counts as, beside its fields. These are numbers of the protocol, not of an allocator.
+/// The memory counted for a table object or a selected row, excluding its fields, in bytes. It is a protocol constant,
+/// not a measured size.
 pub(crate) const HANDLE_BYTES: usize = 1_024;
-/// Likewise for a field, beside its name and value.
+/// The memory counted for each field of a row, excluding its name and value, in bytes.
 pub(crate) const FIELD_BYTES: usize = 192;
 
 pub(crate) const fn fields_gas(fields: usize) -> u64 {

@@ -1,19 +1,22 @@
-//! A row as the state stores it: the RLP list of the strings table, key, place (8 bytes, big-endian), and then each field's name and value,
-//! by ascending name. It can be read without its slot or its schema, and no two slots hold the same one (ADR 0064).
+//! The stored encoding of a table row (ADR 0064).
+//!
+//! A row is an RLP list of the table's name, the key, the row's position (8 bytes, big-endian), and each field's name
+//! and value in order of name. It can therefore be read without its slot or schema, and no two slots hold the same
+//! bytes.
 
 use std::collections::BTreeMap;
 
 use alloy_rlp::Header;
 use althing_types::Bytes;
 
-/// Values by name. Both are bytes: Solidity's strings need not be UTF-8.
+/// The fields of a table row, from name to value. Both are bytes, because Solidity's strings need not be UTF-8.
 pub(crate) type Fields = BTreeMap<Bytes, Bytes>;
 
 pub(crate) fn fields_of<const N: usize>(fields: [(&'static str, &[u8]); N]) -> Fields {
     Fields::from(fields.map(|(name, value)| (Bytes::from_static(name.as_bytes()), Bytes::copy_from_slice(value))))
 }
 
-/// A missing field reads as empty.
+/// Returns the value of the field `name`, or an empty slice if it is missing.
 pub(crate) fn field<'f>(fields: &'f Fields, name: &[u8]) -> &'f [u8] {
     fields.get(name).map_or(&[], |value| value)
 }
@@ -29,7 +32,7 @@ pub(crate) fn encode(table: &str, key: &[u8], place: u64, fields: &Fields) -> By
     alloy_rlp::encode(parts).into()
 }
 
-/// The fields share the memory of `row`.
+/// Decodes the fields of a stored row without copying them. Returns `None` if the row is malformed.
 pub(crate) fn decode(row: &Bytes) -> Option<Fields> {
     let mut rest = Header::decode_bytes(&mut &row[..], true).ok()?;
     for _table_key_and_place in 0..3 {

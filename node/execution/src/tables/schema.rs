@@ -1,4 +1,4 @@
-//! The names of a table and of its fields, and FISCO's limits on them.
+//! Table schemas, and FISCO's limits on names, keys and values.
 
 use std::collections::BTreeSet;
 
@@ -13,13 +13,13 @@ const FIELD_LIST_BYTES: usize = 1_024;
 const KEY_BYTES: usize = 255;
 const VALUE_BYTES: usize = (16 << 20) - 1;
 
-/// A user's table, as its row in `_sys_tables_` describes it.
+/// The name and fields of a user table, as recorded in the system table `_sys_tables_`.
 #[derive(Debug)]
 pub(crate) struct Schema {
-    /// As [`stored_name`] gives it.
+    /// The table's name with its `u_` prefix, as returned by [`stored_name`].
     pub(crate) name: String,
     pub(crate) key_field: Bytes,
-    /// Separated by commas.
+    /// The names of the fields other than the key, separated by commas.
     pub(crate) value_fields: Bytes,
     pub(crate) all_fields: BTreeSet<Bytes>,
 }
@@ -63,7 +63,7 @@ impl Schema {
         }
     }
 
-    /// Whether rows of this table may have these fields.
+    /// Fails if `entry` has a field that this table lacks, or a value that is too long.
     pub(crate) fn check(&self, entry: &Fields) -> Result<(), Exception> {
         entry.iter().try_for_each(|(name, value)| {
             if !self.all_fields.contains(name) {
@@ -74,7 +74,7 @@ impl Schema {
     }
 }
 
-/// The name under which a user's table is stored. The prefix keeps it apart from the system's tables.
+/// Validates the name of a user table, and returns it with the prefix `u_`, which distinguishes it from system tables.
 pub(crate) fn stored_name(name: &[u8]) -> Result<String, Exception> {
     if name.len() > TABLE_NAME_BYTES {
         return Err(Exception::LongTableName);

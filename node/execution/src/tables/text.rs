@@ -1,12 +1,12 @@
-//! Values are text: integers are decimal, and addresses are 40 hex digits.
+//! Converts the values of table fields, which are stored as text: integers in decimal, and addresses as 40 hex digits.
 
 use alloy_primitives::hex;
 use althing_types::{Address, U256};
 
-/// More than the largest integer has. The bound keeps the time of parsing fixed.
+/// The maximum number of digits in a parsed integer. It is enough for any 256-bit number, and bounds the parsing time.
 const DIGITS_MAX: usize = 80;
 
-/// A negative number gives its two's complement, so one function serves `getInt` and `getUInt`.
+/// Parses a decimal integer. A negative number yields its two's complement, so this serves both `getInt` and `getUInt`.
 pub(crate) fn integer(text: &[u8]) -> Option<U256> {
     let digits = match text {
         [b'-' | b'+', digits @ ..] | digits => digits,
@@ -22,19 +22,20 @@ pub(crate) fn integer(text: &[u8]) -> Option<U256> {
     })
 }
 
-/// With or without `0x`.
+/// Parses an address of 40 hex digits, with or without `0x`.
 pub(crate) fn address(text: &[u8]) -> Option<Address> {
     hex::decode_to_array(text).ok().map(Address::new)
 }
 
-/// As FISCO reads a field: hex digits of another number, or none at all, give the zero address.
+/// Parses an address as FISCO does: hex text of the wrong length, including empty text, yields the zero address.
+/// Returns `None` if the text is not hex.
 pub(crate) fn address_or_zero(text: &[u8]) -> Option<Address> {
     let digits = text.strip_prefix(b"0x").unwrap_or(text);
     let is_hex = digits.iter().all(u8::is_ascii_hexdigit);
     is_hex.then(|| address(digits).unwrap_or_default())
 }
 
-/// The first bytes, filled up with zeros.
+/// Returns `text` truncated or padded with trailing zeros to `length` bytes.
 pub(crate) fn padded(text: &[u8], length: usize) -> Vec<u8> {
     text.iter().copied().chain(std::iter::repeat(0)).take(length).collect()
 }

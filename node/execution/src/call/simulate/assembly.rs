@@ -1,4 +1,4 @@
-//! Transactions and headers for calls that nobody signed, so that a simulated block has hashes like a real one.
+//! Builds transactions, receipts and headers for simulated calls, so that a simulated block has hashes like a real one.
 
 use std::sync::Arc;
 
@@ -17,7 +17,8 @@ use crate::{CallOutcome, InvalidReason, Rules, status, transfers};
 
 const NO_SIGNATURE: Signature = Signature::new(U256::ZERO, U256::ZERO, false);
 
-/// The transaction that the EVM is given as `asked`.
+/// Builds the transaction, with an all-zero signature, that represents a simulated call. `asked` holds the parameters
+/// with which the EVM runs it.
 pub(super) fn transaction(
     rules: &Rules,
     call: &PlannedCall,
@@ -100,7 +101,8 @@ fn envelope(call: &PlannedCall, nonce: u64, asked: &TxEnv) -> TxEnvelope {
     }
 }
 
-/// The block of these calls. Its state root stays zero: computing it could take longer than all of them.
+/// Assembles a simulated block from its executed calls. The state root is left zero, because computing it could take
+/// longer than the calls themselves.
 pub(super) fn block(rules: &Rules, parent_hash: B256, block: &BlockEnv, calls: Vec<SimulatedCall>) -> SimulatedBlock {
     let mut gas_used = 0;
     let mut logs_bloom = Bloom::ZERO;
@@ -132,7 +134,8 @@ pub(super) fn block(rules: &Rules, parent_hash: B256, block: &BlockEnv, calls: V
     SimulatedBlock { hash, header, calls }
 }
 
-/// The part of a receipt that a header commits to. Traced transfers are none of it.
+/// Builds the receipt fields that the header's receipts root covers. The synthetic logs of traced transfers are
+/// excluded.
 fn receipt(call: &SimulatedCall, gas_before: u64) -> Receipt {
     let (status, gas_used, logs) = match &call.outcome {
         CallOutcome::Success { gas_used, logs, .. } => (status::OK, *gas_used, &logs[..]),

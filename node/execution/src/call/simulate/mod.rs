@@ -1,4 +1,5 @@
-//! Blocks of calls, each on the state that those before it left (`eth_simulateV1`). All of them together get the work and the memory of one call.
+//! Simulates a sequence of blocks of calls (`eth_simulateV1`). Each call sees the state changes of the earlier ones.
+//! The whole simulation shares the work and memory limits of a single call.
 
 mod assembly;
 mod state;
@@ -26,53 +27,57 @@ use crate::state::{AncestorPolicy, StateCache};
 use crate::work::Excess;
 use crate::{BlockContext, InvalidReason, Rules, transfers};
 
-/// Blocks of a simulation, with those that fill gaps between numbers. The specification suggests this many.
+/// The maximum number of blocks in a simulation, including empty ones that fill gaps between block numbers. The
+/// method's specification suggests this value.
 const BLOCKS_MAX: u64 = 256;
 const CALLS_MAX: usize = 1_000;
-/// Bytes of all outputs and events. Work does not bound them enough: untouched memory costs next to nothing.
+/// The maximum total size of a simulation's outputs and logs, in bytes. The work limit alone is not enough, because
+/// returning untouched memory costs almost nothing.
 const RESULT_BYTES_MAX: usize = 12 << 20;
-/// An event beside its data, roughly as JSON has it.
+/// The approximate size of a log in JSON, excluding its data, in bytes.
 const EVENT_BYTES: usize = 256;
 
-/// A request to simulate.
+/// The parameters of an `eth_simulateV1` request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Simulation {
-    /// The height of the block whose state it begins with.
+    /// The height of the block on whose state the simulation starts.
     pub parent: u64,
     pub blocks: Vec<BlockPlan>,
-    /// Whether calls are held to the rules of transactions: nonce, offered fee and work. A contract may still be the sender.
+    /// Whether calls must satisfy the nonce, fee and work rules of real transactions. A contract may still be the
+    /// sender.
     pub validation: bool,
-    /// Whether each transfer of value appears among the events.
+    /// Whether each value transfer is reported as a synthetic ERC-20 `Transfer` log.
     pub trace_transfers: bool,
 }
 
-/// One block of it.
+/// The overrides and calls of one block to simulate.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BlockPlan {
-    /// Applied before its first call, and kept for later blocks.
+    /// Account overrides, which are applied before the block's first call and persist in later blocks.
     pub state: StateOverrides,
-    /// For this block alone. With a `gas_limit` its calls share that gas, as on Ethereum; otherwise each has a transaction's.
+    /// Overrides of this block's fields. If `gas_limit` is set, the calls share that gas as on Ethereum; otherwise each
+    /// gets a transaction's limit.
     pub block: BlockOverrides,
     /// The value of `BASEFEE` and `GASPRICE`. It is not charged.
     pub base_fee: u64,
     /// The value of `BLOBBASEFEE`.
     pub blob_base_fee: Option<u64>,
-    /// New addresses for Ethereum's precompiled contracts, in this block alone.
+    /// Relocates Ethereum's precompiled contracts for this block. Maps each original address to the new one.
     pub moves: BTreeMap<Address, Address>,
     pub calls: Vec<PlannedCall>,
 }
 
-/// A call with the fields that make a transaction of it.
+/// A call to simulate, with the additional fields needed to represent it as a transaction.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PlannedCall {
     pub request: CallRequest,
-    /// None is the sender's next.
+    /// The transaction's nonce, or `None` for the sender's next nonce.
     pub nonce: Option<u64>,
-    /// It must be a type that has the lists of the request.
+    /// The transaction type, which must support the request's access list and authorisations.
     pub kind: TxType,
-    /// The most that it offers for gas, wei.
+    /// The maximum fee per gas, in wei.
     pub max_fee: u128,
-    /// The part of that for the proposer.
+    /// The maximum priority fee per gas, in wei.
     pub tip: u128,
 }
 
@@ -84,18 +89,18 @@ pub struct SimulatedBlock {
     pub calls: Vec<SimulatedCall>,
 }
 
-/// A call that was simulated.
+/// The result of one simulated call.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SimulatedCall {
-    /// With a signature of zeros.
+    /// The call represented as a transaction, with an all-zero signature.
     pub transaction: RecoveredTransaction,
-    /// Its events include the traced transfers.
+    /// The call's outcome. Its logs include the synthetic ones for traced transfers.
     pub outcome: CallOutcome,
-    /// Its gas before refunds.
+    /// The gas that the call consumed before refunds.
     pub gas_spent: u64,
 }
 
-/// Why a simulation has no result. A call that reverts or halts is part of a result.
+/// The reason why a simulation failed as a whole. A call that reverts or halts is an ordinary result.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SimulationError {
     #[error("block numbers must be in order: {found} <= {previous}")]
@@ -108,22 +113,22 @@ pub enum SimulationError {
     MoveToItself(Address),
     #[error("movePrecompileToAddress names {0} for more than one precompile")]
     MovesCollide(Address),
-    /// The call at this index of the block with this number could be in no block.
+    /// Call number `index` of the simulated block `block` would be invalid as a transaction.
     #[error("{reason} (call {index} of block {block})")]
     Refused {
         block: u64,
         index: usize,
         reason: CallRefusal,
     },
-    /// It is more than one request may ask for.
+    /// The simulation exceeds a limit on its size or resources.
     #[error("the simulation is too large: {0}")]
     Limit(String),
-    /// The state could not be read, or the caller's flag was raised.
+    /// The state could not be read, the EVM failed, or the simulation was cancelled.
     #[error(transparent)]
     Call(#[from] CallError),
 }
 
-/// Why a call could be in no block.
+/// The reason why a simulated call would be invalid as a transaction.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CallRefusal {
     #[error(transparent)]
@@ -134,8 +139,12 @@ pub enum CallRefusal {
     BlockGas { found: u64, left: u64 },
 }
 
-/// Runs a simulation over the state of `context`, whose overrides are not used. No block is earlier than that of `context`, unless its plan
-/// says so.
+/// Runs a simulation on the state of `context`, ignoring that context's overrides. Unless a block overrides its time,
+/// it is not earlier than the block of `context`.
+///
+/// # Errors
+///
+/// Fails if the blocks are out of order, a call or an override is invalid, or a limit is exceeded.
 pub fn simulate(context: &CallContext<'_>, simulation: &Simulation) -> Result<Vec<SimulatedBlock>, SimulationError> {
     let calls: usize = simulation.blocks.iter().map(|plan| plan.calls.len()).sum();
     if calls > CALLS_MAX {
@@ -182,7 +191,7 @@ pub fn simulate(context: &CallContext<'_>, simulation: &Simulation) -> Result<Ve
     Ok(blocks)
 }
 
-/// A plan for each number: `empty` for those that were left out.
+/// Returns one plan for each consecutive block number, using `empty` for numbers that the request skips.
 fn with_gaps<'a>(simulation: &'a Simulation, empty: &'a BlockPlan) -> Result<Vec<&'a BlockPlan>, SimulationError> {
     let mut plans = Vec::new();
     let mut previous = simulation.parent;
@@ -204,7 +213,8 @@ fn with_gaps<'a>(simulation: &'a Simulation, empty: &'a BlockPlan) -> Result<Vec
     Ok(plans)
 }
 
-/// The precompiled contract that answers at each address that a plan changes. None does where it has moved away, or was given code.
+/// Maps each address affected by the plan to the original address of the precompiled contract that now runs there.
+/// `None` marks a precompile's address that was vacated or overridden with code.
 fn moved(rules: &Rules, plan: &BlockPlan) -> Result<AddressMap<Option<Address>>, SimulationError> {
     let ethereum = EthPrecompiles::new(rules.spec());
     let with_code = plan
@@ -227,7 +237,7 @@ fn moved(rules: &Rules, plan: &BlockPlan) -> Result<AddressMap<Option<Address>>,
     Ok(moved)
 }
 
-/// The block before the next one.
+/// The real or simulated block on which the next simulated block builds.
 struct Parent {
     number: u64,
     hash: B256,
@@ -265,16 +275,16 @@ impl Parent {
     }
 }
 
-/// The work that is left to a simulation, and the bytes that it has taken.
+/// The resources that all calls of a simulation share: the remaining work, and the code, output and memory used so far.
 struct Budget {
     work: u64,
-    /// A contract counts again in each block that loads it.
+    /// The bytes of contract code loaded so far. A contract is counted again in each block that loads it.
     code_bytes: u64,
     result_bytes: usize,
     footprint: Footprint,
 }
 
-/// A block under way.
+/// The execution state of the block that is being simulated.
 struct BlockRun<'a> {
     context: CallContext<'a>,
     plan: &'a BlockPlan,
@@ -340,11 +350,11 @@ impl<'a> BlockRun<'a> {
             }
         };
         match result.excess {
-            // The count spans the calls, so it is not this one's fault alone.
+            // Memory is counted across all calls, so the whole simulation fails.
             Some(excess @ Excess::Memory) => return Err(SimulationError::Limit(excess.to_string())),
             Some(_) if is_held => {}
             Some(Excess::Work(_)) => return Err(out_of_work()),
-            // It counts with all the work that was left.
+            // Exceeding any limit uses up all the remaining work.
             Some(excess) => return Err(SimulationError::Limit(excess.to_string())),
             None => {}
         }
@@ -367,7 +377,8 @@ impl<'a> BlockRun<'a> {
         })
     }
 
-    /// The checks that the EVM leaves out for a call.
+    /// Checks a simulated call's nonce, fee and gas, which the EVM does not check for calls, and returns its EVM
+    /// parameters. `account` is the sender's next nonce.
     fn admit(&self, call: &PlannedCall, account: u64) -> Result<TxEnv, CallRefusal> {
         let request = &call.request;
         let base_fee = self.plan.base_fee;

@@ -1,4 +1,4 @@
-//! The state of a simulation: a real one under the overrides and the changes of the simulated blocks.
+//! The state that a simulation runs on.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,12 +14,13 @@ const NEW_ACCOUNT: Account = Account {
     code_hash: EMPTY_CODE_HASH,
 };
 
+/// A real state, overlaid with a simulation's overrides and the changes of its blocks so far.
 pub(super) struct SimulatedState<'a> {
     base: &'a dyn StateReader,
     changes: ChangeSet,
-    /// Accounts whose real storage is hidden.
+    /// The accounts whose whole storage was overridden, so that their real slots read as zero.
     replaced: BTreeSet<Address>,
-    /// Hash and time, in milliseconds since 1970, of the simulated blocks.
+    /// The hash and the time (in milliseconds since 1970) of each simulated block, by height.
     blocks: BTreeMap<u64, (B256, u64)>,
 }
 
@@ -33,7 +34,7 @@ impl<'a> SimulatedState<'a> {
         }
     }
 
-    /// `hash` is what the EVM knows code by.
+    /// Applies account overrides to the simulated state. `hash` is the group's hash function for contract code.
     pub(super) fn pretend(&mut self, overrides: &StateOverrides, hash: HashFn) -> Result<(), StateError> {
         for (&address, overridden) in overrides {
             let mut account = self.account(&address)?.unwrap_or(NEW_ACCOUNT);
@@ -60,7 +61,7 @@ impl<'a> SimulatedState<'a> {
         Ok(())
     }
 
-    /// Adds a block with its changes.
+    /// Applies a simulated block's state changes, and records its hash and time.
     pub(super) fn apply(&mut self, changes: ChangeSet, number: u64, hash: B256, unix_ms: u64) {
         self.changes.accounts.extend(changes.accounts);
         self.changes.storage.extend(changes.storage);

@@ -1,4 +1,5 @@
-//! Operators and frozen accounts of 0x1008 (FISCO BCOS 2.x, `ChainGovernancePrecompiled`).
+//! The functions of system contract 0x1008 that appoint operators (accounts that may deploy) and freeze accounts (FISCO
+//! BCOS 2.x, `ChainGovernancePrecompiled`).
 
 use alloy_sol_types::SolCall;
 use althing_governance::fisco_abi::Accounts::*;
@@ -9,7 +10,8 @@ use crate::system::call::{Call, Reply, selector};
 use crate::system::codes::{NO_ACCOUNT, encode_code};
 use crate::system::storage::AddressKind;
 
-/// FISCO's codes that no rule of ours has.
+/// FISCO's result code for an account that is already an operator. Like the codes below, it has no `GovernanceRefusal`
+/// of its own.
 const OPERATOR_EXISTS: i32 = -52_006;
 const OPERATOR_MISSING: i32 = -52_007;
 const ACCOUNT_MISSING: i32 = -52_008;
@@ -51,7 +53,8 @@ pub(super) fn decode_request(
     Ok(Ok(request))
 }
 
-/// FISCO's code for a request that changes nothing.
+/// Returns FISCO's specific result code for an operator or freeze request that would change nothing, or `None` for any
+/// other refusal.
 pub(super) const fn code(request: &ChangeRequest, refusal: &GovernanceRefusal) -> Option<i32> {
     match (request, refusal) {
         (ChangeRequest::Operator(_, true), GovernanceRefusal::NoChange) => Some(OPERATOR_EXISTS),
@@ -62,14 +65,14 @@ pub(super) const fn code(request: &ChangeRequest, refusal: &GovernanceRefusal) -
     }
 }
 
-/// FISCO's JSON.
+/// Lists the operator accounts in the JSON format of FISCO's `listOperators`.
 pub(super) fn operators(governance: &Governance) -> String {
     let rows = governance.operators().iter();
     let rows = rows.map(|(account, since)| format!(r#"{{"address":"{account:#x}","enable_num":"{since}"}}"#));
     format!("[{}]", rows.collect::<Vec<_>>().join(","))
 }
 
-/// An account's status, in words that FISCO's tools show as they are.
+/// Returns the text of `getAccountStatus` for an account, which FISCO's tools display unchanged.
 pub(super) fn status(
     governance: &Governance,
     env: &mut Call<'_, '_>,

@@ -1,6 +1,7 @@
-//! 0x1004: FISCO's contract name service. Its rows are those of the table `_sys_cns_`, by name.
+//! System contract 0x1004: FISCO's contract name service, which maps a name and a version to an address and an ABI.
 //!
-//! Its own storage has the place of each version's row, so that a version is found without reading the ABIs of the others.
+//! The entries are rows of the table `_sys_cns_`, keyed by name. The contract's own storage holds each version's row
+//! position, so a version is found without reading the ABIs of the others.
 
 use alloy_sol_types::abi::token::PackedSeqToken as Text;
 use alloy_sol_types::{SolCall, SolValue};
@@ -27,7 +28,7 @@ pub(super) const CONTRACT: Contract = Contract {
 const VERSION_EXISTS: i32 = -51_200;
 const VERSION_TOO_LONG: i32 = -51_201;
 
-/// Of a name, and of a version.
+/// The maximum length of a contract's name, and of its version, in bytes.
 const NAME_BYTES: usize = 128;
 
 fn run(call: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
@@ -57,7 +58,7 @@ fn run(call: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
     Ok(Reply::Output(output))
 }
 
-/// The slot with the place of a version's row, counted from 1.
+/// Returns the slot that holds the row position, counted from 1, of this version of a named contract.
 fn place_slot(name: &[u8], version: &[u8]) -> U256 {
     slot_of(&[&(name.len() as u64).to_be_bytes(), name, version])
 }

@@ -1,5 +1,5 @@
-//! 0x1008: FISCO's committee (FISCO BCOS 2.x, `ChainGovernancePrecompiled`): seats, weights and the threshold. Votes on accounts are in
-//! `accounts`.
+//! System contract 0x1008: FISCO's interface for voting on the committee's members, their weights and the threshold
+//! (FISCO BCOS 2.x, `ChainGovernancePrecompiled`). Its votes on other accounts are in `accounts`.
 
 use std::collections::BTreeMap;
 
@@ -23,13 +23,14 @@ pub(super) const CONTRACT: Contract = Contract {
     run: |call, input| governance_state::update(call, |governance, call| run(governance, call, input)),
 };
 
-/// FISCO's codes that no rule of ours has.
+/// FISCO's result code for an account that is already a committee member.
 const MEMBER_EXISTS: i32 = -52_000;
 const MEMBER_MISSING: i32 = -52_001;
 const NOT_OF_THE_COMMITTEE: i32 = -52_002;
 const OUT_OF_RANGE: i32 = -52_003;
 
-/// FISCO's default, which decides nothing here.
+/// The voting threshold, in percent, that is reported for a group without a committee. It is FISCO's default and has no
+/// effect.
 const THRESHOLD_WITHOUT_SEATS: u32 = 50;
 
 fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, StateError> {
@@ -101,7 +102,7 @@ fn decode_request(governance: &Governance, input: &[u8]) -> Result<ChangeRequest
         }
         Some(updateCommitteeMemberWeightCall::SELECTOR) => {
             let call = updateCommitteeMemberWeightCall::abi_decode(input).map_err(unknown)?;
-            // A weight of 0 would take the seat, which is another call.
+            // A weight of 0 would remove the member, for which there is a separate function.
             let weight = u32::try_from(call.weight).ok().filter(|weight| *weight > 0);
             let weight = weight.ok_or_else(|| refuse(OUT_OF_RANGE))?;
             let updated = ChangeRequest::Weight(call.user, weight);
@@ -133,7 +134,8 @@ fn vote_reply(request: &ChangeRequest, outcome: &Result<GovernanceOutcome, Gover
     }
 }
 
-/// FISCO's JSON. A seat counts from the block after the one that granted it, which is over.
+/// Lists the committee's members in the JSON format of FISCO's `listCommitteeMembers`. The activation height
+/// `enable_num` is always reported as 0, because the listed seats are already in effect.
 fn list(governance: &Governance) -> String {
     let seats = governance.seats().keys();
     let rows: Vec<String> = seats
@@ -142,7 +144,7 @@ fn list(governance: &Governance) -> String {
     format!("[{}]", rows.join(","))
 }
 
-/// The open votes on a subject: who, and what for.
+/// Returns the open votes on `subject` as pairs of the voter and the proposed number.
 fn open_votes(governance: &Governance, subject: &Subject) -> Vec<(Address, u32)> {
     let votes = governance.votes().get(subject).into_iter().flatten();
     let number = |value: &Value| match value {
@@ -154,7 +156,7 @@ fn open_votes(governance: &Governance, subject: &Subject) -> Vec<(Address, u32)>
         .collect()
 }
 
-/// FISCO's JSON: votes for a seat of the first weight, for none, and for another weight.
+/// Returns the open votes to add, remove or reweight the committee member `user`, in FISCO's JSON format.
 fn votes_of_member(governance: &Governance, user: Address) -> String {
     let is_member = governance.seats().contains_key(&user);
     let mut grant = vec![];
@@ -171,7 +173,7 @@ fn votes_of_member(governance: &Governance, user: Address) -> String {
     format!(r#"{{"grant":[{grant}],"revoke":[{revoke}],"update_weight":[{update}]}}"#)
 }
 
-/// FISCO's JSON: the votes by the percentage they are for.
+/// Returns the open votes on the threshold, grouped by proposed percentage, in FISCO's JSON format.
 fn votes_of_threshold(governance: &Governance) -> String {
     let mut by_value = BTreeMap::<u32, Vec<String>>::new();
     for (voter, percent) in open_votes(governance, &Subject::Threshold) {
@@ -183,7 +185,8 @@ fn votes_of_threshold(governance: &Governance) -> String {
     format!("{{{}}}", lists.collect::<Vec<_>>().join(","))
 }
 
-/// No block ends a vote, so FISCO's `block_limit` is the greatest height that its clients can hold.
+/// Formats one vote in FISCO's JSON. Votes do not expire by height, so `block_limit` is the largest value that FISCO's
+/// clients can represent.
 fn vote_json(voter: Address, target: Option<u32>) -> String {
     let limit = i64::MAX;
     let target = target

@@ -1,5 +1,7 @@
-//! 0x1000: FISCO's system configuration (FISCO BCOS 2.x, `SystemConfigPrecompiled`; `getValueByKey` as 3.x has it). A seat's
-//! call records its vote and returns 0, or passes the change and returns 1.
+//! System contract 0x1000: FISCO's interface to the system configuration (FISCO BCOS 2.x, `SystemConfigPrecompiled`,
+//! with `getValueByKey` from 3.x).
+//!
+//! Setting a value is a committee member's vote. It returns 0 if the vote was recorded, and 1 if the change passed.
 
 use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue};
@@ -18,19 +20,19 @@ pub(super) const CONTRACT: Contract = Contract {
     run: |call, input| governance_state::update(call, |governance, call| Ok(run(governance, call, input))),
 };
 
-/// FISCO's code for a key there is not, or a value that the key does not take.
+/// FISCO's result code for an unknown configuration key or an invalid value.
 const NO_SYSTEM_CONFIG: i32 = -51_300;
 
 fn run(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Reply {
     match selector(input) {
         Some(setValueByKeyCall::SELECTOR) => match setValueByKeyCall::abi_decode(input) {
-            // FISCO takes a key in any case.
+            // FISCO's keys are case-insensitive.
             Ok(call) => match vote(
                 governance,
                 env,
                 ChangeRequest::Config(call.key.to_ascii_lowercase(), call.value),
             ) {
-                // FISCO's applications set their values at every start.
+                // Report success, because FISCO's applications set their values at every start.
                 Err(GovernanceRefusal::NoChange) => Reply::Output(encode_code(DONE)),
                 outcome => reply(&outcome),
             },
@@ -44,7 +46,8 @@ fn run(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Reply {
     }
 }
 
-/// The value that was decided last, with the first block that is held to it; genesis' is of block 0.
+/// Implements `getValueByKey`: returns the most recently decided value of `key` and the height from which it applies,
+/// which is 0 for a genesis value.
 fn value(governance: &Governance, in_force: &SystemConfig, key: &str) -> Reply {
     let voted = governance.setting(key);
     let voted = voted.map(|setting| (setting.value.clone(), setting.since));

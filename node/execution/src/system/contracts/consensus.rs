@@ -1,5 +1,7 @@
-//! 0x1003: FISCO's way to ask for a role (FISCO BCOS 2.x, `ConsensusPrecompiled`). A seat's call records its vote and returns 0, or
-//! passes the change and returns 1.
+//! System contract 0x1003: FISCO's interface for adding and removing sealers and observers (FISCO BCOS 2.x,
+//! `ConsensusPrecompiled`).
+//!
+//! Each call is a committee member's vote. It returns 0 if the vote was recorded, and 1 if the change passed.
 
 use alloy_sol_types::SolCall;
 use althing_governance::fisco_abi::Consensus::*;
@@ -18,7 +20,8 @@ pub(super) const CONTRACT: Contract = Contract {
     run: |call, input| governance_state::update(call, |governance, call| Ok(run(governance, call, input))),
 };
 
-/// FISCO's codes that no rule of ours has.
+/// FISCO's result code for removing a node that is not in the group. Like the two codes below, it corresponds to
+/// `GovernanceRefusal::NoChange`.
 const NOT_IN_GROUP: i32 = -51_103;
 const SEALER_ALREADY: i32 = -51_104;
 const OBSERVER_ALREADY: i32 = -51_105;

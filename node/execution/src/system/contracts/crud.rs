@@ -1,4 +1,5 @@
-//! 0x1002: FISCO's access to users' tables without a contract, with entries and conditions in JSON.
+//! System contract 0x1002: FISCO's CRUD interface, with which clients access user tables without deploying a contract.
+//! Entries and conditions are passed as JSON.
 
 use alloy_sol_types::abi::token::PackedSeqToken as Text;
 use alloy_sol_types::{SolCall, SolValue};
@@ -25,9 +26,9 @@ pub(super) const CONTRACT: Contract = Contract {
 const UNKNOWN_FUNCTION: i32 = -50_101;
 const UPDATE_OF_KEY: i32 = -51_503;
 
-/// Why a function ends early.
+/// The reason why a CRUD function failed.
 enum Failure {
-    /// It is returned in place of the result, also where that is a string.
+    /// A FISCO error code, which is returned instead of the result even if the function normally returns a string.
     Code(i32),
     Error(ContractError),
 }

@@ -1,5 +1,5 @@
-//! 0x5006: hashes of both editions, and SM2 (FISCO BCOS 2.x, `CryptoPrecompiled`). Nothing of it reads or writes state, and it is the
-//! same in both editions. The gas is taken before the work is done.
+//! System contract 0x5006: SM3 and Keccak-256 hashes, and SM2 signature verification (FISCO BCOS 2.x,
+//! `CryptoPrecompiled`). It uses no state, is the same in both editions, and charges gas before computing.
 
 use alloy_primitives::keccak256;
 use alloy_sol_types::{SolCall, SolValue, sol};
@@ -14,10 +14,12 @@ use crate::system::call::{Call, Contract, Reply, selector};
 sol! {
     interface Crypto {
         function sm3(bytes data) view returns (bytes32);
-        /// FISCO called it `keccak256` at first, which Solidity has a function of.
+        /// Returns the Keccak-256 hash of `data`. FISCO's earlier name, `keccak256`, clashes with Solidity's built-in
+        /// function.
         function keccak256Hash(bytes data) view returns (bytes32);
         function keccak256(bytes data) view returns (bytes32);
-        /// `message` is the signed digest, which SM2 hashes again; the key is 64 bytes. The address is 0 if verification fails.
+        /// Verifies an SM2 signature, and returns whether it is valid and the signer's address (zero if invalid).
+        /// `message` is the signed digest, which SM2 hashes again. The key has 64 bytes.
         function sm2Verify(bytes32 message, bytes publicKey, bytes32 r, bytes32 s) view returns (bool, address);
     }
 }
@@ -31,9 +33,9 @@ pub(super) const CONTRACT: Contract = Contract {
     run: |call, input| run(call, input).map(Reply::Output),
 };
 
-/// Gas of a call, beside that of its input.
+/// The base gas of a call, in addition to the cost of its input.
 const CALL_GAS: u64 = 100;
-/// Gas of a verification, which takes 55 µs.
+/// The gas for verifying one SM2 signature, which takes 55 µs.
 const SM2_VERIFY_GAS: u64 = 50_000;
 
 fn run(env: &mut Call<'_, '_>, input: &[u8]) -> Result<Vec<u8>, ContractError> {

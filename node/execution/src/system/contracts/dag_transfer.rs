@@ -1,6 +1,7 @@
-//! 0x5002: the balances by name with which FISCO measures throughput. Any account may change any of them.
+//! System contract 0x5002: FISCO's DagTransfer benchmark, which keeps a balance for each user name. Any account may
+//! change any balance.
 //!
-//! The slot of a name holds its balance, and the next one 1 once the user exists.
+//! The slot at the hash of a name holds the balance, and the next slot holds 1 if the user exists.
 
 use alloy_sol_types::SolCall;
 use alloy_sol_types::abi::token::{PackedSeqToken as Text, WordToken};
@@ -32,7 +33,7 @@ const OVERFLOW: i32 = -51_405;
 
 struct User {
     slot: U256,
-    /// None while the user does not exist.
+    /// The user's balance, or `None` if the user does not exist.
     balance: Option<U256>,
 }
 
@@ -100,7 +101,8 @@ fn add(storage: &mut Storage<'_, '_>, name: &[u8], balance: U256) -> Result<i32,
     Ok(OK)
 }
 
-/// Saving has no payer, and drawing no payee. A payee that does not exist is added.
+/// Moves `amount` between two users, and returns a FISCO result code. A deposit has no `from`, and a withdrawal has no
+/// `to`. A missing recipient is created.
 fn transfer(
     storage: &mut Storage<'_, '_>,
     from: Option<&[u8]>,

@@ -1,4 +1,5 @@
-//! A native contract to copy (docs/extending.md): one number for each account. Only the tests of this crate have it.
+//! A template for new system contracts (docs/extending.md), which stores one number per account. It is compiled only
+//! into this crate's tests.
 
 use alloy_primitives::{Address, address};
 use alloy_sol_types::{SolInterface, SolValue, sol};

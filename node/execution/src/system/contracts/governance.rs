@@ -1,4 +1,7 @@
-//! 0x1100: what FISCO has no interface for: numbers and identities of changes, withdrawal, `advance`, `alive`, leases, `recover`.
+//! System contract 0x1100: Althing's own governance interface, for everything that FISCO's contracts lack.
+//!
+//! It handles votes on numbered changes and their withdrawal, resuming a blocked change (`advance`), liveness
+//! attestations (`alive`), disruption leases, and recovery from a lost quorum (`recover`).
 
 use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue};
@@ -30,24 +33,25 @@ pub(super) const CONTRACT: Contract = Contract {
     run: |call, input| governance_state::update(call, |governance, call| run(governance, call, input)),
 };
 
-/// Gas of a byte of a recovery: a signature of 65 bytes costs as much as `ecRecover`.
+/// The gas per input byte of `recover`, chosen so that a 65-byte signature costs about as much work as `ecRecover`.
 const RECOVERY_BYTE_GAS: u64 = 325;
-/// Gas of verifying a node's signature in a proof of liveness.
+/// The gas for verifying a node's signature in a liveness attestation.
 const PROOF_GAS: u64 = 55_000;
 
-/// Keeps the signature apart from every other one of a node.
+/// The domain separation tag of liveness attestations, which distinguishes them from everything else that a node signs.
 const ALIVE: &[u8] = b"althing/alive/v1";
 /// The code and reason for a malformed nodeID.
 const NO_NODE_ID: (i32, &str) = (BAD_NODE_ID, "InvalidNodeId");
-/// The same for an unknown permission, or entries that it does not take.
+/// The result code and reason for an unknown permission or invalid entries for it.
 const INVALID_PERMISSION: (i32, &str) = (NO_PERMISSION, "InvalidPermission");
 
-/// The digest that a node signs to prove that it holds a block of a group, and supports the protocol versions up to `version`.
+/// Returns the digest that a node signs in a liveness attestation, to state that it has this block and supports
+/// protocol versions up to `version`.
 pub fn alive_digest(hash: HashFn, genesis: &B256, node: &NodeId, height: u64, block: &B256, version: u32) -> B256 {
     hash(&alive_bytes(genesis, node, height, block, version))
 }
 
-/// The call that brings such a proof to [`GOVERNANCE`].
+/// Returns the call data that submits a node's signed liveness attestation to [`GOVERNANCE`].
 pub fn alive_call(node: &NodeId, height: u64, block: B256, version: u32, signature: &[u8]) -> Bytes {
     let call = aliveCall {
         node: node.to_string(),
@@ -71,7 +75,8 @@ fn alive_bytes(genesis: &B256, node: &NodeId, height: u64, block: &B256, version
     .concat()
 }
 
-/// The outer error is the code and message for arguments rejected before any governance rule is applied.
+/// The result of a governance function. The outer error is the code and reason for arguments that were rejected before
+/// any governance rule was applied.
 type CallResult = Result<Result<GovernanceOutcome, GovernanceRefusal>, (i32, &'static str)>;
 
 fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, StateError> {
@@ -102,7 +107,8 @@ fn encode_result(code: i32, reason: &str) -> Vec<u8> {
     (I256::try_from(code).unwrap_or_default(), reason.to_owned()).abi_encode_params()
 }
 
-/// Everything that a seat does. The outer error is a call that no function of the contract is.
+/// Runs a function for committee members: a vote, a withdrawal, `advance` or a lease operation. The outer error means
+/// that the selector is unknown or the arguments are malformed.
 fn run_seat_function(
     governance: &mut Governance,
     env: &Call<'_, '_>,
@@ -244,7 +250,8 @@ fn with_node(node: &str, act: impl FnOnce(NodeId) -> Result<GovernanceOutcome, G
     }
 }
 
-/// Other than FISCO's interface, this one takes an account that the state does not know: a stolen key can be frozen before it is used.
+/// Casts a vote to freeze or unfreeze an account. Unlike FISCO's interface, it accepts an account that is not in the
+/// state, so a stolen key can be frozen before it is used.
 fn vote_account(
     governance: &mut Governance,
     env: &mut Call<'_, '_>,
@@ -267,7 +274,7 @@ fn vote_account(
     })))
 }
 
-/// A proof is checked here against the chain and the node's key; the rules are asked afterwards.
+/// Verifies the block and the signature of a liveness attestation, and then passes it to the governance rules.
 fn alive(governance: &mut Governance, env: &mut Call<'_, '_>, call: &aliveCall) -> Result<CallResult, StateError> {
     let Ok(node) = call.node.parse::<NodeId>() else {
         return Ok(Err(NO_NODE_ID));
@@ -308,7 +315,8 @@ fn gas(input: &[u8]) -> u64 {
     governance_state::gas(input) + signatures
 }
 
-/// The outer error is a state that cannot be read.
+/// Verifies and applies a recovery document, which replaces the sealers after a lost quorum. The outer error means that
+/// the state could not be read.
 fn recover(
     governance: &mut Governance,
     env: &mut Call<'_, '_>,

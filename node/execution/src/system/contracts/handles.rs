@@ -1,4 +1,7 @@
-//! The contract at the address of every handle. An unknown function returns nothing and succeeds, as in FISCO.
+//! Implements FISCO's `Table`, `KVTable`, `Entry`, `Entries` and `Condition` objects. Each is a *handle*: a temporary
+//! contract address that exists for one transaction.
+//!
+//! As in FISCO, a call of an unknown function succeeds and returns nothing.
 
 use std::sync::Arc;
 
@@ -19,7 +22,7 @@ use crate::tables::{Comparison, Condition, Exception, Fields, Handle, Schema, ch
 use crate::values::READ_BYTE_GAS;
 
 pub(in crate::system) const CONTRACT: Contract = Contract {
-    // It has none of its own.
+    // Unused, because each handle has its own address.
     address: Address::ZERO,
     interfaces: &[
         abi::Table::TableCalls::SIGNATURES,
@@ -46,14 +49,16 @@ fn run(call: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
     output.map(Reply::Output)
 }
 
-/// `bytes` is the memory of its contents.
+/// Registers a table object for this transaction, charges for it, and returns its temporary address. `bytes` is the
+/// memory that its contents use.
 pub(super) fn new_handle(call: &mut Call<'_, '_>, handle: Handle, bytes: usize) -> Result<Address, ContractError> {
     call.charge(HANDLE_GAS)?;
     call.storage().hold(HANDLE_BYTES + bytes)?;
     Ok(call.context.chain.handles.add(handle))
 }
 
-/// A signer who may not write to a contract may not write to tables through it either.
+/// Fails if the signer may not write to the calling contract. Such a signer may not write to tables through that
+/// contract either.
 pub(super) fn check_caller(call: &mut Call<'_, '_>) -> Result<(), ContractError> {
     let caller = call.caller;
     let signer = call.signer();
@@ -165,7 +170,7 @@ fn entry(call: &mut Call<'_, '_>, input: &[u8]) -> Output {
         _ => return read_field(call, input),
     };
     call.storage().hold(FIELD_BYTES + name.len() + value.len())?;
-    // No other owner is left, so nothing is copied.
+    // The `Arc` has no other owner here, so `make_mut` does not copy.
     if let Some(Handle::Entry(entry)) = call.context.chain.handles.get_mut(&call.address) {
         Arc::make_mut(entry).insert(Bytes::copy_from_slice(name), value.into());
     }
@@ -234,7 +239,7 @@ const fn unsigned(word: B256) -> U256 {
     U256::from_be_bytes(word.0)
 }
 
-/// None for a negative number.
+/// Converts an ABI `int256` to a `u64`, saturating. Returns `None` if it is negative.
 fn natural(word: B256) -> Option<u64> {
     (!unsigned(word).bit(255)).then(|| unsigned(word).saturating_to())
 }

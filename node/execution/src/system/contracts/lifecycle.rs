@@ -1,12 +1,14 @@
-//! 0x1007: FISCO's managers of contracts, who freeze and unfreeze them (FISCO BCOS 2.x, `ContractLifeCyclePrecompiled`). A seat of the
-//! committee may do what a manager may, if it calls directly.
+//! System contract 0x1007: freezes and unfreezes contracts, and maintains the *managers* who may do so (FISCO BCOS 2.x,
+//! `ContractLifeCyclePrecompiled`). A committee member who calls it directly has a manager's rights. Its storage layout
+//! is:
 //!
 //! ```text
 //! H = hash of the contract's address     H     whether it is frozen, how many managers it has, the first of them
 //!                                        H + n its n-th further manager
 //! ```
 //!
-//! The signer of the creating transaction is a contract's first manager, even if another contract performs the creation.
+//! The signer of the creating transaction is a contract's first manager, even if another contract performs the
+//! creation.
 
 use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue};
@@ -42,7 +44,7 @@ const NO_AUTHORITY: i32 = -51_905;
 const NO_MANAGER: i32 = -51_906;
 const LAST_MANAGER: i32 = -51_907;
 
-/// Managers of a contract.
+/// The maximum number of managers of one contract.
 const MANAGERS_MAX: u64 = 32;
 /// The slot with the number of frozen contracts. While it is zero, a check reads nothing else.
 const FROZEN_COUNT: U256 = U256::ZERO;
@@ -79,12 +81,13 @@ impl Record {
     }
 }
 
-/// The slot of a contract's record.
+/// Returns the slot that holds a contract's frozen flag, its number of managers and its first manager.
 pub(in crate::system) fn record_slot(contract: Address) -> U256 {
     slot_of(&[contract.as_slice()])
 }
 
-/// Where the manager of an index is, which is not the first.
+/// Returns the slot that holds manager number `index` of a contract. `index` must be at least 1, because the first
+/// manager is in the contract's record.
 fn manager_slot(contract: Address, index: u64) -> U256 {
     record_slot(contract).wrapping_add(U256::from(index))
 }
@@ -123,7 +126,8 @@ fn run(is_seat: bool, storage: &mut Storage<'_, '_>, input: &[u8]) -> Result<Rep
     }
 }
 
-/// Checks the kind of the address first, then the right of the signer.
+/// Checks that `contract` is a deployed contract, and then that the signer is its manager or a committee member
+/// (`is_seat`). The inner error is a FISCO result code.
 fn check(is_seat: bool, storage: &mut Storage<'_, '_>, contract: Address) -> Result<Result<(), i32>, ContractError> {
     if let Err(code) = check_is_contract(storage, contract)? {
         return Ok(Err(code));
@@ -160,7 +164,7 @@ fn set_frozen(
     Ok(DONE)
 }
 
-/// One more contract is frozen, or one less.
+/// Increments the number of frozen contracts if `is_frozen` is true, and otherwise decrements it.
 fn update_frozen_count(storage: &mut Storage<'_, '_>, is_frozen: bool) -> Result<(), ContractError> {
     let frozen = storage.read(LIFE_CYCLE, FROZEN_COUNT)?;
     let one = U256::from(1);
@@ -219,7 +223,7 @@ fn revoke(
     let Some(index) = managers.iter().position(|manager| *manager == account) else {
         return Ok(NO_MANAGER);
     };
-    // The last one takes the place; there is another one left.
+    // The last manager moves into the freed position. At least one manager remains.
     managers.swap_remove(index);
     let record = Record::load(storage, contract)?;
     let left = managers.len() as u64;
@@ -250,7 +254,7 @@ fn managers<W: StorageReader>(storage: &mut W, contract: Address) -> Result<Vec<
     Ok(managers)
 }
 
-/// Whether an account is one of those who may freeze a contract and say who writes to it.
+/// Returns whether `account` is a manager of `contract`, and so may freeze it and grant write access to it.
 pub(super) fn is_manager<W: StorageReader>(
     storage: &mut W,
     contract: Address,
@@ -259,17 +263,18 @@ pub(super) fn is_manager<W: StorageReader>(
     Ok(managers(storage, contract)?.contains(&account))
 }
 
-/// Whether any contract is frozen.
+/// Returns whether any contract is frozen.
 pub(in crate::system) fn any_frozen<W: StorageReader>(storage: &mut W) -> Result<bool, W::Error> {
     Ok(!storage.read(LIFE_CYCLE, FROZEN_COUNT)?.is_zero())
 }
 
-/// Whether the contract with this [`record_slot`] is frozen.
+/// Returns whether the contract whose [`record_slot`] is `slot` is frozen.
 pub(in crate::system) fn is_frozen_at<W: StorageReader>(storage: &mut W, slot: U256) -> Result<bool, W::Error> {
     Ok(Record::of(storage.read(LIFE_CYCLE, slot)?).is_frozen)
 }
 
-/// Records a new contract, replacing the record of an older one at this address.
+/// Records a new contract with the signer as its only manager, replacing the record of any earlier contract at this
+/// address.
 pub(in crate::system) fn record_creation(
     storage: &mut Storage<'_, '_>,
     contract: Address,
@@ -285,7 +290,7 @@ pub(in crate::system) fn record_creation(
     record.store(storage, contract)
 }
 
-/// A contract's status, in words that FISCO's tools show as they are.
+/// Returns the text of `getStatus` for a contract, which FISCO's tools display unchanged.
 fn status(storage: &mut Storage<'_, '_>, contract: Address) -> Result<&'static str, ContractError> {
     Ok(match storage.address_kind(contract)? {
         AddressKind::Empty => "unknown: nothing is at this address",

@@ -1,4 +1,5 @@
-//! Althing's own functions of 0x1005: the lists that administrators keep for the permissions send and deploy.
+//! Althing's additions to system contract 0x1005. With them, administrators appointed by the committee maintain lists
+//! of accounts that have the permissions `send` and `deploy`.
 
 use alloy_primitives::U256;
 use alloy_sol_types::{SolCall, SolValue};
@@ -12,7 +13,7 @@ use crate::system::budget::ContractError;
 use crate::system::call::{Call, Reply, selector};
 use crate::system::permits::{self, List};
 
-/// None for the selector of another function.
+/// Runs a function on the administrators' account lists. Returns `None` if `input` calls none of these functions.
 pub(super) fn run(
     governance: &Governance,
     call: &mut Call<'_, '_>,
@@ -37,7 +38,10 @@ fn of_accounts(name: &str) -> Result<Permission, ContractError> {
     found.ok_or_else(|| ContractError::Exception("only the permissions send and deploy have accounts".to_owned()))
 }
 
-/// The caller counts, not the signer: an administrator may be a contract, and lends nothing to the contracts that it calls.
+/// Adds accounts to the calling administrator's list, or removes them, and returns the ABI-encoded number of changes.
+///
+/// The direct caller is checked instead of the signer, so a contract can be an administrator, and contracts that an
+/// administrator calls gain no rights.
 fn set(
     governance: &Governance,
     call: &mut Call<'_, '_>,

@@ -1,4 +1,5 @@
-//! The system contracts of each protocol version. Dispatch, warm addresses, selectors and the stubs of block 0 follow from this one list.
+//! The registry of system contracts. Dispatch, warm addresses, selectors and the placeholder code in block 0 are all
+//! derived from its one list.
 
 mod accounts;
 mod cns;
@@ -25,8 +26,8 @@ use althing_types::genesis::EvmOptions;
 use super::addresses::RESERVED;
 use super::call::{Contract, GenesisOption};
 
-/// Each with the first protocol version that has it, and the option that it needs.
-/// A row in a released version would change the blocks of existing groups.
+/// All system contracts, each with the first protocol version that has it and the genesis option that it requires.
+/// Never add one to a released version, because that would change the blocks of existing groups.
 const CONTRACTS: &[(u32, Option<GenesisOption>, Contract)] = &[
     (1, None, configuration::CONTRACT),
     (1, None, table_factory::CONTRACT),
@@ -61,7 +62,8 @@ pub(crate) const NEWEST_WITH_CONTRACT: u32 = {
     newest
 };
 
-/// Each address of a version with its contract, or with the refusal of a group that lacks the option.
+/// Returns the address of each system contract of a protocol version, with either the contract or, if its genesis
+/// option is off, the revert message.
 fn rows(version: u32, options: EvmOptions) -> impl Iterator<Item = (Address, Result<&'static Contract, &'static str>)> {
     let rows = CONTRACTS.iter().filter(move |(since, ..)| *since <= version);
     rows.map(move |(_, option, contract)| match option {
@@ -74,7 +76,8 @@ pub(super) fn contracts(version: u32, options: EvmOptions) -> impl Iterator<Item
     rows(version, options).filter_map(|(_, contract)| contract.ok())
 }
 
-/// The error is the refusal of a group that lacks the contract's option.
+/// Looks up the system contract at `address`. Returns `Some(Err(message))` if its genesis option is off, in which case
+/// calls revert with that message.
 pub(super) fn find(
     version: u32,
     options: EvmOptions,
@@ -83,29 +86,32 @@ pub(super) fn find(
     rows(version, options).find_map(|(at, contract)| (at == *address).then_some(contract))
 }
 
-/// False for an address that is only reserved, and for one that [`is_refused`].
+/// Returns whether `address` is an enabled system contract. This is false for an address that is only reserved, or for
+/// which [`is_refused`] is true.
 pub(crate) fn is_contract(version: u32, options: EvmOptions, address: &Address) -> bool {
     matches!(find(version, options, address), Some(Ok(_)))
 }
 
-/// Whether every call of this address reverts, because the group lacks the option of its contract.
+/// Returns whether `address` is a system contract whose genesis option is off, so that every call to it reverts.
 pub(crate) fn is_refused(version: u32, options: EvmOptions, address: &Address) -> bool {
     matches!(find(version, options, address), Some(Err(_)))
 }
 
-/// The addresses with a stub in block 0 of a group: its system contracts, and those that are reserved for FISCO's others.
+/// Returns the addresses that have placeholder code: the enabled system contracts, and those reserved for FISCO's
+/// unimplemented ones.
 pub fn system_addresses(version: u32, options: EvmOptions) -> impl Iterator<Item = Address> {
     let own = contracts(version, options).map(|contract| contract.address);
     own.filter(|address| !RESERVED.contains(address)).chain(RESERVED)
 }
 
-/// The addresses of the contracts that came after version 1. A group that was created earlier has no stubs of them in block 0.
+/// Returns the addresses of the system contracts added after protocol version 1. A group created before then has no
+/// placeholder code for them in block 0.
 pub(crate) fn later_addresses(version: u32, options: EvmOptions) -> impl Iterator<Item = Address> {
     let all = contracts(version, options).map(|contract| contract.address);
     all.filter(move |address| version > 1 && !is_contract(1, options, address))
 }
 
-/// The signatures of all versions and options.
+/// Returns the function signatures of all system contracts, regardless of protocol version and genesis options.
 pub(super) fn functions() -> impl Iterator<Item = &'static str> {
     CONTRACTS
         .iter()

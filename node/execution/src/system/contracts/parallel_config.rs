@@ -1,7 +1,8 @@
-//! 0x1006: FISCO's declarations of the arguments by which two calls of a function conflict. They only say which transactions share a
-//! thread (ADR 0066), so any account may make one for any contract, as in FISCO.
+//! System contract 0x1006: FISCO's registry of *conflict keys*, the arguments that show whether two calls use the same
+//! state.
 //!
-//! A declaration is one word, in the slot that consists of the contract's address and the function's selector.
+//! Declarations only determine which transactions share a thread (ADR 0066), so any account may make one for any
+//! contract, as in FISCO. Each is stored in the slot formed from the contract's address and the function's selector.
 
 use alloy_sol_types::SolCall;
 use alloy_sol_types::abi::token::{PackedSeqToken as Text, WordToken};
@@ -19,30 +20,33 @@ use crate::system::storage::number_in;
 pub(super) const CONTRACT: Contract = Contract {
     address: PARALLEL_CONFIG,
     interfaces: &[ParallelConfigCalls::SIGNATURES],
-    // The signature is hashed and searched.
+    // The cost per word covers hashing and parsing the function signature.
     gas: |input| CALL_GAS + input.len().div_ceil(32) as u64 * WORD_WORK,
     run,
 };
 
-/// Finding a transaction's keys is paid by no gas, so it reads at most so many, and so many bytes of each.
+/// The maximum number of conflict keys that are extracted from a transaction, each limited to `KEY_BYTES_MAX`. No gas
+/// pays for the extraction.
 const KEYS_MAX: usize = 8;
 const KEY_BYTES_MAX: usize = 256;
 
-/// The leading arguments of a function that are its conflict keys.
+/// A hint for parallel execution that names a function's leading arguments as conflict keys. Calls that share a key run
+/// on the same thread.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Declaration {
     count: u64,
-    /// One bit for each, set for `string` and `bytes`.
+    /// A bit mask of the key arguments whose type is `string` or `bytes`.
     texts: u64,
 }
 
 impl Declaration {
-    /// That of a function whose keys are so many strings.
+    /// Returns the declaration for a function whose conflict keys are its first `count` arguments, all of them strings.
     pub(crate) const fn of_texts(count: u64) -> Self {
         Self { count, texts: u64::MAX }
     }
 
-    /// An array or a tuple ends the keys.
+    /// Declares up to `count` leading parameters of a function signature as conflict keys, stopping at the first array
+    /// or tuple.
     fn of_signature(signature: &[u8], count: usize) -> Self {
         let parameters = signature.splitn(2, |byte| *byte == b'(').nth(1).unwrap_or_default();
         let types = parameters.split(|byte| matches!(byte, b',' | b')'));
@@ -55,7 +59,8 @@ impl Declaration {
         declaration
     }
 
-    /// The declaration of a function in this state. A failed read counts as none, since it is only a hint.
+    /// Reads the conflict keys declared for a contract's function. A failed read yields `None`, because declarations
+    /// are only hints.
     pub(crate) fn find(state: &dyn StateReader, contract: Address, selector: [u8; 4]) -> Option<Self> {
         let word = state.storage(&PARALLEL_CONFIG, &slot(contract, &selector)).ok()?;
         (!word.is_zero()).then(|| Self {
@@ -64,12 +69,13 @@ impl Declaration {
         })
     }
 
-    /// Never zero, also without keys.
+    /// Encodes the declaration as a storage word. It is never zero, even without keys, because zero means that there is
+    /// no declaration.
     const fn word(self) -> U256 {
         U256::from_limbs([self.count, self.texts, 1, 0])
     }
 
-    /// The keys in the input of a call, as far as it is well-formed.
+    /// Extracts the values of the conflict keys from call data, skipping malformed arguments.
     pub(crate) fn keys(self, input: &[u8]) -> impl Iterator<Item = &[u8]> {
         let arguments = input.get(4..).unwrap_or_default();
         let word = move |at: usize| arguments.get(at..)?.get(..32);

@@ -1,5 +1,5 @@
-//! 0x1005: FISCO's lists of who may write where (FISCO BCOS 2.x, `PermissionPrecompiled`): who may deploy contracts, who may write to
-//! the name service, to a table or to a contract. Where a list is empty, everybody may.
+//! System contract 0x1005: FISCO's lists of the accounts that may deploy contracts, or write to the name service, a
+//! table or a contract (FISCO BCOS 2.x, `PermissionPrecompiled`). An empty list admits everyone.
 
 use alloy_sol_types::{SolCall, SolValue};
 use althing_governance::abi::Lists::ListsCalls;
@@ -34,7 +34,7 @@ pub(super) const CONTRACT: Contract = Contract {
     },
 };
 
-/// Tables for matters that only votes decide.
+/// FISCO's system tables for which write access cannot be granted, because only committee votes change their contents.
 const VOTED: [&str; 3] = ["_sys_table_access_", "_sys_consensus_", "_sys_config_"];
 
 const ROW_EXISTS: i32 = -51_000;
@@ -44,14 +44,16 @@ const NO_CONTRACT: i32 = -51_003;
 const ONLY_BY_VOTE: i32 = -51_004;
 const SEAT_IS_NO_OPERATOR: i32 = -52_005;
 
-/// Tables in which every operator has a row, and no seat.
+/// The system tables whose lists of writers include every operator account, and to which committee members cannot be
+/// added.
 const OF_OPERATORS: [&str; 2] = [DEPLOY_TABLE, CNS_TABLE];
 
-/// The longest name that FISCO takes here. It is more than a table can have.
+/// The maximum length of a table name that FISCO's permission functions accept, in bytes. It exceeds the limit for
+/// creating a table.
 const NAME_BYTES: usize = 62;
-/// Rows of a table that are there because a seat said so.
+/// The length up to which a single committee member can extend a table's list of permitted writers.
 const ROWS_BY_SEATS: u64 = 768;
-/// Rows of a contract.
+/// The maximum number of permitted writers of one contract.
 const ROWS_OF_A_CONTRACT: u64 = 64;
 
 fn run(
@@ -93,7 +95,8 @@ fn run(
     }
 }
 
-/// A table that a seat alone gives rows of, and the account; or FISCO's code for why there is none.
+/// Parses the arguments of `insert` or `remove` into a table's list of writers and an account. Returns a FISCO error
+/// code if either is invalid, or if only votes control the table.
 fn parse_row(table: &str, account: &str) -> Result<(Table, Address), i32> {
     if VOTED.contains(&table) {
         return Err(ONLY_BY_VOTE);
@@ -107,7 +110,8 @@ fn parse_row(table: &str, account: &str) -> Result<(Table, Address), i32> {
     Ok((Table::named(&name), account))
 }
 
-/// None for a name that no table can have. A user's table need not exist yet, so that it can be closed from its first block on.
+/// Returns the name under which a table is stored, or `None` if the name is invalid. The table need not exist yet, so
+/// that it can be restricted from its creation on.
 fn full_name(table: &str) -> Option<String> {
     if OF_OPERATORS.contains(&table) {
         Some(table.to_owned())
@@ -216,7 +220,7 @@ fn revoke_write(storage: &mut Storage<'_, '_>, contract: Address, account: Addre
     Ok(DONE)
 }
 
-/// FISCO's JSON.
+/// Formats a table's list of permitted writers in FISCO's JSON.
 fn json(table: &str, rows: &[Row]) -> String {
     let rows = rows.iter().map(|Row { account, since }| {
         format!(r#"{{"address":"{account:#x}","enable_num":"{since}","table_name":"{table}"}}"#)
@@ -224,5 +228,5 @@ fn json(table: &str, rows: &[Row]) -> String {
     format!("[{}]", rows.collect::<Vec<_>>().join(","))
 }
 
-/// Every operator has room beside the rows that seats give.
+/// Asserts that all operators, plus the entries that committee members can add, fit into a list of 1,024 writers.
 const _: () = assert!(GovernanceLimits::OPERATORS as u64 + ROWS_BY_SEATS <= 1_024);

@@ -21,8 +21,11 @@ const BAD_CIPHERTEXT: i32 = -51_600;
 const BAD_GROUP_SIGNATURE: i32 = -51_700;
 const BAD_RING_SIGNATURE: i32 = -51_800;
 
-/// Gas and work beside those of the input. Malformed input costs as much, since decoding points is a good part of the time.
-/// Measured on a machine twice as fast as the reference: 0.11 ms for a sum of 4,096 bits, 8 ms for a group signature, 0.14 ms for a ring's key.
+/// The cost of a Paillier addition, as both gas and work, in addition to that of the input. The next constants are for
+/// a group signature and for each key of a ring.
+///
+/// Malformed input costs the same, because decoding points takes much of the time. On a machine twice as fast as the
+/// reference, a 4,096-bit sum took 0.11 ms, a group signature 8 ms and a ring's key 0.14 ms.
 const PAILLIER_GAS: u64 = 40_000;
 const GROUP_GAS: u64 = 2_500_000;
 const RING_KEY_GAS: u64 = 60_000;
@@ -49,7 +52,7 @@ pub(super) const GROUP_SIGNATURE: Contract = Contract {
 pub(super) const RING_SIGNATURE: Contract = Contract {
     address: address!("0000000000000000000000000000000000005005"),
     interfaces: &[&[ringSigVerifyCall::SIGNATURE]],
-    // For the tag and the digest. Each key is charged once the ring is found.
+    // This covers the tag and the digest. The keys are charged once the ring's size is known.
     gas: |_| RING_KEY_GAS,
     run: verify_ring,
 };
@@ -88,7 +91,10 @@ fn verify_ring(call: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractE
     Ok(reply(ring::verify(signature, message, keys), BAD_RING_SIGNATURE))
 }
 
-/// FISCO returns the code in place of the `bool`, which Solidity 0.4 and 0.5 read as true. Here it follows a false (ADR 0065).
+/// Encodes the result of a signature check as `(valid, code)`, where the code is `malformed` for malformed input and
+/// otherwise 0.
+///
+/// FISCO returns the code instead of the `bool`, which Solidity 0.4 and 0.5 read as true (ADR 0065).
 fn reply(verdict: Result<bool, Malformed>, malformed: i32) -> Reply {
     let code = if verdict.is_ok() { 0 } else { malformed };
     Reply::Output((verdict == Ok(true), I256::try_from(code).unwrap_or_default()).abi_encode_params())

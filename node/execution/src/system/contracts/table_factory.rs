@@ -1,5 +1,6 @@
-//! 0x1001 and 0x1010: FISCO's factories of tables and of key-value tables. Both reach the same tables. The second raises an exception where
-//! the first returns the zero address or -50000.
+//! System contracts 0x1001 and 0x1010: FISCO's `TableFactory` and `KVTableFactory`, which create and open user tables.
+//! Both access the same tables. The key-value factory reverts in cases where the other returns the zero address or
+//! -50000.
 
 use std::sync::Arc;
 
