@@ -8,7 +8,7 @@
 //! open:    decide (pure) ─▶ claim both lanes ─▶ vote log ─▶ give the store what only the disk has ─▶ the caller joins from the store
 //! commit ─▶ store (fenced, with the block's Changes) ─▶ local disk        vote ─▶ store (fenced) ─▶ network
 //! read   ─▶ local disk ─▶ store, for heights below the floor
-//! maintenance:  asks for the owner records; drops the rows beyond the horizon
+//! background: check the owner records, and drop local rows beyond the horizon
 //! ```
 //!
 //! # Invariants

@@ -20,7 +20,7 @@ struct Promises {
     committed: u64,
 }
 
-/// Keeps the earlier promises, and makes new ones between the maintenance's steps.
+/// Keeps the earlier promises, and makes new ones between maintenance steps.
 fn run(machine: &Machine, promises: &mut Promises) -> Outcome {
     let process = machine.start()?;
     assert!(process.height() >= promises.committed, "a block is lost");
